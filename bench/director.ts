@@ -6,22 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatRealServerKey, IpvsClient } from '../src/ipvs/index.ts';
 import { loadLibc } from '../src/netlink/index.ts';
 import type { LabHost } from '../test/lab/host.ts';
-import { asKeepalived, asManifests, createContent, serviceManifest, serviceKey } from './content.ts';
-import type { ContentService } from './content.ts';
-import { ProductProcess } from './product-process.ts';
-import { countTableEntries, onFreshHost } from './fresh-host.ts';
+import { asManifests, createContent, serviceManifest, serviceKey } from './content.ts';
+import { measureStarts, startDirector } from './director-starts.ts';
+import type { DirectorBench } from './director-starts.ts';
+import type { ProductProcess } from './product-process.ts';
+import { onFreshHost } from './fresh-host.ts';
 import type { BenchmarkOptions } from './options.ts';
 import type { PartResult } from './report.ts';
-import { startKeepalived } from './rivals.ts';
-
-interface Bench {
-  readonly options: BenchmarkOptions;
-  readonly content: readonly ContentService[];
-  readonly entries: number;
-  /** Its sub-folders hold manifests, state and configurations. */
-  readonly folder: string;
-  readonly progress: (line: string) => void;
-}
 
 export async function benchmarkDirector(
   options: BenchmarkOptions,
@@ -29,7 +20,7 @@ export async function benchmarkDirector(
   progress: (line: string) => void,
 ): Promise<PartResult> {
   const content = createContent(options);
-  const bench: Bench = {
+  const bench: DirectorBench = {
     options,
     content,
     entries: content.length * (options.realServers + 1),
@@ -42,21 +33,9 @@ export async function benchmarkDirector(
   const full = await measureQuietPasses(bench, 'full');
   const edits = await onRunningDirector(bench, undefined, (host) => measureEdits(bench, host));
 
-  const table = `${options.services} × ${options.realServers}`;
   return {
     measurements: [
-      {
-        id: 'director-start',
-        title: `director: process start to ${table} programmed`,
-        unit: 'ms',
-        samples: starts.director,
-      },
-      {
-        id: 'keepalived-start',
-        title: `keepalived: process start to ${table} programmed`,
-        unit: 'ms',
-        samples: starts.keepalived,
-      },
+      ...starts.measurements,
       {
         id: 'drift-pass',
         title: 'director: CPU of a pass with nothing to do',
@@ -86,39 +65,19 @@ export async function benchmarkDirector(
       },
       { id: 'peak', title: 'director: most memory it ever had', unit: 'MB', samples: [quiet.peakMb] },
     ],
-    comparisons: [
-      { title: "keepalived's start / director's start", of: 'keepalived-start', to: 'director-start' },
-    ],
+    comparisons: starts.comparisons,
   };
 }
 
-function writeManifests({ content, folder }: Bench): void {
+function writeManifests({ content, folder }: DirectorBench): void {
   const manifests = path.join(folder, 'manifests');
   mkdirSync(manifests);
   for (const file of asManifests(content)) writeFileSync(path.join(manifests, file.name), file.text);
 }
 
-async function measureStarts(bench: Bench): Promise<{ director: number[]; keepalived: number[] }> {
-  const file = path.join(bench.folder, 'keepalived.conf');
-  writeFileSync(file, asKeepalived(bench.content));
-  const director: number[] = [];
-  const keepalived: number[] = [];
-  for (let round = 0; round < bench.options.rounds; round++) {
-    director.push(
-      await onRunningDirector(bench, undefined, (_host, _director, startMs) => Promise.resolve(startMs)),
-    );
-    keepalived.push(await onFreshHost((host) => startKeepalived(host, file, bench.entries)));
-    bench.progress(
-      `start ${round + 1}/${bench.options.rounds}: director ${director.at(-1)?.toFixed(0)} ms, ` +
-        `keepalived ${keepalived.at(-1)?.toFixed(0)} ms`,
-    );
-  }
-  return { director, keepalived };
-}
-
 /** CPU per second while nothing happens: one pass a second, of the cheap kind or of the complete one. */
 async function measureQuietPasses(
-  bench: Bench,
+  bench: DirectorBench,
   kind: 'drift' | 'full',
 ): Promise<{ cpuMs: number[]; residentMb: number[]; peakMb: number }> {
   const configuration = path.join(bench.folder, `${kind}.yaml`);
@@ -149,7 +108,10 @@ fullCheckSeconds: ${kind === 'drift' ? 3600 : 1}
 }
 
 /** Milliseconds from the rename of an edited file into place until the kernel has its weight, for each edit. */
-async function measureEdits({ options, content, folder, progress }: Bench, host: LabHost): Promise<number[]> {
+async function measureEdits(
+  { options, content, folder, progress }: DirectorBench,
+  host: LabHost,
+): Promise<number[]> {
   const client = IpvsClient.open({ libc: loadLibc(), netns: host.netnsPath });
   const samples: number[] = [];
   // The first pass is over when the table is complete, but not what follows it; the first edits also warm the code up.
@@ -182,27 +144,18 @@ async function measureEdits({ options, content, folder, progress }: Bench, host:
 }
 
 /** Starts a director on a fresh host, waits until its table is complete, and ends it after `body`. */
-async function onRunningDirector<T>(
-  bench: Bench,
+function onRunningDirector<T>(
+  bench: DirectorBench,
   configuration: string | undefined,
-  body: (host: LabHost, director: ProductProcess, startMs: number) => Promise<T>,
+  body: (host: LabHost, director: ProductProcess) => Promise<T>,
 ): Promise<T> {
   return onFreshHost(async (host) => {
-    const start = performance.now();
-    const director = ProductProcess.start(host, {
-      product: bench.options.product,
-      manifests: path.join(bench.folder, 'manifests'),
+    const { director } = await startDirector(bench, host, {
       stateDirectory: mkdtempSync(path.join(bench.folder, 'state-')),
       ...(configuration === undefined ? {} : { configuration }),
     });
     try {
-      while (countTableEntries(host) < bench.entries) {
-        director.checkAlive();
-        if (performance.now() - start > 120_000)
-          throw new Error(`no complete table in 120 s:\n${director.log}`);
-        await sleep(100);
-      }
-      return await body(host, director, performance.now() - start);
+      return await body(host, director);
     } finally {
       await director.stop();
     }

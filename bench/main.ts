@@ -2,7 +2,8 @@
  * `npm run bench`: speed and memory in one boot of the lab, side by side with ipvsadm and keepalived, as a table or,
  * with `-- --json`, for programs. `-- --quick` is a smoke size. `-- cluster` (or
  * `programming`, `director`, `traffic`, `health`, `failover`) runs one part; `-- health --aspect cpu` a part of that. `-- weights` is
- * another benchmark: weights that follow the load, on simulated servers, without the lab; `-- weights --plot FILE` draws it.
+ * another benchmark: weights that follow the load, on simulated servers, without the lab; `-- weights --plot FILE` draws it,
+ * and `-- weights --aspect loads` (or `hardships`, `troubles`, `steadiness`) runs a part.
  * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
  */
 import { readFileSync } from 'node:fs';
@@ -16,7 +17,7 @@ import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
-import { benchmarkWeights } from './weights/benchmark.ts';
+import { benchmarkWeights, weightsAspects } from './weights/benchmark.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { parts } from './options.ts';
 import { formatReport, formatReportAsJson, type PartResult, type Report } from './report.ts';
@@ -38,7 +39,11 @@ async function main(argv: readonly string[]): Promise<number> {
   const asked = [...(values.part ?? []), ...positionals];
   if (asked.includes('weights')) {
     if (asked.length > 1) throw new Error('"weights" is a benchmark of its own: name no part beside it.');
+    const unknown = values.aspect?.find((aspect) => !weightsAspects.some((known) => known === aspect));
+    if (unknown !== undefined)
+      throw new Error(`There is no aspect "${unknown}" of weights: ${weightsAspects.join(', ')}.`);
     const report = benchmarkWeights({
+      aspects: weightsAspects.filter((aspect) => values.aspect?.includes(aspect) ?? true),
       isQuick: values.quick === true,
       isJson: values.json === true,
       plotFile: values.plot,

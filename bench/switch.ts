@@ -1,30 +1,23 @@
 /**
  * What a switch costs with many routes: CPU for a request, beside nginx if that is there; the time that it adds to an answer; the
  * time from a file to the first request by its route; and memory. Natively, on loopback, with HAProxy as the product runs it.
+ * `-- traffic` has the way through a director, too.
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemTimers } from '../src/kube/index.ts';
 import { sendCommand } from '../src/switch/haproxy/command-socket.ts';
-import { runSwitch } from '../src/switch/index.ts';
-import { RecordingLogger } from '../test/kube/objects.ts';
 import { SwitchRig, route, serverRef } from '../test/kernel/switch-rig.ts';
-import { summarize } from './statistics.ts';
+import { describe, freePort, hostOf, measureEdits, own, request } from './switch-edits.ts';
 
 export interface SwitchBenchmarkOptions {
   readonly routes: number;
   readonly requests: number;
   readonly rounds: number;
 }
-
-const clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() };
-const own = '127.0.0.1';
-const hostOf = (index: number) => `host-${index}.example.org`;
 
 /** @returns a table for people */
 export async function benchmarkSwitch(options: SwitchBenchmarkOptions): Promise<string> {
@@ -90,96 +83,6 @@ async function measureRequests({
   ];
 }
 
-/** A redirect needs no real server, so the product itself can run on loopback. */
-async function measureEdits({ routes, rounds }: SwitchBenchmarkOptions): Promise<readonly string[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'switch-bench-'));
-  const manifests = join(folder, 'manifests');
-  mkdirSync(manifests);
-  const port = await freePort();
-  const write = (name: string, objects: readonly object[]): void => {
-    const text = objects.map((object) => JSON.stringify(object)).join('\n---\n');
-    writeFileSync(join(folder, 'new'), text);
-    renameSync(join(folder, 'new'), join(manifests, name));
-  };
-  write('service.yaml', switchObjects(port));
-  for (let from = 0; from < routes; from += 100)
-    write(
-      `${from}.yaml`,
-      Array.from({ length: Math.min(100, routes - from) }, (_, index) => redirect(from + index)),
-    );
-  const beganMs = performance.now();
-  const running = await runSwitch({
-    from: { manifestFolder: manifests },
-    stateDirectory: join(folder, 'state'),
-    settings: { uid: undefined, maxConnections: 1000, maxConnectionsOfClient: 1000 },
-    clock,
-    timers: systemTimers,
-    logger: new RecordingLogger(),
-    listAddresses: () => [own],
-  });
-  const startMs = performance.now() - beganMs;
-  const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
-  const samples: number[] = [];
-  for (let edit = 0; edit < 4 * rounds; edit++) {
-    await sleep(300);
-    const added = routes + edit;
-    const editedMs = performance.now();
-    write('added.yaml', [redirect(added)]);
-    while ((await request(port, hostOf(added), agent)) === '') await sleep(2);
-    samples.push(performance.now() - editedMs);
-  }
-  agent.destroy();
-  await running.stop(true);
-  rmSync(folder, { recursive: true, force: true });
-  return [
-    `  from the start to the first request: ${Math.round(startMs)} ms`,
-    `  from a file to the first request by its route: ${describe(samples, 'ms')}`,
-  ];
-}
-
-const ours = 'networking.lvs-operator.io';
-
-function switchObjects(port: number): readonly object[] {
-  const object = (kind: string, spec: object) => ({
-    apiVersion: `${ours}/v1alpha1`,
-    kind,
-    metadata: { name: 'web' },
-    spec,
-  });
-  return [
-    object('VirtualService', { addresses: [{ ip: '192.0.2.10' }], ports: [{ name: 'http', port: 80 }] }),
-    object('RealServer', {
-      virtualServiceRef: { name: 'web' },
-      addresses: [own],
-      ports: [{ name: 'http', port }],
-    }),
-  ];
-}
-
-function redirect(index: number): object {
-  return {
-    apiVersion: 'gateway.networking.k8s.io/v1',
-    kind: 'HTTPRoute',
-    metadata: { name: `r${index}` },
-    spec: {
-      parentRefs: [{ group: ours, kind: 'VirtualService', name: 'web' }],
-      hostnames: [hostOf(index)],
-      rules: [{ filters: [{ type: 'RequestRedirect', requestRedirect: { scheme: 'https' } }] }],
-    },
-  };
-}
-
-/** @returns where a redirect leads to */
-function request(port: number, host: string, agent: http.Agent): Promise<string> {
-  return new Promise((resolve, reject) => {
-    http
-      .get({ host: own, port, path: '/', agent, headers: { host } }, (answer) => {
-        answer.resume().on('end', () => resolve(answer.headers.location ?? ''));
-      })
-      .on('error', reject);
-  });
-}
-
 /** One worker with a server for each host, as an Ingress controller writes it. */
 async function startNginx(
   routes: number,
@@ -222,14 +125,6 @@ async function startNginx(
   };
 }
 
-async function freePort(): Promise<number> {
-  const server = http.createServer();
-  await new Promise<void>((resolve) => server.listen(0, own, resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
-
 /** Seconds of a process. The kernel counts hundredths. */
 function cpuOf(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
@@ -241,10 +136,4 @@ function cpuOf(pid: number): number {
 function memoryOf(pid: number): number {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   return Math.round(Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1]) / 1024);
-}
-
-function describe(samples: readonly number[], unit: string): string {
-  const { median, min, max, count } = summarize(samples);
-  const format = (value: number) => (value < 10 ? value.toFixed(2) : value.toFixed(0));
-  return `median ${format(median)} ${unit} (${format(min)} to ${format(max)}, ${count} times)`;
 }

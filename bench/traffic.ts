@@ -1,8 +1,9 @@
-/** From nothing to the first answer that a client gets through a VIP. */
+/** From nothing to the first answer that a client gets through a VIP, and how long later ones take. */
 import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { layOutNetwork, type LabNetwork } from '../test/lab/network.ts';
+import { measureAnswers } from './answers.ts';
 import { ProductProcess } from './product-process.ts';
 import type { BenchmarkOptions } from './options.ts';
 import type { PartResult } from './report.ts';
@@ -64,6 +65,7 @@ export async function benchmarkTraffic(
         unit: 'ms',
         samples: routed,
       },
+      ...(await measureAnswers(options, progress)),
     ],
     comparisons: [],
   };

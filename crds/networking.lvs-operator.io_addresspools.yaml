@@ -173,6 +173,54 @@ spec:
                             returns. Default false."
                           type: boolean
                           default: false
+                        allowedNodes:
+                          description: "Only directors on nodes with these labels can have the addresses: no other one takes over.
+                            Default: all. Needs a cluster."
+                          type: object
+                          properties:
+                            matchLabels:
+                              description: Labels and values that an object must have.
+                              type: object
+                              maxProperties: 64
+                              additionalProperties:
+                                type: string
+                                pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$
+                                maxLength: 63
+                            matchExpressions:
+                              description: Further requirements. An object must meet all of them. At most 64 entries.
+                              type: array
+                              maxItems: 64
+                              items:
+                                type: object
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    type: string
+                                    pattern: ^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?[/])?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                    maxLength: 317
+                                  operator:
+                                    description: "In: the label has one of the values. NotIn: it has none of them, or does not exist. Exists,
+                                      DoesNotExist: whether the label exists."
+                                    type: string
+                                    enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                  values:
+                                    description: Values for In and NotIn. Empty for Exists and DoesNotExist. At most 64 entries.
+                                    type: array
+                                    maxItems: 64
+                                    items:
+                                      type: string
+                                      pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$
+                                      maxLength: 63
+                                    x-kubernetes-list-type: atomic
+                                required:
+                                  - key
+                                  - operator
+                              x-kubernetes-list-type: atomic
+                          x-kubernetes-map-type: atomic
                         preferredNodes:
                           description: "Directors on nodes with these labels have the addresses whenever one of them can. Default: all
                             directors are equal. Needs a cluster."

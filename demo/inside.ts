@@ -9,6 +9,7 @@ import { tellOfEdits } from './edits.ts';
 import { layOutExampleNetwork } from './example-network.ts';
 import { tellOfFailover } from './failover.ts';
 import { tellOfFollowingLoad } from './following-load.ts';
+import { tellOfRequests } from './requests.ts';
 import { chapter, check, countMismatches, say, showCommand } from './screen.ts';
 
 const examples = ['address-pool.yaml', 'nat.yaml', 'direct-route.yaml', 'tunnel.yaml'];
@@ -62,6 +63,7 @@ check('nothing of it is left in the kernel table', (await director.table()).leng
 await network.remove();
 
 await tellOfFailover();
+await tellOfRequests();
 await tellOfFollowingLoad();
 
 const mismatches = countMismatches();

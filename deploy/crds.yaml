@@ -3827,6 +3827,54 @@ spec:
                             returns. Default false."
                           type: boolean
                           default: false
+                        allowedNodes:
+                          description: "Only directors on nodes with these labels can have the addresses: no other one takes over.
+                            Default: all. Needs a cluster."
+                          type: object
+                          properties:
+                            matchLabels:
+                              description: Labels and values that an object must have.
+                              type: object
+                              maxProperties: 64
+                              additionalProperties:
+                                type: string
+                                pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$
+                                maxLength: 63
+                            matchExpressions:
+                              description: Further requirements. An object must meet all of them. At most 64 entries.
+                              type: array
+                              maxItems: 64
+                              items:
+                                type: object
+                                properties:
+                                  key:
+                                    description: Key of the label.
+                                    type: string
+                                    pattern: ^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?[/])?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                                    maxLength: 317
+                                  operator:
+                                    description: "In: the label has one of the values. NotIn: it has none of them, or does not exist. Exists,
+                                      DoesNotExist: whether the label exists."
+                                    type: string
+                                    enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                  values:
+                                    description: Values for In and NotIn. Empty for Exists and DoesNotExist. At most 64 entries.
+                                    type: array
+                                    maxItems: 64
+                                    items:
+                                      type: string
+                                      pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$
+                                      maxLength: 63
+                                    x-kubernetes-list-type: atomic
+                                required:
+                                  - key
+                                  - operator
+                              x-kubernetes-list-type: atomic
+                          x-kubernetes-map-type: atomic
                         preferredNodes:
                           description: "Directors on nodes with these labels have the addresses whenever one of them can. Default: all
                             directors are equal. Needs a cluster."
@@ -4384,6 +4432,15 @@ spec:
                     - since
                     - active
                     - inactive
+                sharedConnections:
+                  description: Open connections to the shared virtual addresses that this director knows, its own and those that
+                    it has heard of. What the owner has more than another director ends if that one takes
+                    over. Counted every 30 seconds; differences below 10% are left out. Only present while it
+                    shares addresses with another director.
+                  type: integer
+                  minimum: 0
+                  maximum: 9007199254740991
+                  format: int64
                 endpoint:
                   description: Where the director serves counters and metrics over HTTPS.
                   type: object
@@ -4775,6 +4832,12 @@ spec:
           type: string
           description: "In maintenance: whether all connections have ended."
           jsonPath: .status.conditions[?(@.type=="Drained")].status
+          priority: 1
+        - name: Shared-Connections
+          type: integer
+          description: Open connections to shared virtual addresses that it knows. They end with a director that alone
+            knows them.
+          jsonPath: .status.sharedConnections
           priority: 1
         - name: Version
           type: string
@@ -6495,6 +6558,19 @@ spec:
                       minimum: 1
                       maximum: 1000000
                       format: int32
+                    trustedProxies:
+                      description: "Networks of proxies in front of the Gateway, such as a CDN. Real servers get what these say
+                        about the client in X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Port. From all
+                        others, the switch removes it. Default: none. At most 64 entries."
+                      type: array
+                      maxItems: 64
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
           required:
             - spec
       additionalPrinterColumns:

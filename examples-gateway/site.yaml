@@ -47,3 +47,16 @@ spec:
         - type: URLRewrite
           urlRewrite: { path: { type: ReplacePrefixMatch, replacePrefixMatch: / } }
       backendRefs: [{ name: search, port: 80 }]
+---
+# Calls of gRPC have a host name of their own. The pods speak HTTP/2 without TLS.
+apiVersion: gateway.networking.k8s.io/v1
+kind: GRPCRoute
+metadata:
+  name: cart
+  namespace: shop
+spec:
+  parentRefs: [{ name: site, namespace: platform }]
+  hostnames: [grpc.example.org]
+  rules:
+    - matches: [{ method: { service: shop.Cart } }]
+      backendRefs: [{ name: cart, port: 8080 }]

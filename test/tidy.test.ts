@@ -160,6 +160,7 @@ describe('the tidy rules catch', () => {
     ],
     ['a door without a header', "export { a } from './a.ts';\n", /begins with a comment/],
     ['a door with too little to say', "/**\n * link\n */\nexport { a } from './a.ts';\n", /1 lines/],
+    ['a door that opens that of pure code is fine', `${header}export * from './pure.ts';\n`, undefined],
     ['a door that is left open', `${header}export * from './a.ts';\n`, /names what it exports/],
     ['a door with code in it', `${header}export const a = 1;\n`, /only exports/],
   ];

@@ -24,7 +24,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { buildProduct } from './build.ts';
+import { buildProduct, listParts } from './build.ts';
 import { imageEnvironment, imagePaths, nonRootUid } from './image-layout.ts';
 
 const repository = path.resolve(import.meta.dirname, '..');
@@ -58,6 +58,8 @@ export async function assembleImage(root: string): Promise<void> {
   // The interpreter is named outright: there is no env to look for it.
   const bundle = readFileSync(file, 'utf8').replace(/^#!.*/, `#!${imagePaths.node}`);
   image.write(imagePaths.product, bundle, 0o755);
+  for (const part of listParts(file).filter((name) => !name.endsWith('.map')))
+    image.copy(part, path.join(path.dirname(imagePaths.product), path.basename(part)));
   image.link('/usr/bin/lvs-operator', '../lib/lvs-operator/lvs-operator.mjs');
   image.write('/usr/share/doc/lvs-operator/LICENSE', readFileSync(path.join(repository, 'LICENSE'), 'utf8'));
   image.write('/usr/share/doc/lvs-operator/dependencies', readFileSync(`${file}.LEGAL.txt`, 'utf8'));
@@ -66,6 +68,8 @@ export async function assembleImage(root: string): Promise<void> {
   // It elects the owner of shared addresses, and asks "test" whether the director works.
   image.program('/usr/sbin/keepalived', '/usr/sbin/keepalived');
   image.program('/usr/bin/test', '/usr/bin/test');
+  // With it keepalived changes how long the kernel keeps routed addresses.
+  image.program('/usr/sbin/ip', '/usr/sbin/ip');
   // It reads requests for a switch, in a container of its own.
   image.program('/usr/sbin/haproxy', '/usr/sbin/haproxy');
   image.addLibraries();
@@ -129,15 +133,22 @@ function librariesOf(files: readonly string[]): string[] {
   return [...new Set([...told.matchAll(/(?:=> |^\s*)(\/\S+) \(0x/gm)].map(([, file]) => file ?? ''))];
 }
 
-/** Runs the bundle once where it will be, so that later starts find its code compiled; whoever they run as may read it. */
+/**
+ * Runs each part of the bundle once where it will be, so that later starts find its code compiled; whoever they run as may read
+ * it. The director ends at a wrong flag, when all of its code is loaded.
+ */
 function warmCompileCache(root: string): void {
   const cache = path.join(root, imagePaths.compileCache);
   mkdirSync(cache, { recursive: true });
-  const command = [path.join(root, imagePaths.product), 'controller', '--help'];
-  execFileSync(path.join(root, imagePaths.node), command, {
-    env: { ...imageEnvironment, NODE_COMPILE_CACHE: cache },
-    stdio: 'ignore',
-  });
+  for (const command of [
+    ['director', '--manifests', '.', '--state-dir', cache, '--log-level', 'none'],
+    ['controller', '--help'],
+  ]) {
+    spawnSync(path.join(root, imagePaths.node), [path.join(root, imagePaths.product), ...command], {
+      env: { ...imageEnvironment, NODE_COMPILE_CACHE: cache },
+      stdio: 'ignore',
+    });
+  }
   const files = readdirSync(cache, { recursive: true, withFileTypes: true }).filter((entry) =>
     entry.isFile(),
   );
@@ -210,11 +221,11 @@ class ImageRoot {
 /** @throws Error where a file comes from no package */
 function packagesOf(files: readonly string[]): string[] {
   // A package may know a file by the folder that is only a link today.
-  const spellings = files.flatMap((file) => [file, file.replace(/^\/usr\/lib/, '/lib')]);
+  const spellings = files.flatMap((file) => [file, file.replace(/^\/usr(?=\/(lib|bin|sbin)\b)/, '')]);
   const { stdout } = spawnSync('dpkg', ['-S', ...spellings], { encoding: 'utf8' });
   const owners = new Map(
     [...stdout.matchAll(/^([^\s,]+): (\S+)$/gm)].map(([, name = '', file = '']) => [
-      file.replace(/^\/lib/, '/usr/lib'),
+      file.replace(/^(?=\/(lib|bin|sbin)\b)/, '/usr'),
       name,
     ]),
   );

@@ -1,16 +1,17 @@
 /**
- * `npm run build`: bundles src/cli/main.ts into the one file that the image, the lab, the demo and the benchmarks run.
+ * `npm run build`: bundles src/cli/main.ts into what the image, the lab, the demo and the benchmarks run: one file to start,
+ * and parts that it loads when a command needs them.
  *
- * A bundle starts five times faster than the sources do and needs half of their memory. koffi stays outside: it
- * carries a native library that is found beside its own files.
+ * A bundle starts many times faster than the sources do and needs half of their memory. koffi stays outside: it carries a
+ * native library that is found beside its own files.
  */
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { glob, mkdir, open, readFile, rename, writeFile } from 'node:fs/promises';
+import { existsSync, readdirSync } from 'node:fs';
+import { glob, mkdir, open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { build, type Plugin } from 'esbuild';
+import { build, type OutputFile, type Plugin } from 'esbuild';
 
 const root = path.resolve(import.meta.dirname, '..');
 
@@ -41,22 +42,34 @@ const builtinsByRequire: Plugin = {
 };
 
 /**
- * What a source loads by `createRequire` at its first use becomes part of the bundle, and still waits for that use.
- * Without this, esbuild would leave it outside.
+ * What a source loads by `createRequire` at its first use becomes a file of its own beside the bundle, which is read at that
+ * use.
+ * @param found gets the names of these packages
  */
-const packagesByRequire: Plugin = {
-  name: 'packages-by-require',
-  setup: (bundling) =>
-    bundling.onLoad({ filter: /\/(?:linear-pattern|transport)\.ts$/ }, async ({ path: file }) => ({
-      contents: (await readFile(file, 'utf8')).replace('createRequire(import.meta.url)(', 'require('),
-      loader: 'ts',
-    })),
-};
+function packagesByRequire(bundle: string, found: Set<string>): Plugin {
+  return {
+    name: 'packages-by-require',
+    setup: (bundling) =>
+      bundling.onLoad({ filter: /\/(?:linear-pattern|transport)\.ts$/ }, async ({ path: file }) => ({
+        contents: (await readFile(file, 'utf8')).replace(
+          /(createRequire\(import\.meta\.url\)\()'(\w+)'/,
+          (_, call: string, name: string) => {
+            found.add(name);
+            return `${call}'./${bundle}-${name}.cjs'`;
+          },
+        ),
+        loader: 'ts',
+      })),
+  };
+}
+
+/** An entry of its own, so that the thread of the prober loads nothing else. */
+const proberEntry = 'src/health/index.ts';
 
 export interface BuildOptions {
   /** The module to start from. @default src/cli/main.ts */
   readonly entry?: string;
-  /** The bundle; its source map lands beside it with `.map` added. @default dist/lvs-operator.mjs */
+  /** The file to start. Its parts and the source maps land beside it. @default dist/lvs-operator.mjs */
   readonly outfile?: string;
   /** Build even when nothing changed. @default false */
   readonly force?: boolean;
@@ -86,17 +99,35 @@ export async function buildProduct(options: BuildOptions = {}): Promise<BuiltPro
     return { file: outfile, isFresh: false, bytes: (await readFile(outfile)).length };
   }
 
-  const result = await build({
+  const name = path.basename(outfile, '.mjs');
+  const outdir = path.dirname(outfile);
+  const packages = new Set<string>();
+  const common = {
     absWorkingDir: root,
-    entryPoints: [entry],
-    outfile,
+    outdir,
     bundle: true,
     write: false,
     platform: 'node',
     target: 'node24',
+    sourcemap: 'linked',
+    sourcesContent: false,
+    legalComments: 'external',
+    // Not minified: a crash prints the line it happened on, and a bug report can be read without the map.
+    logLevel: 'silent',
+  } as const;
+  const bundle = await build({
+    ...common,
+    entryPoints: [
+      { in: entry, out: name },
+      ...(options.entry === undefined ? [{ in: proberEntry, out: `${name}-prober` }] : []),
+    ],
+    outExtension: { '.js': '.mjs' },
+    // Each command reads only the parts that it imports.
+    splitting: true,
+    chunkNames: `${name}-[hash]`,
     format: 'esm',
     external: ['koffi'],
-    plugins: [builtinsByRequire, packagesByRequire],
+    plugins: [builtinsByRequire, packagesByRequire(name, packages)],
     // pino is CommonJS and calls require() for Node's own modules, which an ES module does not have.
     banner: {
       js: [
@@ -107,21 +138,45 @@ export async function buildProduct(options: BuildOptions = {}): Promise<BuiltPro
         'const require = createRequireForBundle(import.meta.url);',
       ].join('\n'),
     },
-    sourcemap: 'linked',
-    sourcesContent: false,
-    legalComments: 'external',
-    // Not minified: a crash prints the line it happened on, and a bug report can be read without the map.
-    logLevel: 'silent',
   });
-  await mkdir(path.dirname(outfile), { recursive: true });
-  // The bundle goes last: its stamp vouches for the files beside it.
-  const ordered = result.outputFiles.toSorted(
-    (a, b) => Number(a.path === outfile) - Number(b.path === outfile),
-  );
-  for (const { path: name, text } of ordered)
-    // Licences and the map stay as they are written; what runs is read faster as Latin-1.
-    await (name === outfile ? writeWhole(name, plain(text), 0o755) : writeWhole(name, text, 0o644));
-  return { file: outfile, isFresh: true, bytes: ordered.at(-1)?.contents.length ?? 0 };
+  const required = await build({
+    ...common,
+    entryPoints: [...packages].map((each) => ({ in: each, out: `${name}-${each}` })),
+    outExtension: { '.js': '.cjs' },
+    format: 'cjs',
+  });
+  return writeBundle(outfile, [...required.outputFiles, ...bundle.outputFiles]);
+}
+
+/** Licences of all parts are in one file. What an earlier build has left is removed. */
+async function writeBundle(outfile: string, outputs: readonly OutputFile[]): Promise<BuiltProduct> {
+  const folder = path.dirname(outfile);
+  await mkdir(folder, { recursive: true });
+  const isLicence = ({ path: file }: OutputFile): boolean => file.endsWith('.LEGAL.txt');
+  const licences = new Set(outputs.filter(isLicence).map(({ text }) => text));
+  await writeWhole(`${outfile}.LEGAL.txt`, [...licences].join('\n'), 0o644);
+  // The file that is started goes last: its stamp vouches for the others.
+  const ordered = outputs
+    .filter((output) => !isLicence(output))
+    .toSorted((a, b) => Number(a.path === outfile) - Number(b.path === outfile));
+  let bytes = 0;
+  for (const { path: file, text, contents } of ordered) {
+    const isMap = file.endsWith('.map');
+    if (!isMap) bytes += contents.length;
+    // What runs is read faster as Latin-1.
+    await writeWhole(file, isMap ? text : plain(text), file === outfile ? 0o755 : 0o644);
+  }
+  const written = new Set(ordered.map(({ path: file }) => file));
+  for (const old of listParts(outfile).filter((file) => !written.has(file))) await rm(old, { force: true });
+  return { file: outfile, isFresh: true, bytes };
+}
+
+/** What a bundle loads beside its first file. */
+export function listParts(outfile: string): string[] {
+  const [folder, start] = [path.dirname(outfile), `${path.basename(outfile, '.mjs')}-`];
+  return readdirSync(folder)
+    .filter((name) => name.startsWith(start) && /\.[cm]js(?:\.map)?$/.test(name))
+    .map((name) => path.join(folder, name));
 }
 
 /** Our sources by content, the dependencies by their lock file. */

@@ -18,7 +18,7 @@ export function renderMetricsReference(): string {
 
 # Metrics
 
-Directors and controllers serve Prometheus metrics at \`/metrics\`, and health at \`/healthz\` and \`/readyz\`. The
+Directors, controllers and switches serve Prometheus metrics at \`/metrics\`, and health at \`/healthz\` and \`/readyz\`. The
 controller reads \`/v1/counters\` of the directors to compute weights.
 
 | process | default of \`--listen\` |
@@ -26,6 +26,8 @@ controller reads \`/v1/counters\` of the directors to compute weights.
 | \`director --manifests\` | \`127.0.0.1:9441\` |
 | \`director\` in a cluster | \`:9441\`, all addresses of the node |
 | \`controller\` | \`:9440\`, all addresses of the pod |
+| \`switch --manifests\` | \`127.0.0.1:9442\` |
+| \`switch\` in a cluster | \`:9442\`, all addresses of the pod |
 
 ## Access
 
@@ -58,6 +60,7 @@ minute. While the API server does not answer, only remembered tokens work.
 | \`/healthz\` | The event loop was not blocked for 5 seconds within the last 10, and the main loop (passes of a director, leader election of a controller) is running. |
 | \`/readyz\` of a director | A complete pass has succeeded since the start, and the director is not in maintenance. |
 | \`/readyz\` of a controller | All watched objects were read. Controllers that do not lead are ready, too. |
+| \`/readyz\` of a switch | HAProxy runs, and has had all routes once. No application can make it fail. |
 
 ## Labels
 

@@ -35,7 +35,7 @@ export function judgeAims(
         .filter(({ load }) => loads.includes(load))
         .map(({ ratio }) => ratio),
     );
-  const grid = schedulers.flatMap((scheduler): Aim[] => {
+  const grid = (cells.length === 0 ? [] : schedulers).flatMap((scheduler): Aim[] => {
     const isWrr = scheduler === 'wrr';
     return [
       { name: 'CPU limits known, 50 to 85 %', aim: 1.15, reached: worst(scheduler, known, usualLoads) },
@@ -50,7 +50,7 @@ export function judgeAims(
   const hard = hardships.flatMap(({ name, target, worst: byCase }) =>
     target === undefined
       ? []
-      : [{ name, scheduler: 'both', aim: target, reached: Math.max(...Object.values(byCase)) }],
+      : [{ name, scheduler: 'wrr, wlc', aim: target, reached: Math.max(...Object.values(byCase)) }],
   );
   const writes = cells
     .filter(({ contender }) => contender === known || contender === unknown)
@@ -63,17 +63,13 @@ export function judgeAims(
       aim: mostDeviation,
       reached: weightDeviation,
     }));
-  return [
-    ...grid,
-    ...hard,
-    {
-      name: 'writes a minute for 16 servers',
-      scheduler: 'both',
-      aim: mostWritesPerMinute,
-      reached: Math.max(...writes),
-    },
-    ...steady,
-  ];
+  const wrote = {
+    name: 'writes a minute for 16 servers',
+    scheduler: 'all',
+    aim: mostWritesPerMinute,
+    reached: Math.max(...writes),
+  };
+  return [...grid, ...hard, ...(writes.length === 0 ? [] : [wrote]), ...steady];
 }
 
 /** What is missed is said, not hidden. */

@@ -9,7 +9,12 @@ import { simulate } from './simulate.ts';
 import { formatTroubles, runTroubles } from './trouble-table.ts';
 import { formatGrid, formatHardships, formatSteadiness, formatWorst } from './table.ts';
 
+/** Parts that can be run alone. */
+export const weightsAspects = ['loads', 'hardships', 'troubles', 'steadiness'] as const;
+export type WeightsAspect = (typeof weightsAspects)[number];
+
 export interface WeightsOptions {
+  readonly aspects: readonly WeightsAspect[];
   /** A tenth of the time, one mix of servers. */
   readonly isQuick: boolean;
   readonly isJson: boolean;
@@ -20,20 +25,23 @@ export interface WeightsOptions {
 
 /**
  * Weights on a simulated pool: needs no lab. The first mix of servers is the one of the tables and the plot. Parameters
- * were compared on all six, so none of them is unseen.
+ * were compared on all of them, so none is unseen.
  */
-export function benchmarkWeights({ isQuick, isJson, plotFile, progress }: WeightsOptions): string {
-  const mixes = isQuick ? [1] : [1, 2, 3, 31, 32, 33];
+export function benchmarkWeights(options: WeightsOptions): string {
+  const { aspects, isQuick, isJson, plotFile, progress } = options;
+  const has = (aspect: WeightsAspect) => aspects.includes(aspect);
+  const mixes = !has('loads') ? [] : isQuick ? [1] : [1, 2, 31];
   const cells = mixes.flatMap((mix) => runGrid(mix, isQuick ? 300 : 900, progress));
   if (plotFile !== undefined) writeFileSync(plotFile, plotWeights(cells, tellStory()));
-  const hardships = isQuick
-    ? []
-    : listHardships().map((hardship) => {
-        progress(hardship.name);
-        return endure(hardship, [1, 2, 31, 32]);
-      });
-  const troubles = runTroubles(isQuick ? [1] : [1, 2, 3], progress);
-  const steadiness = isQuick ? [] : watchSteadiness(1);
+  const hardships =
+    isQuick || !has('hardships')
+      ? []
+      : listHardships().map((hardship) => {
+          progress(hardship.name);
+          return endure(hardship, [1, 2]);
+        });
+  const troubles = has('troubles') ? runTroubles(isQuick ? [1] : [1, 2], progress) : [];
+  const steadiness = isQuick || !has('steadiness') ? [] : watchSteadiness(1);
   // Five minutes are mostly start, for which no aim was set.
   const aims = isQuick ? [] : judgeAims(cells, hardships, steadiness);
   if (isJson)
@@ -43,10 +51,11 @@ export function benchmarkWeights({ isQuick, isJson, plotFile, progress }: Weight
       2,
     );
   return [
-    formatGrid(cells),
-    formatWorst(cells),
-    formatTroubles(troubles),
-    ...(isQuick ? [] : [formatHardships(hardships), formatSteadiness(steadiness), formatAims(aims)]),
+    ...(cells.length === 0 ? [] : [formatGrid(cells), formatWorst(cells)]),
+    ...(troubles.length === 0 ? [] : [formatTroubles(troubles)]),
+    ...(hardships.length === 0 ? [] : [formatHardships(hardships)]),
+    ...(steadiness.length === 0 ? [] : [formatSteadiness(steadiness)]),
+    ...(aims.length === 0 ? [] : [formatAims(aims)]),
   ].join('\n\n');
 }
 

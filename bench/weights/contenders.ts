@@ -1,6 +1,6 @@
 import { createWeightController, type WeightPolicy } from '../../src/weight/index.ts';
 import type { ModelledScheduler } from './scheduler-model.ts';
-import type { Contender, View } from './simulate.ts';
+import type { Contender, View, ViewedSample, ViewedServer } from './simulate.ts';
 
 /**
  * What the controller and static weights know of the servers. `Nothing`: the metric is the used part of each. `Cores`:
@@ -48,29 +48,51 @@ export function oracle(scheduler: ModelledScheduler): Contender {
   };
 }
 
+/** What a controller knows of a pool. */
+export interface Insight {
+  /** @default 'CpuLimits' */
+  readonly knowledge?: Knowledge;
+  /** What directors show of a server. @default the truth */
+  readonly showServer?: (server: ViewedServer) => ViewedServer;
+  /** What metrics show; undefined: nothing. @default the truth */
+  readonly showSample?: (sample: ViewedSample) => ViewedSample | undefined;
+  /** How often another controller takes over. @default never */
+  readonly restartSeconds?: number;
+}
+
 /** This project's controller, driven as the cluster drives it. */
 export function controlled(
   name: string,
   scheduler: ModelledScheduler,
   {
     policy,
-    knowledge,
-    periodSeconds = 1,
-    hasProbes = true,
-  }: { policy: WeightPolicy; knowledge: Knowledge; periodSeconds?: number; hasProbes?: boolean },
+    knowledge = 'CpuLimits',
+    showServer = (server) => server,
+    showSample = (sample) => sample,
+    restartSeconds = Infinity,
+  }: Insight & { readonly policy: WeightPolicy },
 ): Contender {
-  const controller = createWeightController({ scheduler, policy });
+  let controller = createWeightController({ scheduler, policy });
+  let startedMs = 0;
   let known = '';
   return {
     name,
     decide(view: View) {
-      const { servers, nowMs, samples } = view;
+      const { nowMs } = view;
+      const servers = view.servers.map(showServer);
+      const samples = view.samples.map(showSample).filter((sample) => sample !== undefined);
+      if (nowMs - startedMs >= restartSeconds * 1000) {
+        controller = createWeightController({ scheduler, policy });
+        startedMs = nowMs;
+        known = '';
+      }
       const names = servers.map(({ index }) => index).join();
       if (names !== known) {
         known = names;
         controller.observeRealServers(
-          servers.map(({ index, cores, joinedMs }) => ({
+          servers.map(({ index, cores, joinedMs, weight }) => ({
             name: String(index),
+            ...(weight > 0 ? { effectiveWeight: weight } : {}),
             ...(knowledge === 'CpuLimits' ? { cpuLimitCores: cores } : {}),
             ...(joinedMs === undefined ? {} : { servingSinceMs: joinedMs }),
           })),
@@ -83,7 +105,7 @@ export function controlled(
           atMs: nowMs,
           totalConnections,
           activeConnections,
-          ...(hasProbes ? { probeMs: probeSeconds * 1000 } : {}),
+          probeMs: probeSeconds * 1000,
         })),
       );
       controller.observeMetrics(
@@ -97,7 +119,6 @@ export function controlled(
             : { utilisation: cpuCores / (servers.find((server) => server.index === index)?.cores ?? 1) }),
         })),
       );
-      if (nowMs % (periodSeconds * 1000) !== 0) return new Map();
       const advice = controller.tick(nowMs);
       return new Map(
         [...advice.weights].map(([index, { effectiveWeight: weight }]) => [Number(index), weight]),

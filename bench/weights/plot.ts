@@ -31,7 +31,7 @@ export function plotWeights(cells: readonly Cell[], story: Story): string {
       parts.push(group(x, y, latencyPanel(`${scheduler}, ${distribution} service times`, own)));
     });
   });
-  const bottom = panel.top + 2 * (panel.height + panel.gapY);
+  const bottom = panel.top + schedulers.length * (panel.height + panel.gapY);
   parts.push(group(panel.left, bottom, storyPanel(story, 2 * panel.width + panel.gapX)));
   const height = bottom + panel.height + 60;
   return [

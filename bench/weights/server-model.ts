@@ -1,3 +1,5 @@
+import type { Departures } from './departures.ts';
+
 /**
  * A server that works on all of its requests at once (processor sharing), each on one core at most.
  *
@@ -5,6 +7,8 @@
  * request that needs `work` is done when the clock has moved by as much. The heap is ordered by that.
  */
 export class ServerModel {
+  /** Its place in the pool. */
+  readonly index: number;
   /** Cores that it can use. */
   readonly limit: number;
   /** How fast one core is; what slows it down also makes it use more CPU per request. */
@@ -25,7 +29,6 @@ export class ServerModel {
   cpuSeconds = 0;
   /** Used and offered capacity since the start, in work per second. */
   workDone = 0;
-  departsAt = Infinity;
 
   #now = 0;
   #clock = 0;
@@ -34,7 +37,15 @@ export class ServerModel {
   /** Requests that follow on the same connection. */
   #left = new Float64Array(64);
 
-  constructor(limit: number, speed: number) {
+  readonly #departures: Departures;
+
+  constructor(
+    index: number,
+    { limit, speed }: { readonly limit: number; readonly speed: number },
+    departures: Departures,
+  ) {
+    this.index = index;
+    this.#departures = departures;
     this.limit = limit;
     this.speed = speed;
   }
@@ -62,8 +73,8 @@ export class ServerModel {
   }
 
   /** @returns when the request that is done had come, and how many follow on its connection */
-  depart(): readonly [start: number, left: number] {
-    this.advance(this.departsAt);
+  depart(now: number): readonly [start: number, left: number] {
+    this.advance(now);
     const start = this.#starts[0] ?? 0;
     const left = this.#left[0] ?? 0;
     this.#clock = Math.max(this.#clock, this.#ends[0] ?? 0);
@@ -81,11 +92,11 @@ export class ServerModel {
   /** Call after every change of the speed. */
   schedule(): void {
     if (this.active === 0) {
-      this.departsAt = Infinity;
+      this.#departures.set(this.index, Infinity);
       return;
     }
     const rate = Math.min(1, (this.limit * (1 - this.stolen)) / this.active) * this.speed;
-    this.departsAt = this.#now + ((this.#ends[0] ?? 0) - this.#clock) / rate;
+    this.#departures.set(this.index, this.#now + ((this.#ends[0] ?? 0) - this.#clock) / rate);
   }
 
   #push(end: number, start: number, follow: number): void {

@@ -1,4 +1,5 @@
 import { Agenda } from './agenda.ts';
+import { Departures } from './departures.ts';
 import { Latencies } from './latencies.ts';
 import { createBoundedPareto, createRandom, exponential, normal } from './random.ts';
 import type { Random } from './random.ts';
@@ -61,6 +62,7 @@ export function simulate(scenario: Scenario, contender: Contender): Outcome {
 class Simulation {
   readonly #scenario: Scenario;
   readonly #contender: Contender;
+  readonly #departures: Departures;
   readonly #servers: ServerModel[];
   readonly #latencies = new Latencies();
   readonly #scheduler;
@@ -84,8 +86,10 @@ class Simulation {
   constructor(scenario: Scenario, contender: Contender) {
     this.#scenario = scenario;
     this.#contender = contender;
+    this.#departures = new Departures(scenario.pool.length);
     this.#servers = scenario.pool.map(
-      ({ cores, speed, threads = cores }) => new ServerModel(Math.min(cores, threads), speed),
+      ({ cores, speed, threads = cores }, index) =>
+        new ServerModel(index, { limit: Math.min(cores, threads), speed }, this.#departures),
     );
     this.#probeSeconds = scenario.pool.map(() => 0);
     this.#scheduler = createSchedulerModel(scenario.scheduler);
@@ -136,10 +140,10 @@ class Simulation {
     const rate = (load * part * capacity) / (requestSeconds * (keepAlive?.requests ?? 1));
     let arrival = from + exponential(this.#arrivalRandom) / rate;
     for (;;) {
-      let first: ServerModel | undefined;
-      let at = Math.min(arrival, this.#agenda.nextAt, to);
-      for (const server of this.#servers) if (server.departsAt < at) [first, at] = [server, server.departsAt];
-      if (first !== undefined) this.#answer(first, at);
+      const at = Math.min(arrival, this.#agenda.nextAt, to);
+      const answersAt = this.#departures.firstAt;
+      const first = this.#servers[this.#departures.first];
+      if (answersAt < at && first !== undefined) this.#answer(first, answersAt);
       else if (at === to) return;
       else if (at === arrival) {
         this.#connect(arrival);
@@ -172,8 +176,8 @@ class Simulation {
 
   #answer(server: ServerModel, now: number): void {
     const { keepAlive, warmUpSeconds } = this.#scenario;
-    const [start, left] = server.depart();
-    const { waitSeconds = 0 } = this.#scenario.pool[this.#servers.indexOf(server)] ?? {};
+    const [start, left] = server.depart(now);
+    const { waitSeconds = 0 } = this.#scenario.pool[server.index] ?? {};
     const waits = waitSeconds === 0 ? 0 : exponential(this.#clientRandom) * waitSeconds;
     if (start >= warmUpSeconds) this.#latencies.add(now + waits - start);
     if (keepAlive === undefined && waits === 0) return this.#close(server, now);
@@ -192,7 +196,7 @@ class Simulation {
   #close(server: ServerModel, now: number): void {
     server.open--;
     server.inactive++;
-    const closed = this.#closed[this.#servers.indexOf(server)];
+    const closed = this.#closed[server.index];
     const second = Math.floor(now);
     if (closed !== undefined) closed[second] = (closed[second] ?? 0) + 1;
   }
@@ -269,7 +273,7 @@ class Simulation {
       for (const [index, server] of this.#servers.entries()) this.#shownTotals[index] = server.total;
     const weights = this.#contender.decide({ nowMs: now * 1000, servers: this.#view(), samples });
     const changed = this.#entries.filter((entry) => {
-      const weight = weights.get(this.#servers.indexOf(entry.server));
+      const weight = weights.get(entry.server.index);
       if (weight === undefined || weight === entry.weight) return false;
       entry.weight = weight;
       return true;
@@ -281,7 +285,7 @@ class Simulation {
 
   #view(): ViewedServer[] {
     return this.#entries.map(({ server, weight }) => {
-      const index = this.#servers.indexOf(server);
+      const index = server.index;
       const { cores = 1, joinsAt } = this.#scenario.pool[index] ?? {};
       return {
         index,
@@ -301,7 +305,7 @@ class Simulation {
       this.#servers.map((server) => this.#entries.find((entry) => entry.server === server)?.weight ?? 0),
     );
     for (const server of this.#servers) server.advance(now);
-    const joined = this.#entries.map(({ server }) => this.#servers.indexOf(server));
+    const joined = this.#entries.map(({ server }) => server.index);
     if (now >= this.#scenario.warmUpSeconds)
       this.#utilisations.push(
         joined.map((index) => {

@@ -26,7 +26,7 @@ export function runTroubles(seeds: readonly number[], progress: (line: string) =
         const scenario = scenarioOf(trouble, scheduler, seed);
         const { knowledge = 'CpuLimits' } = trouble;
         const follow = (type: 'CapacityEstimate' | 'InFlight') =>
-          simulate(scenario, controlled(type, scheduler, { policy: { type }, knowledge }));
+          simulate(scenario, controlled(type, scheduler, { ...trouble, policy: { type } }));
         const computed = follow('CapacityEstimate');
         return {
           name: trouble.name,

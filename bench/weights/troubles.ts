@@ -1,17 +1,13 @@
-import type { Knowledge } from './contenders.ts';
+import type { Insight } from './contenders.ts';
 import { createPool } from './pools.ts';
 import { usualMetrics } from './scenario.ts';
 import type { PoolEvent, PoolServer, Scenario } from './scenario.ts';
 import type { ModelledScheduler } from './scheduler-model.ts';
 
 /** An ordinary situation in which weights that follow the load can do harm. */
-export interface Trouble {
+export interface Trouble extends Insight {
   readonly name: string;
   readonly scenario: Partial<Scenario> & Pick<Scenario, 'pool' | 'load'>;
-  /** @default 'CpuLimits' */
-  readonly knowledge?: Knowledge;
-  /** @default all */
-  readonly schedulers?: readonly ModelledScheduler[];
 }
 
 const browsers = { requests: 10, pauseSeconds: 2, idleSeconds: 75 };
@@ -158,6 +154,15 @@ export const troubles: readonly Trouble[] = [
     },
   },
   {
+    name: 'requests of 2 ms, and half of the servers 3 ms further away',
+    scenario: {
+      pool: alike(6).map((one, at) => (at % 2 === 0 ? one : { ...one, waitSeconds: 0.003 })),
+      load: 0.85,
+      requestSeconds: 0.002,
+      seconds: 300,
+    },
+  },
+  {
     name: 'requests that hardly work and wait for others',
     scenario: { pool: alike(8, { waitSeconds: 1 }), load: 0.6, requestSeconds: 0.02 },
   },
@@ -251,6 +256,44 @@ export const troubles: readonly Trouble[] = [
       warmUpSeconds: untilMeasured,
       events: [on(2, 'Steal', 0.5), on(3, 'Steal', 0.5), on(4, 'Steal', 0.25), on(5, 'Steal', 0.25)],
     },
+  },
+  {
+    name: 'another controller leads every two minutes',
+    restartSeconds: 120,
+    scenario: { pool: createPool(6, 8), load: 0.75 },
+  },
+  {
+    name: 'connections kept open, and another controller leads every two minutes',
+    restartSeconds: 120,
+    scenario: { pool: createPool(6, 8), load: 0.6, keepAlive: browsers },
+  },
+  {
+    name: 'a health check that is slow for reasons of its own',
+    showServer: (server) =>
+      server.index === 3 ? { ...server, probeSeconds: server.probeSeconds + 0.3 } : server,
+    scenario: { pool: alike(8), load: 0.7 },
+  },
+  {
+    name: 'half of the pods never have metrics',
+    showSample: (sample) => (sample.index % 2 === 0 ? sample : undefined),
+    scenario: { pool: createPool(7, 8), load: 0.75 },
+  },
+  {
+    name: 'counters of directors that start over',
+    showServer: (server) => ({ ...server, totalConnections: server.totalConnections % 3000 }),
+    scenario: { pool: createPool(11, 8), load: 0.75 },
+  },
+  {
+    name: 'one large server and three small ones',
+    scenario: { pool: [16, 1, 1, 1].map((cores) => ({ cores, speed: 1 })), load: 0.7 },
+  },
+  {
+    name: 'limits of a fifth of a core',
+    scenario: { pool: createPool(9, 10).map((one) => ({ ...one, cores: one.cores / 5 })), load: 0.5 },
+  },
+  {
+    name: 'requests that wait 20 s for news',
+    scenario: { pool: createPool(10, 6).map((one) => ({ ...one, waitSeconds: 20 })), load: 0.6 },
   },
   { name: 'a thousand servers', scenario: { pool: alike(1000), load: 0.5, requestSeconds: 4, seconds: 300 } },
   { name: 'one server', scenario: { pool: alike(1), load: 0.5 } },

@@ -153,9 +153,28 @@ director:
   # More flags.
   extraArgs: []
 
-switch:
-  # Serves HTTP listeners of Gateways by HAProxy (docs/switches.md).
+nodeTunnel:
+  # Sets up nodes beyond a router, for Services with the annotation "forwarding: TUN" (docs/services.md).
   enabled: false
+  # Networks of the directors: [192.0.2.0/24]. Tunnels from elsewhere are refused, so name all nodes if the pod network uses IPIP.
+  # Empty: any host may send packets into the tunnel.
+  directors: []
+  # Largest packet that the network carries from directors to nodes. 0: that of the interfaces of the node, and at most 1500.
+  mtu: 0
+  # Nodes that have pods of such Services.
+  nodeSelector: { kubernetes.io/os: linux }
+  # Taints that it tolerates.
+  tolerations: [{ operator: Exists }]
+  # Of each node.
+  resources:
+    requests: { cpu: 10m, memory: 64Mi }
+    limits: { memory: 256Mi }
+
+switch:
+  # Serves HTTP and HTTPS listeners of Gateways by HAProxy (docs/switches.md).
+  enabled: false
+  # Namespaces where switches may read Secrets by name, for the certificates of HTTPS.
+  certificateNamespaces: []
   # Pods that share the clients.
   replicas: 2
   serviceAccount:
@@ -167,7 +186,7 @@ switch:
   logLevel: info
   # json for machines, text for people.
   logFormat: json
-  # Port of /healthz and /readyz.
+  # Port of /metrics, /healthz and /readyz, by TLS.
   port: 9442
   # Connections of all clients to one pod. More wait. Each can take 32 kB of memory.
   maxConnections: 20000

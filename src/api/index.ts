@@ -69,8 +69,11 @@ export type {
 } from './real-server/real-server-slice.ts';
 export { gatewayApiVersion } from './gateway/gateway.ts';
 export type { GatewayListener, GatewayResource } from './gateway/gateway.ts';
+export { readAuthorities } from './secret/certificate.ts';
 export type { Certificate } from './secret/certificate.ts';
+export type { ConfigMapResource } from './secret/config-map.ts';
 export type { SecretResource } from './secret/secret.ts';
+export { inWordsOfHttp } from './http-route/grpc-route.ts';
 export type {
   HttpPathChange,
   HttpRouteBackend,
@@ -79,7 +82,10 @@ export type {
   HttpRouteParent,
   HttpRouteResource,
   HttpRouteRule,
+  RequestRoute,
 } from './http-route/http-route.ts';
+export type { TlsRouteResource } from './tls-route/tls-route.ts';
+export type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';
 export type { BalancingPolicyResource } from './balancing-policy/balancing-policy.ts';
 export { matchesLabels } from './schema/label-selector.ts';
 export type { LabelSelector } from './schema/label-selector.ts';

@@ -11,6 +11,8 @@ import { describeValue } from './schema/describe-value.ts';
 import { directorRules, directorSpecSchema } from './director/director.ts';
 import type { DirectorResource } from './director/director.ts';
 import { httpRouteRules } from './http-route/http-route-rules.ts';
+import { grpcRouteSpecSchema, inWordsOfHttp } from './http-route/grpc-route.ts';
+import type { GrpcRouteResource } from './http-route/grpc-route.ts';
 import { httpRouteSpecSchema } from './http-route/http-route.ts';
 import type { HttpRouteResource } from './http-route/http-route.ts';
 import { gatewayApiVersion, gatewayRules, gatewaySpecSchema } from './gateway/gateway.ts';
@@ -25,6 +27,11 @@ import {
   selectMetadata,
 } from './schema/metadata.ts';
 import { nearestWord } from './schema/nearest-word.ts';
+import {
+  backendTlsPolicyRules,
+  backendTlsPolicySpecSchema,
+} from './backend-tls-policy/backend-tls-policy.ts';
+import type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';
 import type { ObjectRef } from './schema/object-ref.ts';
 import type { ObjectRule, ResourceProblem } from './schema/problem.ts';
 import { realServerRules } from './real-server/real-server-rules.ts';
@@ -33,8 +40,12 @@ import { realServerSliceSpecSchema } from './real-server/real-server-slice.ts';
 import type { RealServerSliceResource } from './real-server/real-server-slice.ts';
 import { realServerSpecSchema } from './real-server/real-server.ts';
 import type { RealServerResource } from './real-server/real-server.ts';
+import { parseConfigMap } from './secret/config-map.ts';
+import type { ConfigMapResource } from './secret/config-map.ts';
 import { parseSecret } from './secret/secret.ts';
 import type { SecretResource } from './secret/secret.ts';
+import { tlsRouteSpecSchema } from './tls-route/tls-route.ts';
+import type { TlsRouteResource } from './tls-route/tls-route.ts';
 import { virtualAddressSpecSchema } from './virtual-address/virtual-address.ts';
 import type { VirtualAddressResource } from './virtual-address/virtual-address.ts';
 import { virtualServiceRules } from './virtual-service/virtual-service-rules.ts';
@@ -50,7 +61,11 @@ export type Resource =
   | DirectorResource
   | BalancingPolicyResource
   | HttpRouteResource
+  | GrpcRouteResource
+  | TlsRouteResource
+  | BackendTlsPolicyResource
   | GatewayResource
+  | ConfigMapResource
   | SecretResource;
 
 export type ResourceResult =
@@ -72,7 +87,16 @@ export const resourceKinds = [
   'BalancingPolicy',
 ] as const;
 /** Kinds of others that a switch reads, with the version of each. */
-const switchKinds = { HTTPRoute: gatewayApiVersion, Gateway: gatewayApiVersion, Secret: 'v1' } as const;
+const switchKinds = {
+  HTTPRoute: gatewayApiVersion,
+  GRPCRoute: gatewayApiVersion,
+  TLSRoute: gatewayApiVersion,
+  BackendTLSPolicy: gatewayApiVersion,
+  Gateway: gatewayApiVersion,
+  ConfigMap: 'v1',
+  Secret: 'v1',
+} as const;
+const switchKindNames = Object.keys(switchKinds) as readonly (keyof typeof switchKinds)[];
 export type ResourceKind = (typeof resourceKinds)[number] | keyof typeof switchKinds;
 
 /** Those that only the operator writes are not proposed to people. */
@@ -105,6 +129,19 @@ const httpRouteSchema = envelope(
   'HTTPRoute',
   namespacedMetadataSchema,
   httpRouteSpecSchema,
+  gatewayApiVersion,
+);
+const grpcRouteSchema = envelope(
+  'GRPCRoute',
+  namespacedMetadataSchema,
+  grpcRouteSpecSchema,
+  gatewayApiVersion,
+);
+const tlsRouteSchema = envelope('TLSRoute', namespacedMetadataSchema, tlsRouteSpecSchema, gatewayApiVersion);
+const backendTlsPolicySchema = envelope(
+  'BackendTLSPolicy',
+  namespacedMetadataSchema,
+  backendTlsPolicySpecSchema,
   gatewayApiVersion,
 );
 const gatewaySchema = envelope('Gateway', namespacedMetadataSchema, gatewaySpecSchema, gatewayApiVersion);
@@ -157,11 +194,34 @@ export function parseResource(value: unknown, options?: ParseOptions): ResourceR
         ? { ok: true, resource: { ...namespaced(kind, parsed.value), apiVersion: gatewayApiVersion } }
         : refuse(parsed.problems);
     }
+    case 'GRPCRoute': {
+      const parsed = parseKind(grpcRouteSchema, [], value, options);
+      if (!parsed.ok) return refuse(parsed.problems);
+      const resource = { ...namespaced(kind, parsed.value), apiVersion: gatewayApiVersion } as const;
+      const problems = checkRules(httpRouteRules, inWordsOfHttp(resource).spec);
+      return problems.length === 0 ? { ok: true, resource } : refuse(problems);
+    }
+    case 'TLSRoute': {
+      const parsed = parseKind(tlsRouteSchema, [], value, options);
+      return parsed.ok
+        ? { ok: true, resource: { ...namespaced(kind, parsed.value), apiVersion: gatewayApiVersion } }
+        : refuse(parsed.problems);
+    }
+    case 'BackendTLSPolicy': {
+      const parsed = parseKind(backendTlsPolicySchema, backendTlsPolicyRules, value, options);
+      return parsed.ok
+        ? { ok: true, resource: { ...namespaced(kind, parsed.value), apiVersion: gatewayApiVersion } }
+        : refuse(parsed.problems);
+    }
     case 'Gateway': {
       const parsed = parseKind(gatewaySchema, gatewayRules, value, options);
       return parsed.ok
         ? { ok: true, resource: { ...namespaced(kind, parsed.value), apiVersion: gatewayApiVersion } }
         : refuse(parsed.problems);
+    }
+    case 'ConfigMap': {
+      const parsed = parseConfigMap(value, options);
+      return parsed.ok ? { ok: true, resource: parsed.value } : refuse(parsed.problems);
     }
     case 'Secret': {
       const parsed = parseSecret(value, options);
@@ -185,7 +245,8 @@ export function isResourceList(value: unknown): value is { readonly items: reado
   if (!isRecord(value) || !Array.isArray(value['items'])) return false;
   const { apiVersion: version, kind } = value;
   if (version === 'v1') return kind === 'List';
-  if (version === gatewayApiVersion) return kind === 'HTTPRouteList' || kind === 'GatewayList';
+  if (version === gatewayApiVersion)
+    return switchKindNames.some((known) => switchKinds[known] === version && kind === `${known}List`);
   return version === apiVersion && resourceKinds.some((known) => kind === `${known}List`);
 }
 
@@ -269,7 +330,7 @@ function readKind(value: unknown): ResourceKind | ResourceProblem {
   if (typeof kind !== 'string') {
     return problem(['kind'], `is required: one of ${writtenKinds}`, 'MissingField');
   }
-  const switchKind = (['HTTPRoute', 'Gateway', 'Secret'] as const).find((known) => known === kind);
+  const switchKind = switchKindNames.find((known) => known === kind);
   if (switchKind !== undefined && !version.startsWith(`${apiGroup}/`)) {
     const wanted = switchKinds[switchKind];
     if (version === wanted) return switchKind;

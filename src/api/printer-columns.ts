@@ -243,6 +243,14 @@ export const directorColumns: readonly PrinterColumn[] = [
     priority: 1,
   },
   {
+    name: 'Shared-Connections',
+    type: 'integer',
+    description:
+      'Open connections to shared virtual addresses that it knows. They end with a director that alone knows them.',
+    jsonPath: '.status.sharedConnections',
+    priority: 1,
+  },
+  {
     name: 'Version',
     type: 'string',
     description: 'Version of lvs-operator that runs there.',

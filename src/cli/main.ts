@@ -1,9 +1,20 @@
-import { isMainThread } from 'node:worker_threads';
+import './process/small-heap.ts';
+import { runCommandLine } from './run.ts';
 
-// In the bundle, the prober thread starts with this file, too. It loads only its own folder.
-if (isMainThread) {
-  const { runProcess } = await import('./run-process.ts');
-  await runProcess();
-} else {
-  await import('../health/index.ts');
+/** The only place that uses the global `process`; other code gets what it needs as arguments. */
+async function runProcess(): Promise<void> {
+  // A closed pipe ("| head", or a log collector that ended) must not end the process.
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE') throw error;
+    });
+  }
+  process.exitCode = await runCommandLine(process.argv.slice(2), {
+    out: (text) => process.stdout.write(text),
+    err: (text) => process.stderr.write(text),
+    env: process.env,
+    isTerminal: process.stdout.isTTY === true,
+  });
 }
+
+await runProcess();

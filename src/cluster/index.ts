@@ -6,25 +6,41 @@
  * nothing), that our own kinds are read by the rules of `api`, and that a store of ten thousand objects is small.
  * Refuses to decide anything: that is for `plan`, `controller` and `director`.
  */
-export { apiServerSlices, parseApiServerSlice } from './api-server-slice.ts';
-export type { ApiServerSliceRecord } from './api-server-slice.ts';
+export { apiServerSlices, parseApiServerSlice } from './core/api-server-slice.ts';
+export type { ApiServerSliceRecord } from './core/api-server-slice.ts';
+export { parseBackendTlsPolicy } from './gateway-api/backend-tls-policy.ts';
+export type {
+  AuthorityRef,
+  BackendTlsPolicyRecord,
+  PolicyAncestor,
+  TlsTarget,
+} from './gateway-api/backend-tls-policy.ts';
+export {
+  authoritiesName,
+  certificateReportName,
+  certificateReports,
+  formatCertificateReport,
+  listenerName,
+  parseCertificateReport,
+} from './gateway-api/certificate-report.ts';
+export type { CertificateReport } from './gateway-api/certificate-report.ts';
 export { countAnswers, observeWork, provideQueueMetrics, provideWatchMetrics } from './cluster-metrics.ts';
 export type { ClusterMetrics } from './cluster-metrics.ts';
-export { computeClusterFacts } from './cluster-facts.ts';
-export type { ClusterFacts, ClusterFactsInput } from './cluster-facts.ts';
+export { computeClusterFacts } from './core/cluster-facts.ts';
+export type { ClusterFacts, ClusterFactsInput } from './core/cluster-facts.ts';
 export { connectCluster } from './connection.ts';
 export type { ClusterConnection, ConnectClusterOptions } from './connection.ts';
-export { directorPods, parseDirectorPod } from './director-pod.ts';
-export type { DirectorPodRecord, DirectorPodTrouble } from './director-pod.ts';
-export { endpointSliceIndexes, parseEndpointSlice } from './endpoint-slice.ts';
+export { directorPods, parseDirectorPod } from './core/director-pod.ts';
+export type { DirectorPodRecord, DirectorPodTrouble } from './core/director-pod.ts';
+export { endpointSliceIndexes, parseEndpointSlice } from './core/endpoint-slice.ts';
 export type {
   EndpointPort,
   EndpointRecord,
   EndpointSliceIndex,
   EndpointSliceRecord,
   EndpointTarget,
-} from './endpoint-slice.ts';
-export { parseGateway, parseGatewayClass } from './gateway.ts';
+} from './core/endpoint-slice.ts';
+export { parseGateway, parseGatewayClass } from './gateway-api/gateway.ts';
 export type {
   AllowedNamespaces,
   GatewayAddress,
@@ -33,38 +49,48 @@ export type {
   GatewayObject,
   GatewayRecord,
   GatewayStatus,
+  GatewayTls,
   ListenerStatus,
+  ListenerTls,
   ParametersRef,
   RouteKind,
-} from './gateway.ts';
-export { layer4RouteParser, parseBackendRef, parseGatewayRoute } from './gateway-route.ts';
-export type { BackendRef, GatewayRoute, Layer4Route, ParentRef, RouteParent } from './gateway-route.ts';
-export { parseHttpRoute } from './http-route.ts';
-export type { HttpRoute, HttpRouteRuleRecord } from './http-route.ts';
-export { readNetworks } from './networks.ts';
-export { parseNamespace } from './namespace.ts';
-export type { NamespaceRecord } from './namespace.ts';
-export { directorLabel, drainAnnotation, isDirectorNode, parseNode } from './node.ts';
-export type { NodeRecord } from './node.ts';
+} from './gateway-api/gateway.ts';
+export { layer4RouteParser, parseBackendRef, parseGatewayRoute } from './gateway-api/gateway-route.ts';
+export type {
+  BackendRef,
+  GatewayRoute,
+  Layer4Route,
+  ParentRef,
+  RouteParent,
+} from './gateway-api/gateway-route.ts';
+export { parseGrpcRoute, parseHttpRoute } from './gateway-api/http-route.ts';
+export type { HttpRoute, HttpRouteRuleRecord } from './gateway-api/http-route.ts';
+export { readNetworks } from './core/networks.ts';
+export { parseNamespace } from './core/namespace.ts';
+export type { NamespaceRecord } from './core/namespace.ts';
+export { directorLabel, drainAnnotation, isDirectorNode, parseNode } from './core/node.ts';
+export type { NodeRecord } from './core/node.ts';
 export { isOwnerOf } from './owner.ts';
-export { labelIndexValue, livePods, podIndexes, podParser } from './pod.ts';
-export type { PodIndex, PodPhase, PodRecord } from './pod.ts';
-export type { PodResources } from './pod-resources.ts';
-export { parseQuantity } from './quantity.ts';
+export { labelIndexValue, livePods, podIndexes, podParser } from './core/pod.ts';
+export type { PodIndex, PodPhase, PodRecord } from './core/pod.ts';
+export type { PodResources } from './core/pod-resources.ts';
+export { parseQuantity } from './core/quantity.ts';
 export { parserOf } from './own-kinds.ts';
 export type { ResourceOf } from './own-kinds.ts';
 export { fieldsOf, listOf } from './read-fields.ts';
 export type { Fields } from './read-fields.ts';
-export { mayRefer, parseReferenceGrant } from './reference-grant.ts';
-export type { ReferenceGrantRecord, ReferredObject, ReferringKind } from './reference-grant.ts';
+export { mayRefer, parseReferenceGrant } from './gateway-api/reference-grant.ts';
+export type { ReferenceGrantRecord, ReferredObject, ReferringKind } from './gateway-api/reference-grant.ts';
 export {
   addressPoolType,
+  backendTlsPolicyType,
   balancingPolicyType,
   configMapType,
   directorType,
   endpointSliceType,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   namespaceType,
   nodeType,
@@ -77,16 +103,17 @@ export {
   serviceCidrType,
   serviceType,
   tcpRouteType,
+  tlsRouteType,
   udpRouteType,
   virtualAddressType,
   virtualServiceType,
 } from './resource-types.ts';
-export { parseServiceCidr } from './service-cidr.ts';
-export type { ServiceCidrRecord } from './service-cidr.ts';
-export { acceptedCondition, loadBalancerServices, parseService } from './service.ts';
-export type { IngressRecord, ServicePort, ServiceRecord } from './service.ts';
-export { parseServicePorts } from './service-ports.ts';
-export type { ServicePortsRecord } from './service-ports.ts';
+export { parseServiceCidr } from './core/service-cidr.ts';
+export type { ServiceCidrRecord } from './core/service-cidr.ts';
+export { acceptedCondition, loadBalancerServices, parseService } from './core/service.ts';
+export type { IngressRecord, ServicePort, ServiceRecord } from './core/service.ts';
+export { parseServicePorts } from './core/service-ports.ts';
+export type { ServicePortsRecord } from './core/service-ports.ts';
 export {
   gatewayAnnotation,
   parseSwitchService,
@@ -94,7 +121,9 @@ export {
   switchPodLabels,
   switchServiceLabels,
   switchServices,
-} from './switch-service.ts';
-export type { SwitchPort, SwitchServiceRecord } from './switch-service.ts';
+} from './core/switch-service.ts';
+export type { SwitchPort, SwitchServiceRecord } from './core/switch-service.ts';
+export { parseTlsRoute } from './gateway-api/tls-route.ts';
+export type { TlsRoute } from './gateway-api/tls-route.ts';
 export { watchKind } from './watch-kind.ts';
 export type { WatchedKind, WatchKindOptions } from './watch-kind.ts';

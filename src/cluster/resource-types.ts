@@ -31,8 +31,11 @@ export const serviceCidrType = builtInType('networking.k8s.io', 'v1', 'ServiceCI
 export const gatewayClassType = gatewayApiType('GatewayClass', 'gatewayclasses', false);
 export const gatewayType = gatewayApiType('Gateway', 'gateways', true);
 export const httpRouteType = gatewayApiType('HTTPRoute', 'httproutes', true);
+export const grpcRouteType = gatewayApiType('GRPCRoute', 'grpcroutes', true);
 export const tcpRouteType = gatewayApiType('TCPRoute', 'tcproutes', true);
+export const tlsRouteType = gatewayApiType('TLSRoute', 'tlsroutes', true);
 export const udpRouteType = gatewayApiType('UDPRoute', 'udproutes', true);
+export const backendTlsPolicyType = gatewayApiType('BackendTLSPolicy', 'backendtlspolicies', true);
 export const referenceGrantType = gatewayApiType('ReferenceGrant', 'referencegrants', true);
 
 /** Served by metrics-server or an adapter, if any; it can be got and listed, and not watched. */

@@ -1,6 +1,8 @@
 import {
+  backendTlsPolicyType,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   tcpRouteType,
   udpRouteType,
@@ -15,18 +17,29 @@ import { WorkSession } from './work-session.ts';
 import type { WorkSessionOptions } from './work-session.ts';
 
 /** The work on Gateways, their classes and their routes. */
-export function gatewaySession(options: WorkSessionOptions & GatewayReconcilerOptions): WorkSession {
-  const reconciler = new GatewayReconciler(options);
-  return new WorkSession(options, {
+export function gatewaySession(
+  options: WorkSessionOptions & Omit<GatewayReconcilerOptions, 'ask'>,
+): WorkSession {
+  const reconciler = new GatewayReconciler({ ...options, ask: (key) => session.queue.add(key) });
+  const session = new WorkSession(options, {
     name: 'gateways',
     reconcile: (key, signal) => reconciler.reconcile(key, signal),
     follow: (enqueue) => followGateways(options.kinds, enqueue),
     find: (key) => findObject(options.kinds, key),
   });
+  return session;
 }
 
 function findObject(
-  { gatewayClasses, gateways, tcpRoutes, udpRoutes, httpRoutes }: ControllerKinds,
+  {
+    gatewayClasses,
+    gateways,
+    tcpRoutes,
+    udpRoutes,
+    httpRoutes,
+    grpcRoutes,
+    backendTlsPolicies,
+  }: ControllerKinds,
   key: string,
 ): ObjectReference | undefined {
   const space = key.indexOf(' ');
@@ -37,6 +50,8 @@ function findObject(
     [tcpRouteType, tcpRoutes.store],
     [udpRouteType, udpRoutes.store],
     [httpRouteType, httpRoutes?.store],
+    [grpcRouteType, grpcRoutes?.store],
+    [backendTlsPolicyType, backendTlsPolicies?.store],
   ] as const;
   const [type, store] = kinds.find(([{ kind }]) => kind === key.slice(0, space)) ?? [];
   const entry = store?.entry(name);

@@ -1,5 +1,4 @@
 import { addressOfName, virtualAddressName, virtualServiceKeyOf } from '../api/index.ts';
-import { isEqualJson } from '../base/index.ts';
 import type { Clock, IpAddress, Logger, Timers } from '../base/index.ts';
 import { observeWork } from '../cluster/index.ts';
 import type { WatchedKind } from '../cluster/index.ts';
@@ -12,6 +11,7 @@ import type { ControllerMetrics } from './all-metrics.ts';
 import { relist, whenKindsSynced } from './stores/controller-stores.ts';
 import type { ControllerKinds, UnreadableKinds } from './stores/controller-stores.ts';
 import { changedRealServers } from './changed-real-servers.ts';
+import { ChangedStatuses } from './changed-statuses.ts';
 import { decide } from './decide.ts';
 import type { Decisions } from './decide.ts';
 import { AbsenceReports } from './directors/absence-reports.ts';
@@ -91,6 +91,7 @@ export class LeaderSession {
   readonly #weights: WeightLoop;
   readonly #timer: DecisionTimer;
   readonly #policies = new EndpointPolicies();
+  readonly #changedStatuses: ChangedStatuses;
   /** By the name of a VirtualAddress. Its holders say so. */
   readonly #recordRefusals = new WriteRefusals((name) => {
     const ip = addressOfName(name);
@@ -107,12 +108,11 @@ export class LeaderSession {
   #view: ViewBuilder | undefined;
   #decisions: Decisions | undefined;
   #unfollow: () => void = () => {};
-  /** The stored entries of the last decision. If another client has written a status since, it is checked again. */
-  #judged = new Map<string, unknown>();
 
   constructor(options: LeaderSessionOptions) {
     const { kinds, unreadable, client, statusWriter, recorder, clock, timers, logger } = options;
     this.#options = options;
+    this.#changedStatuses = new ChangedStatuses(kinds);
     this.#failures = new FailureReports({
       logger,
       recorder,
@@ -328,42 +328,13 @@ export class LeaderSession {
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
     recordAddressChanges(this.#options.recorder, view, { last, next });
     for (const ip of next.state.unstored) this.#queue.add(`VirtualAddress ${virtualAddressName(ip)}`);
-    this.#enqueueStatuses(view, last, next);
+    for (const key of this.#changedStatuses.list(view, last, next)) this.#queue.add(key);
     this.#enqueueRealServers(view, last, next);
     for (const director of this.#options.kinds.directors.store.values())
       if (this.#garbage.isSuspect(director)) this.#queue.add(`Director ${director.metadata.name}`);
     if (next.wakeAtMs !== undefined) this.#timer.wake(Math.max(next.wakeAtMs - nowMs, 0));
     metrics?.count('lvs_controller_decisions_total', {});
     metrics?.observe('lvs_controller_decision_duration_seconds', {}, (clock.monotonicMs() - beganMs) / 1000);
-  }
-
-  /** Adds the objects with a new decision, and those that another client has written meanwhile. */
-  #enqueueStatuses(view: ClusterView, last: Decisions | undefined, next: Decisions): void {
-    const judged = new Map<string, unknown>();
-    const judge = (key: string, entry: unknown, before: unknown, now: unknown): void => {
-      judged.set(key, entry);
-      if (this.#judged.get(key) !== entry || !isEqualJson(before, now)) this.#queue.add(key);
-    };
-    const { virtualServices, addressPools } = this.#options.kinds;
-    // The newest version cannot be parsed, so its status has to say that.
-    for (const [key, problem] of virtualServices.store.malformed)
-      judge(`VirtualService ${key}`, problem, undefined, undefined);
-    for (const [key, problem] of addressPools.store.malformed)
-      judge(`AddressPool ${key}`, problem, undefined, undefined);
-    for (const { entry } of view.virtualServices) {
-      const { key } = entry;
-      if (virtualServices.store.malformed.has(key)) continue;
-      const before = last?.virtualServices.get(key);
-      const now = next.virtualServices.get(key);
-      judge(`VirtualService ${key}`, entry, before, now);
-    }
-    for (const { entry } of view.addressPools) {
-      const { key } = entry;
-      if (addressPools.store.malformed.has(key)) continue;
-      judge(`AddressPool ${key}`, entry, last?.addressPools.get(key), next.addressPools.get(key));
-    }
-    for (const key of this.#judged.keys()) if (!judged.has(key)) this.#queue.add(key);
-    this.#judged = judged;
   }
 
   /** Adds all objects that an uninstall changes when it begins or ends. VirtualServices are added anyway. */

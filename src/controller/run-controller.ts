@@ -26,7 +26,7 @@ export interface ControllerOptions {
   readonly lease: LeaseSettings;
   /** Namespace of the pods of directors. Undefined: directors do not run as pods. */
   readonly directorNamespace?: string | undefined;
-  /** Whether switches run in `namespace`, which serve HTTP listeners of Gateways. @default false */
+  /** Whether switches run in `namespace`, which serve HTTP and HTTPS listeners of Gateways. @default false */
   readonly hasSwitches?: boolean | undefined;
   /** Whether to serve Services of type LoadBalancer without a loadBalancerClass, too. @default false */
   readonly servesWithoutClass?: boolean | undefined;

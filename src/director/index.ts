@@ -7,7 +7,6 @@
  * a crash, and that one refused change never stops another. Refuses to decide: every decision is a pure function of
  * `plan`.
  */
-export { findDirectorOf } from './host/lock.ts';
 export { cleanUp } from './loop/clean-up.ts';
 export type { CleanUpOptions } from './loop/clean-up.ts';
 export { previewCluster, previewManifests } from './loop/preview.ts';

@@ -2,11 +2,11 @@ import { defaultFailover } from '../api/index.ts';
 import { connectCluster, countAnswers } from '../cluster/index.ts';
 import type { ConnectClusterOptions } from '../cluster/index.ts';
 import { makeGuard } from '../endpoint/index.ts';
+import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics, clusterMetrics } from '../metrics/index.ts';
 import { ClusterDirector } from './cluster-director.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
 import { ownMetrics } from './endpoint/director-metrics.ts';
-import { acquireDirectorLock } from './host/lock.ts';
 import type { RunningDirector } from './run-director.ts';
 import type { DirectorOptions } from './loop/active-director.ts';
 

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { LvsError } from '../base/index.ts';
 import { openManifestFolder } from '../manifests/index.ts';
+import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics } from '../metrics/index.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
 import { ownMetrics } from './endpoint/director-metrics.ts';
@@ -8,7 +9,6 @@ import type { DirectorMetrics } from './endpoint/director-metrics.ts';
 import { CheckReferences } from './health/check-references.ts';
 import { referencesOfFolder } from './health/reference-store.ts';
 import { LastGoodStore } from './state/last-good.ts';
-import { acquireDirectorLock } from './host/lock.ts';
 import { ManifestSource } from './source/manifest-source.ts';
 import { openActiveDirector } from './loop/active-director.ts';
 import type { DirectorOptions, ActiveDirector } from './loop/active-director.ts';

@@ -1,4 +1,4 @@
-import { X509Certificate, createSign, generateKeyPairSync } from 'node:crypto';
+import { X509Certificate, createHash, createSign, generateKeyPairSync } from 'node:crypto';
 
 /** Clients trust it by its SHA-256, which they get from the Director's status. */
 export interface SelfSignedCertificate {
@@ -16,6 +16,8 @@ const commonName = objectId('550403');
 const subjectAltName = objectId('551d11');
 const basicConstraints = objectId('551d13');
 const keyUsage = objectId('551d0f');
+const subjectKey = objectId('551d0e');
+const authorityKey = objectId('551d23');
 const extendedKeyUsage = objectId('551d25');
 const serverAuthentication = objectId('2b06010505070301');
 
@@ -26,6 +28,9 @@ const lastsMs = 3650 * dayMs;
 /** @param name DNS name of the host; its first 63 characters become the common name. */
 export function makeCertificate(name: string, nowMs: number, serial: Uint8Array): SelfSignedCertificate {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const spki = publicKey.export({ type: 'spki', format: 'der' });
+  // Clients that trust several certificates of this name find the right one by its key.
+  const keyId = createHash('sha256').update(spki).digest().subarray(0, 20);
   const subject = sequence(der(0x31, sequence(commonName, der(0x0c, Buffer.from(name.slice(0, 63))))));
   const content = sequence(
     der(0xa0, der(0x02, Buffer.from([2]))),
@@ -35,12 +40,14 @@ export function makeCertificate(name: string, nowMs: number, serial: Uint8Array)
     subject,
     sequence(time(nowMs - dayMs), time(nowMs + lastsMs)),
     subject,
-    publicKey.export({ type: 'spki', format: 'der' }),
+    spki,
     der(
       0xa3,
       sequence(
         extension(subjectAltName, sequence(der(0x82, Buffer.from(name)))),
         extension(basicConstraints, sequence()),
+        extension(subjectKey, der(0x04, keyId)),
+        extension(authorityKey, sequence(der(0x80, keyId))),
         extension(keyUsage, der(0x03, Buffer.from([7, 0x80]))),
         extension(extendedKeyUsage, sequence(serverAuthentication)),
       ),

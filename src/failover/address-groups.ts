@@ -14,11 +14,29 @@ export interface Peer {
 export interface AddressGroup {
   /** Directors to which the addresses return. Empty: they stay where they are. */
   readonly homes: readonly IpAddress[];
+  /** Directors that can have the addresses. Undefined: all. */
+  readonly members?: readonly IpAddress[] | undefined;
   /** The same on each director, and another one for each group. */
   readonly virtualRouterId: number;
 }
 
+/** Addresses that move together, and whether this director has them. */
+export interface SharedGroup {
+  readonly virtualRouterId: number;
+  readonly vips: readonly IpAddress[];
+  readonly isOwner: boolean;
+}
+
 const largestId = 255;
+
+/**
+ * The number of the VRRP instance that moves no address: it tells which director is to keep the addresses that routers lead to all.
+ * @param firstId of the group of all addresses without a home
+ */
+export function keeperId(firstId: number): number {
+  return (firstId % largestId) + 1;
+}
+
 const namedVips = 8;
 
 /**
@@ -34,23 +52,25 @@ export function groupAddresses(
   const sorted = directors.toSorted((a, b) => compareIpAddresses(a.ip, b.ip));
   const groups = new Map<string, AddressGroup>([['', { homes: [], virtualRouterId: firstId }]]);
   const preferences = pools.map((pool) => ({ pool, choices: choicesOf(pool, sorted) }));
-  const others = new Map(preferences.flatMap(({ choices }) => choices.map((homes) => [homes.join(), homes])));
+  const others = new Map(
+    preferences.flatMap(({ choices }) => choices.map((choice) => [nameOf(choice), choice])),
+  );
   others.delete('');
   // A group that comes or goes must not change the numbers of the others, which would move their addresses.
-  const taken = new Set([firstId]);
-  for (const [key, homes] of [...others].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+  const taken = new Set([firstId, keeperId(firstId)]);
+  for (const [key, choice] of [...others].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     let virtualRouterId = checksum(key);
     // Addresses without a group of their own belong to the first one.
     if (taken.size === largestId) break;
     while (taken.has(virtualRouterId)) virtualRouterId = (virtualRouterId % largestId) + 1;
     taken.add(virtualRouterId);
-    groups.set(key, { homes, virtualRouterId });
+    groups.set(key, { ...choice, virtualRouterId });
   }
   return (vip) => {
     const found = preferences.find(({ pool }) => isInPool(vip, pool));
     const { choices = [] } = found ?? {};
-    const homes = choices[Number(ipToBigInt(vip) % BigInt(choices.length || 1))] ?? [];
-    return groups.get(homes.join()) ?? { homes: [], virtualRouterId: firstId };
+    const choice = choices[Number(ipToBigInt(vip) % BigInt(choices.length || 1))];
+    return groups.get(choice === undefined ? '' : nameOf(choice)) ?? { homes: [], virtualRouterId: firstId };
   };
 }
 
@@ -65,17 +85,26 @@ export function formatVips(vips: readonly IpAddress[]): string {
   return more > 0 ? `${named} and ${more} more` : named;
 }
 
-/** The homes that the addresses of a pool can have. */
-function choicesOf(
-  { spec }: AddressPoolResource,
-  directors: readonly Peer[],
-): readonly (readonly IpAddress[])[] {
-  const { spread = false, preferredNodes } = spec.announce?.l2 ?? {};
-  const preferred = directors
+type Choice = Omit<AddressGroup, 'virtualRouterId'>;
+
+/** Groups with the same name are one. */
+function nameOf({ homes, members }: Choice): string {
+  return members === undefined ? homes.join() : `${homes.join()} of ${members.join()}`;
+}
+
+/** The groups to which the addresses of a pool can belong. */
+function choicesOf({ spec }: AddressPoolResource, directors: readonly Peer[]): readonly Choice[] {
+  const { spread = false, preferredNodes, allowedNodes } = spec.announce?.l2 ?? {};
+  const allowed = directors.filter(
+    ({ labels }) => allowedNodes === undefined || matchesLabels(allowedNodes, labels),
+  );
+  const members = allowedNodes && allowed.map(({ ip }) => ip);
+  const preferred = allowed
     .filter(({ labels }) => preferredNodes === undefined || matchesLabels(preferredNodes, labels))
     .map(({ ip }) => ip);
-  if (spread) return preferred.map((ip) => [ip]);
-  return preferredNodes === undefined ? [] : [preferred];
+  if (spread && preferred.length > 0) return preferred.map((ip) => ({ homes: [ip], members }));
+  if (preferredNodes !== undefined) return [{ homes: preferred, members }];
+  return members === undefined ? [] : [{ homes: [], members }];
 }
 
 /** From 1 to `largestId`. */

@@ -88,11 +88,20 @@ export class ConnectionPassing {
    * Once a second.
    * @param neighbours the other directors
    * @param own address of this one
+   * @param devices of the shared addresses
    * @param hasTurned whether addresses have come or gone
    * @throws LvsError
    */
   tend(
-    { neighbours, own }: { readonly neighbours: readonly VipBinding[]; readonly own: IpAddress },
+    {
+      neighbours,
+      own,
+      devices,
+    }: {
+      readonly neighbours: readonly VipBinding[];
+      readonly own: IpAddress;
+      readonly devices: readonly string[];
+    },
     hasTurned: boolean,
     nowMs: number,
   ): void {
@@ -100,7 +109,7 @@ export class ConnectionPassing {
     const isAnswered = nowMs - this.#askedMs >= answerMs;
     const isFirstAnswer = isAnswered && !this.#hasAsked && Number.isFinite(this.#askedMs);
     this.#hasAsked ||= isFirstAnswer;
-    const hasChanged = isAnswered && (this.#readAnswers(neighbours, own) || isFirstAnswer);
+    const hasChanged = isAnswered && (this.#readAnswers(neighbours, own, devices) || isFirstAnswer);
     if (isAnswered || hasTurned) {
       this.#askedMs = nowMs;
       this.#link.probeNeighbours(neighbours);
@@ -121,7 +130,7 @@ export class ConnectionPassing {
   }
 
   /** @returns whether something has changed */
-  #readAnswers(neighbours: readonly VipBinding[], own: IpAddress): boolean {
+  #readAnswers(neighbours: readonly VipBinding[], own: IpAddress, devices: readonly string[]): boolean {
     const answers = new Map([...this.#link.answeredVips(neighbours)].map(([{ vip }, from]) => [vip, from]));
     for (const [ip, hardwareAddress] of answers) this.#hardwareAddresses.set(ip, hardwareAddress);
     const next = nextDirector([...answers.keys()], own);
@@ -131,7 +140,9 @@ export class ConnectionPassing {
     const earlier = known.length < neighbours.length ? (this.#passing?.directors ?? []) : [];
     const directors = [...new Set([...known, ...earlier])].toSorted();
     const device = neighbours[0]?.device;
-    const passing = device === undefined || directors.length === 0 ? undefined : { device, directors };
+    const clientDevices = devices.filter((name) => name !== device).toSorted();
+    const passing =
+      device === undefined || directors.length === 0 ? undefined : { device, directors, clientDevices };
     const isSame = isEqualJson(passing, this.#passing);
     if (isSame && nextAddress === this.#next) return false;
     this.#next = nextAddress;
@@ -144,7 +155,10 @@ export class ConnectionPassing {
     const { passing } = normalizePacketRules(whole);
     // An earlier process may have found the next director, and connections depend on it.
     if (passing !== undefined && this.#next === undefined && !this.#hasAsked) return;
-    this.#link.keepPassingRoutes(passing && { device: passing.device, next: this.#next });
+    const { device, clientDevices = [] } = passing ?? {};
+    this.#link.keepPassingRoutes(
+      device === undefined ? undefined : { device, clientDevices, next: this.#next },
+    );
   }
 
   /** The director compares all other rules itself. */

@@ -1,15 +1,17 @@
 import type { DirectorConfiguration } from '../api/index.ts';
 import { isEqualJson, isLvsError, LvsError } from '../base/index.ts';
 import type { Clock, IpAddress } from '../base/index.ts';
-import type { Link } from '../link/index.ts';
+import type { Link, VipBinding } from '../link/index.ts';
+import type { SharedGroup } from './address-groups.ts';
 import { ConnectionPassing } from './connection-passing.ts';
 import { ConnectionSync } from './connection-sync.ts';
 import type { SyncDaemons } from './connection-sync.ts';
 import type { FailoverConfiguration } from './keepalived-configuration.ts';
 import { KeepalivedProcess } from './keepalived-process.ts';
 import { RivalWatch } from './rival-watch.ts';
+import { limitRoutedVips, RoutedAddresses } from './routed-addresses.ts';
 import { SharedAddresses } from './shared-addresses.ts';
-import type { SharedGroup, Sharing } from './shared-addresses.ts';
+import type { Sharing } from './shared-addresses.ts';
 
 /** Which part this director has now. `problem`: the election does not work, and why. */
 export interface FailoverState {
@@ -21,6 +23,8 @@ export interface FailoverState {
   readonly isAlone: boolean;
   /** Whether another director has the same addresses, because the two do not hear each other. */
   readonly hasRival: boolean;
+  /** They move with the addresses that have no home. */
+  readonly gatewayAddresses: readonly IpAddress[];
   /** Whether it can have the addresses: keepalived runs, and the director is able. */
   readonly isAble: boolean;
   /** `192.0.2.0/24`: one director of this network is the owner. Undefined while this one has no place there. */
@@ -28,6 +32,16 @@ export interface FailoverState {
   readonly problem: LvsError | undefined;
   /** Why other directors do not hear of connections. */
   readonly syncProblem: LvsError | undefined;
+}
+
+/** What a director says of itself. */
+export interface Ability {
+  /** False: keepalived prefers a director that is able. */
+  readonly isAble: boolean;
+  /** False: for some address it has no working real server, so others are preferred to keep the routed ones. */
+  readonly isWhole: boolean;
+  /** What it wants on `lvs0`; undefined: none of its addresses is routed. */
+  readonly routedVips: readonly IpAddress[] | undefined;
 }
 
 export interface Failover {
@@ -39,15 +53,23 @@ export interface Failover {
   /** Before each pass. */
   follow(sharing: Sharing): void;
   /**
-   * After each good pass, once a second at least. Without it, keepalived prefers another director after 15 seconds.
-   * @param isAble false: keepalived prefers one that is able
+   * After each good pass, once a second at least. Without it, keepalived prefers another director after 15 seconds, and routed
+   * addresses leave this one after a minute.
    * @returns undefined while no address is shared
    */
-  tend(isAble: boolean): FailoverState | undefined;
+  tend(ability: Ability): FailoverState | undefined;
+  /** Whether it must be tended. */
+  readonly isInUse: boolean;
+  /** Whether another director keeps the routed addresses, so that this one can give up those that it cannot serve. */
+  readonly hasOtherKeeper: boolean;
+  /** Whether no other director can serve the routed addresses, as far as known. Then a drain leaves them here. */
+  readonly isLastWithRouted: boolean;
   /** Whether the owner tells the others about its connections. */
   readonly synchronizesConnections: boolean;
   /** Whether this director has any of the shared addresses. */
   readonly isOwner: boolean;
+  /** The addresses of a gateway that this director has now. */
+  readonly gatewayBindings: readonly VipBinding[];
   /** Whether another director has this address now, as far as known. */
   isElsewhere(vip: IpAddress): boolean;
   /** Whether another director has this address, and passes on connections that only this one knows. */
@@ -70,6 +92,8 @@ export interface FailoverOptions {
 const lifetimeSeconds = 60;
 /** How often an owner renews that, and looks for other directors. The kernel needs some seconds to miss a host. */
 const lookMs = 15_000;
+/** A keepalived that starts needs a moment to become the keeper. */
+const electionMs = 5000;
 /** After a restart, a director learns of open connections only as they send packets. */
 const steadyMs = 60_000;
 
@@ -90,6 +114,11 @@ class SharingDirector implements Failover {
   readonly #sync: ConnectionSync;
   readonly #passing: ConnectionPassing;
   readonly #rivals: RivalWatch;
+  readonly #routed: RoutedAddresses;
+  /** As of the last look at the addresses of the host. */
+  #isKeeper = false;
+  /** Since when another director is the keeper. */
+  #otherKeeperSinceMs: number | undefined;
   #groups: readonly SharedGroup[];
   #ableSinceMs: number | undefined;
   #isAlone = false;
@@ -103,6 +132,7 @@ class SharingDirector implements Failover {
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory);
     this.#passing = new ConnectionPassing(link);
     this.#rivals = new RivalWatch(link);
+    this.#routed = new RoutedAddresses(link, this.#keepalived.commandFiles, lifetimeSeconds);
     this.#groups = this.#shared.groups;
     this.#lookedMs = clock.monotonicMs();
     this.link = this.#standIn(link);
@@ -116,21 +146,43 @@ class SharingDirector implements Failover {
     return this.#options.configuration.synchronizeConnections && this.#shared.isInUse;
   }
 
+  get isInUse(): boolean {
+    return this.#shared.needsElection;
+  }
+
+  get hasOtherKeeper(): boolean {
+    const sinceMs = this.#otherKeeperSinceMs;
+    return sinceMs !== undefined && this.#options.clock.monotonicMs() - sinceMs >= electionMs;
+  }
+
+  get isLastWithRouted(): boolean {
+    return this.#shared.isOnlyDirector || this.#keeper === 'This';
+  }
+
   get isOwner(): boolean {
     return this.#groups.some((group) => group.isOwner);
   }
 
   isElsewhere(vip: IpAddress): boolean {
+    if (this.#shared.isGateway(vip)) return !this.gatewayBindings.some((binding) => binding.vip === vip);
     return this.#shared.has(vip) && !this.#groups.some((group) => group.isOwner && group.vips.includes(vip));
+  }
+
+  get gatewayBindings(): readonly VipBinding[] {
+    return this.isOwner ? this.#shared.gatewayBindings : [];
   }
 
   passesConnectionsOf(vip: IpAddress): boolean {
     return this.#passing.isInUse && this.isElsewhere(vip);
   }
 
-  tend(isAble: boolean): FailoverState | undefined {
+  tend(ability: Ability): FailoverState | undefined {
     const shared = this.#shared;
-    const problem = attempt(() => this.#tendKeepalived(isAble)) ?? shared.findProblem();
+    const { isAble, routedVips } = ability;
+    shared.noteRouted(routedVips !== undefined);
+    if (routedVips !== undefined && shared.electsKeeper) this.#routed.writeCommands(routedVips);
+    const problem = attempt(() => this.#tendKeepalived(ability)) ?? shared.findProblem();
+    this.#tendRouted(routedVips, problem === undefined);
     const before = this.#groups;
     this.#groups = shared.groups;
     const syncProblem =
@@ -141,13 +193,20 @@ class SharingDirector implements Failover {
     return {
       isOwner: this.isOwner,
       isAlone: this.#isAlone,
-      hasRival: this.#rivals.hasRival(() => shared.ownBindings, this.#options.clock.monotonicMs()),
+      hasRival: this.#rivals.hasRival(shared, this.#options.clock.monotonicMs()),
+      gatewayAddresses: this.#options.configuration.gatewayAddresses,
       groups: this.#groups,
       isAble: isAble && problem === undefined,
       network: shared.place?.network,
       problem,
       syncProblem,
     };
+  }
+
+  /** The director that keeps routed addresses in any case. Undefined: none is elected. */
+  get #keeper(): 'This' | 'Other' | undefined {
+    if (!this.#shared.electsKeeper || !this.#keepalived.isRunning) return undefined;
+    return this.#isKeeper ? 'This' : 'Other';
   }
 
   /** Every few seconds, because it costs more than the rest with thousands of addresses or neighbours. */
@@ -159,21 +218,25 @@ class SharingDirector implements Failover {
     } else if (nowMs - this.#lookedMs >= lookMs) {
       this.#lookedMs = nowMs;
       this.#isAlone = this.#shared.isAlone;
-      const own = this.#shared.ownBindings;
-      this.#options.link.limitVips(own, lifetimeSeconds);
-      // Another director that has one address of a group has all of them.
-      const samples = new Set(this.#groups.map(({ vips }) => vips[0]));
-      this.#options.link.askForRivals(own.filter(({ vip }) => samples.has(vip)));
+      this.#options.link.limitVips(this.#shared.ownBindings, lifetimeSeconds);
     }
   }
 
+  /** Without an election, no other director is known to serve. */
+  #tendRouted(vips: readonly IpAddress[] | undefined, isElected: boolean): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const keeper = isElected ? this.#keeper : undefined;
+    this.#otherKeeperSinceMs = keeper === 'Other' ? (this.#otherKeeperSinceMs ?? nowMs) : undefined;
+    if (vips !== undefined) this.#routed.tend(vips, keeper, nowMs);
+  }
+
   /** @returns why a keepalived that hung was ended */
-  #tendKeepalived(isAble: boolean): LvsError | undefined {
+  #tendKeepalived({ isAble, isWhole }: Ability): LvsError | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     this.#ableSinceMs = isAble ? (this.#ableSinceMs ?? nowMs) : undefined;
     const isSteady = this.#ableSinceMs !== undefined && nowMs - this.#ableSinceMs >= steadyMs;
-    if (this.#shared.isInUse) this.#keepalived.beat(isAble, isSteady);
-    const problem = this.#shared.isInUse ? this.#keepalived.endHanging() : undefined;
+    if (this.isInUse) this.#keepalived.beat({ isAble, isSteady, isWhole: isAble && isWhole });
+    const problem = this.isInUse ? this.#keepalived.endHanging() : undefined;
     this.#shared.update();
     return problem;
   }
@@ -184,10 +247,14 @@ class SharingDirector implements Failover {
   }
 
   #passConnections(hasTurned: boolean): LvsError | undefined {
-    const { isInUse, place, neighbours } = this.#shared;
+    const { isInUse, place, neighbours, devices } = this.#shared;
     if (!isInUse) this.#passing.end();
     else if (place !== undefined)
-      this.#passing.tend({ neighbours, own: place.ip }, hasTurned, this.#options.clock.monotonicMs());
+      this.#passing.tend(
+        { neighbours, own: place.ip, devices },
+        hasTurned,
+        this.#options.clock.monotonicMs(),
+      );
     return this.#passing.problem;
   }
 
@@ -200,7 +267,11 @@ class SharingDirector implements Failover {
       get denyingChains() {
         return link.denyingChains;
       },
-      observeAddresses: () => shared.observe(),
+      observeAddresses: () => {
+        const there = shared.observe();
+        this.#isKeeper = shared.isKeeper(there);
+        return there;
+      },
       pollAddressesChanged: () => {
         const hasChanged = shared.takeChange();
         return link.pollAddressesChanged() || hasChanged;
@@ -214,19 +285,33 @@ class SharingDirector implements Failover {
       answeredVips: (bindings) => {
         const holders = link.answeredVips(bindings);
         if (holders.size === 0) return holders;
-        const isDirector = shared.recognizeDirectors();
-        return new Map([...holders].filter(([{ vip, device }, holder]) => !isDirector(vip, holder, device)));
+        const recognize = shared.recognizeDirectors();
+        // Otherwise a director that comes later would leave an address to the owner for ever.
+        return new Map(
+          [...holders].filter(([{ vip, device }, holder]) => recognize(vip, holder, device) === 'Stranger'),
+        );
       },
+      // The owner would answer.
+      askForRivals: (bindings) => link.askForRivals(bindings.filter(({ vip }) => !this.isElsewhere(vip))),
       claimedVips: (isOurs) => {
         // What another director has is the business of that one.
         const claims = link.claimedVips((ip) => isOurs(ip) && !this.isElsewhere(ip));
         if (claims.size === 0) return claims;
-        const isDirector = shared.recognizeDirectors();
-        const ofDirectors = [...claims]
-          .filter(([vip, holder]) => isDirector(vip, holder))
-          .map(([vip]) => vip);
-        this.#rivals.hear(ofDirectors, this.#options.clock.monotonicMs());
-        return new Map([...claims].filter(([vip]) => !ofDirectors.includes(vip)));
+        const recognize = shared.recognizeDirectors();
+        const judged = [...claims].map(([vip, hardwareAddress]) => ({
+          vip,
+          hardwareAddress,
+          holder: recognize(vip, hardwareAddress),
+        }));
+        const known = judged.filter(({ holder }) => holder === 'Stranger');
+        const found = this.#rivals.hear(
+          judged
+            .filter(({ holder }) => holder !== 'Stranger')
+            .map(({ holder, ...claim }) => ({ ...claim, isDirector: holder === 'Director' })),
+          shared.canRecognize,
+          this.#options.clock.monotonicMs(),
+        );
+        return new Map([...known, ...found].map(({ vip, hardwareAddress }) => [vip, hardwareAddress]));
       },
     };
   }
@@ -248,8 +333,13 @@ export function endFailover({
   clock,
   keepalived,
   syncDaemons,
-}: Pick<FailoverOptions, 'stateDirectory' | 'clock' | 'keepalived' | 'syncDaemons'>): void {
-  new KeepalivedProcess(stateDirectory, clock, keepalived).stop();
+  link,
+}: Omit<FailoverOptions, 'configuration'>): void {
+  const process = new KeepalivedProcess(stateDirectory, clock, keepalived);
+  const wasInUse = process.configuration !== undefined;
+  process.stop();
+  // Nobody renews their lifetimes any more.
+  if (wasInUse) limitRoutedVips(link, undefined);
   new ConnectionSync(syncDaemons, stateDirectory).end();
 }
 
@@ -260,6 +350,7 @@ function tellOfOneDirector(vips: readonly IpAddress[]): FailoverState | undefine
     isOwner: true,
     isAlone: true,
     hasRival: false,
+    gatewayAddresses: [],
     isAble: true,
     groups: [{ virtualRouterId: 0, vips, isOwner: true }],
     network: undefined,

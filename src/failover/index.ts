@@ -6,5 +6,5 @@
  */
 export { formatVips } from './address-groups.ts';
 export { endFailover, openFailover } from './failover.ts';
-export type { Failover, FailoverOptions, FailoverState } from './failover.ts';
-export type { SharedGroup } from './shared-addresses.ts';
+export type { Ability, Failover, FailoverOptions, FailoverState } from './failover.ts';
+export type { SharedGroup } from './address-groups.ts';

@@ -10,6 +10,7 @@ import {
 } from '../base/index.ts';
 import type { IpAddress, IpFamily } from '../base/index.ts';
 import type { ObservedAddress } from '../link/pure.ts';
+import { keeperId } from './address-groups.ts';
 
 export type FailoverConfiguration = NonNullable<DirectorConfiguration['failover']>;
 
@@ -42,6 +43,17 @@ export interface SignFiles {
   readonly beat: string;
   /** Until when it has worked for long enough to get its addresses back. */
   readonly steady: string;
+  /** Until when it has working real servers for each address. */
+  readonly whole: string;
+}
+
+/** Elects the director that keeps the addresses which routers lead to all of them, also when no director process works. */
+export interface Keeper {
+  readonly virtualRouterId: number;
+  /** All other directors, in any network. */
+  readonly others: readonly IpAddress[];
+  /** Commands of ip(8) for the one that is elected, and for the others. */
+  readonly commands: { readonly keep: string; readonly limit: string };
 }
 
 /**
@@ -119,6 +131,22 @@ function isNeighbour(ip: IpAddress, { ip: other, prefixLength, family }: Observe
   );
 }
 
+/** @returns undefined: there is no other director */
+export function findKeeper(
+  { virtualRouterId }: FailoverConfiguration,
+  { ip }: OwnPlace,
+  directors: readonly IpAddress[],
+  commands: Keeper['commands'],
+): Keeper | undefined {
+  const others = directors.filter((other) => other !== ip && ipFamily(other) === ipFamily(ip));
+  return others.length === 0 ? undefined : { virtualRouterId: keeperId(virtualRouterId), others, commands };
+}
+
+/** Whether a configuration that `formatKeepalivedConfiguration` has made elects a keeper. */
+export function hasKeeper(text: string): boolean {
+  return text.includes('\nvrrp_instance keeper {');
+}
+
 /**
  * The content of keepalived.conf. All directors have the same priority, so an address stays where it is when a director
  * comes back. Only its home has a higher one, after a while. A director that gives no sign has a lower one: another takes
@@ -128,22 +156,20 @@ export function formatKeepalivedConfiguration(
   configuration: FailoverConfiguration,
   place: OwnPlace,
   instances: readonly Instance[],
-  { beat, steady }: SignFiles,
+  { beat, steady, whole }: SignFiles,
+  keeper?: Keeper,
 ): string {
-  const home = `vrrp_script home {
-  script "/usr/bin/test ${steady} -nt /proc/self/stat"
-  interval 1
-  timeout 3
-  weight 10
-  init_fail
-}
-`;
   const blocks = [
-    ...(instances.some(({ isHome }) => isHome) ? [home] : []),
+    ...(instances.some(({ isHome }) => isHome) ? [formatBonus('home', steady)] : []),
     ...instances.map((instance) => formatInstance(configuration, place, instance)),
+    ...(keeper === undefined
+      ? []
+      : [formatBonus('whole', whole), formatKeeper(configuration, place, keeper)]),
   ];
   return `# Written by lvs-operator. Changes are lost.
+# Without a router_id, keepalived asks DNS for the name of this host, and waits for the answer.
 global_defs {
+  router_id lvs-operator
   vrrp_version 3
   vrrp_check_unicast_src
   vrrp_garp_master_delay 1
@@ -162,31 +188,71 @@ vrrp_script director {
 ${blocks.join('')}`;
 }
 
+/** Raises the priority of a director while this file says so. */
+function formatBonus(name: string, file: string): string {
+  return `vrrp_script ${name} {
+  script "/usr/bin/test ${file} -nt /proc/self/stat"
+  interval 1
+  timeout 3
+  weight 10
+  init_fail
+}
+`;
+}
+
 function formatInstance(
-  { advertMilliseconds }: FailoverConfiguration,
-  { device, ip, others }: OwnPlace,
+  configuration: FailoverConfiguration,
+  place: OwnPlace,
   { virtualRouterId, isHome, addresses }: Instance,
 ): string {
-  const lines = (values: readonly string[]): string => values.map((value) => `    ${value}\n`).join('');
-  const family = ipFamily(ip);
   return `vrrp_instance lvs-${virtualRouterId} {
-  state BACKUP
+${formatElection(configuration, place, { virtualRouterId, scripts: isHome ? ['director', 'home'] : ['director'] })}\
+  virtual_ipaddress_excluded {
+${formatLines(addresses.map(formatAddress))}  }
+}
+`;
+}
+
+/** It has no address but that of the owner. */
+function formatKeeper(
+  configuration: FailoverConfiguration,
+  place: OwnPlace,
+  { virtualRouterId, others, commands }: Keeper,
+): string {
+  const notice = (file: string): string => `"/usr/sbin/ip -force -batch ${file}"`;
+  return `vrrp_instance keeper {
+${formatElection(configuration, { ...place, others }, { virtualRouterId, scripts: ['director', 'whole'] })}\
+  notify_master ${notice(commands.keep)}
+  notify_backup ${notice(commands.limit)}
+  notify_stop ${notice(commands.limit)}
+}
+`;
+}
+
+function formatElection(
+  { advertMilliseconds }: FailoverConfiguration,
+  { device, ip, others }: OwnPlace,
+  { virtualRouterId, scripts }: { readonly virtualRouterId: number; readonly scripts: readonly string[] },
+): string {
+  const family = ipFamily(ip);
+  return `  state BACKUP
   interface ${device}
   virtual_router_id ${virtualRouterId}
   priority 100
   advert_int ${advertMilliseconds / 1000}
   unicast_src_ip ${ip}
   unicast_peer {
-${lines(others)}  }
+${formatLines(others)}  }
   track_script {
-${lines(isHome ? ['director', 'home'] : ['director'])}  }
+${formatLines(scripts)}  }
   virtual_ipaddress {
     ${ownerAddress(virtualRouterId, family)}/${ipBits(family)} dev lo
   }
-  virtual_ipaddress_excluded {
-${lines(addresses.map(formatAddress))}  }
-}
 `;
+}
+
+function formatLines(values: readonly string[]): string {
+  return values.map((value) => `    ${value}\n`).join('');
 }
 
 function formatAddress({ ip, device }: PlacedAddress): string {
@@ -199,7 +265,7 @@ export function readInstances(text: string): readonly Omit<Instance, 'isHome'>[]
     .split(/^vrrp_instance lvs-/m)
     .slice(1)
     .map((instance) => {
-      const [, excluded = ''] = instance.split('virtual_ipaddress_excluded {');
+      const [, excluded = ''] = /virtual_ipaddress_excluded \{([^}]*)\}/.exec(instance) ?? [];
       const addresses = [...excluded.matchAll(/^ +(\S+)\/\d+ dev (\S+)$/gm)].map(
         ([, ip = '', device = '']) => ({
           ip: parseIpAddress(ip),

@@ -7,13 +7,15 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
+  truncateSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { isLvsError, LvsError } from '../base/index.ts';
 import type { Clock } from '../base/index.ts';
-import type { SignFiles } from './keepalived-configuration.ts';
+import type { Keeper, SignFiles } from './keepalived-configuration.ts';
 
 /** A process that ends at once is not started more often than this. */
 const restartMs = 5000;
@@ -27,6 +29,8 @@ const idleLooks = 5;
 const lookMs = 1000;
 /** A check of the configuration takes a few milliseconds. */
 const checkMs = 5000;
+/** Where other directors are slow or do not answer, keepalived writes several lines a second for months. */
+const logBytes = 1024 * 1024;
 
 /** Start: the director starts the process. Wait: another container does. */
 export type KeepalivedStart = 'Start' | 'Wait';
@@ -68,8 +72,12 @@ export class KeepalivedProcess {
     return this.#loaded;
   }
 
+  get commandFiles(): Keeper['commands'] {
+    return { keep: this.#path('keep-routed'), limit: this.#path('limit-routed') };
+  }
+
   get signFiles(): SignFiles {
-    return { beat: this.#path('beat'), steady: this.#path('steady') };
+    return { beat: this.#path('beat'), steady: this.#path('steady'), whole: this.#path('whole') };
   }
 
   get isRunning(): boolean {
@@ -112,15 +120,21 @@ export class KeepalivedProcess {
 
   /**
    * Tells keepalived whether this director can serve. If not, another one that can takes over within 2 seconds.
-   * @param isSteady whether it is to get the addresses back whose home it is
+   * @param signs.isSteady whether it is to get the addresses back whose home it is
+   * @param signs.isWhole whether it has working real servers for each address
    * @throws LvsError LVS_FAILOVER_UNAVAILABLE
    */
-  beat(isAble: boolean, isSteady: boolean): void {
+  beat({ isAble, isSteady, isWhole }: Record<'isAble' | 'isSteady' | 'isWhole', boolean>): void {
     const until = (this.#clock.wallMs() + silenceMs) / 1000;
-    const { beat, steady } = this.signFiles;
+    const { beat, steady, whole } = this.signFiles;
+    const signs = [
+      [beat, isAble],
+      [steady, isSteady],
+      [whole, isWhole],
+    ] as const;
     this.#withFiles(() => {
-      mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
-      for (const [file, holds] of [[beat, isAble] as const, [steady, isSteady] as const]) {
+      this.#limitLog();
+      for (const [file, holds] of signs) {
         // Also on a full disk a file can get another time.
         if (!existsSync(file)) writeFileSync(file, '', { mode: 0o600 });
         utimesSync(file, holds ? until : 0, holds ? until : 0);
@@ -158,7 +172,9 @@ export class KeepalivedProcess {
     const pid = this.#pid;
     const file = this.#path('keepalived.conf');
     const hadAny = existsSync(file);
-    rmSync(file, { force: true });
+    const { keep, limit } = this.commandFiles;
+    // Its last command would put addresses back that are released meanwhile.
+    for (const each of [keep, limit, file]) rmSync(each, { force: true });
     this.#loaded = undefined;
     this.#startedMs = Number.NEGATIVE_INFINITY;
     if (pid === undefined) return;
@@ -177,6 +193,14 @@ export class KeepalivedProcess {
       ['--vrrp', '--log-console', '--config-test', `--use-file=${next}`],
       { encoding: 'utf8', timeout: checkMs },
     );
+    if (status === null)
+      throw new LvsError(
+        'LVS_FAILOVER_UNAVAILABLE',
+        'keepalived did not check its configuration within 5 seconds.',
+        {
+          hint: 'It is asked again. Look whether this host has free CPU time and memory.',
+        },
+      );
     if (status !== 0)
       throw new LvsError(
         'LVS_FAILOVER_UNAVAILABLE',
@@ -190,6 +214,7 @@ export class KeepalivedProcess {
   /** A disk that is full or read-only must not stop the passes of the director. */
   #withFiles(work: () => void): void {
     try {
+      mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
       work();
     } catch (error) {
       if (isLvsError(error)) throw error;
@@ -202,6 +227,12 @@ export class KeepalivedProcess {
         },
       );
     }
+  }
+
+  #limitLog(): void {
+    const file = this.#path('keepalived.log');
+    const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    if (size > logBytes) truncateSync(file);
   }
 
   get #pid(): number | undefined {
@@ -222,7 +253,9 @@ export class KeepalivedProcess {
     const logFile = this.#path('keepalived.log');
     if (this.#isUnseen) this.#refusal = lastLine(readText(logFile));
     this.#isUnseen = true;
-    const log = openSync(logFile, 'w', 0o600);
+    rmSync(logFile, { force: true });
+    // Appending goes on at the beginning when the file is emptied.
+    const log = openSync(logFile, 'a', 0o600);
     const files = [
       `--use-file=${this.#path('keepalived.conf')}`,
       `--pid=${this.#pidFile}`,

@@ -1,20 +1,22 @@
 import type { AddressPoolResource } from '../api/index.ts';
-import { ipBits, ipFamily, isLvsError, LvsError } from '../base/index.ts';
+import { isLvsError, LvsError } from '../base/index.ts';
 import type { IpAddress } from '../base/index.ts';
-import { routedVipDevice, vipAddressProtocol } from '../link/index.ts';
+import { isAnnouncedOn, vipAddressProtocol } from '../link/index.ts';
 import type { Link, ObservedAddress, VipBinding, VipOutcome } from '../link/index.ts';
-import { groupAddresses, isInPool } from './address-groups.ts';
-import type { Peer } from './address-groups.ts';
+import { groupAddresses, keeperId } from './address-groups.ts';
+import type { Peer, SharedGroup } from './address-groups.ts';
 import {
+  findKeeper,
   findOwnPlace,
   formatKeepalivedConfiguration,
-  ownerAddress,
+  hasKeeper,
   placeGatewayAddresses,
   readInstances,
   refuseStrangers,
 } from './keepalived-configuration.ts';
 import type { FailoverConfiguration, Instance, OwnPlace, PlacedAddress } from './keepalived-configuration.ts';
 import type { KeepalivedProcess } from './keepalived-process.ts';
+import { hasOwnerAddress, inOrder, isAnnouncedByL2, observedAs } from './shared-bindings.ts';
 
 /** Who shares, and what. */
 export interface Sharing {
@@ -25,12 +27,8 @@ export interface Sharing {
   readonly isComplete: boolean;
 }
 
-/** Addresses that move together, and whether this director has them. */
-export interface SharedGroup {
-  readonly virtualRouterId: number;
-  readonly vips: readonly IpAddress[];
-  readonly isOwner: boolean;
-}
+/** Who has an address: unknown where directors cannot be told from others. */
+type Holder = 'Director' | 'Unknown' | 'Stranger';
 
 /** The virtual addresses that keepalived has. The director binds and releases them as if they were on its host. */
 export class SharedAddresses {
@@ -51,12 +49,16 @@ export class SharedAddresses {
   #misses = 0;
   /** keepalived still has addresses that are not shared any more. */
   #hasTooMany = false;
+  /** Whether this director has routed addresses, or an earlier process had. */
+  #hasRouted: boolean;
 
   constructor(configuration: FailoverConfiguration, keepalived: KeepalivedProcess, link: Link) {
     this.#configuration = configuration;
     this.#keepalived = keepalived;
     this.#link = link;
-    this.#instances = readInstances(keepalived.configuration ?? '');
+    const before = keepalived.configuration ?? '';
+    this.#instances = readInstances(before);
+    this.#hasRouted = hasKeeper(before);
     for (const { ip, device } of this.#instances.flatMap(({ addresses }) => addresses)) {
       if (configuration.gatewayAddresses.includes(ip)) continue;
       this.#bindings.set(ip, { vip: ip, device, announce: true });
@@ -67,6 +69,31 @@ export class SharedAddresses {
   /** Whether any address is shared. */
   get isInUse(): boolean {
     return this.#bindings.size > 0;
+  }
+
+  /** Whether keepalived has work to do. */
+  get needsElection(): boolean {
+    return this.isInUse || this.electsKeeper;
+  }
+
+  /** Whether the directors elect one that keeps the routed addresses in any case. */
+  get electsKeeper(): boolean {
+    return this.#hasRouted && (this.#sharing === undefined || this.#directors.length > 1);
+  }
+
+  /** Whether the cluster has no other director, in any network. */
+  get isOnlyDirector(): boolean {
+    return this.#sharing !== undefined && this.#directors.length < 2;
+  }
+
+  /** Whether it is this one. @param there the addresses of the host */
+  isKeeper(there: readonly ObservedAddress[]): boolean {
+    return hasOwnerAddress(there, keeperId(this.#configuration.virtualRouterId));
+  }
+
+  /** Until the cluster is read, what an earlier process had counts as well. */
+  noteRouted(hasRouted: boolean): void {
+    this.#hasRouted = hasRouted || (this.#hasRouted && this.#sharing === undefined);
   }
 
   /** What keepalived has put on this host, gateway addresses included. */
@@ -101,6 +128,11 @@ export class SharedAddresses {
       .observeAddresses()
       .filter(({ ip, protocol }) => protocol === vipAddressProtocol && isAnnouncedByL2(ip, addressPools))
       .map(({ ip }) => ip);
+  }
+
+  /** Where clients come in. */
+  get devices(): readonly string[] {
+    return [...new Set(this.#devices.values())];
   }
 
   has(vip: IpAddress): boolean {
@@ -174,14 +206,42 @@ export class SharedAddresses {
 
   /**
    * Tells directors from strangers that have an address, by their hardware addresses. Only directors that share the address may
-   * have it. On other interfaces than the one where they speak to each other, they are not known, and get the benefit of the
-   * doubt: otherwise a director that comes later would leave the address to the owner for ever.
+   * have it. On other interfaces than the one where they speak to each other, they are not known.
    */
-  recognizeDirectors(): (vip: IpAddress, hardwareAddress: string, device?: string) => boolean {
+  recognizeDirectors(): (vip: IpAddress, hardwareAddress: string, device?: string) => Holder {
     const directors = new Set(this.#link.answeredVips(this.neighbours).values());
-    const own = this.#place?.device ?? this.neighbours[0]?.device;
-    return (vip, hardwareAddress, device = this.#devices.get(vip)) =>
-      this.#isShared(vip) && (directors.has(hardwareAddress) || device !== own);
+    const own = this.#ownDevice;
+    return (vip, hardwareAddress, device = this.#deviceOf(vip)) => {
+      if (!this.#isShared(vip) && !this.isGateway(vip)) return 'Stranger';
+      if (directors.has(hardwareAddress)) return 'Director';
+      return device === own ? 'Stranger' : 'Unknown';
+    };
+  }
+
+  /** Whether this director has an address where it knows the others. */
+  get canRecognize(): boolean {
+    const own = this.#ownDevice;
+    return this.ownBindings.some(({ device }) => device === own);
+  }
+
+  isGateway(ip: IpAddress): boolean {
+    return this.#configuration.gatewayAddresses.includes(ip);
+  }
+
+  /** The addresses of a gateway that this host has now. */
+  get gatewayBindings(): readonly VipBinding[] {
+    return this.#configuration.gatewayAddresses.length === 0
+      ? []
+      : this.ownBindings.filter(({ vip }) => this.isGateway(vip));
+  }
+
+  get #ownDevice(): string | undefined {
+    return this.#place?.device ?? this.neighbours[0]?.device;
+  }
+
+  #deviceOf(ip: IpAddress): string | undefined {
+    const placed = this.#instances.flatMap(({ addresses }) => addresses).find((one) => one.ip === ip);
+    return this.#devices.get(ip) ?? placed?.device;
   }
 
   /** The other directors of its network, and the interface that leads there. */
@@ -200,7 +260,7 @@ export class SharedAddresses {
   /** Brings keepalived to these addresses. Without any, it ends. @throws LvsError */
   update(): void {
     this.#hasTooMany = false;
-    if (!this.isInUse) {
+    if (!this.needsElection) {
       this.#keepalived.stop();
       return;
     }
@@ -214,17 +274,23 @@ export class SharedAddresses {
     const ips = directors.map(({ ip }) => ip);
     const place = this.#findPlace(ips, there);
     this.#place = place;
-    if (this.#sharing.directors === undefined) refuseStrangers(ips, place);
-    const instances = this.#computeInstances(place, placeGatewayAddresses(this.#configuration, there));
-    const { signFiles } = this.#keepalived;
-    this.#keepalived.ensure(formatKeepalivedConfiguration(this.#configuration, place, instances, signFiles));
+    // Routers lead to directors in any network.
+    if (this.#sharing.directors === undefined && this.isInUse) refuseStrangers(ips, place);
+    const instances = this.isInUse
+      ? this.#computeInstances(place, placeGatewayAddresses(this.#configuration, there))
+      : [];
+    const { signFiles, commandFiles } = this.#keepalived;
+    const keeper = this.#hasRouted ? findKeeper(this.#configuration, place, ips, commandFiles) : undefined;
+    this.#keepalived.ensure(
+      formatKeepalivedConfiguration(this.#configuration, place, instances, signFiles, keeper),
+    );
     this.#instances = instances;
   }
 
   /** Why the election does not work; undefined: it does, or there is nothing to share. */
   findProblem(): LvsError | undefined {
     const { isRunning, isStarting, lastWords } = this.#keepalived;
-    if (!this.isInUse || isRunning || isStarting) return undefined;
+    if (!this.needsElection || isRunning || isStarting) return undefined;
     return new LvsError('LVS_FAILOVER_UNAVAILABLE', `keepalived does not run: ${lastWords}`);
   }
 
@@ -254,7 +320,8 @@ export class SharedAddresses {
     if (gateways.length > 0)
       instances.set(firstId, { virtualRouterId: firstId, isHome: false, addresses: [...gateways] });
     for (const [ip, device] of this.#devices) {
-      const { virtualRouterId, homes } = groupOf(ip);
+      const { virtualRouterId, homes, members } = groupOf(ip);
+      if (members?.includes(place.ip) === false) continue;
       const instance = instances.get(virtualRouterId);
       if (instance !== undefined) instance.addresses.push({ ip, device });
       else
@@ -294,7 +361,7 @@ export class SharedAddresses {
 
   /** The director has bound it before it became shared. */
   #isLeftOver({ ip, device, protocol }: ObservedAddress): boolean {
-    return protocol === vipAddressProtocol && device !== routedVipDevice && this.#isShared(ip);
+    return protocol === vipAddressProtocol && isAnnouncedOn(device) && this.#isShared(ip);
   }
 
   #releaseLeftOvers(): void {
@@ -326,31 +393,4 @@ export class SharedAddresses {
       return error;
     }
   }
-}
-
-/** Whether keepalived has the addresses of this group here. */
-function hasOwnerAddress(there: readonly ObservedAddress[], virtualRouterId: number): boolean {
-  const marks = (['IPv4', 'IPv6'] as const).map((family) => ownerAddress(virtualRouterId, family));
-  return there.some(({ ip }) => marks.includes(ip));
-}
-
-function isAnnouncedByL2(vip: IpAddress, pools: readonly AddressPoolResource[]): boolean {
-  return pools.some((pool) => pool.spec.announce?.l2 !== undefined && isInPool(vip, pool));
-}
-
-function inOrder(bindings: readonly VipBinding[], outcomes: readonly VipOutcome[]): VipOutcome[] {
-  const byBinding = new Map(outcomes.map((outcome) => [outcome.binding, outcome]));
-  return bindings.flatMap((binding) => byBinding.get(binding) ?? []);
-}
-
-function observedAs({ vip, device }: VipBinding): ObservedAddress {
-  const family = ipFamily(vip);
-  return {
-    ip: vip,
-    prefixLength: ipBits(family),
-    device,
-    family,
-    protocol: vipAddressProtocol,
-    isTentative: false,
-  };
 }

@@ -1,14 +1,17 @@
-import type { GatewayRecord, HttpRoute, Layer4Route } from '../cluster/index.ts';
-import { compareText } from '../base/index.ts';
+import type { GatewayRecord } from '../cluster/index.ts';
 import { attach, refersTo } from './attachment.ts';
-import type { LabelsOf } from './attachment.ts';
+import type { LabelsOf, RouteRefusal } from './attachment.ts';
 import type { JudgedListener } from './listeners.ts';
-
-export type ServedRoute = Layer4Route | HttpRoute;
+import { findExcess } from './route-limits.ts';
+import { findRivals } from './route-rivals.ts';
+import { compareAge } from './compare-age.ts';
+import type { ServedRoute } from './served-route.ts';
 
 /** A listener and the routes that belong to it, the oldest first. */
 export interface AttachedListener extends JudgedListener {
   readonly routes: readonly ServedRoute[];
+  /** Routes that would belong to it if there were no others. */
+  readonly refused: ReadonlyMap<ServedRoute, RouteRefusal>;
 }
 
 /** @param routes at least those that name the Gateway */
@@ -25,16 +28,22 @@ export function attachRoutes(
       if (attachment.kind === 'attached')
         for (const listener of attachment.listeners) attached.get(listener)?.add(route);
     }
-  return listeners.map((listener) => ({
-    ...listener,
-    routes: [...(attached.get(listener) ?? [])].toSorted(compareRoutes),
+  const withoutRivals = listeners.map((judged) => {
+    const all = [...(attached.get(judged) ?? [])].toSorted(compareAge);
+    const rivals = findRivals(all, judged.listener.hostname);
+    const refused = new Map([...rivals].map(([route, rival]) => [route, describeRival(rival)]));
+    return { ...judged, refused, routes: all.filter((route) => !refused.has(route)) };
+  });
+  const excess = findExcess(gateway, withoutRivals);
+  if (excess.size === 0) return withoutRivals;
+  return withoutRivals.map((judged) => ({
+    ...judged,
+    refused: new Map([...judged.refused, ...[...excess].filter(([route]) => judged.routes.includes(route))]),
+    routes: judged.routes.filter((route) => !excess.has(route)),
   }));
 }
 
-/** The order of the API: the oldest route wins, then the first by name. */
-export function compareRoutes(a: ServedRoute, b: ServedRoute): number {
-  return (
-    compareText(a.createdAt, b.createdAt) ||
-    compareText(`${a.namespace}/${a.name}`, `${b.namespace}/${b.name}`)
-  );
+function describeRival({ kind, namespace, name }: ServedRoute): RouteRefusal {
+  const message = `${kind} ${namespace}/${name} is older and has a host name of this route. An HTTPRoute and a GRPCRoute cannot share one.`;
+  return { reason: 'HostnameConflict', message };
 }

@@ -9,7 +9,14 @@ export type Attachment =
   | { readonly kind: 'attached'; readonly listeners: readonly JudgedListener[] }
   | { readonly kind: 'refused'; readonly reason: AttachmentRefusal; readonly message: string };
 
-export type AttachmentRefusal = 'NoMatchingParent' | 'NotAllowedByListeners' | 'NoMatchingListenerHostname';
+export type AttachmentRefusal =
+  'NoMatchingParent' | 'NotAllowedByListeners' | 'NoMatchingListenerHostname' | RouteRefusal['reason'];
+
+/** Why a listener refuses a route that would belong to it if there were no others. */
+export interface RouteRefusal {
+  readonly reason: 'HostnameConflict' | 'LimitExceeded';
+  readonly message: string;
+}
 
 export type LabelsOf = (namespace: string) => Readonly<Record<string, string>> | undefined;
 

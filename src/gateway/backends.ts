@@ -1,6 +1,6 @@
 import { gatewayType, mayRefer, serviceType } from '../cluster/index.ts';
 import type { BackendRef, ReferenceGrantRecord, ServicePort, ServicePortsRecord } from '../cluster/index.ts';
-import type { ServedRoute } from './attached-listeners.ts';
+import type { ServedRoute } from './served-route.ts';
 
 /** What a route sends clients to, or why it cannot. */
 export type Backend =
@@ -25,7 +25,13 @@ export interface BackendWorld {
   grantsOf(namespace: string): Iterable<ReferenceGrantRecord>;
 }
 
-const protocols = { TCPRoute: 'TCP', UDPRoute: 'UDP', HTTPRoute: 'TCP' } as const;
+const protocols = {
+  TCPRoute: 'TCP',
+  UDPRoute: 'UDP',
+  HTTPRoute: 'TCP',
+  GRPCRoute: 'TCP',
+  TLSRoute: 'TCP',
+} as const;
 
 type Referring = Pick<ServedRoute, 'kind' | 'namespace' | 'backendRefs'>;
 

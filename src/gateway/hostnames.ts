@@ -22,3 +22,12 @@ export function sharedHostnames(a: string, b: string): string | undefined {
 function covers(wide: string, narrow: string): boolean {
   return wide === '*' || wide === narrow || (wide.startsWith('*.') && narrow.endsWith(wide.slice(1)));
 }
+
+/** The host names that a host name belongs to, from the most special one: itself, `*.example.org`, `*.org`, `*`. */
+export function hostsAbove(host: string): readonly string[] {
+  const found = host.startsWith('*') ? [] : [host];
+  for (let dot = host.indexOf('.'); dot >= 0; dot = host.indexOf('.', dot + 1))
+    found.push(`*${host.slice(dot)}`);
+  found.push('*');
+  return found;
+}

@@ -6,12 +6,20 @@
  * answer. Refuses to read or write anything.
  */
 export { attach, refersTo } from './attachment.ts';
-export type { Attachment } from './attachment.ts';
-export { attachRoutes, compareRoutes } from './attached-listeners.ts';
-export type { AttachedListener, ServedRoute } from './attached-listeners.ts';
+export type { Attachment, RouteRefusal } from './attachment.ts';
+export { attachRoutes } from './attached-listeners.ts';
+export type { AttachedListener } from './attached-listeners.ts';
+export { findTlsPolicy, judgeTlsPolicy } from './backend-tls.ts';
+export type { BackendTls, JudgedTlsPolicy, ProblemOfAuthorities, TlsVerdict } from './backend-tls.ts';
 export { findBackends } from './backends.ts';
 export type { Backend, BackendWorld } from './backends.ts';
+export { remarksOnCertificate } from './certificate-remarks.ts';
+export { endsTls, findCertificateRefs } from './certificates.ts';
+export type { CertificateRef, CertificateRights } from './certificates.ts';
 export { gatewayController } from './controller-name.ts';
 export { commonHostnames } from './hostnames.ts';
 export { judgeListeners, needsSwitch, portNameOf } from './listeners.ts';
 export type { JudgedListener, ListenerRules } from './listeners.ts';
+export { countingFields, limitsOfSwitches } from './request-policy.ts';
+export type { ServedRoute } from './served-route.ts';
+export { findWinner } from './tls-targets.ts';

@@ -1,12 +1,14 @@
 import { gatewayType } from '../cluster/index.ts';
-import type { GatewayListener, GatewayRecord, RouteKind } from '../cluster/index.ts';
+import type { GatewayListener, GatewayRecord, GatewayTls, RouteKind } from '../cluster/index.ts';
 
-/** Which kind of routes a protocol takes. Protocols that are missing are refused in words. */
-const servedProtocols = {
-  TCP: 'TCPRoute',
-  UDP: 'UDPRoute',
-  HTTP: 'HTTPRoute',
-} as const satisfies Readonly<Record<string, string>>;
+/** Which kinds of routes a protocol takes. Protocols that are missing are refused in words. */
+const servedProtocols: Readonly<Record<string, readonly string[]>> = {
+  TCP: ['TCPRoute'],
+  UDP: ['UDPRoute'],
+  HTTP: ['HTTPRoute', 'GRPCRoute'],
+  HTTPS: ['HTTPRoute', 'GRPCRoute'],
+  TLS: ['TLSRoute'],
+};
 
 /** Protocols that only a switch can serve, since it reads what clients send. Their listeners can share a port. */
 const readByOthers = ['HTTP', 'HTTPS', 'TLS'];
@@ -27,7 +29,7 @@ export interface JudgedListener {
 }
 
 export interface ListenerProblem {
-  readonly reason: 'UnsupportedProtocol' | 'ProtocolConflict' | 'HostnameConflict';
+  readonly reason: 'UnsupportedProtocol' | 'UnsupportedValue' | 'ProtocolConflict' | 'HostnameConflict';
   readonly message: string;
 }
 
@@ -36,43 +38,43 @@ export function needsSwitch({ protocol }: Pick<GatewayListener, 'protocol'>): bo
   return readByOthers.includes(protocol);
 }
 
-/** The name of its virtual port. Listeners may have names that ports may not have. */
+/** The name of its virtual port, which HTTPS and TLS can share. Listeners may have names that ports may not have. */
 export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' | 'port'>): string {
-  return `${protocol.toLowerCase()}-${port}`;
+  return `${protocol === 'HTTPS' ? 'tls' : protocol.toLowerCase()}-${port}`;
 }
 
 /** Judges each listener of a Gateway. One that is refused does not affect the others, unless they have the same port. */
 export function judgeListeners(
-  { listeners }: Pick<GatewayRecord, 'listeners'>,
+  { listeners, tls }: Pick<GatewayRecord, 'listeners' | 'tls'>,
   rules: ListenerRules,
 ): readonly JudgedListener[] {
   const users = Map.groupBy(listeners, (listener) => `${transportOf(listener)} ${listener.port}`);
   return listeners.map((listener) => {
     const { allowedKinds } = listener;
-    const kindOfRoute = routeKindOf(listener, rules);
-    const served = kindOfRoute === undefined ? undefined : { group: gatewayType.group, kind: kindOfRoute };
-    const isSupported = ({ group, kind }: RouteKind) => group === served?.group && kind === served.kind;
-    const kinds = allowedKinds.length === 0 && served !== undefined ? [served] : allowedKinds;
+    const served = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
+    const isSupported = ({ group, kind }: RouteKind) =>
+      served.some((own) => own.group === group && own.kind === kind);
+    const kinds = allowedKinds.length === 0 ? served : allowedKinds;
     return {
       listener,
       supportedKinds: kinds.filter(isSupported),
-      hasInvalidKinds: served !== undefined && !kinds.every(isSupported),
+      hasInvalidKinds: served.length > 0 && !kinds.every(isSupported),
       problem:
         problemOfProtocol(listener, rules) ??
+        problemOfClients(listener, tls) ??
         problemOfPort(listener, users.get(`${transportOf(listener)} ${listener.port}`) ?? [], rules),
     };
   });
 }
 
-function routeKindOf({ protocol }: GatewayListener, { hasSwitches }: ListenerRules): string | undefined {
-  if (!Object.hasOwn(servedProtocols, protocol)) return undefined;
-  return needsSwitch({ protocol }) && !hasSwitches
-    ? undefined
-    : servedProtocols[protocol as keyof typeof servedProtocols];
+/** Empty: the protocol is not served. */
+function routeKindsOf({ protocol }: GatewayListener, { hasSwitches }: ListenerRules): readonly string[] {
+  if (!Object.hasOwn(servedProtocols, protocol) || (needsSwitch({ protocol }) && !hasSwitches)) return [];
+  return servedProtocols[protocol] ?? [];
 }
 
 function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): ListenerProblem | undefined {
-  if (routeKindOf(listener, rules) !== undefined) return undefined;
+  if (routeKindsOf(listener, rules).length > 0) return undefined;
   const { protocol } = listener;
   const served = Object.keys(servedProtocols).filter(
     (name) => rules.hasSwitches || !needsSwitch({ protocol: name }),
@@ -84,18 +86,27 @@ function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): Lis
   };
 }
 
+/** Clients without a certificate must not get in because a switch cannot ask for one. */
+function problemOfClients({ protocol, port }: GatewayListener, tls: GatewayTls): ListenerProblem | undefined {
+  const { checksClients } = tls.ports.find((one) => one.port === port) ?? tls;
+  if (protocol !== 'HTTPS' || !checksClients) return undefined;
+  const message =
+    'spec.tls.frontend asks for certificates of clients, which switches do not check. So the listener takes no clients.';
+  return { reason: 'UnsupportedValue', message };
+}
+
 /**
  * A port of TCP or UDP belongs to one listener, since nothing else tells the clients of two apart. Several listeners for
- * HTTP may share one, if their host names differ. If there is a conflict, no listener wins.
+ * HTTP may share one, or several for HTTPS and TLS, if their host names differ. If there is a conflict, no listener wins.
  */
 function problemOfPort(
   listener: GatewayListener,
   users: readonly GatewayListener[],
   rules: ListenerRules,
 ): ListenerProblem | undefined {
-  if (users.every((user) => routeKindOf(user, rules) === undefined)) return undefined;
+  if (users.every((user) => routeKindsOf(user, rules).length === 0)) return undefined;
   const others = users.filter((other) => other !== listener);
-  const strangers = others.filter(({ protocol }) => protocol !== listener.protocol || !needsSwitch(listener));
+  const strangers = others.filter((other) => !canShare(listener, other));
   if (strangers.length > 0) {
     const names = strangers.map(({ name }) => name).join(', ');
     const message = `Port ${listener.port} is also the port of listener ${names}, and only one can have it.`;
@@ -106,6 +117,10 @@ function problemOfPort(
   const names = twins.map(({ name }) => name).join(', ');
   const message = `Listener ${names} has the same port and host name, and only one can have them.`;
   return { reason: 'HostnameConflict', message };
+}
+
+function canShare(a: GatewayListener, b: GatewayListener): boolean {
+  return needsSwitch(a) && needsSwitch(b) && (a.protocol === 'HTTP') === (b.protocol === 'HTTP');
 }
 
 /** HTTP, HTTPS and TLS use TCP. So may a protocol that we do not know. */

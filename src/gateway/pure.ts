@@ -1,2 +1,14 @@
-/** The part of `gateway` that pure code may import: host names. */
-export { commonHostnames, sharedHostnames } from './hostnames.ts';
+/** The part of `gateway` that pure code may import: certificates, host names, paths, schedulers and targets. */
+export { remarksOnCertificate } from './certificate-remarks.ts';
+export { commonHostnames, hostsAbove, sharedHostnames } from './hostnames.ts';
+export { normalizePath, prefixesOf } from './paths.ts';
+export { findRivals } from './route-rivals.ts';
+export { findPolicyOf, findWinner } from './tls-targets.ts';
+export {
+  hasIdleShares,
+  idleShares,
+  isOfConnections,
+  keepsClients,
+  requestFields,
+  requestSchedulers,
+} from './request-policy.ts';

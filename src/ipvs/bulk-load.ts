@@ -1,4 +1,4 @@
-import { schedulerTraits } from '../api/index.ts';
+import { schedulerTraits } from '../api/pure.ts';
 import { formatVirtualServiceKey } from './types.ts';
 import type { IpvsOperation, VirtualServiceConfig } from './types.ts';
 

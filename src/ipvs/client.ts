@@ -2,9 +2,9 @@ import { isLvsError, LvsError } from '../base/index.ts';
 import { defaultBatchSize, errno, NETLINK_GENERIC, NetlinkConnection } from '../netlink/index.ts';
 import type { Libc, NetlinkCounters } from '../netlink/index.ts';
 import { orderSteps } from './bulk-load.ts';
-import { decodeInfo, decodeTimeouts, encodeTimeouts } from './config-codec.ts';
-import { decodeSyncDaemon, encodeSyncDaemon, encodeSyncDaemonKey } from './daemon-codec.ts';
-import { ipvsNames } from './debug-names.ts';
+import { decodeInfo, decodeTimeouts, encodeTimeouts } from './codec/config-codec.ts';
+import { decodeSyncDaemon, encodeSyncDaemon, encodeSyncDaemonKey } from './codec/daemon-codec.ts';
+import { ipvsNames } from './codec/debug-names.ts';
 import { IpvsFamily } from './family.ts';
 import { dumpVirtualServices, observeRealServers, observeTable } from './observe.ts';
 import { isSchedulerAvailable } from './scheduler-probe.ts';
@@ -34,8 +34,8 @@ import {
   IPVS_CMD_NEW_DAEMON,
   IPVS_CMD_SET_CONFIG,
   IPVS_CMD_ZERO,
-} from './uapi.ts';
-import { encodeVirtualServiceKey } from './virtual-service-codec.ts';
+} from './codec/uapi.ts';
+import { encodeVirtualServiceKey } from './codec/virtual-service-codec.ts';
 
 export interface IpvsClientOptions {
   readonly libc: Libc;
@@ -303,5 +303,5 @@ function unanswered(operation: string): LvsError {
 }
 
 function newOutcomes(operations: readonly IpvsOperation[]): OperationOutcome[] {
-  return Array.from<OperationOutcome>({ length: operations.length }).fill('done');
+  return operations.map(() => 'done');
 }

@@ -9,43 +9,4 @@
 export { IpvsClient } from './client.ts';
 export type { ApplyOptions, IpvsClientOptions } from './client.ts';
 export type { OperationOutcome } from './retry-refused.ts';
-export { schedulerFlags, serviceFlags } from './pure.ts';
-export type { SchedulerFlag } from './pure.ts';
-export {
-  formatAddressAndPort,
-  formatRealServerKey,
-  formatVirtualServiceKey,
-  isSameRealServerConfig,
-  isSameVirtualServiceConfig,
-} from './pure.ts';
-export type {
-  ConnectionCounts,
-  ForwardingMethod,
-  IpvsInfo,
-  IpvsOperation,
-  IpvsTable,
-  IpvsTimeouts,
-  KernelForwardingMethod,
-  ObservedRealServer,
-  ObservedVirtualService,
-  Protocol,
-  RealServerConfig,
-  RealServerKey,
-  SyncDaemon,
-  SyncDaemonState,
-  TrafficStats,
-  Tunnel,
-  TunnelChecksum,
-  TunnelType,
-  VirtualServiceConfig,
-  VirtualServiceKey,
-} from './pure.ts';
-export {
-  countHalfOpen,
-  countOwnConnections,
-  ipvsTableFingerprint,
-  procServiceName,
-  readProcConnections,
-  readTotalConnections,
-} from './pure.ts';
-export type { ProcConnections } from './pure.ts';
+export * from './pure.ts';

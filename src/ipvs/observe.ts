@@ -1,6 +1,6 @@
 import { LvsError } from '../base/index.ts';
 import type { IpvsCommand, IpvsFamily } from './family.ts';
-import { decodeRealServer } from './real-server-codec.ts';
+import { decodeRealServer } from './codec/real-server-codec.ts';
 import { formatRealServerKey, formatVirtualServiceKey } from './types.ts';
 import type { IpvsTable, ObservedRealServer, ObservedVirtualService, VirtualServiceKey } from './types.ts';
 import {
@@ -8,13 +8,13 @@ import {
   IPVS_CMD_ATTR_SERVICE,
   IPVS_CMD_GET_DEST,
   IPVS_CMD_GET_SERVICE,
-} from './uapi.ts';
+} from './codec/uapi.ts';
 import {
   decodeVirtualService,
   encodeVirtualServiceKey,
   virtualServiceFamily,
-} from './virtual-service-codec.ts';
-import type { DecodedVirtualService } from './virtual-service-codec.ts';
+} from './codec/virtual-service-codec.ts';
+import type { DecodedVirtualService } from './codec/virtual-service-codec.ts';
 
 /**
  * A dump that fits one datagram (some 80 records of 400 bytes) was made under one lock. A longer one is resumed by

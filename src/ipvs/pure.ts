@@ -5,13 +5,14 @@
  * service flags, and the cheap reader of /proc/net/ip_vs. Promises that equality looks at key and configuration alone
  * and that formatted keys are stable (they are written to the ledger). Refuses sockets: those are behind `index.ts`.
  */
-export { schedulerFlags, serviceFlags } from './service-flags.ts';
-export type { SchedulerFlag } from './service-flags.ts';
+export { hasOwnerFlag, ownerFlag, schedulerFlags, serviceFlags } from './proc/service-flags.ts';
+export type { SchedulerFlag } from './proc/service-flags.ts';
 export {
   formatAddressAndPort,
   formatRealServerKey,
   formatVirtualServiceKey,
   isSameRealServerConfig,
+  isSameRealServers,
   isSameVirtualServiceConfig,
 } from './types.ts';
 export type {
@@ -36,12 +37,12 @@ export type {
   VirtualServiceConfig,
   VirtualServiceKey,
 } from './types.ts';
-export { predictTableFingerprint } from './predict-fingerprint.ts';
-export type { TableChange } from './predict-fingerprint.ts';
-export { ipvsTableFingerprint } from './proc-table.ts';
-export { countHalfOpen, readTotalConnections } from './half-open.ts';
-export { countOwnConnections } from './own-connections.ts';
-export { readProcConnections } from './proc-connections.ts';
-export type { ProcConnections } from './proc-connections.ts';
-export { procServiceName } from './proc-names.ts';
-export { virtualServiceFamily } from './virtual-service-codec.ts';
+export { predictTableFingerprint } from './proc/predict-fingerprint.ts';
+export type { TableChange } from './proc/predict-fingerprint.ts';
+export { ipvsTableFingerprint } from './proc/proc-table.ts';
+export { countHalfOpen, readTotalConnections } from './proc/half-open.ts';
+export { countOwnConnections } from './proc/own-connections.ts';
+export { readProcConnections } from './proc/proc-connections.ts';
+export type { ProcConnections } from './proc/proc-connections.ts';
+export { procServiceName } from './proc/proc-names.ts';
+export { virtualServiceFamily } from './codec/virtual-service-codec.ts';

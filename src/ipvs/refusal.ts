@@ -1,4 +1,4 @@
-import { schedulerModule } from '../api/index.ts';
+import { schedulerModule } from '../api/pure.ts';
 import { LvsError } from '../base/index.ts';
 import { errno, formatErrno } from '../netlink/pure.ts';
 import type { IpvsOperation } from './types.ts';

@@ -2,8 +2,8 @@ import { isLvsError } from '../base/index.ts';
 import { errno } from '../netlink/index.ts';
 import type { IpvsFamily } from './family.ts';
 import type { VirtualServiceConfig, VirtualServiceKey } from './types.ts';
-import { IPVS_CMD_DEL_SERVICE, IPVS_CMD_NEW_SERVICE } from './uapi.ts';
-import { encodeVirtualService, encodeVirtualServiceKey } from './virtual-service-codec.ts';
+import { IPVS_CMD_DEL_SERVICE, IPVS_CMD_NEW_SERVICE } from './codec/uapi.ts';
+import { encodeVirtualService, encodeVirtualServiceKey } from './codec/virtual-service-codec.ts';
 
 /** Private: no packet carries this mark, and the marks that are allocated begin right after it (plan/addresses/mark-allocation.ts). */
 const probeMark = 0x4c560000;

@@ -186,3 +186,16 @@ export function isSameRealServerConfig(a: RealServerConfig, b: RealServerConfig)
     a.tunnel?.checksum === b.tunnel?.checksum
   );
 }
+
+/** Ignores connection counts, which change all the time. */
+export function isSameRealServers(
+  a: ReadonlyMap<string, ObservedRealServer>,
+  b: ReadonlyMap<string, ObservedRealServer>,
+): boolean {
+  if (a.size !== b.size) return false;
+  for (const [key, { config }] of a) {
+    const other = b.get(key);
+    if (other === undefined || !isSameRealServerConfig(config, other.config)) return false;
+  }
+  return true;
+}

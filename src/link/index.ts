@@ -6,52 +6,13 @@
  * and made only where something differs, that no address, chain or rule of another program is changed, and that a
  * look every second costs a few system calls. Refuses to decide what is wanted.
  */
-export { announcementTimesMs } from './announcer.ts';
-export type { StartTimer } from './announcer.ts';
+export { announcementTimesMs } from './announcement/announcer.ts';
+export type { StartTimer } from './announcement/announcer.ts';
 export { openLink } from './link.ts';
 export type { Link, LinkOptions } from './link.ts';
-export type { NetfilterBackend } from './rule-change-probe.ts';
-export type { CommandResult, RunCommand } from './run-command.ts';
+export { openNodeTunnel } from './node-tunnel.ts';
+export type { NodeTunnel, NodeTunnelOptions } from './node-tunnel.ts';
+export type { NetfilterBackend } from './netfilter/rule-change-probe.ts';
+export type { CommandResult, RunCommand } from './netfilter/run-command.ts';
 export type { SysctlOutcome } from './sysctl.ts';
-export {
-  coversNodePaths,
-  computeSysctlProfile,
-  computeUplinks,
-  emptyPacketRules,
-  encodeAnnouncement,
-  expireNodestConnPath,
-  findUplink,
-  formatRestore,
-  isOwnAddress,
-  isSamePacketRules,
-  isSameRuleTables,
-  normalizePacketRules,
-  parseSavedRules,
-  passedPorts,
-  readRuleTables,
-  renderRuleTables,
-  routedVipDevice,
-  vipAddressProtocol,
-} from './pure.ts';
-export type {
-  AnnouncementFrame,
-  HostChain,
-  Jump,
-  MssClamp,
-  NodePaths,
-  ObservedAddress,
-  ObservedLink,
-  ObservedUplink,
-  PacketRules,
-  Passing,
-  PassingRoute,
-  PortSpan,
-  RuleTable,
-  RuleTables,
-  SysctlNeeds,
-  SysctlProfile,
-  TableName,
-  VipBinding,
-  VipClaim,
-  VipOutcome,
-} from './pure.ts';
+export * from './pure.ts';

@@ -2,18 +2,18 @@ import { isLvsError } from '../base/index.ts';
 import type { IpAddress, IpFamily, LvsError } from '../base/index.ts';
 import { loadLibc } from '../netlink/index.ts';
 import type { Libc, NetlinkDebug } from '../netlink/index.ts';
-import { Announcer } from './announcer.ts';
-import { AnswerQueue } from './answer-queue.ts';
-import type { StartTimer } from './announcer.ts';
-import { ClaimListener, claimsOfOthers } from './claim-listener.ts';
+import { Announcer } from './announcement/announcer.ts';
+import { AnswerQueue } from './netfilter/answer-queue.ts';
+import type { StartTimer } from './announcement/announcer.ts';
+import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import type { HostChain } from './host-firewall.ts';
-import { Netfilter } from './netfilter.ts';
-import { ownNodePath } from './node-paths.ts';
-import { RouteClient } from './route-client.ts';
-import { openRuleChangeProbe } from './rule-change-probe.ts';
-import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { runCommand, startCommand } from './run-command.ts';
-import type { RunCommand } from './run-command.ts';
+import { Netfilter } from './netfilter/netfilter.ts';
+import { ownNodePath } from './routes/node-paths.ts';
+import { RouteClient } from './routes/route-client.ts';
+import { openRuleChangeProbe } from './netfilter/rule-change-probe.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './netfilter/rule-change-probe.ts';
+import { runCommand, startCommand } from './netfilter/run-command.ts';
+import type { RunCommand } from './netfilter/run-command.ts';
 import { SysctlFolder } from './sysctl.ts';
 import type { SysctlOutcome } from './sysctl.ts';
 import type {
@@ -54,8 +54,8 @@ export interface Link {
   bindVips(bindings: readonly VipBinding[]): VipOutcome[];
   /** Releases in one batch; never removes an address that another program added. Idempotent. */
   releaseVips(bindings: readonly VipBinding[]): VipOutcome[];
-  /** Lets the kernel remove addresses that are here after this time, unless it is told again. */
-  limitVips(bindings: readonly VipBinding[], seconds: number): void;
+  /** Lets the kernel remove addresses that are here after this time, unless it is told again. Undefined: never. */
+  limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void;
   /**
    * Tells the neighbours again, as after a takeover. Bindings without `announce` are skipped.
    * @returns why neighbours could not be told, by binding

@@ -5,20 +5,27 @@
  * our netfilter chains and the way back from it, the frames that announce a VIP, and the choice of uplink. Promises
  * that equal wishes are equal data. Refuses to know services, schedulers or manifests: `plan` derives wishes from those.
  */
-export { encodeAnnouncement, encodeQuestion } from './announcement-frames.ts';
-export type { AnnouncementFrame } from './announcement-frames.ts';
+export { encodeAnnouncement, encodeQuestion } from './announcement/announcement-frames.ts';
+export type { AnnouncementFrame } from './announcement/announcement-frames.ts';
 export type { HostChain } from './host-firewall.ts';
-export { emptyPacketRules, isSamePacketRules, normalizePacketRules } from './packet-rules.ts';
-export { passedPorts } from './passing-rules.ts';
-export { readRuleTables } from './read-rules.ts';
-export { renderRuleTables, serverNetworkBits } from './rule-tables.ts';
-export type { Jump, RuleTable } from './chain-parts.ts';
-export type { RuleTables, TableName } from './rule-tables.ts';
-export { formatRestore, isSameRuleTables, parseSavedRules } from './saved-rules.ts';
+export { emptyPacketRules, isSamePacketRules, normalizePacketRules } from './rules/packet-rules.ts';
+export { passedPorts } from './rules/passing-rules.ts';
+export { readRuleTables } from './rules/read-rules.ts';
+export { renderRuleTables, serverNetworkBits } from './rules/rule-tables.ts';
+export type { Jump, RuleTable } from './rules/chain-parts.ts';
+export type { RuleTables, TableName } from './rules/rule-tables.ts';
+export { formatRestore, isSameRuleTables, parseSavedRules } from './rules/saved-rules.ts';
 export { computeSysctlProfile, expireNodestConnPath, expireQuiescentTemplatePath } from './sysctl-profile.ts';
 export type { SysctlNeeds } from './sysctl-profile.ts';
-export { coversNodePaths } from './node-path-cover.ts';
-export { isOwnAddress, ownMarkBase, routedVipDevice, vipAddressProtocol } from './types.ts';
+export { coversNodePaths } from './routes/node-path-cover.ts';
+export {
+  isAnnouncedOn,
+  isOwnAddress,
+  ownMarkBase,
+  routedVipDevice,
+  vipAddressProtocol,
+  withdrawnVipDevice,
+} from './types.ts';
 export type {
   MssClamp,
   NatAnswer,
@@ -36,4 +43,4 @@ export type {
   VipClaim,
   VipOutcome,
 } from './types.ts';
-export { computeUplinks, findUplink } from './uplinks.ts';
+export { computeUplinks, findUplink } from './routes/uplinks.ts';

@@ -78,8 +78,10 @@ export interface PacketRules {
 
 /** The directors with which this one shares addresses. */
 export interface Passing {
-  /** The interface that leads to them, and on which the clients of these addresses come in. */
+  /** The interface that leads to them. */
   readonly device: string;
+  /** Others on which clients of shared addresses come in. @default none */
+  readonly clientDevices?: readonly string[];
   /** Their hardware addresses: `02:00:5e:10:00:01`. */
   readonly directors: readonly string[];
 }
@@ -87,6 +89,8 @@ export interface Passing {
 /** The way to the director that gets packets first. */
 export interface PassingRoute {
   readonly device: string;
+  /** As in `Passing`. */
+  readonly clientDevices?: readonly string[];
   /** Its hardware address. Undefined: no other one answers. */
   readonly next: string | undefined;
 }
@@ -169,6 +173,13 @@ export function isOwnAddress({ protocol }: Pick<ObservedAddress, 'protocol'>, is
 
 /** The dummy device for routed VIPs. */
 export const routedVipDevice = 'lvs0';
+/** Has them while routers are to lead clients to other directors. BGP speakers look at `lvs0` only. */
+export const withdrawnVipDevice = 'lo';
+
+/** Whether neighbours have to know who has the VIPs of a device. Otherwise routers lead to them. */
+export function isAnnouncedOn(device: string): boolean {
+  return device !== routedVipDevice && device !== withdrawnVipDevice;
+}
 
 /** A link with the subnets that are on it: where a VIP of one of these subnets is bound and announced. */
 export interface ObservedUplink {

@@ -1,14 +1,17 @@
-import { formatObjectRef } from '../api/index.ts';
+import { formatObjectRef, inWordsOfHttp } from '../api/index.ts';
 import type {
   AddressPoolResource,
+  BackendTlsPolicyResource,
   BalancingPolicyResource,
+  ConfigMapResource,
   FieldPath,
   GatewayResource,
-  HttpRouteResource,
+  RequestRoute,
   ObjectRef,
   RealServerResource,
   Resource,
   SecretResource,
+  TlsRouteResource,
   VirtualServiceResource,
 } from '../api/index.ts';
 import { locateInDocument } from './manifest-document.ts';
@@ -73,7 +76,11 @@ export function groupResources(
   readonly virtualServices: readonly VirtualServiceResource[];
   readonly realServers: readonly RealServerResource[];
   readonly addressPools: readonly AddressPoolResource[];
-  readonly httpRoutes: readonly HttpRouteResource[];
+  /** And GRPCRoutes. */
+  readonly httpRoutes: readonly RequestRoute[];
+  readonly tlsRoutes: readonly TlsRouteResource[];
+  readonly backendTlsPolicies: readonly BackendTlsPolicyResource[];
+  readonly configMaps: readonly ConfigMapResource[];
   readonly gateways: readonly GatewayResource[];
   readonly secrets: readonly SecretResource[];
   readonly balancingPolicies: readonly BalancingPolicyResource[];
@@ -81,7 +88,10 @@ export function groupResources(
   const virtualServices: VirtualServiceResource[] = [];
   const realServers: RealServerResource[] = [];
   const addressPools: AddressPoolResource[] = [];
-  const httpRoutes: HttpRouteResource[] = [];
+  const httpRoutes: RequestRoute[] = [];
+  const tlsRoutes: TlsRouteResource[] = [];
+  const backendTlsPolicies: BackendTlsPolicyResource[] = [];
+  const configMaps: ConfigMapResource[] = [];
   const gateways: GatewayResource[] = [];
   const secrets: SecretResource[] = [];
   const balancingPolicies: BalancingPolicyResource[] = [];
@@ -98,6 +108,18 @@ export function groupResources(
         break;
       case 'HTTPRoute':
         httpRoutes.push(resource);
+        break;
+      case 'GRPCRoute':
+        httpRoutes.push(inWordsOfHttp(resource));
+        break;
+      case 'TLSRoute':
+        tlsRoutes.push(resource);
+        break;
+      case 'BackendTLSPolicy':
+        backendTlsPolicies.push(resource);
+        break;
+      case 'ConfigMap':
+        configMaps.push(resource);
         break;
       case 'Gateway':
         gateways.push(resource);
@@ -123,6 +145,9 @@ export function groupResources(
     realServers,
     addressPools,
     httpRoutes,
+    tlsRoutes,
+    backendTlsPolicies,
+    configMaps,
     gateways,
     secrets,
     balancingPolicies,

@@ -1,3 +1,4 @@
+import { controllerMetrics } from './controller-definitions.ts';
 import type { MetricDefinitions, MetricGroup } from './definition.ts';
 import { healthMetrics } from './health-definitions.ts';
 import { perRealServer, perService } from './label-sets.ts';
@@ -210,6 +211,13 @@ export const directorMetrics = {
     type: 'counter',
     help: 'How often the shared virtual IP addresses have come to this director or left it.',
   },
+  lvs_director_shared_connections: {
+    type: 'gauge',
+    help:
+      'Open connections to the shared virtual IP addresses that this director knows, its own and those that it has heard of. What ' +
+      'the owner has more than the others ends if the owner fails.',
+    labels: ['network', 'virtual_router'],
+  },
   lvs_director_virtual_services: { type: 'gauge', help: 'VirtualServices that this director serves.' },
   lvs_director_ipvs_services: {
     type: 'gauge',
@@ -331,79 +339,12 @@ export const directorMetrics = {
   },
 } as const satisfies MetricDefinitions;
 
-/** Controllers. Those that do not lead report the objects that they watch, and 0 for the rest. */
-export const controllerMetrics = {
-  lvs_controller_ready: { type: 'gauge', help: '1 after all watched objects were read, as /readyz.' },
-  lvs_controller_leader: { type: 'gauge', help: '1 in the controller that leads.' },
-  lvs_controller_leader_sessions_total: {
-    type: 'counter',
-    help: 'Times that this controller became the leader.',
-  },
-  lvs_controller_decisions_total: {
-    type: 'counter',
-    help: 'Computations of addresses, ports and conditions for all VirtualServices and AddressPools.',
-  },
-  lvs_controller_decision_duration_seconds: {
-    type: 'histogram',
-    help: 'Duration of such a computation. It blocks the event loop.',
-    buckets: requestBuckets,
-  },
-  lvs_controller_reconcile_errors_total: {
-    type: 'counter',
-    help: 'Failed work on an object. It is retried.',
-    labels: ['kind'],
-    seeds: ['VirtualService', 'RealServer', 'AddressPool', 'Director', 'Service'].map((kind) => ({ kind })),
-  },
-  lvs_controller_events_total: {
-    type: 'counter',
-    help: 'Kubernetes events: written, repeated (counted in an existing event), or dropped by the rate limit or an error.',
-    labels: ['outcome'],
-    seeds: ['written', 'repeated', 'dropped'].map((outcome) => ({ outcome })),
-  },
-  lvs_controller_virtual_services: {
-    type: 'gauge',
-    help: 'VirtualServices, by their condition Ready.',
-    labels: ['ready'],
-  },
-  lvs_controller_real_server_slices: { type: 'gauge', help: 'RealServerSlices.' },
-  lvs_controller_endpoints: {
-    type: 'gauge',
-    help: 'Endpoints in all RealServerSlices, by phase.',
-    labels: ['phase'],
-  },
-  lvs_controller_directors: {
-    type: 'gauge',
-    help: 'Directors, by their condition Ready.',
-    labels: ['ready'],
-  },
-  lvs_controller_director_absent: {
-    type: 'gauge',
-    help: '1 for each node that should have a director and has none that works. Only from the controller that leads.',
-    labels: ['node', 'reason'],
-  },
-  lvs_controller_pool_addresses: {
-    type: 'gauge',
-    help: 'Addresses of the pool. For large IPv6 networks the number is rounded.',
-    labels: ['pool'],
-  },
-  lvs_controller_pool_allocated_addresses: {
-    type: 'gauge',
-    help: 'Addresses of the pool that belong to a VirtualService.',
-    labels: ['pool'],
-  },
-  lvs_controller_pool_released_addresses: {
-    type: 'gauge',
-    help: 'Released addresses of the pool that are kept for a deleted VirtualService or that a director may still serve.',
-    labels: ['pool'],
-  },
-} as const satisfies MetricDefinitions;
-
 /** In the order of docs/metrics.md. */
 export const metricGroups: readonly MetricGroup[] = [
   { title: 'Traffic and the kernel', reportedBy: 'directors', metrics: directorMetrics },
   { title: 'Health of real servers', reportedBy: 'directors', metrics: healthMetrics },
   { title: 'The controller', reportedBy: 'controllers', metrics: controllerMetrics },
-  { title: 'Requests', reportedBy: 'switches that run from files', metrics: switchMetrics },
+  { title: 'Requests', reportedBy: 'switches', metrics: switchMetrics },
   { title: 'Weights that follow the load', reportedBy: 'the controller that leads', metrics: weightMetrics },
   {
     title: 'API server and work queues',

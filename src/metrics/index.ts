@@ -10,13 +10,8 @@ export { histogramSeries } from './streams.ts';
 export type { Series } from './streams.ts';
 export { labels, withLabels } from './labels.ts';
 export type { LabelText } from './labels.ts';
-export {
-  clusterMetrics,
-  controllerMetrics,
-  directorMetrics,
-  metricGroups,
-  processMetrics,
-} from './definitions.ts';
+export { controllerMetrics } from './controller-definitions.ts';
+export { clusterMetrics, directorMetrics, metricGroups, processMetrics } from './definitions.ts';
 export { healthMetrics } from './health-definitions.ts';
 export { switchMetrics } from './switch-definitions.ts';
 export { weightMetrics } from './weight-definitions.ts';

@@ -57,6 +57,11 @@ export const switchMetrics = {
     type: 'gauge',
     help: 'Problems in the manifests and with HAProxy, as in its log.',
   },
+  lvs_switch_certificate_start_timestamp_seconds: {
+    type: 'gauge',
+    help: 'Unix time since which a certificate is valid. Some live for days, so that a week before the end is no time to warn.',
+    labels: ['secret'],
+  },
   lvs_switch_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
     help: 'Unix time at which a certificate expires.',

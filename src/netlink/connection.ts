@@ -168,7 +168,7 @@ export class NetlinkConnection {
    */
   batch(requests: readonly NetlinkRequest[], batchSize = defaultBatchSize): BatchOutcome[] {
     assert(batchSize >= 1 && batchSize <= batchSizeMax, `a batch size must be 1..${batchSizeMax}`);
-    const outcomes: BatchOutcome[] = Array.from<BatchOutcome>({ length: requests.length }).fill(undefined);
+    const outcomes = requests.map((): BatchOutcome => undefined);
     for (let first = 0; first < requests.length; first += batchSize) {
       const last = Math.min(first + batchSize, requests.length);
       this.#transact(() => this.#batchOnce(requests, first, last, outcomes));

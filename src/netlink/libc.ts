@@ -45,10 +45,27 @@ export function loadLibc(): Libc {
   return loaded;
 }
 
+/** Required at the first use rather than imported: reading manifests and planning must work without it. */
+function loadKoffi(): typeof Koffi {
+  return createRequire(import.meta.url)('koffi') as typeof Koffi;
+}
+
+/**
+ * Gives memory back to the system that the C library keeps for later (malloc_trim(3)): 10 MB after the start of a director.
+ * Other libraries than glibc do not have the function, and do it by themselves.
+ */
+export function returnFreedMemory(): void {
+  try {
+    const trim = loadKoffi().load(null).func('int malloc_trim(size_t pad)') as (pad: number) => number;
+    trim(0);
+  } catch {
+    // Nothing depends on it.
+  }
+}
+
 function bindLibc(): Libc {
   try {
-    // Required at the first use rather than imported: reading manifests and planning must work without it.
-    const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+    const koffi = loadKoffi();
     // null is the process itself, which has libc mapped; it spares us the name, which differs between glibc and musl.
     const library = koffi.load(null);
     // Buffers pass as pointers without a copy. ssize_t is written intptr_t, the name that koffi knows.

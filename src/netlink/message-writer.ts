@@ -21,8 +21,14 @@ const textEncoder = new TextEncoder();
 export class MessageWriter {
   #bytes = new Uint8Array(initialBytes);
   #view = new DataView(this.#bytes.buffer);
+  /** Of `#bytes`: a field of our own is read faster. */
+  #capacity = initialBytes;
   #length = 0;
   #messageStart = -1;
+  /** What `repeat` copies, and where it is. */
+  #subject: object | undefined;
+  #subjectStart = 0;
+  #subjectEnd = 0;
 
   /** Everything written since `reset`. Valid until the next write. */
   get bytes(): Uint8Array {
@@ -41,6 +47,7 @@ export class MessageWriter {
   reset(): void {
     this.#length = 0;
     this.#messageStart = -1;
+    this.#subject = undefined;
   }
 
   /** struct nlmsghdr. The port id is 0: the kernel knows the sender. */
@@ -204,24 +211,49 @@ export class MessageWriter {
     this.#header(type, 0);
   }
 
+  /**
+   * Writes again what was written about a subject, if that was the last one that `remember` was told of. In a table of many real
+   * servers, most requests begin like the one before.
+   * @returns whether it did
+   */
+  repeat(subject: object): boolean {
+    if (subject !== this.#subject) return false;
+    const count = this.#subjectEnd - this.#subjectStart;
+    this.#reserve(count);
+    this.#bytes.copyWithin(this.#length, this.#subjectStart, this.#subjectEnd);
+    this.#length += count;
+    return true;
+  }
+
+  /** @param start the length before the first byte about the subject. Nothing may change what follows until `reset`. */
+  remember(subject: object, start: number): void {
+    this.#subject = subject;
+    this.#subjectStart = start;
+    this.#subjectEnd = this.#length;
+  }
+
   #header(type: number, payloadLength: number): void {
     this.u16(NLA_HDRLEN + payloadLength);
     this.u16(type);
   }
 
   #pad(): void {
-    this.zeros(netlinkAlign(this.#length) - this.#length);
+    const count = netlinkAlign(this.#length) - this.#length;
+    if (count > 0) this.zeros(count);
   }
 
   #reserve(count: number): void {
-    const needed = this.#length + count;
-    if (needed <= this.#bytes.length) return;
+    if (this.#length + count > this.#capacity) this.#grow(this.#length + count);
+  }
+
+  #grow(needed: number): void {
     assert(needed <= limitBytes, 'a netlink batch is larger than 16 MiB');
-    let capacity = this.#bytes.length * 2;
+    let capacity = this.#capacity * 2;
     while (capacity < needed) capacity *= 2;
     const bytes = new Uint8Array(capacity);
     bytes.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = bytes;
+    this.#capacity = capacity;
     this.#view = new DataView(bytes.buffer);
   }
 }

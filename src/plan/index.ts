@@ -45,7 +45,8 @@ export { checkProblem, serverCheck } from './checks/server-check.ts';
 export { describeChecks, isSameChecks, listCheckedServers } from './checks/health-checks.ts';
 export type { CheckedServer } from './checks/health-checks.ts';
 export type { HealthMemory, HealthView, ServerHealth, ServiceHealth } from './health/health-types.ts';
-export { quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
+export { isServedAnywhere, quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
+export { findLostVips, hasRoutedVips, listRoutedVips, withdrawRoutedVips } from './health/withdrawal.ts';
 export { formatEntry } from './format-entry.ts';
 export { defaultDrainSettings, moveDrain } from './changes/drain.ts';
 export {

@@ -382,12 +382,4 @@ export interface ChangePlan {
   readonly ownedVips: readonly VipBinding[];
 }
 
-/** Marks a service in the kernel as ours: bits of the service flags that the kernel stores and does not use. */
-export const ownerFlag = 0x4c000000;
-/** The byte of the service flags that holds the owner flag; the kernel uses only the lowest. */
-const ownerFlagMask = 0xff000000;
-
-/** Whether the kernel itself says that a service is ours. */
-export function hasOwnerFlag({ flags }: Pick<VirtualServiceConfig, 'flags'>): boolean {
-  return (flags & ownerFlagMask) === ownerFlag;
-}
+export { hasOwnerFlag, ownerFlag } from '../ipvs/pure.ts';

@@ -1,10 +1,18 @@
+import type { Certificate } from '../api/index.ts';
 import type { IpAddress, Logger } from '../base/index.ts';
-import type { ClusterConnection } from '../cluster/index.ts';
-import { computeClusterGoal } from './cluster/cluster-goal.ts';
-import { followSwitchKinds, listKinds, watchSwitchKinds } from './cluster/switch-kinds.ts';
+import { authoritiesName } from '../cluster/index.ts';
+import type { ClusterConnection, HttpRoute, TlsRoute } from '../cluster/index.ts';
+import { authorities, servedCertificates } from './cluster/certificate-kinds.ts';
+import { CertificateReader } from './cluster/certificate-reader.ts';
+import { CertificateReporter } from './cluster/certificate-reporter.ts';
+import { computeClusterGoal, findCertificateRemarks, findSecrets } from './cluster/cluster-goal.ts';
+import type { SwitchWorld } from './cluster/cluster-goal.ts';
+import { SessionSecrets } from './cluster/session-secrets.ts';
+import { findAuthorities, followSwitchKinds, listKinds, watchSwitchKinds } from './cluster/switch-kinds.ts';
 import type { SwitchKinds } from './cluster/switch-kinds.ts';
 import type { GoalSource, HostFacts } from './goal-source.ts';
 import type { SwitchGoal } from './goal/switch-goal.ts';
+import { systemAuthorities } from './system-authorities.ts';
 
 export interface ClusterGoalsOptions {
   readonly connection: ClusterConnection;
@@ -17,13 +25,26 @@ export interface ClusterGoalsOptions {
 export class ClusterGoals implements GoalSource {
   readonly #options: ClusterGoalsOptions;
   readonly #kinds: SwitchKinds;
+  readonly #certificates: CertificateReader<Certificate>;
+  readonly #authorities: CertificateReader<{ readonly pem: string }>;
+  readonly #reporter: CertificateReporter;
+  readonly #sessions: SessionSecrets;
+  #onChange = (): void => {};
   #unfollow = (): void => {};
   #version = 0;
+  /** The version by which Secrets were asked for. */
+  #wantedFor = -1;
+  #isStarted = false;
   #apiServerAddresses: readonly IpAddress[] = [];
 
   constructor(options: ClusterGoalsOptions) {
     this.#options = options;
     this.#kinds = watchSwitchKinds(options.connection, options.logger, options.namespace);
+    this.#reporter = new CertificateReporter(options);
+    const onChange = () => this.#onChange();
+    this.#sessions = new SessionSecrets({ ...options, onChange });
+    this.#certificates = new CertificateReader({ ...options, kind: servedCertificates, onChange });
+    this.#authorities = new CertificateReader({ ...options, kind: authorities, onChange });
   }
 
   watch(onChange: () => void): void {
@@ -31,8 +52,10 @@ export class ClusterGoals implements GoalSource {
       this.#version++;
       onChange();
     };
+    this.#onChange = change;
     this.#unfollow = followSwitchKinds(this.#kinds, change);
     for (const kind of listKinds(this.#kinds)) kind.start();
+    this.#sessions.start();
     void this.#options.connection.serverAddress().then((address) => {
       this.#apiServerAddresses = address === undefined ? [] : [address];
       return change();
@@ -46,33 +69,62 @@ export class ClusterGoals implements GoalSource {
     const isComplete = listKinds(this.#kinds).every(
       ({ store, isAbsent }) => isAbsent || store.state.kind === 'synced',
     );
-    return isComplete ? this.#version : undefined;
+    if (!isComplete) return undefined;
+    if (this.#wantedFor !== this.#version) {
+      this.#certificates.want(findSecrets(this.#world()));
+      this.#authorities.want(findAuthorities(this.#kinds));
+    }
+    this.#wantedFor = this.#version;
+    // A switch that has just started is not ready without its certificates. Later, a new one delays no other change.
+    this.#isStarted ||=
+      this.#certificates.isComplete && this.#authorities.isComplete && this.#sessions.isKnown;
+    return this.#isStarted ? this.#version : undefined;
   }
 
   compute(facts: HostFacts): SwitchGoal {
+    return { ...computeClusterGoal(this.#world(), facts), sessionKeys: this.#sessions.secrets };
+  }
+
+  #world(): SwitchWorld {
     const kinds = this.#kinds;
-    const { namespaces, referenceGrants, httpRoutes, addressPools, switchServices } = kinds;
+    const { namespaces, referenceGrants, addressPools, switchServices } = kinds;
+    const { httpRoutes, grpcRoutes, tlsRoutes, backendTlsPolicies } = kinds;
     const { store: grants } = referenceGrants;
-    return computeClusterGoal(
-      {
-        apiServerAddresses: this.#apiServerAddresses,
-        switchServices: [...switchServices.store.values()],
-        addressPools: [...addressPools.store.values()],
-        namespaceLabels: new Map([...namespaces.store.values()].map(({ name, labels }) => [name, labels])),
-        gateway: (key) => kinds.gateways.store.get(key),
-        gatewayClass: (name) => kinds.gatewayClasses.store.get(name),
-        balancingPolicy: (key) => kinds.balancingPolicies.store.get(key),
-        routesOf: (gateway) => (httpRoutes.isAbsent ? [] : httpRoutes.store.byIndex('gateway', gateway)),
-        isPod: ({ namespace, name, uid }, ip) => {
-          const pod = kinds.pods.store.get(`${namespace}/${name}`);
-          return pod?.uid === uid && pod?.ips.includes(ip) === true;
-        },
-        slicesOf: (service) => kinds.endpointSlices.store.byIndex('service', service),
-        service: (namespace, name) => kinds.services.store.get(`${namespace}/${name}`),
-        grantsOf: (namespace) => (referenceGrants.isAbsent ? [] : grants.byIndex('namespace', namespace)),
+    return {
+      apiServerAddresses: this.#apiServerAddresses,
+      switchServices: [...switchServices.store.values()],
+      addressPools: [...addressPools.store.values()],
+      namespaceLabels: new Map([...namespaces.store.values()].map(({ name, labels }) => [name, labels])),
+      gateway: (key) => kinds.gateways.store.get(key),
+      gatewaysOf: (namespace) => kinds.gateways.store.byIndex('namespace', namespace),
+      gatewayClass: (name) => kinds.gatewayClasses.store.get(name),
+      balancingPolicy: (key) => kinds.balancingPolicies.store.get(key),
+      routesOf: (gateway) =>
+        [httpRoutes, grpcRoutes, tlsRoutes].flatMap(
+          ({ isAbsent, store }): readonly (HttpRoute | TlsRoute)[] =>
+            isAbsent ? [] : store.byIndex('gateway', gateway),
+        ),
+      podAt: ({ namespace, name, uid }, ip) => {
+        const pod = kinds.pods.store.get(`${namespace}/${name}`);
+        return pod?.uid === uid && pod?.ips.includes(ip) === true ? pod : undefined;
       },
-      facts,
-    );
+      node: (name) => kinds.nodes.store.get(name),
+      slicesOf: (service) => kinds.endpointSlices.store.byIndex('service', service),
+      service: (namespace, name) => kinds.services.store.get(`${namespace}/${name}`),
+      grantsOf: (namespace) => (referenceGrants.isAbsent ? [] : grants.byIndex('namespace', namespace)),
+      certificate: (secret) => this.#certificates.get(secret),
+      tlsPoliciesOf: (service) =>
+        backendTlsPolicies.isAbsent ? [] : backendTlsPolicies.store.byIndex('service', service),
+      problemOfAuthorities: (key) => this.#authorities.problemOf(key),
+      authorities: (key) => (key === 'System' ? systemAuthorities : this.#authorities.get(key)?.pem),
+    };
+  }
+
+  /** The kubelet ends a pod when its grace period is over. */
+  deadlineOf(server: string): number | undefined {
+    const address = server.slice(0, server.lastIndexOf(':')).replace(/^\[|\]$/g, '');
+    const [pod] = this.#kinds.pods.store.byIndex('address', address);
+    return pod?.deletionDeadlineMs;
   }
 
   /** The controller says them in the statuses of the objects. */
@@ -80,8 +132,22 @@ export class ClusterGoals implements GoalSource {
     return [];
   }
 
+  tellRefused(refused: ReadonlySet<string>): void {
+    const { clock } = this.#options.connection;
+    const remarks = findCertificateRemarks(this.#world(), clock.wallMs());
+    const report = new Map([...this.#certificates.problems, ...remarks]);
+    for (const [key, problem] of this.#authorities.problems) report.set(authoritiesName(key), problem);
+    for (const secret of refused)
+      report.set(secret, `HAProxy cannot use the certificate of Secret ${secret}.`);
+    this.#reporter.tell(report);
+  }
+
   async close(): Promise<void> {
     this.#unfollow();
+    this.#certificates.close();
+    this.#authorities.close();
+    this.#sessions.close();
+    await this.#reporter.close();
     await Promise.all(listKinds(this.#kinds).map((kind) => kind.stop()));
   }
 }

@@ -1,17 +1,21 @@
+import type { Clock } from '../base/index.ts';
 import { groupResources } from '../manifests/index.ts';
 import type { GoalSource, HostFacts } from './goal-source.ts';
 import { computeSwitchGoal } from './goal/switch-goal.ts';
 import type { SwitchGoal } from './goal/switch-goal.ts';
 import { RouteSource } from './route-source.ts';
 import type { RouteSourceOptions } from './route-source.ts';
+import { systemAuthorities } from './system-authorities.ts';
 import { describeRefusal } from './validate-routes.ts';
 
 /** The goals of a folder with manifests. */
 export class FolderGoals implements GoalSource {
   readonly #source: RouteSource;
+  readonly #clock: Clock;
 
   constructor(options: RouteSourceOptions) {
     this.#source = new RouteSource(options);
+    this.#clock = options.clock;
   }
 
   watch(onChange: () => void): void {
@@ -28,7 +32,8 @@ export class FolderGoals implements GoalSource {
   }
 
   compute(facts: HostFacts): SwitchGoal {
-    return computeSwitchGoal({ ...groupResources(this.#source.current().objects.values()), ...facts });
+    const resources = groupResources(this.#source.current().objects.values());
+    return computeSwitchGoal({ ...resources, ...facts, systemAuthorities, nowMs: this.#clock.wallMs() });
   }
 
   problems({ refusals }: SwitchGoal): readonly string[] {
@@ -41,6 +46,12 @@ export class FolderGoals implements GoalSource {
       }),
     ];
   }
+
+  /** RealServers do not say. */
+  deadlineOf(): undefined {}
+
+  /** Its own problems say so. */
+  tellRefused(): void {}
 
   async close(): Promise<void> {
     this.#source.close();

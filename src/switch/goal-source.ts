@@ -1,11 +1,15 @@
 import type { Place } from './goal/places.ts';
 import type { SwitchGoal } from './goal/switch-goal.ts';
+import type { WeightOf } from './goal/weighed-pools.ts';
 
 /** What a host adds to the objects. */
 export interface HostFacts {
   readonly ownAddresses: readonly string[];
   /** Whether a server passes its check, by the id of the check. */
   readonly isUp: (check: string) => boolean;
+  readonly weightOf: WeightOf;
+  /** Whether the drain of a server is over, so that clients with its cookie get another one. */
+  readonly hasLeft: (server: string) => boolean;
   /** Those of the last goal. */
   readonly places: readonly Place[];
   /** Where other programs of this host listen. */
@@ -26,5 +30,9 @@ export interface GoalSource {
   compute(facts: HostFacts): SwitchGoal;
   /** What people must correct. */
   problems(goal: SwitchGoal): readonly string[];
+  /** When a server ends by itself, since 1970; undefined: not known. */
+  deadlineOf(server: string): number | undefined;
+  /** Called after each pass, so that others hear of certificates that HAProxy cannot use. */
+  tellRefused(certificates: ReadonlySet<string>): void;
   close(): Promise<void>;
 }

@@ -3,6 +3,7 @@ import { groupResources, readManifestFolder } from '../manifests/index.ts';
 import type { ManifestReading } from '../manifests/index.ts';
 import { computeSwitchGoal } from './goal/switch-goal.ts';
 import { readFiles } from './haproxy/files.ts';
+import { systemAuthorities } from './system-authorities.ts';
 import { describeRefusal } from './validate-routes.ts';
 import type { RouteProblem } from './validate-routes.ts';
 
@@ -22,7 +23,12 @@ export function previewSwitch(
 ): SwitchPreview {
   const objects = readObjects(folder);
   const { places, description: before } = readFiles(stateDirectory);
-  const goal = computeSwitchGoal({ ...groupResources(objects.values()), ownAddresses, places });
+  const goal = computeSwitchGoal({
+    ...groupResources(objects.values()),
+    ownAddresses,
+    places,
+    systemAuthorities,
+  });
   const now = new Set(goal.description);
   const known = new Set(before);
   return {

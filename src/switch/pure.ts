@@ -4,4 +4,4 @@
 export { computeSwitchGoal } from './goal/switch-goal.ts';
 export type { SwitchGoal, SwitchGoalInput } from './goal/switch-goal.ts';
 export { formatConfiguration } from './configuration/configuration.ts';
-export type { ProcessSettings } from './configuration/configuration.ts';
+export type { ProcessSettings } from './configuration/listener.ts';

@@ -7,14 +7,18 @@ import { ClusterGoals } from './cluster-goals.ts';
 import { FolderGoals } from './folder-goals.ts';
 import type { GoalSource } from './goal-source.ts';
 import type { SwitchGoal } from './goal/switch-goal.ts';
+import { reweigh } from './goal/reweigh.ts';
+import type { WeightOf } from './goal/weighed-pools.ts';
 import { findRefusedCertificates } from './haproxy/certificates.ts';
 import { folderOf, readBinds, readFiles } from './haproxy/files.ts';
 import { HaproxyKeeper } from './haproxy/haproxy-keeper.ts';
 import type { KeeperOptions } from './haproxy/haproxy-keeper.ts';
 import { findHaproxy } from './haproxy/haproxy-process.ts';
 import { findTakenPorts } from './haproxy/taken-ports.ts';
+import { ServerDrains } from './server-drains.ts';
 import { ServerHealth } from './server-health.ts';
-import { SwitchReporter } from './switch-reporter.ts';
+import { ServerLoads } from './server-loads.ts';
+import { SwitchReporter, unlessSilent } from './switch-reporter.ts';
 import type { SwitchReport } from './switch-report.ts';
 
 export interface RunSwitchOptions extends KeeperOptions {
@@ -44,7 +48,7 @@ export interface RunningSwitch {
 
 /** Time between two looks at HAProxy and at the addresses of the host. */
 const checkMs = 1000;
-/** HAProxy is compared with the goal this often, although nothing has changed: somebody may have given it commands. */
+/** HAProxy is compared with the goal this often, although nothing has changed: other programs can give it commands. */
 const compareMs = 30_000;
 
 /**
@@ -73,12 +77,15 @@ class SwitchAgent implements RunningSwitch {
   readonly #keeper: HaproxyKeeper;
   readonly #source: GoalSource;
   readonly #health: ServerHealth;
+  readonly #loads: ServerLoads;
+  readonly #drains: ServerDrains;
   #pass: Promise<void> = Promise.resolve();
   #isAsked = false;
   #isStopped = false;
   #cancelTimer = (): void => {};
-  /** What the last pass depended on; empty: HAProxy does not have all of it. */
-  #inputs: readonly unknown[] = [];
+  /** What HAProxy has, and what that depended on; undefined: it does not have all of it. */
+  #last:
+    { readonly inputs: readonly unknown[]; readonly weights: number; readonly goal: SwitchGoal } | undefined;
   #comparedMs = Number.NEGATIVE_INFINITY;
   readonly #reporter: SwitchReporter;
   /** By `NAMESPACE/SECRET`. */
@@ -89,6 +96,8 @@ class SwitchAgent implements RunningSwitch {
     this.#source = source;
     this.#keeper = new HaproxyKeeper(options);
     this.#health = new ServerHealth({ ...options, onChange: () => this.#wake() });
+    this.#loads = new ServerLoads(readFiles(options.stateDirectory).places);
+    this.#drains = new ServerDrains({ ...options, deadlineOf: (server) => source.deadlineOf(server) });
     this.#reporter = new SwitchReporter({ ...options, keeper: this.#keeper });
   }
 
@@ -139,18 +148,36 @@ class SwitchAgent implements RunningSwitch {
   }
 
   async #run(): Promise<void> {
-    const { listAddresses, stateDirectory, clock } = this.#options;
+    const { listAddresses, clock } = this.#options;
     const version = this.#source.version();
     if (version === undefined) return;
     const ownAddresses = listAddresses();
-    const inputs = [version, ownAddresses.join(' '), this.#health.version];
+    await this.#weigh();
+    this.#drains.update();
+    const inputs = [version, ownAddresses.join(' '), this.#health.version, this.#drains.version];
+    const { version: weights } = this.#loads;
     const isDue = clock.monotonicMs() - this.#comparedMs >= compareMs || !this.#keeper.isRunning;
-    if (!isDue && isSameList(inputs, this.#inputs)) return;
-    this.#comparedMs = clock.monotonicMs();
+    const last = !isDue && isSameList(inputs, this.#last?.inputs ?? []) ? this.#last : undefined;
+    if (last?.weights === weights) return;
+    if (isDue) this.#comparedMs = clock.monotonicMs();
+    // With thousands of servers, the weight of one changes nearly every second.
+    const goal = last === undefined ? await this.#compute(ownAddresses) : reweigh(last.goal, this.#weightOf);
+    const outcome = await this.#apply(goal, isDue);
+    const hasEnded = outcome.isDone && (await this.#endRequests());
+    this.#last = hasEnded ? { inputs, weights, goal } : undefined;
+    this.#reporter.notePass(goal, outcome.isDone, [
+      ...this.#source.problems(goal),
+      ...(outcome.failure === undefined ? [] : [outcome.failure]),
+    ]);
+  }
+
+  async #compute(ownAddresses: readonly string[]): Promise<SwitchGoal> {
     const facts = {
       ownAddresses,
       isUp: (check: string) => this.#health.isUp(check),
-      places: readFiles(stateDirectory).places,
+      weightOf: this.#weightOf,
+      hasLeft: (server: string) => this.#drains.hasLeft(server),
+      places: readFiles(this.#options.stateDirectory).places,
       takenPorts: new Set<string>(),
       refusedCertificates: new Set<string>(),
     };
@@ -162,12 +189,33 @@ class SwitchAgent implements RunningSwitch {
         ? whole
         : this.#source.compute({ ...facts, takenPorts, refusedCertificates });
     this.#health.setChecks(goal.checks);
-    const outcome = await this.#apply(goal);
-    this.#inputs = outcome.isDone ? inputs : [];
-    this.#reporter.notePass(goal, outcome.isDone, [
-      ...this.#source.problems(goal),
-      ...(outcome.failure === undefined ? [] : [outcome.failure]),
-    ]);
+    this.#loads.setPools(goal);
+    this.#drains.setServers(goal);
+    this.#source.tellRefused(refusedCertificates);
+    return goal;
+  }
+
+  readonly #weightOf: WeightOf = (pool, server) => this.#loads.weightOf(pool, server);
+
+  async #weigh(): Promise<void> {
+    const { counted, backendCount } = this.#loads;
+    const counters = await unlessSilent(() => this.#keeper.readServerCounters(counted, backendCount));
+    this.#loads.update(counters ?? new Map(), this.#options.clock.monotonicMs());
+  }
+
+  /** Clients go to other servers before, so these get no new ones. @returns whether HAProxy has done it */
+  async #endRequests(): Promise<boolean> {
+    const { overdue } = this.#drains;
+    if (overdue.size === 0) return true;
+    const count = await unlessSilent(() => this.#keeper.endRequests(overdue));
+    if (count === undefined) return false;
+    this.#drains.noteEnd(overdue);
+    if (count > 0)
+      this.#options.logger.info('the drain of real servers is over, and their last requests have ended', {
+        realServers: [...overdue].join(' '),
+        requests: count,
+      });
+    return true;
   }
 
   #findTakenPorts({ configuration }: SwitchGoal): Promise<ReadonlySet<string>> {
@@ -190,9 +238,10 @@ class SwitchAgent implements RunningSwitch {
   /** @returns whether HAProxy has the goal, and why not */
   async #apply(
     goal: SwitchGoal,
+    isThorough: boolean,
   ): Promise<{ readonly isDone: boolean; readonly failure?: string | undefined }> {
     try {
-      const change = await this.#keeper.ensure(goal);
+      const change = await this.#keeper.ensure(goal, !isThorough);
       this.#reporter.noteChange(change);
       if (change === 'Nothing') return { isDone: true };
       if (change === 'Later') return { isDone: false };

@@ -34,7 +34,7 @@ export class ServerHealth {
     return this.#version;
   }
 
-  /** A server whose check is not known yet counts as up. */
+  /** A server counts as up until its check is known. */
   isUp(check: string): boolean {
     return !this.#failing.has(check);
   }

@@ -1,11 +1,13 @@
 import type { Clock, Logger, Timers } from '../base/index.ts';
 import { healthPage, isLoopback, openEndpoint, openProcessEndpoint } from '../endpoint/index.ts';
-import type { Endpoint, HealthCheck, ListenAddress } from '../endpoint/index.ts';
+import type { Endpoint, EndpointGuard, HealthCheck, ListenAddress } from '../endpoint/index.ts';
 import type { RunningSwitch } from './run-switch.ts';
 import { createSwitchMetrics } from './switch-metrics.ts';
 
 export interface SwitchEndpointOptions {
   readonly listen: ListenAddress;
+  /** Undefined: no API server can say who may read `/metrics`. */
+  readonly guard: EndpointGuard | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -16,18 +18,19 @@ export interface SwitchEndpointOptions {
 
 /**
  * Opens `/healthz` and `/readyz`. Healthy says that HAProxy has something to start with; ready, that it serves the routes.
- * Neither depends on any application. `/metrics` is there for programs of this host alone.
+ * Neither depends on any application. `/metrics` is there for programs of this host, and in a cluster for those with the right
+ * to read it.
  */
 export function openSwitchEndpoint(options: SwitchEndpointOptions): Promise<Endpoint> {
-  const { running, listen } = options;
+  const { running, listen, guard } = options;
   const check = (name: string, isFine: boolean | undefined, problem: string): readonly HealthCheck[] => [
     { name, problem: isFine === true ? undefined : problem },
   ];
   const liveness = () => check('configuration', running()?.isConfigured, 'the routes have not been read yet');
   const readiness = () => check('haproxy', running()?.isReady, 'HAProxy does not serve the routes yet');
-  if (isLoopback(listen)) {
+  if (guard !== undefined || isLoopback(listen)) {
     const metrics = createSwitchMetrics(async () => running()?.report());
-    return openProcessEndpoint({ ...options, guard: undefined, metrics, liveness, readiness });
+    return openProcessEndpoint({ ...options, metrics, liveness, readiness });
   }
   return openEndpoint({
     ...options,

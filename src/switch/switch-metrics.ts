@@ -51,6 +51,9 @@ export function createSwitchMetrics(read: () => Promise<SwitchReport | undefined
   );
   metrics.provideValue('lvs_switch_old_workers', () => report?.oldWorkers);
   metrics.provideValue('lvs_switch_problems', () => report?.problems.length);
+  metrics.provide('lvs_switch_certificate_start_timestamp_seconds', () =>
+    (report?.certificates ?? []).map(({ secret, startsAt }) => [{ secret }, seconds(startsAt)]),
+  );
   metrics.provide('lvs_switch_certificate_expiry_timestamp_seconds', () =>
     (report?.certificates ?? []).map(({ secret, expiresAt }) => [{ secret }, seconds(expiresAt)]),
   );

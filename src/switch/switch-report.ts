@@ -15,11 +15,19 @@ export interface SwitchReport {
     readonly name: string;
     readonly binds: readonly string[];
   } & ListenerCounters)[];
-  readonly backends: readonly ({ readonly name: string } & BackendCounters)[];
+  readonly backends: readonly ({
+    readonly name: string;
+    /** By server, if they have different ones. 0: it is ending, and keeps its sessions. */
+    readonly weights?: Readonly<Record<string, number>> | undefined;
+  } & BackendCounters)[];
   /** Since the process has started, by their kind. */
   readonly changes: Readonly<Record<'Live' | 'Reload' | 'Start', number>>;
   readonly oldWorkers: number;
-  readonly certificates: readonly { readonly secret: string; readonly expiresAt: string }[];
+  readonly certificates: readonly {
+    readonly secret: string;
+    readonly startsAt: string;
+    readonly expiresAt: string;
+  }[];
   readonly problems: readonly string[];
 }
 
@@ -28,19 +36,27 @@ export function nameCounters(
   { configuration, places }: Pick<SwitchGoal, 'configuration' | 'places'>,
   counters: Counters,
 ): Pick<SwitchReport, 'listeners' | 'backends'> {
-  const byName = new Map<string, BackendCounters>();
-  for (const [index, { name }] of places.entries()) {
-    const own = counters.backends.get(index + 1);
-    if (name === undefined || own === undefined) continue;
+  const byName = new Map<string, SwitchReport['backends'][number]>();
+  for (const [index, { name, slots, weights }] of places.entries()) {
+    const counted = counters.backends.get(index + 1);
+    if (!name || counted === undefined) continue;
+    const servers = slots.flatMap((server) =>
+      server === undefined ? [] : [[server, weights?.[server] ?? 1]],
+    );
+    const own = {
+      name,
+      ...(weights === undefined ? {} : { weights: Object.fromEntries(servers) }),
+      ...counted,
+    };
     const known = byName.get(name);
-    byName.set(name, known === undefined ? own : addBackends(known, own));
+    byName.set(name, known === undefined ? own : { ...own, ...addBackends(known, own) });
   }
   return {
     listeners: configuration.listeners.flatMap(({ name, binds }, index) => {
       const own = counters.listeners.get(index + 1);
       return own === undefined ? [] : [{ name, binds, ...own }];
     }),
-    backends: [...byName].map(([name, own]) => ({ name, ...own })),
+    backends: [...byName.values()],
   };
 }
 

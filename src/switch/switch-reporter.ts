@@ -64,10 +64,11 @@ export class SwitchReporter {
       ...(counters === undefined ? { listeners: [], backends: [] } : nameCounters(goal, counters)),
       changes: { ...this.#changes },
       oldWorkers: (await unlessSilent(() => keeper.countOldWorkers())) ?? 0,
-      certificates: [...goal.certificates].map(([secret, pem]) => ({
-        secret,
-        expiresAt: new Date(new X509Certificate(pem).validTo).toISOString(),
-      })),
+      certificates: [...goal.certificates].map(([secret, pem]) => {
+        const { validFrom, validTo } = new X509Certificate(pem);
+        const format = (time: string) => new Date(time).toISOString();
+        return { secret, startsAt: format(validFrom), expiresAt: format(validTo) };
+      }),
       problems: [...this.#problems, ...this.#full],
     };
   }
@@ -102,7 +103,7 @@ export class SwitchReporter {
 }
 
 /** HAProxy may not run, or start at this moment. */
-async function unlessSilent<Value>(read: () => Promise<Value>): Promise<Value | undefined> {
+export async function unlessSilent<Value>(read: () => Promise<Value>): Promise<Value | undefined> {
   try {
     return await read();
   } catch (error) {

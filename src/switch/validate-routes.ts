@@ -17,8 +17,8 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
   const resources = groupResources(reading.objects.values());
   const { refusals } = computeSwitchGoal({ ...resources, ownAddresses: undefined, places: [] });
   const named = new Set(
-    resources.httpRoutes.flatMap(({ metadata, spec }) =>
-      spec.rules.flatMap(({ backendRefs }) => backendRefs.map(({ name }) => `${metadata.namespace}/${name}`)),
+    [...resources.httpRoutes, ...resources.tlsRoutes].flatMap(({ metadata, spec }) =>
+      spec.rules.flatMap((rule) => rule.backendRefs.map(({ name }) => `${metadata.namespace}/${name}`)),
     ),
   );
   const unused = resources.realServers.filter(
@@ -35,7 +35,7 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
   );
   return [
     ...refusals,
-    ...unused.map(warnOfUnused('It has no virtualServiceRef, and no HTTPRoute names it, so nobody uses it.')),
+    ...unused.map(warnOfUnused('It has no virtualServiceRef, and no route names it, so nobody uses it.')),
     ...unusedPolicies.map(
       warnOfUnused(
         'No Gateway names it, so nobody uses it. For a VirtualService alone, write its fields there.',

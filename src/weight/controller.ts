@@ -1,12 +1,12 @@
 import { refuseDynamicWeights, schedulerTraits } from '../api/index.ts';
-import { computeStartShares, defaultWeight, toShares } from './start-shares.ts';
-import { CpuLimitWeights } from './cpu-limit-weights.ts';
+import { computeStartShares, defaultWeight, toShares } from './member/start-shares.ts';
+import { CpuLimitWeights } from './policies/cpu-limit-weights.ts';
 import { explainAbsent, explainMember } from './explain.ts';
-import { LoadFollower } from './load-follower.ts';
-import { LvsDynamicFeedback } from './lvs-dynamic-feedback.ts';
-import { Member, type PolicyEngine, type PolicyOutcome } from './member.ts';
+import { LoadFollower } from './policies/load-follower.ts';
+import { LvsDynamicFeedback } from './policies/lvs-dynamic-feedback.ts';
+import { Member, type PolicyEngine, type PolicyOutcome } from './member/member.ts';
 import { meanEffectiveWeight } from './policy.ts';
-import { StaticWeights } from './static-weights.ts';
+import { StaticWeights } from './policies/static-weights.ts';
 import type {
   ServerAdvice,
   ConnectionReading,
@@ -205,6 +205,7 @@ function createEngine({ policy, scheduler }: WeightControllerOptions): PolicyEng
     meanWeight,
     hasMetrics,
     countsConnections: !isInTurns,
+    countsClosed: scheduler === 'wlc' || scheduler === 'twos',
   });
 }
 

@@ -1,8 +1,8 @@
-import type { Member } from './member.ts';
-import { rejectionTexts } from './metric-intake.ts';
+import type { Member } from './member/member.ts';
+import { rejectionTexts } from './member/metric-intake.ts';
 import type { WeightPolicy } from './policy.ts';
 import type { ExplanationStep, WeightExplanation } from './types.ts';
-import { weightReasons } from './verdict.ts';
+import { weightReasons } from './shares/verdict.ts';
 
 /** The inputs and steps behind a weight in the order in which they came about, in words for people. */
 export function explainMember(member: Member, type: WeightPolicy['type']): WeightExplanation {

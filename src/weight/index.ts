@@ -9,7 +9,7 @@
  * simulator can use it just as a cluster does.
  */
 export { createWeightController } from './controller.ts';
-export { rejectionTexts } from './metric-intake.ts';
+export { rejectionTexts } from './member/metric-intake.ts';
 export { completeLoadShares, defaultLoadShares, meanEffectiveWeight } from './policy.ts';
 export type {
   BasePolicy,
@@ -35,4 +35,4 @@ export type {
   WeightReason,
   WeightVerdict,
 } from './types.ts';
-export { weightReasons } from './verdict.ts';
+export { weightReasons } from './shares/verdict.ts';

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { parseResource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/endpoint/index.ts';
@@ -39,6 +40,39 @@ describe('a Secret', () => {
 
   const table: readonly (readonly [what: string, parsed: ReturnType<typeof parse>, problem: RegExp])[] = [
     ['no certificate', parse({ 'tls.key': encode(key) }), /data\["tls\.crt"\] holds no certificate in PEM/],
+    [
+      'a key that would keep all clients waiting',
+      parse({
+        'tls.crt': encode(cert),
+        'tls.key': encode(
+          generateKeyPairSync('rsa', {
+            modulusLength: 4160,
+            publicKeyEncoding: { type: 'spki', format: 'pem' },
+            privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+          }).privateKey,
+        ),
+      }),
+      /data\["tls\.key"\] has more than 4096 bits/,
+    ],
+    [
+      'a key that no client takes',
+      parse({
+        'tls.crt': encode(cert),
+        'tls.key': encode(
+          generateKeyPairSync('ec', {
+            namedCurve: 'secp224r1',
+            publicKeyEncoding: { type: 'spki', format: 'pem' },
+            privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+          }).privateKey,
+        ),
+      }),
+      /data\["tls\.key"\] is of the kind secp224r1, which clients refuse/,
+    ],
+    [
+      'hundreds of issuers',
+      parse({ 'tls.crt': encode(cert + cert.repeat(300)), 'tls.key': encode(key) }),
+      /data\["tls\.crt"\] has more than 100 kB/,
+    ],
     ['no key', parse({ 'tls.crt': encode(cert) }), /data\["tls\.key"\] holds no private key/],
     [
       'the key of another certificate',

@@ -49,12 +49,18 @@ const parametersRef = struct(
 );
 const address = struct({ type: withDefault(text, 'IPAddress'), value: text });
 
+const certificateRef = struct(
+  { group: withDefault(text, ''), kind: withDefault(text, 'Secret'), namespace: text, name: text },
+  'name',
+);
+
 const listener = struct(
   {
     name: text,
     port,
     protocol: text,
     hostname: text,
+    tls: struct({ mode: withDefault(text, 'Terminate'), certificateRefs: list(certificateRef) }),
     allowedRoutes: withDefault(
       struct({
         namespaces: withDefault(
@@ -180,6 +186,53 @@ function httpRoute(): object {
   return definition({ kind: 'HTTPRoute', plural: 'httproutes', spec, status: routeStatus });
 }
 
+function grpcRoute(): object {
+  const method = struct({
+    type: withDefault({ ...text, enum: ['Exact', 'RegularExpression'] }, 'Exact'),
+    service: text,
+    method: text,
+  });
+  const filters = list(anything);
+  const backendRefs = list({ ...backendRef, properties: { ...backendRef.properties, filters } });
+  const matches = list(struct({ method, headers: list(anything) }));
+  const rules = list(struct({ name: text, matches, filters, backendRefs }));
+  const spec = struct({ parentRefs: list(parentRef), hostnames: texts, rules });
+  return definition({ kind: 'GRPCRoute', plural: 'grpcroutes', spec, status: routeStatus });
+}
+
+function backendTlsPolicy(): object {
+  const target = struct({ group: text, kind: text, name: text, sectionName: text }, 'group', 'kind', 'name');
+  const reference = struct({ group: text, kind: text, name: text }, 'group', 'kind', 'name');
+  const validation = struct(
+    {
+      hostname: text,
+      caCertificateRefs: list(reference),
+      wellKnownCACertificates: text,
+      subjectAltNames: list(struct({ type: text, hostname: text, uri: text }, 'type')),
+    },
+    'hostname',
+  );
+  const ancestor = struct(
+    { ancestorRef: parentRef, controllerName: text, conditions },
+    'ancestorRef',
+    'controllerName',
+  );
+  return definition({
+    kind: 'BackendTLSPolicy',
+    plural: 'backendtlspolicies',
+    spec: struct({ targetRefs: list(target), validation, options: textMap }, 'targetRefs', 'validation'),
+    status: struct({ ancestors: { ...list(ancestor), maxItems: 16 } }, 'ancestors'),
+  });
+}
+
+function tlsRoute(): object {
+  const rules = list(
+    struct({ name: text, backendRefs: { ...list(backendRef), minItems: 1 } }, 'backendRefs'),
+  );
+  const spec = struct({ parentRefs: list(parentRef), hostnames: texts, rules }, 'hostnames', 'rules');
+  return definition({ kind: 'TLSRoute', plural: 'tlsroutes', spec, status: routeStatus });
+}
+
 export function gatewayDefinitions(): object[] {
   return [
     definition({
@@ -217,6 +270,9 @@ export function gatewayDefinitions(): object[] {
     layer4Route('TCPRoute', 'tcproutes'),
     layer4Route('UDPRoute', 'udproutes'),
     httpRoute(),
+    tlsRoute(),
+    grpcRoute(),
+    backendTlsPolicy(),
     definition({
       kind: 'ReferenceGrant',
       plural: 'referencegrants',

@@ -4,10 +4,11 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parse } from 'yaml';
 import { defaultDirectorConfiguration, parseDirectorConfiguration } from '../../src/api/index.ts';
-import { controllerCommand } from '../../src/cli/command-controller.ts';
-import { directorCommand } from '../../src/cli/command-director.ts';
-import { switchCommand } from '../../src/cli/command-switch.ts';
-import { withdrawCommand } from '../../src/cli/command-withdraw.ts';
+import { controllerCommand } from '../../src/cli/commands/command-controller.ts';
+import { directorCommand } from '../../src/cli/commands/command-director.ts';
+import { nodeTunnelCommand } from '../../src/cli/commands/command-node-tunnel.ts';
+import { switchCommand } from '../../src/cli/commands/command-switch.ts';
+import { withdrawCommand } from '../../src/cli/commands/command-withdraw.ts';
 import type { Command } from '../../src/cli/command.ts';
 import { configurationFile, currentFolder } from '../../src/switch/haproxy/files.ts';
 import { isMapping, valueAt } from '../apiserver/objects.ts';
@@ -82,9 +83,10 @@ describe('what the chart runs', () => {
       for (const [kind, name, command] of [
         ['Deployment', 'lvs-controller', controllerCommand],
         ['DaemonSet', 'lvs-director', directorCommand],
+        ['DaemonSet', 'lvs-node-tunnel', nodeTunnelCommand],
         ['Job', 'lvs-withdraw', withdrawCommand],
       ] as const) {
-        if (!objects.some((object) => object.kind === kind)) continue;
+        if (!objects.some((object) => object.kind === kind && object.metadata.name === name)) continue;
         const [first, ...flags] = listAt(podOf(find(objects, kind, name)), '.spec.containers[0].args').map(
           String,
         );
@@ -149,6 +151,22 @@ describe('what the chart runs', () => {
       );
     });
   }
+
+  it('gives a node tunnel one capability in the network of the host, and nothing else', () => {
+    const objects = render({ nodeTunnel: { enabled: true, directors: ['192.0.2.0/24', '2001:db8::/64'] } });
+    const pod = podOf(find(objects, 'DaemonSet', 'lvs-node-tunnel'));
+    assert.deepEqual(restrictedViolations(pod), [
+      'container node-tunnel: capabilities NET_ADMIN',
+      'container node-tunnel: runs as root',
+      'hostNetwork',
+    ]);
+    assert.equal(valueAt(pod, '.spec.automountServiceAccountToken'), false);
+    assert.deepEqual(listAt(pod, '.spec.containers[0].args'), [
+      'node-tunnel',
+      '--directors=192.0.2.0/24,2001:db8::/64',
+    ]);
+    assert.ok(!render().some(({ metadata }) => metadata.name === 'lvs-node-tunnel'), 'it is off by default');
+  });
 
   for (const [kind, name, folders] of [
     ['Deployment', 'lvs-controller', ['/run/lvs-operator']],

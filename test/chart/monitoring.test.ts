@@ -17,7 +17,7 @@ const told = new Set(
 );
 
 const untold = (text: string): string[] =>
-  [...text.matchAll(/\blvs_(?:director|controller|operator)_[a-z0-9_]+/g)]
+  [...text.matchAll(/\blvs_(?:director|controller|switch|operator)_[a-z0-9_]+/g)]
     .map(([name]) => name)
     .filter((name) => !told.has(name));
 

@@ -2,21 +2,29 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import {
+  backendTlsPolicyType,
+  configMapType,
   connectCluster,
   endpointSliceType,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   podType,
+  secretType,
   serviceType,
   switchServices,
 } from '../../src/cluster/index.ts';
 import type { ClusterConnection } from '../../src/cluster/index.ts';
+import { AccessReview } from '../../src/endpoint/access-review.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { ClusterGoals } from '../../src/switch/cluster-goals.ts';
+import { sessionSecretName } from '../../src/switch/cluster/session-secrets.ts';
 import type { SwitchGoal } from '../../src/switch/goal/switch-goal.ts';
 import { onEveryServer, until } from '../apiserver/environment.ts';
+import { serviceAccountToken } from '../apiserver/service-account.ts';
 import { controllerName, GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
+import { makeCertificate } from '../kube/certificates.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { hostTime } from '../kube/own-time.ts';
 import { applyAll, controllerAccount, grantedRights, readAccess } from './deployment.ts';
@@ -25,7 +33,12 @@ import { render } from './render.ts';
 const switchAccount = { ...controllerAccount, name: 'lvs-switch' };
 const ofSwitches = () =>
   render({ switch: { enabled: true } }).filter(
-    ({ kind, metadata }) => /Role|ServiceAccount/.test(kind) && /switch/.test(metadata.name),
+    ({ kind, metadata }) => /Role|ServiceAccount|ConfigMap|Secret/.test(kind) && /switch/.test(metadata.name),
+  );
+/** What the chart adds where switches may read certificates. */
+const forCertificates = (namespace: string) =>
+  render({ switch: { enabled: true, certificateNamespaces: [namespace] } }).filter(
+    ({ metadata }) => metadata.name === 'lvs-operator-certificates',
   );
 
 onEveryServer(
@@ -34,22 +47,26 @@ onEveryServer(
     let rig: GatewayRig;
     let connection: ClusterConnection;
     let goals: ClusterGoals;
-    const compute = (): SwitchGoal | undefined =>
-      goals.version() === undefined
-        ? undefined
-        : goals.compute({
-            ownAddresses: ['10.8.9.9'],
-            isUp: () => true,
-            places: [],
-            takenPorts: new Set(),
-            refusedCertificates: new Set(),
-          });
+    const compute = (): SwitchGoal | undefined => {
+      if (goals.version() === undefined) return undefined;
+      const refusedCertificates = new Set<string>();
+      goals.tellRefused(refusedCertificates);
+      return goals.compute({
+        ownAddresses: ['10.8.9.9'],
+        isUp: () => true,
+        weightOf: () => undefined,
+        hasLeft: () => false,
+        places: [],
+        takenPorts: new Set(),
+        refusedCertificates,
+      });
+    };
     const untilDescribed = (what: string, pattern: RegExp) =>
       until(what, async () => pattern.test((compute()?.description ?? ['(unknown)']).join('\n')));
     const servers = () =>
       compute()
-        ?.places.flatMap(({ slots }) => slots)
-        .filter((slot) => slot !== undefined)
+        ?.places.find(({ name }) => name !== undefined)
+        ?.slots.filter((slot) => slot !== undefined)
         .join();
 
     before(async () => {
@@ -63,7 +80,8 @@ onEveryServer(
         kubeconfig: { file: await server.kubeconfigOf(switchAccount) },
         userAgent: 'lvs-test',
         ...hostTime,
-        timers: systemTimers,
+        // Secrets are read again soon.
+        timers: { after: (delayMs, callback) => systemTimers.after(Math.min(delayMs, 200), callback) },
         random: Math.random,
       });
       goals = new ClusterGoals({
@@ -89,6 +107,11 @@ onEveryServer(
       await rig.httpRoute('site', [{ name: 'site' }], { rules: [{ backendRefs }] });
       await untilDescribed('the route is there', /: Service .*\/one:8080$/);
       await rig.waitForRoute('HTTP', 'site', 'Accepted', 'True Accepted');
+      await rig.gateway('calls', [{ name: 'http', port: 81, protocol: 'HTTP' }]);
+      const rules = [{ matches: [{ method: { service: 'shop.Cart' } }], backendRefs }];
+      await rig.grpcRoute('calls', [{ name: 'calls' }], { rules });
+      await untilDescribed('so is a GRPCRoute', /port 81 \*\/shop\.Cart\/…: Service .*\/one:8080$/m);
+      await rig.waitForRoute('GRPC', 'calls', 'Accepted', 'True Accepted');
       await until('it has the pods', async () => servers() === '10.8.1.1:3000,10.8.1.2:3000');
       const other = { namespace: rig.namespace, name: 'one-2' };
       const { metadata } = await rig.client.get(podType, other);
@@ -105,10 +128,105 @@ onEveryServer(
       );
     });
 
+    it('reads a certificate by its name where a namespace lets it, and the Gateway says how', async () => {
+      const { namespace } = rig;
+      const { cert, key } = makeCertificate('shop.example.org');
+      const stringData = { 'tls.crt': cert, 'tls.key': key };
+      const secret = { metadata: { namespace, name: 'shop' }, type: 'kubernetes.io/tls', stringData };
+      await rig.client.create(secretType, secret);
+      const tls = { certificateRefs: [{ name: 'shop' }] };
+      await rig.gateway('site', [
+        { name: 'http', port: 80, protocol: 'HTTP' },
+        { name: 'https', port: 443, protocol: 'HTTPS', tls },
+        { name: 'tls', port: 443, protocol: 'TLS', hostname: 'db.example.org', tls: { mode: 'Passthrough' } },
+      ]);
+      await rig.tlsRoute('db', [{ name: 'site' }], ['db.example.org'], { name: 'one', port: 8080 });
+      await untilDescribed('a TLSRoute is there', /port 443 db\.example\.org\/…: Service .*\/one:8080$/m);
+      await rig.waitForRoute('TLS', 'db', 'Accepted', 'True Accepted');
+      const untilTold = (wanted: string) =>
+        until(`its certificate is ${wanted}`, async () => {
+          compute();
+          return (await rig.listener('site', 'https'))['ResolvedRefs'] === wanted;
+        });
+      await untilTold('False InvalidCertificateRef');
+      const { listeners } = await rig.read(gatewayType, 'site');
+      const advice =
+        `kubectl create rolebinding lvs-switch-certificates --namespace ${namespace} ` +
+        '--clusterrole lvs-operator-certificates --serviceaccount lvs-system:lvs-switch';
+      assert.ok(JSON.stringify(listeners).includes(advice), JSON.stringify(listeners));
+      const isOpen = () => compute()?.configuration.listeners.some(({ tls }) => tls !== undefined);
+      assert.equal(isOpen(), false);
+      await applyAll(server, forCertificates(namespace));
+      await untilTold('True ResolvedRefs');
+      assert.equal(isOpen(), true);
+      await assert.rejects(connection.client.listPage(secretType, { namespace }, { limit: 1 }), /forbidden/);
+      const foreign = { namespace: 'default', name: 'shop' };
+      await assert.rejects(connection.client.get(secretType, foreign), /forbidden/);
+    });
+
+    it('reads the authorities of pods in the same way', async () => {
+      const { namespace } = rig;
+      await rig.make(backendTlsPolicyType, 'one', {
+        targetRefs: [{ group: '', kind: 'Service', name: 'one' }],
+        validation: {
+          hostname: 'one.example.org',
+          caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: 'ca' }],
+        },
+      });
+      const lines = () => compute()?.places.flatMap(({ lines: own }) => own) ?? [];
+      await until('no pod gets plain text', async () => /BackendTLSPolicy/.test(lines().join()));
+      const metadata = { namespace, name: 'ca' };
+      await rig.client.create(configMapType, {
+        metadata,
+        data: { 'ca.crt': makeCertificate('authority').cert },
+      });
+      await until('pods get TLS', async () =>
+        /ssl verify required .* one\.example\.org/.test(lines().join()),
+      );
+      await until('the status says so', async () => {
+        compute();
+        const { ancestors } = await rig.read(backendTlsPolicyType, 'one');
+        return /"reason":"Accepted"/.test(JSON.stringify(ancestors));
+      });
+    });
+
+    it('has the keys of sessions that all switches have, and renews them', async () => {
+      const { namespace } = switchAccount;
+      const name = { namespace, name: sessionSecretName };
+      const keys = () => compute()?.sessionKeys ?? [];
+      await until('there are keys', async () => keys().length === 3);
+      const before = keys();
+      const twin = new ClusterGoals({ connection, logger: new RecordingLogger(), namespace });
+      twin.watch(() => {});
+      const facts = {
+        ownAddresses: [],
+        places: [],
+        takenPorts: new Set<string>(),
+        refusedCertificates: new Set<string>(),
+      };
+      const ofTwin = () =>
+        twin.compute({ ...facts, isUp: () => true, weightOf: () => undefined, hasLeft: () => false })
+          .sessionKeys;
+      await until('another switch has the same', async () => ofTwin().join() === before.join());
+      const { data } = await rig.client.get(secretType, name);
+      const [found] = Object.entries(data as Record<string, string>);
+      assert.ok(found);
+      const [entry, text] = found;
+      const stored = { ...JSON.parse(Buffer.from(text, 'base64').toString()), renewedMs: 0 };
+      const old = Buffer.from(JSON.stringify(stored)).toString('base64');
+      await rig.client.mergePatch(secretType, name, { data: { [entry]: old } });
+      await until('they are renewed', async () => keys().join() !== before.join());
+      assert.deepEqual(keys().slice(0, 2), before.slice(1));
+      await until('for both', async () => ofTwin().join() === keys().join());
+      await twin.close();
+    });
+
     it('a Gateway that goes takes its port along', async () => {
       for (const [type, name] of [
         [httpRouteType, 'site'],
         [gatewayType, 'site'],
+        [grpcRouteType, 'calls'],
+        [gatewayType, 'calls'],
       ] as const) {
         const object = { namespace: rig.namespace, name };
         const { metadata } = await rig.client.get(type, object);
@@ -122,12 +240,19 @@ onEveryServer(
       });
     });
 
+    it('asks who reads its metrics, and whether he may', async () => {
+      const { client, clock } = connection;
+      const access = new AccessReview({ transport: client.transport, clock, logger: new RecordingLogger() });
+      const token = await serviceAccountToken(server, controllerAccount);
+      assert.equal(await access.review(`Bearer ${token}`, '/metrics'), 'forbidden');
+    });
+
     it('each right is needed, and nothing was refused', () => {
       // A real API server tells neither.
       if (server.inProcess === undefined) return;
       const { requests, usedRights } = server.inProcess;
       assert.deepEqual(
-        requests.filter(({ status }) => status === 403),
+        requests.filter(({ status, resource }) => status === 403 && resource !== 'secrets'),
         [],
       );
       assert.deepEqual(

@@ -34,6 +34,10 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
     },
   ],
   ['switches', { switch: { enabled: true } }],
+  [
+    'tunnels to nodes',
+    { nodeTunnel: { enabled: true, directors: ['192.0.2.0/24', '2001:db8::/64'], mtu: 1400 } },
+  ],
   ['one controller', { controller: { replicas: 1 } }],
   ['definitions that go with the release', { crds: { keep: false } }],
   [
@@ -125,6 +129,7 @@ export const badValues: readonly (readonly [what: string, values: object, told: 
   ['a digest without its kind', { image: { digest: 'abc' } }, /\/image\/digest'.*does not match/],
   ['a repository with a digest', { image: { repository: 'a@sha256:0' } }, /\/image\/repository'/],
   ['a folder that is no path', { director: { stateDirectory: 'var/lib' } }, /\/director\/stateDirectory'/],
+  ['a network that is none', { nodeTunnel: { directors: ['192.0.2.1'] } }, /\/nodeTunnel\/directors\/0'/],
   [
     'directors without their label',
     { director: { nodeSelector: { 'networking.lvs-operator.io/director': null, zone: 'a' } } },

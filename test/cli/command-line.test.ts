@@ -135,6 +135,16 @@ describe('the command line', () => {
       'lvs-operator cleanup: Unexpected argument "everything". See: lvs-operator cleanup --help',
     ],
     [
+      'a packet that is no packet',
+      ['node-tunnel', '--mtu', '500'],
+      'lvs-operator node-tunnel: --mtu must be a number from 1280 to 65535, not "500". See: lvs-operator node-tunnel --help',
+    ],
+    [
+      'a network with a typing mistake',
+      ['node-tunnel', '--directors', '192.0.2.0/24,192.0.2.1/16'],
+      'lvs-operator node-tunnel: --directors must be networks such as 192.0.2.0/24: "192.0.2.1/16" has host bits set; did you mean 192.0.0.0/16?. See: lvs-operator node-tunnel --help',
+    ],
+    [
       'a word that is not one of the choices',
       ['director', '--manifests', manifests, '--on-stop', 'flush'],
       'lvs-operator director: --on-stop must be one of keep, withdraw, not "flush". See: lvs-operator director --help',

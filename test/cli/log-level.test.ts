@@ -5,10 +5,14 @@ import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { askControlSocket, controlSocketFile, openControlSocket } from '../../src/cli/control-socket.ts';
-import { openLogLevelSwitch } from '../../src/cli/log-level-switch.ts';
-import { createLogger } from '../../src/cli/logger.ts';
-import type { LogLevel } from '../../src/cli/logger.ts';
+import {
+  askControlSocket,
+  controlSocketFile,
+  openControlSocket,
+} from '../../src/cli/process/control-socket.ts';
+import { openLogLevelSwitch } from '../../src/cli/process/log-level-switch.ts';
+import { createLogger } from '../../src/cli/process/logger.ts';
+import type { LogLevel } from '../../src/cli/flags/log-flags.ts';
 import { Environment, until } from '../apiserver/environment.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 import { runCommand } from './run-command.ts';

@@ -67,6 +67,19 @@ async function show(status: DirectorStatus, ...flags: readonly string[]) {
 }
 
 describe('status', () => {
+  it('tells who has the shared addresses, since when, and how many open connections are known', async () => {
+    const owner = {
+      type: 'Owner',
+      status: 'True',
+      reason: 'Elected',
+      message: 'This director has 192.0.2.10, and clients reach it.',
+      lastTransitionTime: new Date(Date.now() - 600_000).toISOString(),
+    } as const;
+    const { stdout } = await show(statusOf({ conditions: [owner], sharedConnections: 20 }));
+    assert.match(stdout, /^Owner +True +Elected +For 10m: This director has 192\.0\.2\.10/m);
+    assert.match(stdout, /shared addresses that are known here: 20\./);
+  });
+
   it('succeeds when everything is served, and leaves out conditions that are well', async () => {
     const counts = { ...statusOf().counts, virtualServices: 2, services: 4, realServers: 12 };
     const { code, stdout } = await show(statusOf({ virtualServices: [web], counts }));
@@ -234,6 +247,7 @@ describe('status of a switch', () => {
     backends: [
       {
         name: 'RealServer default/pages:80',
+        weights: { '198.51.100.11:80': 48, '198.51.100.12:80': 16, '198.51.100.13:80': 0 },
         answers,
         openRequests: 1,
         errors: 0,
@@ -243,7 +257,9 @@ describe('status of a switch', () => {
     ],
     changes: { Live: 4, Reload: 1, Start: 1 },
     oldWorkers: 0,
-    certificates: [{ secret: 'default/web', expiresAt: '2020-01-01T00:00:00Z' }],
+    certificates: [
+      { secret: 'default/web', startsAt: '2019-01-01T00:00:00Z', expiresAt: '2020-01-01T00:00:00Z' },
+    ],
     problems: [],
   } satisfies SwitchReport;
   const files = (change: Partial<SwitchReport> = {}) =>
@@ -256,6 +272,8 @@ describe('status of a switch', () => {
     assert.match(stdout, new RegExp(`^Switch, running \\(pid ${process.pid}\\), updated \\ds ago$`, 'm'));
     assert.match(stdout, /^VirtualService default\/web port 80 +198\.51\.100\.1:8080 +3 +0 +43 +2 +0$/m);
     assert.match(stdout, /^RealServer default\/pages:80 +2 +1 +43 +0 +0 +12 ms$/m);
+    assert.match(stdout, /^198\.51\.100\.11:80 +RealServer default\/pages:80 +75 %$/m);
+    assert.match(stdout, /^198\.51\.100\.13:80 +RealServer default\/pages:80 +ends, keeps its sessions$/m);
     assert.match(stdout, /^default\/web +EXPIRED$/m);
     const json = await runCommand(['status', '--state-dir', folder.path, '--json']);
     const { updatedAt, ...rest } = JSON.parse(json.stdout) as SwitchReport;

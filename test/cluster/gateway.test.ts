@@ -71,6 +71,7 @@ onEveryServer(
           hostname: undefined,
           allowedNamespaces: { from: 'Same' },
           allowedKinds: [],
+          tls: undefined,
         },
         {
           name: 'dns',
@@ -79,6 +80,7 @@ onEveryServer(
           hostname: undefined,
           allowedNamespaces: { from: 'Selector', selector },
           allowedKinds: [{ group: gatewayType.group, kind: 'UDPRoute' }],
+          tls: undefined,
         },
       ]);
       assert.deepEqual(

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { addressPoolType, directorType, podType, realServerType } from '../../src/cluster/index.ts';
+import {
+  addressPoolType,
+  directorType,
+  podType,
+  realServerType,
+  serviceType,
+} from '../../src/cluster/index.ts';
 import { onEveryServer } from '../apiserver/environment.ts';
 import { until } from '../kube/own-time.ts';
 import { ClusterRig, notStarted } from './cluster-rig.ts';
@@ -39,7 +45,7 @@ onEveryServer('a director that does not work', (environment) => {
   };
   before(async () => {
     rig = new ClusterRig(environment);
-    await rig.pool('public', { addresses: ['192.0.2.10'], default: true });
+    await rig.pool('public', { addresses: ['192.0.2.10-192.0.2.11'], default: true });
     await rig.director('a', { conditions: [notStarted] });
     await pod('director-a', { state: { waiting: { reason: 'ImagePullBackOff' } } });
     await rig.virtualService('web');
@@ -64,6 +70,14 @@ onEveryServer('a director that does not work', (environment) => {
   });
 
   it('is no longer counted as serving by anything that stays after an uninstall', async () => {
+    await rig.put(serviceType, 'site', {
+      type: 'LoadBalancer',
+      loadBalancerClass: 'networking.lvs-operator.io/lvs',
+      externalTrafficPolicy: 'Local',
+      ports: [{ port: 80, protocol: 'TCP' }],
+    });
+    const addresses = async () => JSON.stringify((await rig.get(serviceType, 'site'))?.['status'] ?? {});
+    await until('the Service has an address', async () => /"ip":"192\.0\.2\.1/.test(await addresses()));
     await rig.remove(podType, 'director-a');
     await pod('director-b', { state: { running: { startedAt: '2026-01-01T00:00:00Z' } } }, [
       'cleanup',
@@ -80,6 +94,9 @@ onEveryServer('a director that does not work', (environment) => {
         const { conditions } = await rig.status(name, type);
         return conditions.some(({ type: of, status }) => of === 'Ready' && status === 'False');
       });
+    await until('the Service has none', async () => !/"ip":/.test(await addresses()));
+    await rig.remove(serviceType, 'site');
+    assert.equal(await rig.get(serviceType, 'site'), undefined);
     await rig.remove(podType, 'director-b');
   });
 

@@ -8,7 +8,7 @@ import {
   weightPolicySchema,
   weightPolicyTypes,
 } from '../../src/api/virtual-service/weight-policy.ts';
-import { weightReasons } from '../../src/weight/verdict.ts';
+import { weightReasons } from '../../src/weight/shares/verdict.ts';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const page = readFileSync(path.join(root, 'docs/weights.md'), 'utf8');

@@ -7,6 +7,7 @@ import { parseResource } from '../../src/api/index.ts';
 import {
   layer4RouteParser,
   parseGateway,
+  parseGrpcRoute,
   parseHttpRoute,
   parseReferenceGrant,
 } from '../../src/cluster/index.ts';
@@ -54,7 +55,7 @@ it('every Gateway that people copy is served, and every route has its backends',
       virtualService: () => undefined,
     };
     for (const object of of('BalancingPolicy')) assert.ok(parseResource(object).ok);
-    const httpRoutes = of('HTTPRoute').map(parseHttpRoute);
+    const httpRoutes = [...of('HTTPRoute').map(parseHttpRoute), ...of('GRPCRoute').map(parseGrpcRoute)];
     for (const rule of httpRoutes.flatMap((route) => route.rules))
       assert.equal(rule.kind, 'supported', JSON.stringify(rule));
     const layer4Routes = (['TCPRoute', 'UDPRoute'] as const).flatMap((kind) =>
@@ -72,7 +73,11 @@ it('every Gateway that people copy is served, and every route has its backends',
       for (const backend of findBackends(route, world)) assert.equal(backend.kind, 'found', route.name);
     }
     for (const gateway of gateways) {
-      const listeners = judgeListeners(gateway, rules).map((listener) => ({ ...listener, routes: [] }));
+      const listeners = judgeListeners(gateway, rules).map((listener) => ({
+        ...listener,
+        routes: [],
+        refused: new Map(),
+      }));
       assert.deepEqual(gatewayObjects(gateway, { listeners, world, switches: undefined }).problems, []);
     }
   }

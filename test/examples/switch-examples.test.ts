@@ -52,6 +52,17 @@ it('the example of HTTPS has a listener for each host, and none without TLS', ()
   );
 });
 
+it('the example of names has connections and requests on one port', () => {
+  assert.deepEqual(describeExample('names.yaml', { pages: 'pages.example.org' }), [
+    'port 443 db.example.org/…: RealServer default/names-database:5432',
+    'port 443 pages.example.org/…: RealServer default/names-pages:80',
+  ]);
+});
+
+it('the example of users sends them all to the servers that are not drained', () => {
+  assert.deepEqual(describeExample('users.yaml'), ['port 80 */…: RealServer default/albums-pages:80']);
+});
+
 it('the example of sessions has a policy that a switch can follow', () => {
   assert.deepEqual(describeExample('sessions.yaml'), ['port 80 */…: RealServer default/shop-pages:80']);
 });

@@ -39,6 +39,23 @@ describe('shared addresses', () => {
     assert.deepEqual(countHomes({ preferredNodes, spread: true }), { '192.0.2.3': 3, '192.0.2.4': 3 });
   });
 
+  it('can be kept from directors without a label, which is a group of its own', () => {
+    const allowedNodes = { matchLabels: { rack: 'a' } };
+    const groupOf = groupAddresses([pool('p', '192.0.2.0/24', { allowedNodes })], directors, 77);
+    const { homes, members, virtualRouterId } = groupOf(vips[0] ?? assert.fail());
+    assert.deepEqual([homes, members], [[], ['192.0.2.3', '192.0.2.4']]);
+    assert.notEqual(virtualRouterId, 77);
+    assert.deepEqual(countHomes({ allowedNodes, spread: true }), { '192.0.2.3': 3, '192.0.2.4': 3 });
+    const nobody = { matchLabels: { rack: 'b' } };
+    const [vip = assert.fail()] = vips;
+    const none = groupAddresses(
+      [pool('p', '192.0.2.0/24', { allowedNodes: nobody, spread: true })],
+      directors,
+      77,
+    );
+    assert.deepEqual(none(vip).members, []);
+  });
+
   it('have no home if no node has the label', () => {
     const preferredNodes = { matchLabels: { rack: 'b' } };
     assert.deepEqual(countHomes({ preferredNodes }), { none: 6 });
@@ -76,7 +93,11 @@ describe('the number of a group', () => {
     const found = Array.from({ length: 400 }, (_, index) =>
       groupOf(ip(`192.0.${2 + (index >> 8)}.${index & 255}`)),
     );
-    assert.equal(new Set(found.map(({ virtualRouterId }) => virtualRouterId)).size, 255);
+    assert.equal(
+      new Set(found.map(({ virtualRouterId }) => virtualRouterId)).size,
+      254,
+      'one is for the keeper',
+    );
   });
 });
 

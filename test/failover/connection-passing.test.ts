@@ -13,7 +13,7 @@ const rules: PacketRules = {
   sourceNat: [{ vip, protocol: 'TCP', port: 80, endPort: 80 }],
 };
 const others = ['192.0.2.1', '192.0.2.3'].map((text) => ({ vip: ip(text), device: 'eth0', announce: true }));
-const place = { neighbours: others, own: ip('192.0.2.2') };
+const place = { neighbours: others, own: ip('192.0.2.2'), devices: ['eth0', 'eth1'] };
 
 let host: PacketRules;
 let route: PassingRoute | undefined;
@@ -52,8 +52,8 @@ describe('connections that another director knows', () => {
   it('go to the next director, and the rest of the director sees its own rules only', () => {
     passing.applyPacketRules(rules);
     passing.tend(place, false, 0);
-    assert.deepEqual(host.passing, { device: 'eth0', directors: ['a', 'c'] });
-    assert.deepEqual(route, { device: 'eth0', next: 'c' });
+    assert.deepEqual(host.passing, { device: 'eth0', clientDevices: ['eth1'], directors: ['a', 'c'] });
+    assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: 'c' });
     assert.deepEqual(passing.observePacketRules(undefined), rules);
     assert.equal(passing.observePacketRules(undefined), passing.observePacketRules(undefined));
   });
@@ -63,12 +63,12 @@ describe('connections that another director knows', () => {
     passing.tend(place, false, 0);
     delete answers['192.0.2.3'];
     passing.tend(place, true, 1000);
-    assert.deepEqual(route, { device: 'eth0', next: 'c' }, 'it may answer yet');
+    assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: 'c' }, 'it may answer yet');
     passing.tend(place, false, 5000);
-    assert.deepEqual(route, { device: 'eth0', next: 'a' });
+    assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: 'a' });
     answers = {};
     passing.tend(place, false, 9000);
-    assert.deepEqual(route, { device: 'eth0', next: undefined });
+    assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: undefined });
     assert.deepEqual(host.passing?.directors, ['a', 'c']);
   });
 

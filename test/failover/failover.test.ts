@@ -24,6 +24,7 @@ let denyingChains: readonly HostChain[];
 /** Hardware addresses of other hosts. */
 let neighbours: ReadonlyMap<string, string>;
 let failover: Failover;
+const able = { isAble: true, isWhole: true, routedVips: undefined };
 
 function address(text: string, prefixLength: number, protocol = 0): ObservedAddress {
   const parsed = ip(text);
@@ -62,13 +63,22 @@ describe('a director that shares addresses', () => {
     host.push(address('192.0.2.10', 32, vipAddressProtocol));
     const directors = [{ ip: ip('192.0.2.2'), labels: {} }];
     failover.follow({ directors, addressPools: pools, isComplete: true });
-    const { isOwner, isAlone, groups } = failover.tend(true) ?? {};
+    const { isOwner, isAlone, groups } = failover.tend(able) ?? {};
     assert.deepEqual([isOwner, isAlone, groups?.flatMap(({ vips }) => vips)], [true, true, ['192.0.2.10']]);
+  });
+
+  it('knows that no other can serve its routed addresses while a drain goes on', () => {
+    const directors = ['192.0.2.2', '192.0.3.2'].map((text) => ({ ip: ip(text), labels: {} }));
+    const isLastOf = (count: number): boolean => {
+      failover.follow({ directors: directors.slice(0, count), addressPools: [], isComplete: true });
+      return failover.isLastWithRouted;
+    };
+    assert.deepEqual([isLastOf(1), isLastOf(2)], [true, false]);
   });
 
   it('says nothing if no pool asks for it', () => {
     failover.follow({ directors: [], addressPools: [], isComplete: true });
-    assert.equal(failover.tend(true), undefined);
+    assert.equal(failover.tend(able), undefined);
   });
 
   it('takes part although another director has the address, and leaves it to a stranger', () => {

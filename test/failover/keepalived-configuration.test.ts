@@ -74,8 +74,12 @@ describe('a keepalived configuration', () => {
     { virtualRouterId: 77, isHome: false, addresses },
   ];
   const place = findOwnPlace(directors, host);
-  const signs = { beat: '/x/beat', steady: '/x/steady' };
+  const signs = { beat: '/x/beat', steady: '/x/steady', whole: '/x/whole' };
   const text = formatKeepalivedConfiguration(configuration, place, instances, signs);
+
+  it('lets keepalived start while no DNS server answers', () => {
+    assert.match(text, /^ {2}router_id \S+$/m);
+  });
 
   it('tells the next process which addresses it has', () => {
     assert.deepEqual(
@@ -83,6 +87,20 @@ describe('a keepalived configuration', () => {
       instances.map(({ virtualRouterId, addresses: placed }) => ({ virtualRouterId, addresses: placed })),
     );
     assert.deepEqual(readInstances(''), []);
+  });
+
+  it('has an instance without service addresses that elects who keeps the routed ones, also in other networks', () => {
+    const keeper = {
+      virtualRouterId: 78,
+      others: [ip('203.0.113.3')],
+      commands: { keep: '/x/keep', limit: '/x/limit' },
+    };
+    const both = formatKeepalivedConfiguration(configuration, place, instances, signs, keeper);
+    assert.deepEqual(readInstances(both), readInstances(text));
+    const [, own = ''] = both.split('vrrp_instance keeper {');
+    assert.match(own, /203\.0\.113\.3/);
+    assert.match(own, /notify_backup "\/usr\/sbin\/ip -force -batch \/x\/limit"/);
+    assert.doesNotMatch(own, /excluded/);
   });
 
   it('has equal priorities, so that nothing moves back', () => {

@@ -1,19 +1,35 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, statSync } from 'node:fs';
+import { mkdtempSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { KeepalivedProcess } from '../../src/failover/keepalived-process.ts';
 import { FakeTime } from '../kube/fake-time.ts';
 
+const signs = { isAble: true, isSteady: false, isWhole: true };
+
 it('the sign of life is the time of a file, and a disk that refuses it is an error with a code', () => {
   const state = mkdtempSync(join(tmpdir(), 'failover-'));
   const time = new FakeTime();
   const keepalived = new KeepalivedProcess(state, time, 'Start');
-  keepalived.beat(true, false);
+  keepalived.beat(signs);
   const until = statSync(keepalived.signFiles.beat).mtimeMs;
   assert.ok(until > time.wallMs() && until < time.wallMs() + 15_000);
   // A file in the place of the folder refuses every write, to root as well.
   const other = new KeepalivedProcess(join(keepalived.signFiles.beat, 'x'), time, 'Start');
-  assert.throws(() => other.beat(true, false), { code: 'LVS_FAILOVER_UNAVAILABLE' });
+  assert.throws(() => other.beat(signs), { code: 'LVS_FAILOVER_UNAVAILABLE' });
+});
+
+it('the log of keepalived does not fill the disk', () => {
+  const keepalived = new KeepalivedProcess(mkdtempSync(join(tmpdir(), 'failover-')), new FakeTime(), 'Start');
+  keepalived.beat(signs);
+  const log = join(keepalived.signFiles.beat, '../keepalived.log');
+  for (const [bytes, left] of [
+    [1000, 1000],
+    [2_000_000, 0],
+  ] as const) {
+    writeFileSync(log, 'x'.repeat(bytes));
+    keepalived.beat(signs);
+    assert.equal(statSync(log).size, left);
+  }
 });

@@ -5,16 +5,20 @@ import { RivalWatch } from '../../src/failover/rival-watch.ts';
 import type { VipBinding } from '../../src/link/index.ts';
 
 const vip = parseIpAddress('192.0.2.10');
-const own: readonly VipBinding[] = [{ vip, device: 'eth0', announce: true }];
+const own = {
+  ownBindings: [{ vip, device: 'eth0', announce: true }] as readonly VipBinding[],
+  canRecognize: true,
+};
+const byDirector = { vip, hardwareAddress: '02:00:00:00:00:02', isDirector: true };
+const byOther = { ...byDirector, isDirector: false };
 
 it('another director has an address too as long as it answers, and clients hear when it does not any more', () => {
   let hasRival = true;
   let nowMs = 0;
   const announcedMs: number[] = [];
   const watch: RivalWatch = new RivalWatch({
-    askForRivals: (bindings) => {
-      const vips = bindings.map((binding) => binding.vip);
-      if (hasRival) watch.hear(vips, nowMs);
+    askForRivals: () => {
+      if (hasRival) watch.hear([byDirector], true, nowMs);
     },
     announceVips: () => {
       announcedMs.push(nowMs);
@@ -22,10 +26,10 @@ it('another director has an address too as long as it answers, and clients hear 
     },
   });
   const found: string[] = [];
-  watch.hear([vip], 0);
+  watch.hear([byDirector], true, 0);
   for (; nowMs <= 40_000; nowMs += 1000) {
     if (nowMs === 20_000) hasRival = false;
-    found.push(watch.hasRival(() => own, nowMs) ? '2' : '1');
+    found.push(watch.hasRival(own, nowMs) ? '2' : '1');
   }
   assert.match(found.join(''), /^1{5,9}2{12,24}1+$/);
   assert.equal(announcedMs.length, 1);
@@ -35,10 +39,18 @@ it('another director has an address too as long as it answers, and clients hear 
 it('an address that has moved is no reason to complain or to announce it', () => {
   const watch = new RivalWatch({ askForRivals: () => assert.fail(), announceVips: () => assert.fail() });
   for (const nowMs of [0, 10_000]) {
-    watch.hear([vip], nowMs);
-    assert.equal(
-      watch.hasRival(() => [], nowMs),
-      false,
-    );
+    watch.hear([byDirector], true, nowMs);
+    assert.equal(watch.hasRival({ ...own, ownBindings: [] }, nowMs), false);
   }
+});
+
+it('a host that goes on claiming an address where directors are not known is a stranger, unless a director claims one, too', () => {
+  const watch = new RivalWatch({ askForRivals: () => {}, announceVips: () => new Map() });
+  const other = { ...byDirector, vip: parseIpAddress('192.0.2.11') };
+  assert.deepEqual(watch.hear([byOther], true, 0), [], 'the address may just have moved');
+  assert.deepEqual(watch.hear([byOther], true, 5000), [byOther]);
+  assert.equal(watch.hasRival(own, 5000), false);
+  assert.deepEqual(watch.hear([byOther], false, 5000), [], 'no director would be known here');
+  assert.equal(watch.hasRival({ ...own, canRecognize: false }, 5000), true);
+  assert.deepEqual(watch.hear([byOther, other], true, 6000), []);
 });

@@ -52,7 +52,8 @@ function open(): SharedAddresses {
   };
   const keepalived: Partial<KeepalivedProcess> = {
     configuration: given,
-    signFiles: { beat: '/beat', steady: '/steady' },
+    commandFiles: { keep: '/keep', limit: '/limit' },
+    signFiles: { beat: '/beat', steady: '/steady', whole: '/whole' },
     ensure: (configuration) => (given = configuration),
     stop: () => (given = undefined),
   };
@@ -114,4 +115,22 @@ it("an address of another pool is the director's own", () => {
   shared.follow({ directors: two, addressPools: pools(undefined), isComplete: true });
   shared.bind([binding]);
   assert.deepEqual([isOnHost(), isSeen(), given], [true, true, undefined]);
+});
+
+it('a keeper of routed addresses is elected without a shared address, also after a restart without the cluster', () => {
+  const routed = { directors: two, addressPools: pools({ routed: {} }), isComplete: true };
+  shared.follow(routed);
+  shared.noteRouted(true);
+  shared.update();
+  const before = given;
+  assert.match(before ?? '', /^vrrp_instance keeper \{$/m);
+  shared = open();
+  shared.follow({ directors: [], addressPools: [], isComplete: false });
+  shared.noteRouted(false);
+  shared.update();
+  assert.equal(given, before);
+  shared.follow({ ...routed, directors: two.slice(0, 1) });
+  shared.noteRouted(true);
+  shared.update();
+  assert.equal(given, undefined, 'a single director');
 });

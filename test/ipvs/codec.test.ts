@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { ipFamily, ipFromBytes, isLvsError } from '../../src/base/index.ts';
-import { decodeInfo, decodeTimeouts, encodeTimeouts } from '../../src/ipvs/config-codec.ts';
-import { decodeSyncDaemon, encodeSyncDaemon } from '../../src/ipvs/daemon-codec.ts';
+import { decodeInfo, decodeTimeouts, encodeTimeouts } from '../../src/ipvs/codec/config-codec.ts';
+import { decodeSyncDaemon, encodeSyncDaemon } from '../../src/ipvs/codec/daemon-codec.ts';
 import { IpvsClient, formatRealServerKey, formatVirtualServiceKey } from '../../src/ipvs/index.ts';
 import type {
   IpvsOperation,
@@ -13,9 +13,9 @@ import type {
   VirtualServiceConfig,
   VirtualServiceKey,
 } from '../../src/ipvs/index.ts';
-import { decodeRealServer } from '../../src/ipvs/real-server-codec.ts';
-import { decodeStats } from '../../src/ipvs/stats-codec.ts';
-import { decodeVirtualService } from '../../src/ipvs/virtual-service-codec.ts';
+import { decodeRealServer } from '../../src/ipvs/codec/real-server-codec.ts';
+import { decodeStats } from '../../src/ipvs/codec/stats-codec.ts';
+import { decodeVirtualService } from '../../src/ipvs/codec/virtual-service-codec.ts';
 import { MessageReader, MessageWriter } from '../../src/netlink/index.ts';
 import type { AttributeReader } from '../../src/netlink/index.ts';
 import { realServerConfig, settingsOf, tunnelTo } from '../contract/ipvs-entries.ts';

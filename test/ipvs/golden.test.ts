@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { encodeTimeouts } from '../../src/ipvs/config-codec.ts';
-import { encodeSyncDaemon } from '../../src/ipvs/daemon-codec.ts';
+import { encodeTimeouts } from '../../src/ipvs/codec/config-codec.ts';
+import { encodeSyncDaemon } from '../../src/ipvs/codec/daemon-codec.ts';
 import { IpvsClient, formatVirtualServiceKey } from '../../src/ipvs/index.ts';
 import type { IpvsOperation } from '../../src/ipvs/index.ts';
-import { OperationRequest } from '../../src/ipvs/operation-request.ts';
-import { decodeRealServer } from '../../src/ipvs/real-server-codec.ts';
-import { decodeVirtualService } from '../../src/ipvs/virtual-service-codec.ts';
+import { OperationRequest } from '../../src/ipvs/codec/operation-request.ts';
+import { decodeRealServer } from '../../src/ipvs/codec/real-server-codec.ts';
+import { decodeVirtualService } from '../../src/ipvs/codec/virtual-service-codec.ts';
 import { parseIpAddress } from '../../src/base/index.ts';
 import { MessageReader, MessageWriter, encodeGenericHeader } from '../../src/netlink/index.ts';
 import {

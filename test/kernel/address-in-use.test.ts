@@ -7,8 +7,8 @@ import type { LabHost } from '../lab/host.ts';
 import type { LabNetwork } from '../lab/network.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, hasStatus, readStatus, until } from './director-eyes.ts';
-import { file, realServer, virtualService } from './director-objects.ts';
+import { Eyes, hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { openLinkOn } from './link-hosts.ts';
 
 /** A director asks before it takes an address, and hears when another host claims one that it holds. */
@@ -18,8 +18,8 @@ let link: Link;
 
 const bindingOf = (vip: string): VipBinding => ({ vip: parseIpAddress(vip), device: 'eth0', announce: true });
 
-async function hardwareAddressOf(host: LabHost): Promise<string> {
-  const shown = await host.check(['ip', '-o', 'link', 'show', 'dev', 'eth0']);
+async function hardwareAddressOf(host: LabHost, device = 'eth0'): Promise<string> {
+  const shown = await host.check(['ip', '-o', 'link', 'show', 'dev', device]);
   return /link\/ether (\S+)/.exec(shown)?.[1] ?? '';
 }
 
@@ -90,6 +90,42 @@ suite('a host that claims an address which the director holds', () => {
     } finally {
       rival.releaseVips(vips.map(bindingOf));
       rival.close();
+    }
+  });
+});
+
+suite('a host that takes an address of the director and tells nobody', () => {
+  test('is named by the director, which goes on serving, until it has given the address up', async () => {
+    const [first, vip] = [network.vip4(10), network.vip4(11)];
+    const director = new LabDirector(network.director, {
+      'pool.yaml': labPool,
+      'web.yaml': file(
+        virtualService('first', first),
+        virtualService('web', vip),
+        realServer('web', '198.51.100.11'),
+      ),
+    });
+    const [stranger] = network.realServers;
+    assert.ok(stranger);
+    try {
+      await director.start();
+      await until('it serves', async () =>
+        (await network.director.check(['ip', '-o', 'address', 'show', 'dev', 'eth0'])).includes(`${vip}/32`),
+      );
+      await sleep(60_000);
+      const named = () => reasons(director).filter((text) => text.startsWith('AddressInUse'));
+      assert.deepEqual(named(), [], 'the control');
+      await stranger.ip([`address add ${vip}/32 dev eth1`]);
+      await until('the director names it', () => named().length > 0);
+      const hardwareAddress = await hardwareAddressOf(stranger, 'eth1');
+      assert.match(
+        named().join('\n'),
+        new RegExp(`^AddressInUse: ${vip} is claimed by .* ${hardwareAddress} as well.*$`),
+      );
+      await stranger.ip([`address del ${vip}/32 dev eth1`]);
+      await until('it does not any more', () => named().length === 0, 120_000);
+    } finally {
+      await director.stop();
     }
   });
 });

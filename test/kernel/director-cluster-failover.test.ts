@@ -218,6 +218,24 @@ suite('of two directors of a cluster', () => {
     assert.equal(answered, 20);
   });
 
+  test('no other node takes it over when only one is allowed to have it', async () => {
+    const allowed = await untilOwned();
+    const other = otherThan(allowed);
+    await cluster.objects.patch(nodeType, allowed.name, { metadata: { labels: { zone: 'dmz' } } });
+    const announce = (l2: unknown) =>
+      cluster.objects.patch(addressPoolType, 'all', { spec: { announce: { l2 } } });
+    await announce({ preferredNodes: null, allowedNodes: { matchLabels: { zone: 'dmz' } } });
+    await until('the other says so', async () => (await ownerCondition(other)) === 'False NotAllowed');
+    await untilOwned(allowed);
+    await network.unplug(allowed.host);
+    await sleep(5000);
+    assert.ok(!owners().includes(other));
+    await announce({ allowedNodes: null });
+    await untilOwned(other);
+    await network.plugIn(allowed.host);
+    await untilOwned(other);
+  });
+
   test('none shares it any more when its pool says so, and they share it again', async () => {
     const announce = (value: unknown) =>
       cluster.objects.patch(addressPoolType, 'all', { spec: { announce: value } });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { realServerSliceType, virtualServiceType } from '../../src/cluster/index.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
@@ -145,6 +146,24 @@ describe('an API server that is gone', () => {
     await until('news arrive', () => weight(3) === 34);
     await until('all is well', () => conditionOf(director, 'ApiServerReachable') === 'True Following');
     assert.ok(!/most objects are missing|deleted/.test(director.log.slice(from)));
+  });
+
+  it('is not even asked before the kernel has its last table, when that was lost', async () => {
+    await sleep(6000);
+    const goal = eyes.tableLines();
+    await director.stop();
+    await network.director.check(['ipvsadm', '-C']);
+    cluster.server.faults.add({}, { do: 'stall' });
+    const from = director.log.length;
+    director.spawn();
+    await until('the table is there', () => isDeepStrictEqual(eyes.tableLines(), goal));
+    // This line comes when the lists are there, or after two seconds without them.
+    assert.doesNotMatch(director.log.slice(from), /director starts/);
+    cluster.server.faults.clear();
+    await director.waitForLog(/director serves +pid=/, { from });
+    assert.match(director.log.slice(from), /the kernel has the table from before the restart/);
+    await setWeight(3, 35);
+    await until('news arrive', () => weight(3) === 35);
   });
 });
 

@@ -98,7 +98,11 @@ function absent({ types, samples }: Exposition, definitions: MetricDefinitions):
 }
 
 /** Without other directors there is nothing to tell of. */
-const ofSharedAddresses = ['lvs_director_owner', 'lvs_director_can_take_over'];
+const ofSharedAddresses = [
+  'lvs_director_owner',
+  'lvs_director_can_take_over',
+  'lvs_director_shared_connections',
+];
 
 describe('a director with manifests', () => {
   let director: LabDirector;

@@ -3,10 +3,12 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
+import type { LabHost } from '../lab/host.ts';
+import type { DirectorHost } from '../lab/network.ts';
 import { holdConnections, sendRequests, startServers } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { readStatus, sleep, until } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
-import { AddressWatch, layOutPair, startPair } from './director-pair.ts';
+import { AddressWatch, countKnownConnections, layOutPair, pairGateway, startPair } from './director-pair.ts';
 import { assertMoved, assertUnnoticed, FailoverRig } from './failover-rig.ts';
 
 /** What happens to shared addresses when the network fails, or when others in it misbehave. */
@@ -44,7 +46,57 @@ suite('shared addresses', () => {
     // While both have the address, answers of real servers may go to the wrong one, and new requests get none.
     assert.equal(harm.broken, 0);
     const job = { host: rig.vip, port: 80, count: 20 };
-    assert.equal((await sendRequests(rig.network.client, job)).failed, 0);
+    // The others of the network learn in a moment who has kept the address.
+    const servedMs = await until(
+      'all clients are served',
+      async () => (await sendRequests(rig.network.client, job)).failed === 0,
+    );
+    console.log(`all clients were served after ${servedMs} ms`);
+  });
+
+  /** The addresses that a host has taken, as the owner says. */
+  async function watchThief(
+    owner: DirectorHost,
+    thief: LabHost,
+    device: string,
+  ): Promise<() => readonly string[]> {
+    const link = await thief.check(['ip', '-o', 'link', 'show', 'dev', device]);
+    const hardwareAddress = /link\/ether (\S+)/.exec(link)?.[1] ?? assert.fail();
+    return () =>
+      readStatus(rig.directorOn(owner)).problems.flatMap(({ reason, message }) =>
+        reason === 'AddressInUse' && message.includes(hardwareAddress) ? [message.split(' ')[0] ?? ''] : [],
+      );
+  }
+
+  test('stay when another host takes some of them in silence, and the owner names that host', async () => {
+    const owner = await rig.untilOwned();
+    const stranger = rig.network.realServers[2] ?? assert.fail();
+    const named = await watchThief(owner, stranger, 'eth1');
+    assert.deepEqual(named(), [], 'the control');
+    // One of each family. Linux tells nobody of an address that a person adds.
+    const taken = [rig.vip, rig.vipOf(1)];
+    await stranger.ip(
+      taken.map((vip) => `address add ${vip}/${vip.includes(':') ? '128 nodad' : '32'} dev eth1`),
+    );
+    await until('the owner names it', () => taken.every((vip) => named().includes(vip)));
+    assert.deepEqual(named().toSorted(), taken.toSorted());
+    assert.deepEqual(rig.owners, [owner]);
+    await stranger.ip(taken.map((vip) => `address del ${vip}/${vip.includes(':') ? '128' : '32'} dev eth1`));
+    await until('it does not any more', () => named().length === 0, 120_000);
+  });
+
+  test('stay when another host takes the gateway address of the real servers, and the owner names that host', async () => {
+    const owner = await rig.untilOwned();
+    const stranger = rig.network.realServers[2] ?? assert.fail();
+    const named = await watchThief(owner, stranger, 'eth0');
+    assert.deepEqual(named(), [], 'the control');
+    await stranger.ip([`address add ${pairGateway}/32 dev eth0`]);
+    await until('the owner names it', () => named().includes(pairGateway));
+    assert.equal(rig.reasonOf(owner), 'GatewayInUse');
+    assert.deepEqual(rig.owners, [owner]);
+    await stranger.ip([`address del ${pairGateway}/32 dev eth0`]);
+    await until('it does not any more', () => named().length === 0, 120_000);
+    assert.equal(rig.reasonOf(owner), 'Elected');
   });
 
   test('stay when another host speaks VRRP with the same number and a higher priority', async (t) => {
@@ -93,6 +145,42 @@ vrrp_instance other {
     const moves = rig.directorOn(next).log.match(/this director has the virtual addresses now/g) ?? [];
     assert.ok(moves.length <= 5, rig.directorOn(next).log);
   });
+
+  test('are served after a person has taken one off the owner', async (t) => {
+    const owner = await rig.untilOwned();
+    assertMoved(
+      await rig.harmOf(t, () => owner.ip([`address del ${rig.vip}/32 dev ${owner.uplink.device}`])),
+    );
+    await rig.untilOwned();
+  });
+
+  test('move when a network program takes all addresses off the owner, which can take over again', async (t) => {
+    const owner = await rig.untilOwned();
+    const { device, ip4, ip6 } = owner.uplink;
+    const harm = await rig.harmOf(t, async () => {
+      await owner.ip([`address flush dev ${device} scope global`]);
+      await sleep(5000);
+      await owner.ip([`address add ${ip4}/24 dev ${device}`, `address add ${ip6}/64 dev ${device} nodad`]);
+    });
+    assertMoved(harm);
+    const next = await rig.untilOwned();
+    assert.notEqual(next, owner);
+    await until('the first can take over', () => rig.reasonOf(owner) === 'Standby');
+    await rig.network.unplug(next);
+    await until('it has', () => rig.owners.includes(owner));
+    await rig.network.plugIn(next);
+    await rig.untilOwned();
+  });
+
+  test('move when the interface of the owner is gone, which says so', async (t) => {
+    const owner = await rig.untilOwned();
+    assertMoved(await rig.harmOf(t, () => owner.ip([`link del ${owner.uplink.device}`])));
+    assert.notEqual(await rig.untilOwned(), owner);
+    await until('it says so', () => rig.reasonOf(owner) === 'NoElection');
+    const { conditions } = readStatus(rig.directorOn(owner));
+    const said = conditions.find(({ type }) => type === 'Owner')?.message;
+    assert.match(said ?? '', /^None of the addresses of the directors .* is on this host\./);
+  });
 });
 
 test('without synchronized connections, open ones end with the owner: the control', async () => {
@@ -111,6 +199,11 @@ test('without synchronized connections, open ones end with the owner: the contro
   const job = { host: other.vip4(0), port: 7, connections: 10, everyMs: 200 };
   const connections = await holdConnections(other.client, job);
   await sleep(6000);
+  const known = await countKnownConnections(other);
+  assert.deepEqual(
+    known,
+    other.directors.map((host) => (host === owner ? 10 : 0)),
+  );
   await other.unplug(owner);
   await sleep(5000);
   const { broken } = await connections.stop();

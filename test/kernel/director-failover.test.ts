@@ -87,6 +87,7 @@ suite('of two directors', () => {
     const owner = await untilOwned();
     assert.deepEqual(owners(vip6), [owner]);
     assert.deepEqual(owners(gateway), [owner]);
+    for (const { log } of directors) assert.doesNotMatch(log, /refused a change/);
     const reasonOf = (director: LabDirector) =>
       readStatus(director).conditions.find(({ type }) => type === 'Owner')?.reason;
     await until(

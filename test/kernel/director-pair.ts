@@ -1,9 +1,11 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork } from '../lab/network.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
+import { LabSockets } from '../lab/sockets.ts';
 import { Eyes, until } from './director-eyes.ts';
 
 /** The default gateway of the real servers. It moves with the virtual addresses. */
@@ -44,6 +46,21 @@ export function keepalivedPids({ stateDirectory }: Pick<LabDirector, 'stateDirec
     .map((name) => join(stateDirectory, name))
     .flatMap((path) => (existsSync(path) ? [Number(readFileSync(path, 'utf8'))] : []))
     .filter((pid) => existsSync(`/proc/${pid}`));
+}
+
+/** How many connections to the shared addresses each director knows, as its metrics say. */
+export async function countKnownConnections({ directors }: Pick<LabNetwork, 'directors'>): Promise<number[]> {
+  const sockets = new LabSockets();
+  try {
+    return await Promise.all(
+      directors.map(async (host) => {
+        const { body } = await askEndpoint(sockets, host, { path: '/metrics' });
+        return Number(/^lvs_director_shared_connections\{.*\} (\d+)$/m.exec(body)?.[1]);
+      }),
+    );
+  } finally {
+    sockets.close();
+  }
 }
 
 /** Sees which directors have an address, without starting a program. */

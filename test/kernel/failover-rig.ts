@@ -65,7 +65,7 @@ export class FailoverRig {
   static async start(): Promise<FailoverRig> {
     const rig = new FailoverRig(await layOutPair(3));
     const { realServers } = rig.network;
-    const direct = ways.flatMap(({ method }, index) => (method === 'NAT' ? [] : [rig.#vipOf(index)]));
+    const direct = ways.flatMap(({ method }, index) => (method === 'NAT' ? [] : [rig.vipOf(index)]));
     for (const server of realServers) {
       await server.ip([`route replace default via ${gateway6}`]);
       await server.prepareForTunnel(direct, { type: 'IPIP' });
@@ -109,7 +109,7 @@ export class FailoverRig {
     const held = await Promise.all(
       ways.map((_, index) =>
         holdConnections(client, {
-          host: this.#vipOf(index),
+          host: this.vipOf(index),
           port: 7,
           connections: connectionsPerWay,
           everyMs,
@@ -135,7 +135,8 @@ export class FailoverRig {
     return harm;
   }
 
-  #vipOf(index: number): string {
+  /** Of the nth way to a real server. */
+  vipOf(index: number): string {
     const { family } = ways[index] ?? assert.fail();
     return this.network[family](index + 1);
   }
@@ -147,7 +148,7 @@ export class FailoverRig {
       virtualService('web', this.vip, { healthCheck: { tcp: {}, intervalSeconds: 1 } }),
       ...realServers.map(({ rip4 }) => realServer('web', rip4)),
       ...ways.flatMap(({ name, method, family }, index) => [
-        virtualService(name, this.#vipOf(index), {
+        virtualService(name, this.vipOf(index), {
           ports: [{ name: 'echo', port: 7 }],
           forwarding: { method },
           healthCheck: { tcp: {}, intervalSeconds: 5 },

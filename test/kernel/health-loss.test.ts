@@ -7,6 +7,7 @@ import { TargetFarm } from '../lab/farm/target-farm.ts';
 
 /** The gate of what `npm run bench -- health` measures at length. */
 
+// Tests run as bundles from build/kernel-tests, so the path begins at the repository.
 const program = new URL('../../test/lab/farm/checker-program.ts', import.meta.url).pathname;
 /** Few enough for a lab that shares its machine: what is lost must be lost on the wire. */
 const targets = 48;

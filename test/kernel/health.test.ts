@@ -10,6 +10,7 @@ import { LabSockets } from '../lab/sockets.ts';
 /** Probes that need a kernel of their own: raw sockets, marks, servers that are really gone. */
 
 const port = 80;
+// Tests run as bundles from build/kernel-tests, so the path begins at the repository.
 const program = new URL('../../test/kernel/health-program.ts', import.meta.url).pathname;
 const icmp = specOf({ icmp: {} });
 const tcp = specOf({ tcp: {} });

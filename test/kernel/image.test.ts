@@ -11,7 +11,7 @@ import { formatKeepalivedConfiguration } from '../../src/failover/keepalived-con
 import type { Entry } from '../image/enter-image.ts';
 import { imageEnvironment, imagePaths, nonRootUid } from '../../tools/image-layout.ts';
 import { runInLab } from '../lab/host.ts';
-import type { RunResult } from '../lab/host.ts';
+import type { LabHost, RunResult } from '../lab/host.ts';
 import { layOutNetwork } from '../lab/network.ts';
 import type { LabNetwork } from '../lab/network.ts';
 import { sendRequests, startServer } from '../lab/traffic.ts';
@@ -239,7 +239,7 @@ describe('keepalived from the image', () => {
             addresses: [{ ip: parseIpAddress(vip), device: uplink.device }],
           },
         ],
-        { beat: `${state}/beat`, steady: `${state}/steady` },
+        { beat: `${state}/beat`, steady: `${state}/steady`, whole: `${state}/whole` },
       ),
     );
     writeFileSync(`${root}${state}/beat`, '');
@@ -271,10 +271,35 @@ describe('keepalived from the image', () => {
   });
 });
 
+describe('a node tunnel from the image', () => {
+  // One more than in a cluster: this kernel has no nf_tables for IP, and the older notation needs it.
+  it('needs no folder of the host, and writes no file', async () => {
+    const node = network.client;
+    const child = node.spawn(
+      commandOf(0, directorCapabilities, [...product, 'node-tunnel', '--log-format=text']),
+    );
+    let log = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream?.setEncoding('utf8').on('data', (text: string) => (log += text));
+    const isOver = (): boolean => child.exitCode !== null;
+    await until('it is ready', () => isOver() || log.includes('node tunnel is ready'));
+    assert.ok(!isOver(), log);
+    const filter = '/proc/sys/net/ipv4/conf/tunl0/rp_filter';
+    assert.equal(await node.check(['cat', filter]), '2\n');
+    assert.match(await packetRules(node), /TCPMSS/);
+    const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
+    console.log('resident:', /^VmRSS:\s+(.+)$/m.exec(status)?.[1]);
+    child.kill('SIGTERM');
+    await once(child, 'exit');
+    assert.equal(child.exitCode, 0, log);
+    assert.doesNotMatch(await packetRules(node), /LVS-/);
+  });
+});
+
 /** In either notation: which one a director takes depends on the kernel. */
-async function packetRules(): Promise<string> {
-  const nft = await network.director.check(['iptables-nft-save']);
-  return nft + (await network.director.check(['iptables-legacy-save']));
+async function packetRules(host: LabHost = network.director): Promise<string> {
+  const nft = await host.check(['iptables-nft-save']);
+  return nft + (await host.check(['iptables-legacy-save']));
 }
 
 function readSysctl(text: string): string {

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { after, before, suite, test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { parseCidr, parseIpAddress } from '../../src/base/index.ts';
+import { RoutedAddresses } from '../../src/failover/routed-addresses.ts';
 import {
   computeSysctlProfile,
   computeUplinks,
@@ -138,6 +142,30 @@ suite('link in a real kernel', () => {
         [0x4c, false],
         [0x4c, false],
       ],
+    );
+  });
+
+  test('a routed VIP is ours after keepalived has changed its lifetime, or added it again', async (context) => {
+    const link = director(context);
+    const vips = [network.routedVip4(0), network.routedVip6(0)].map((vip) => ip(vip));
+    const bindings = vips.map((vip) => bindingOf(vip, 'lvs0'));
+    link.bindVips(bindings);
+    const folder = mkdtempSync(join(tmpdir(), 'link-'));
+    const commands = { keep: join(folder, 'keep'), limit: join(folder, 'limit') };
+    new RoutedAddresses(link, commands, 60).writeCommands(vips);
+    const marksAfter = async (file: string): Promise<unknown> => {
+      await network.director.check(['ip', '-force', '-batch', file]);
+      const there = link.observeAddresses().filter((address) => vips.includes(address.ip));
+      return there.map(({ protocol }) => protocol);
+    };
+    assert.deepEqual(await marksAfter(commands.keep), [0x4c, 0x4c]);
+    assert.deepEqual(await marksAfter(commands.limit), [0x4c, 0x4c]);
+    // As when their time has run out.
+    link.releaseVips(bindings);
+    assert.deepEqual(await marksAfter(commands.keep), [0x4c, 0x4c]);
+    assert.deepEqual(
+      link.releaseVips(bindings).map(({ isChanged }) => isChanged),
+      [true, true],
     );
   });
 

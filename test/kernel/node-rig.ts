@@ -36,6 +36,12 @@ export interface RigNode {
 interface ServiceSpec {
   readonly sessionAffinity?: string;
   readonly externalTrafficPolicy: 'Cluster' | 'Local';
+  readonly ports: readonly {
+    readonly name: string;
+    readonly protocol: 'TCP' | 'UDP';
+    readonly port: number;
+    readonly targetPort: number;
+  }[];
 }
 
 /** What the API says of a pod. */
@@ -92,12 +98,13 @@ export class NodeRig {
     );
     const { objects } = operator.cluster;
     const nodes: RigNode[] = [];
+    // Nodes are in the network of the clients, and answer these themselves.
+    for (const host of operator.network.realServers)
+      await host.ip(['route add 192.0.2.0/24 dev eth1', 'route add 2001:db8:c::/64 dev eth1']);
     for (const [index, count] of podsOfNodes.entries()) {
       const host = operator.network.realServers[index];
       if (host === undefined) throw new Error('there are too few hosts');
       const name = `worker${index + 1}`;
-      // Nodes are in the network of the clients, and answer these themselves.
-      await host.ip(['route add 192.0.2.0/24 dev eth1', 'route add 2001:db8:c::/64 dev eth1']);
       await host.sysctl({ 'net/ipv4/ip_forward': 1, 'net/ipv6/conf/all/forwarding': 1 });
       const last = 101 + index;
       const addresses = [`192.0.2.${last}`, `2001:db8:c::${last.toString(16)}`] as const;
@@ -105,8 +112,9 @@ export class NodeRig {
       await setAddresses(operator, name, addresses);
       const number = index + 2;
       // As the pod network does it.
-      for (const director of operator.network.directors)
-        await director.ip([
+      const { directors, realServers } = operator.network;
+      for (const other of [...directors, ...realServers].filter((each) => each !== host))
+        await other.ip([
           `route add 10.244.${number}.0/24 via ${addresses[0]}`,
           `route add fd00:10:244:${number}::/64 via ${addresses[1]}`,
         ]);
@@ -263,7 +271,7 @@ export class NodeRig {
     protocol: 'TCP' | 'UDP' = 'TCP',
   ): Promise<Readonly<Record<string, number>>> {
     const port = protocol === 'TCP' ? 80 : 53;
-    const questions = Array.from({ length: count }, () => ({ vip, port, protocol, timeoutMs: 1000 }));
+    const questions = Array.from({ length: count }, () => ({ vip, port, protocol, timeoutMs: 3000 }));
     const answers = await this.sockets.askMany(this.operator.network.client, questions);
     const counts: Record<string, number> = {};
     for (const { server, seen, outcome } of answers) {
@@ -364,16 +372,17 @@ export class NodeRig {
         return ready.length > 0 ? ready : node.pods.filter((pod) => this.#states.has(pod));
       });
       const endpoints = pods.flatMap(({ ip4, ip6 }) => [ip4, ip6]);
-      const { sessionAffinity, externalTrafficPolicy: policy } = item['spec'] as ServiceSpec;
+      const spec = item['spec'] as ServiceSpec;
+      const { sessionAffinity, externalTrafficPolicy: policy } = spec;
       const common = {
         addresses,
         policy,
         endpoints,
         ...(sessionAffinity === 'ClientIP' ? { affinitySeconds: 10_800 } : {}),
       };
-      return ports.map(({ name, protocol, port, targetPort: endpointPort }) => ({
+      return spec.ports.map(({ name, protocol, port, targetPort: endpointPort }) => ({
         ...common,
-        name: name.toUpperCase(),
+        name: `${item.metadata.name}-${name}`.toUpperCase(),
         protocol,
         port,
         endpointPort,
@@ -399,6 +408,35 @@ export class NodeRig {
     ).catch(async (error: unknown) => {
       throw new Error(`${String(error)}, but ${seen}\n${await this.explain()}`);
     });
+  }
+
+  /** Whether the director has seen the answer to each client that it sent to a pod. */
+  async hasNoHalfOpen(): Promise<boolean> {
+    const table = await this.operator.network.director.check(['cat', '/proc/net/ip_vs_conn']);
+    const port = ports[0].targetPort.toString(16).toUpperCase();
+    return !new RegExp(` ${port} SYN_RECV`).test(table);
+  }
+
+  /** For the message of a test that fails: what the director and the nodes know of a client without an answer. */
+  async explainClient(socket: Socket, vip: string): Promise<string> {
+    const { localPort = 0, connecting } = socket;
+    const port = localPort.toString(16).toUpperCase().padStart(4, '0');
+    const defence = 'drop_entry drop_packet secure_tcp conntrack amemthresh';
+    const texts = await Promise.all([
+      this.operator.network.director.run([
+        'sh',
+        '-c',
+        `grep ' ${port} ' /proc/net/ip_vs_conn; cd /proc/sys/net/ipv4/vs; grep . ${defence}; free`,
+      ]),
+      ...this.nodes.map(({ host }) =>
+        host.run(['sh', '-c', `grep port=${localPort} /proc/net/nf_conntrack`]),
+      ),
+    ]);
+    const now = new Date().toISOString().slice(11, 23);
+    const phase = connecting ? 'not connected' : 'connected';
+    return [`${now} ${vip} from port ${localPort}, ${phase}`, ...texts.map(({ stdout }) => stdout)].join(
+      '\n',
+    );
   }
 
   /** For the message of a test that fails: what happened, and what everyone says of it. */

@@ -25,6 +25,18 @@ async function leadTo({ uplink }: DirectorHost): Promise<void> {
   ]);
 }
 
+/** Both processes are stopped while this runs, so they mend nothing, and no health check fails. */
+async function withoutDirectors(work: () => Promise<void>): Promise<void> {
+  const { director, second } = rig.operator;
+  const processes = [director, second].flatMap((each) => each?.pid ?? []);
+  for (const pid of processes) process.kill(pid, 'SIGSTOP');
+  try {
+    await work();
+  } finally {
+    for (const pid of processes) process.kill(pid, 'SIGCONT');
+  }
+}
+
 /** Packets that directors have sent to the pods of directors. */
 async function sentToDirectors(): Promise<number> {
   const texts = await Promise.all(
@@ -50,19 +62,25 @@ it('open connections go on at a director that does not know them, with the sched
   await rig.annotate({ 'networking.lvs-operator.io/scheduler': 'mh' });
   await leadTo(first);
   await rig.untilScheduled('mh');
-  const held = await Promise.all(
-    Array.from({ length: 60 }, (_, index) =>
-      rig.sockets.hold(client, index % 2 === 0 ? rig.vip : rig.vip6, 80),
-    ),
-  );
-  assert.equal(new Set(held.map(({ server }) => server)).size, 3, 'all pods have some of them');
-  await leadTo(second);
-  const answered = await Promise.all(held.map(({ socket }) => rig.answers(socket)));
-  assert.deepEqual(
-    answered.filter((isAnswered) => !isAnswered),
-    [],
-  );
-  for (const { socket } of held) socket.destroy();
+  const moveAll = async () => {
+    await leadTo(first);
+    const held = await Promise.all(
+      Array.from({ length: 60 }, (_, index) =>
+        rig.sockets.hold(client, index % 2 === 0 ? rig.vip : rig.vip6, 80),
+      ),
+    );
+    assert.equal(new Set(held.map(({ server }) => server)).size, 3, 'all pods have some of them');
+    await leadTo(second);
+    const answered = await Promise.all(held.map(({ socket }) => rig.answers(socket)));
+    for (const { socket } of held) socket.destroy();
+    return answered.filter((isAnswered) => isAnswered).length;
+  };
+  assert.equal(await moveAll(), 60);
+  await withoutDirectors(async () => {
+    await second.sysctl({ 'net/ipv4/vs/sloppy_tcp': 0 });
+    assert.equal(await moveAll(), 0, 'negative control');
+    await second.sysctl({ 'net/ipv4/vs/sloppy_tcp': 1 });
+  });
 });
 
 it('serves with all of its pods on directors', async () => {
@@ -81,21 +99,20 @@ it('packets that no Service takes on a director end there, and go in no circles'
     assert.deepEqual(Object.keys(await rig.ask(4)), [outcome]);
     return (await sentToDirectors()) - before;
   };
-  const processes = [rig.operator.director, rig.operator.second].flatMap((director) => director?.pid ?? []);
-  await run('-t', 'nat', '-I', 'PREROUTING', '-i', 'lvs-in', '-j', 'ACCEPT');
-  try {
-    // A client repeats its packet after a second.
-    const passes = await countPasses('timeout');
-    assert.ok(passes > 0 && passes <= 8, `${passes}`);
-    for (const pid of processes) process.kill(pid, 'SIGSTOP');
-    await run('-F', 'LVS-STRAY');
-    // A router on the way says that the packet has become too old.
-    const circling = await countPasses('EHOSTUNREACH');
-    assert.ok(circling > 100, `negative control: ${circling}`);
-  } finally {
-    for (const pid of processes) process.kill(pid, 'SIGCONT');
-    await run('-t', 'nat', '-D', 'PREROUTING', '-i', 'lvs-in', '-j', 'ACCEPT');
-  }
+  await withoutDirectors(async () => {
+    await run('-t', 'nat', '-I', 'PREROUTING', '-i', 'lvs-in', '-j', 'ACCEPT');
+    try {
+      // A client repeats its packet after a second.
+      const passes = await countPasses('timeout');
+      assert.ok(passes > 0 && passes <= 8, `${passes}`);
+      await run('-F', 'LVS-STRAY');
+      // A router on the way says that the packet has become too old.
+      const circling = await countPasses('EHOSTUNREACH');
+      assert.ok(circling > 100, `negative control: ${circling}`);
+    } finally {
+      await run('-t', 'nat', '-D', 'PREROUTING', '-i', 'lvs-in', '-j', 'ACCEPT');
+    }
+  });
   await rig.untilServing(...rig.nodes.slice(1).flatMap(({ pods }) => pods));
 });
 
@@ -105,8 +122,10 @@ it('needs rp_filter=2 where packets come to the pods of a director (negative con
     for (const director of directors) await director.sysctl({ 'net/ipv4/conf/lvs-in/rp_filter': value });
   };
   // The kernel takes the higher one of this and `all`.
-  await set(1);
-  assert.deepEqual(Object.keys(await rig.ask(4)), ['timeout']);
-  await set(2);
+  await withoutDirectors(async () => {
+    await set(1);
+    assert.deepEqual(Object.keys(await rig.ask(4)), ['timeout']);
+    await set(2);
+  });
   assert.ok(!Object.keys(await rig.ask(4)).includes('timeout'));
 });

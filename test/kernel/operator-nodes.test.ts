@@ -1,19 +1,16 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { serviceType } from '../../src/cluster/index.ts';
 import type { LabPod } from '../lab/kube-proxy.ts';
+import { LabNodeTunnel } from '../lab/node-tunnel-process.ts';
 import { sleep, until } from './director-eyes.ts';
 import { NodeRig, answerBytes } from './node-rig.ts';
 
 /**
  * A Service with `externalTrafficPolicy: Local`: the director sends clients to nodes with pods, whose own rules choose the pod.
- * Pods see the addresses of clients and answer them directly.
+ * Pods see the addresses of clients and answer them directly. Names with "should" are those of Kubernetes' own tests, see
+ * `kubernetes-load-balancers.test.ts`.
  */
-
-/** What a node needs for `forwarding: TUN`, as in docs/services.md. */
-const nodeTunnel =
-  /^### Nodes beyond a router$.*?```\n(.*?)```/ms.exec(readFileSync('docs/services.md', 'utf8'))?.[1] ?? '';
 
 let rig: NodeRig;
 let pods: Readonly<Record<'a' | 'b' | 'c' | 'd', LabPod>>;
@@ -31,6 +28,9 @@ const ingress = async (): Promise<unknown> => {
   return (status as { loadBalancer?: { ingress?: unknown } } | undefined)?.loadBalancer?.ingress;
 };
 
+const toCluster = { externalTrafficPolicy: 'Cluster', healthCheckNodePort: null };
+const toLocal = () => ({ externalTrafficPolicy: 'Local', healthCheckNodePort: rig.healthPort });
+
 /** Bytes that the director has sent on its devices. */
 async function sentByDirector(): Promise<number> {
   const text = await rig.operator.network.director.check(['cat', '/proc/net/dev']);
@@ -45,8 +45,9 @@ async function loseNoneDuring(work: () => Promise<void>): Promise<void> {
   const asking = (async () => {
     while (!isOver) {
       for (const vip of [rig.vip, rig.vip6]) {
-        const { server, outcome } = await rig.sockets.ask(rig.operator.network.client, vip, 80);
-        if (server === undefined) lost.push(outcome);
+        const { server, outcome, socket } = await rig.sockets.hold(rig.operator.network.client, vip, 80);
+        if (server === undefined) lost.push(`${outcome}: ${await rig.explainClient(socket, vip)}`);
+        socket.destroy();
       }
       await sleep(20);
     }
@@ -54,10 +55,10 @@ async function loseNoneDuring(work: () => Promise<void>): Promise<void> {
   await work();
   isOver = true;
   await asking;
-  if (lost.length > 0) assert.fail(`${lost.join()}\n${await rig.explain()}`);
+  if (lost.length > 0) assert.fail(`${lost.join('\n')}\n${await rig.explain()}`);
 }
 
-it('pods get their shares of the clients, whose addresses they see', async () => {
+it('should target all nodes with endpoints: pods get their shares of the clients, whose addresses they see', async () => {
   await rig.createService({}, { 'networking.lvs-operator.io/scheduler': 'wrr' });
   await rig.startPods(pods.a, pods.b, pods.c);
   await until('its status has the address', async () => (await ingress()) !== undefined);
@@ -76,6 +77,17 @@ it('pods get their shares of the clients, whose addresses they see', async () =>
   }
 });
 
+it('should work from pods', async () => {
+  // Its node has no pod of the Service.
+  for (const [vip, ip] of [
+    [rig.vip, pods.d.ip4],
+    [rig.vip6, pods.d.ip6],
+  ] as const) {
+    const { seen } = await rig.sockets.ask(pods.d, vip, 80);
+    assert.equal(seen, ip);
+  }
+});
+
 it('answers do not pass the director', async () => {
   const { network } = rig.operator;
   const { socket } = await rig.sockets.hold(network.client, rig.vip, 80);
@@ -89,7 +101,7 @@ it('answers do not pass the director', async () => {
   socket.destroy();
 });
 
-it('loses no client while the pods move to other nodes, and open connections stay', async () => {
+it('should not have connectivity disruption during rolling update with externalTrafficPolicy=Local', async () => {
   const { client } = rig.operator.network;
   const held = await Promise.all(Array.from({ length: 6 }, () => rig.sockets.hold(client, rig.vip, 80)));
   const flow = await rig.sockets.openDatagramClient(client, rig.vip);
@@ -124,6 +136,46 @@ it('the last pod serves on while it ends and no other one is there', async () =>
   await rig.setPods(undefined, pods.d);
 });
 
+it('should only target nodes with endpoints', async () => {
+  let old = pods.a;
+  for (const next of [pods.c, pods.d, pods.a]) {
+    await rig.startPods(next);
+    await rig.setPods(undefined, old);
+    await rig.untilServing(next);
+    assert.deepEqual(await rig.ask(30), { [next.name]: 30 });
+    old = next;
+  }
+});
+
+for (const [where, other] of [
+  ['the same nodes', 'b'],
+  ['different nodes', 'c'],
+] as const)
+  it(`should be able to preserve UDP traffic when server pod cycles for a LoadBalancer service on ${where}`, async () => {
+    await rig.change(toCluster);
+    const flow = await rig.sockets.openDatagramClient(rig.operator.network.client, rig.vip, {
+      timeoutMs: 1000,
+    });
+    const reaches = ({ name }: LabPod) =>
+      until(`the client reaches ${name}`, async () => (await flow.ask(53)).server === name);
+    let old = pods.a;
+    await reaches(old);
+    for (const next of [pods[other], pods.a]) {
+      await rig.setPods(undefined, old);
+      await rig.startPods(next);
+      await reaches(next);
+      old = next;
+    }
+    flow.close();
+    const { socket } = await rig.sockets.hold(rig.operator.network.client, rig.vip, 80);
+    await rig.change(toLocal());
+    await rig.untilServing(pods.a);
+    assert.ok(await rig.answers(socket), 'open connections go on');
+    socket.destroy();
+    // For a minute, a client that uses the same port again would get no answer either.
+    await until('no answers of pods miss the director', () => rig.hasNoHalfOpen(), 20_000);
+  });
+
 it('a node gets no clients before it has rules for the address', async () => {
   const [, , third] = rig.nodes;
   assert.ok(third);
@@ -136,7 +188,7 @@ it('a node gets no clients before it has rules for the address', async () => {
   });
 });
 
-it('keeps a client at its pod with session affinity', async () => {
+it('should be able to switch session affinity for LoadBalancer service with Local traffic policy', async () => {
   await rig.startPods(pods.b);
   await rig.untilServing(pods.a, pods.b, pods.d);
   await rig.change({
@@ -162,40 +214,27 @@ it('refuses clients outside of its source ranges', async () => {
   await rig.change({ loadBalancerSourceRanges: null });
 });
 
-it('becomes a Service of Cluster and of Local again', async () => {
-  await rig.change({ externalTrafficPolicy: 'Cluster', healthCheckNodePort: null });
+it('should handle updates to ExternalTrafficPolicy field', async () => {
+  await rig.change(toCluster);
   await until('pods see the director', async () => {
     const answers = await rig.ask(6);
     return Object.keys(answers).every((answer) => / sees /.test(answer));
   });
-  await rig.change({ externalTrafficPolicy: 'Local', healthCheckNodePort: rig.healthPort });
+  await rig.change(toLocal());
   await rig.untilServing(pods.a, pods.b, pods.d);
 });
 
 it('reaches nodes by a tunnel, if they have its end', async () => {
-  const { client } = rig.operator.network;
-  const uploads = () => Promise.all([rig.vip, rig.vip6].map((vip) => rig.takesUpload(vip)));
-  const setMtu = async (mtu: number): Promise<void> => {
-    for (const pod of [pods.a, pods.b, pods.d]) await pod.ip([`link set eth0 mtu ${mtu}`]);
-  };
   await rig.annotate({ 'networking.lvs-operator.io/forwarding': 'TUN' });
-  for (const { host } of rig.nodes) {
-    await host.sysctl({ 'net/ipv4/conf/all/rp_filter': 1 });
-    await host.check(['sh', '-c', nodeTunnel]);
-  }
+  for (const { host } of rig.nodes) await host.sysctl({ 'net/ipv4/conf/all/rp_filter': 1 });
+  // A director that finds no node in order refuses clients, and otherwise they hear nothing.
+  await until('no pod answers', async () =>
+    Object.keys(await rig.ask(4)).every((one) => !one.startsWith('node')),
+  );
+  const tunnels = await Promise.all(rig.nodes.map(({ host }) => LabNodeTunnel.start(host)));
   await rig.untilServing(pods.a, pods.b, pods.d);
-  const filter = async (operation: string): Promise<void> => {
-    await client.check(['iptables-legacy', operation, 'INPUT', '-p', 'icmp', '-j', 'DROP']);
-    const tooBig = ['-p', 'icmpv6', '--icmpv6-type', 'packet-too-big', '-j', 'DROP'];
-    await client.check(['ip6tables-legacy', operation, 'INPUT', ...tooBig]);
-  };
-  await filter('-A');
-  assert.deepEqual(await uploads(), [false, false], 'clients do not hear what the tunnel takes');
-  await setMtu(1450);
-  assert.deepEqual(await uploads(), [true, true], 'the pods say it');
-  await setMtu(1500);
-  await filter('-D');
-  assert.deepEqual(await uploads(), [true, true]);
+  assert.deepEqual(await Promise.all([rig.vip, rig.vip6].map((vip) => rig.takesUpload(vip))), [true, true]);
+  for (const tunnel of tunnels) await tunnel.stop();
 });
 
 it('was served with the rights that deploy/ grants', () => {

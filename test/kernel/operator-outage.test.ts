@@ -80,7 +80,7 @@ describe('a controller', () => {
     for (let round = 0; round < 4; round++) {
       const isGrowing = round % 2 === 0;
       if (isGrowing) await rig.startPod(4);
-      else await rig.endPodGracefully(4, 1);
+      else await rig.endPodGracefully(4);
       // Somewhere between the event and its last write.
       await sleep(round * 40);
       await rig.controller.kill();
@@ -108,7 +108,7 @@ describe('a controller', () => {
       await until('ready', () => rig.isReady());
       rig.controller.thaw();
       await until('the first knows', () => /not leading any more/.test(rig.controller.log));
-      await rig.endPodGracefully(3, 1);
+      await rig.endPodGracefully(3);
       await rig.untilServing(1, 2, 4);
       await until(
         'ready again',

@@ -152,10 +152,14 @@ export class OperatorRig {
     await this.cluster.objects.createPod(`web-${server}`, this.rip(server), { app: 'web' });
   }
 
-  /** As Kubernetes ends a pod that has a preStop sleep: told first, ended a while later. */
-  async endPodGracefully(server: number, graceSeconds = 3): Promise<void> {
+  /**
+   * As Kubernetes ends a pod that has a preStop sleep: told first, ended a while later. How long the news takes to the
+   * kernel's table depends on the machine, so the sleep begins when new clients go elsewhere.
+   */
+  async endPodGracefully(server: number, sleepSeconds = 1): Promise<void> {
     await this.cluster.objects.terminatePod(`web-${server}`, 30);
-    await sleep(graceSeconds * 1000);
+    await until(`server ${server} gets no new clients`, () => !this.serving().includes(server));
+    await sleep(sleepSeconds * 1000);
     this.#servers.get(server)?.kill();
     await this.cluster.objects.endPod(`web-${server}`);
   }

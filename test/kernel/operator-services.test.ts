@@ -6,7 +6,10 @@ import { sendRequests, startRequests } from '../lab/traffic.ts';
 import { sleep, until } from './director-eyes.ts';
 import { OperatorRig } from './operator-rig.ts';
 
-/** A Service of type LoadBalancer and nothing else of ours: its clients are served at the address in its status. */
+/**
+ * A Service of type LoadBalancer and nothing else of ours: its clients are served at the address in its status. Names with
+ * "should" are those of Kubernetes' own tests, see `kubernetes-load-balancers.test.ts`.
+ */
 
 let rig: OperatorRig;
 
@@ -70,7 +73,7 @@ it('gets an address, and its pods answer there on each of its ports', async () =
   for (const port of [80, 8080]) assert.deepEqual(await request(port), { failed: 0, servers: 2 });
 });
 
-it('loses no request while a rolling update replaces its pods', async () => {
+it('should not have connectivity disruption during rolling update with externalTrafficPolicy=Cluster', async () => {
   const traffic = await startRequests(rig.network.client, { host: rig.vip, port: 80, perSecond: 40 });
   let present = [1, 2];
   for (const [fresh, old] of [
@@ -92,14 +95,14 @@ it('loses no request while a rolling update replaces its pods', async () => {
   assert.equal(Object.keys(byServer).length, 4);
 });
 
-it('keeps a client at its pod with session affinity', async () => {
+it('should be able to switch session affinity for LoadBalancer service with Cluster traffic policy', async () => {
   await change({ sessionAffinity: 'ClientIP' });
   await until('clients stay', async () => (await request()).servers === 1);
   assert.deepEqual(await request(80, 30), { failed: 0, servers: 1 });
   await change({ sessionAffinity: 'None' });
 });
 
-it('refuses clients outside of its source ranges', async () => {
+it('should only allow access from service loadbalancer source ranges', async () => {
   await change({ loadBalancerSourceRanges: ['203.0.113.0/24'] });
   await until('the client is refused', async () => (await request()).failed === 12);
   await change({ loadBalancerSourceRanges: null });

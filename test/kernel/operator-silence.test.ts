@@ -70,7 +70,7 @@ describe('an API server that is silent', () => {
     speakAgain();
     await rig.startPod(3);
     await rig.untilServing(1, 2, 3);
-    await rig.endPodGracefully(3, 1);
+    await rig.endPodGracefully(3);
     await until('the third has left', () => rig.eyes.tableLines().join() === goal.join());
     assert.deepEqual(rig.eyes.addressLines(), addresses);
     await until('ready', () => rig.isReady());

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
+import { apiGroup } from '../../src/api/index.ts';
 import {
   endpointSliceType,
   gatewayClassType,
@@ -10,9 +11,11 @@ import {
   serviceType,
   switchPodLabels,
 } from '../../src/cluster/index.ts';
-import { controllerAccount } from '../chart/deployment.ts';
+import { serviceAccountToken } from '../apiserver/service-account.ts';
+import { applyAll, controllerAccount, readDeployment } from '../chart/deployment.ts';
 import type { ClusterObjects } from '../cluster/cluster-objects.ts';
 import { controllerName } from '../controller/gateways/gateway-rig.ts';
+import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { askRaw, request } from '../lab/http-client.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitchPod } from '../lab/switch-pod.ts';
@@ -111,15 +114,68 @@ async function startSwitch(server: number): Promise<void> {
   switches.set(server, pod);
   await pod.start();
   await system.createPod(`switch-${server}`, rig.rip(server), switchPodLabels);
-  const ready = () => askRaw(sockets, host, { vip: '127.0.0.1', port: 9442 }, request('/readyz'));
-  await until('the switch is ready', async () => (await ready()).status === 200).catch((error: unknown) => {
-    throw new Error(`${String(error)}\n${pod.log}`);
-  });
+  await until('the switch is ready', async () => (await askSwitch(server, '/readyz')).status === 200).catch(
+    (error: unknown) => {
+      throw new Error(`${String(error)}\n${pod.log}`);
+    },
+  );
 }
+
+const askSwitch = (server: number, path: string, token?: string) =>
+  askEndpoint(sockets, rig.network.director, {
+    path,
+    address: rig.rip(server),
+    port: 9442,
+    ...(token === undefined ? {} : { token }),
+  });
 
 const ask = async (path: string) =>
   (await askRaw(sockets, rig.network.client, { vip: rig.vip }, request(path))).body;
 const startBrowsers = () => startClients(() => sockets.connect(rig.network.client, rig.vip, 80));
+
+it('tells Prometheus and people what it does, and nobody else', async () => {
+  const reader = { namespace: 'default', name: 'prometheus' };
+  const administrator = { url: rig.cluster.server.url };
+  await applyAll(administrator, [
+    ...readDeployment((file) => file === 'monitoring.yaml'),
+    {
+      apiVersion: 'rbac.authorization.k8s.io/v1',
+      kind: 'ClusterRoleBinding',
+      metadata: { name: 'prometheus' },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'lvs-metrics-reader' },
+      subjects: [{ kind: 'ServiceAccount', ...reader }],
+    },
+  ]);
+  const stranger = await serviceAccountToken(administrator, { namespace: 'default', name: 'stranger' });
+  assert.equal((await askSwitch(1, '/metrics')).status, 401);
+  assert.equal((await askSwitch(1, '/metrics', stranger)).status, 403);
+  const token = await serviceAccountToken(administrator, reader);
+  for (let sent = 0; sent < 10; sent++) await ask('/');
+  const answers = [await askSwitch(1, '/metrics', token), await askSwitch(2, '/metrics', token)];
+  const text = answers.map(({ body }) => body).join('\n');
+  assert.match(text, /^lvs_switch_ready 1$/m);
+  assert.match(
+    text,
+    /^lvs_switch_requests_total\{listener="Gateway default\/site port 80",code="2xx"\} [1-9]/m,
+  );
+  assert.match(text, /^lvs_switch_backend_real_servers\{backend="Service default\/web:80"\} 1$/m);
+  assert.match((await switches.get(1)?.status()) ?? '', /^Switch, running[^]*^Service default\/web:80 +1 /m);
+});
+
+it('admits only clients of the networks that its Gateway names', async () => {
+  const admit = (networks: string | null) =>
+    rig.cluster.objects.patch(gatewayType, 'site', {
+      metadata: { annotations: { [`${apiGroup}/source-ranges`]: networks } },
+    });
+  await admit('203.0.113.0/24');
+  await until('the client is refused', async () => (await ask('/')) === '');
+  await admit('203.0.113.0/24, 192.0.2.200/32');
+  await until('the client is served', async () => (await ask('/')) === 'server3');
+  await admit('203.0.113.0/24');
+  await until('the client is refused again', async () => (await ask('/')) === '');
+  await admit(null);
+  await until('everybody is served', async () => (await ask('/')) === 'server3');
+});
 
 it('loses no request while its pods are replaced, its routes change and the process of a switch dies', async () => {
   const clients = startBrowsers();

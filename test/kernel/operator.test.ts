@@ -91,7 +91,7 @@ describe('the operator', () => {
   });
 
   it('sends clients to pods that are ending while no other is left, and never to those of a drained node', async () => {
-    const ending = Promise.all([1, 2].map((server) => rig.endPodGracefully(server, 10)));
+    for (const server of [1, 2]) await rig.cluster.objects.terminatePod(`web-${server}`, 30);
     const counts = await underTraffic(() => sleep(3000));
     assert.deepEqual([counts.failed, Object.keys(counts.byServer).length], [0, 2], JSON.stringify(counts));
     await rig.cluster.objects.createNode('worker');
@@ -101,7 +101,6 @@ describe('the operator', () => {
     await rig.untilServing();
     const refused = await sendRequests(rig.network.client, { host: rig.vip, port: 80, count: 10 });
     assert.equal(refused.failed, 10, JSON.stringify(refused));
-    await ending;
   });
 });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { readCounters } from '../../src/switch/haproxy/counters.ts';
 import { findTakenPorts } from '../../src/switch/haproxy/taken-ports.ts';
 import { startClients } from './keep-alive-clients.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
@@ -40,6 +41,18 @@ describe('a running HAProxy', () => {
     assert.ok(Math.abs((counts[1] ?? 0) - 350) < 52, `${counts[1]} of 500 at 70 %`);
     assert.equal(counts[0], 0);
     assert.equal(await rig.apply([route('site', [shared])]), 'Nothing');
+  });
+
+  it('counts requests and servers for each backend', async () => {
+    await rig.apply([route('site', [to(1, '/counted')])]);
+    const ownNumber =
+      rig.goal?.places.findIndex(({ name }) => name === 'RealServer default/server-1:80') ?? 0;
+    const read = async () => (await readCounters(rig.socket)).backends.get(ownNumber + 1);
+    const before = await read();
+    for (let sent = 0; sent < 5; sent++) assert.equal(await serverOf('/counted'), 1);
+    const after = await read();
+    assert.equal((after?.answers['2xx'] ?? 0) - (before?.answers['2xx'] ?? 0), 5);
+    assert.deepEqual([after?.realServers, typeof after?.responseMs], [1, 'number']);
   });
 
   it('needs a reload for a new condition, and none for another route with the same', async () => {

@@ -8,11 +8,13 @@ export function switchedService(
   vips: readonly string[],
   own: readonly string[],
   port: number,
+  more: Readonly<Record<string, unknown>> = {},
 ): string {
   return file(
     virtualService(name, vips[0] ?? '', {
       addresses: vips.map((ip) => ({ ip })),
       healthCheck: { tcp: {}, intervalSeconds: 1, timeoutSeconds: 1 },
+      ...more,
     }),
     realServer(name, own, { ports: [{ name: 'http', port }] }),
   );

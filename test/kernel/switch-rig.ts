@@ -19,9 +19,11 @@ import { finishHaproxy } from '../../src/switch/finish-haproxy.ts';
 import type { Place } from '../../src/switch/goal/places.ts';
 import { computeSwitchGoal } from '../../src/switch/goal/switch-goal.ts';
 import type { SwitchGoal } from '../../src/switch/goal/switch-goal.ts';
+import type { WeightOf } from '../../src/switch/goal/weighed-pools.ts';
 import { readFiles } from '../../src/switch/haproxy/files.ts';
 import { HaproxyKeeper } from '../../src/switch/haproxy/haproxy-keeper.ts';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { systemAuthorities } from '../../src/switch/system-authorities.ts';
 import type { SwitchChange } from '../../src/switch/haproxy/haproxy-keeper.ts';
 
 const apiVersion = 'networking.lvs-operator.io/v1alpha1';
@@ -103,6 +105,7 @@ export class SwitchRig {
   readonly #addresses: ReadonlyMap<string, string>;
   #agent = new http.Agent({ keepAlive: true, maxSockets: 8 });
   #goal: SwitchGoal | undefined;
+  readonly #added = new Set<string>();
   #plain: ChildProcess | undefined;
 
   private constructor(port: number, tlsPort: number, servers: readonly net.Server[]) {
@@ -193,6 +196,11 @@ export class SwitchRig {
     return join(this.#folder, 'switch/haproxy.sock');
   }
 
+  /** Ends the requests that some real servers still have. */
+  endRequests(...servers: readonly number[]): Promise<number> {
+    return this.#keeper.endRequests(new Set(servers.map((server) => `${own}:${this.serverPort(server)}`)));
+  }
+
   /** Where a real server listens. */
   serverPort(server: number): number {
     const found = this.#servers[server - 1];
@@ -216,9 +224,12 @@ export class SwitchRig {
   }
 
   /**
-   * @param routes and Gateways and Secrets
+   * @param routes and what they need, such as Gateways and Secrets
    * @param options.lines added to the first backend
+   * @param options.sessionKeys that all switches have
    * @param options.isUp whether a server passes its check
+   * @param options.hasLeft whether the drain of a server is over
+   * @param options.weightOf what a server can do, if its policy asks for that
    * @param options.keepsClients whether connections of `ask` stay open
    */
   async apply(
@@ -226,10 +237,16 @@ export class SwitchRig {
     {
       lines = [],
       isUp = () => true,
+      hasLeft = () => false,
+      weightOf = () => undefined,
+      sessionKeys = [],
       keepsClients = false,
     }: {
       readonly lines?: readonly string[];
+      readonly sessionKeys?: readonly string[];
       readonly isUp?: (check: string) => boolean;
+      readonly hasLeft?: (server: string) => boolean;
+      readonly weightOf?: WeightOf;
       readonly keepsClients?: boolean;
     } = {},
   ): Promise<SwitchChange> {
@@ -237,16 +254,23 @@ export class SwitchRig {
       ...groupResources([...this.#objects(), ...routes].map((resource) => ({ resource }))),
       ownAddresses: [own],
       isUp,
+      systemAuthorities,
+      hasLeft,
+      weightOf,
       places: this.#withServers(readFiles(this.#folder).places, this.#addresses),
     });
     this.#goal = goal;
     // Real servers cannot be on loopback, so those of this test go there only now.
     const ports = new Map([...this.#addresses].map(([port, ip]) => [ip, port]));
-    const places = this.#withServers(goal.places, ports).map((place, index) =>
-      index === 0 ? { ...place, lines: [...place.lines, ...lines] } : place,
-    );
+    const places = this.#withServers(goal.places, ports).map((place, index) => {
+      // The backend may still have those of an earlier call.
+      const own = place.lines.filter((line) => !this.#added.has(line));
+      return index === 0 ? { ...place, lines: [...own, ...lines] } : place;
+    });
+    for (const line of lines) this.#added.add(line);
     const change = await this.#keeper.ensure({
       ...goal,
+      sessionKeys,
       places,
       configuration: { ...goal.configuration, backends: places },
     });
@@ -327,14 +351,22 @@ export class SwitchRig {
   }
 
   #withServers(places: readonly Place[], byWhat: ReadonlyMap<string, string>): readonly Place[] {
-    return places.map((place) => ({ ...place, slots: place.slots.map((slot) => slot && byWhat.get(slot)) }));
+    return places.map(({ weights = {}, ...place }) => ({
+      ...place,
+      slots: place.slots.map((slot) => slot && byWhat.get(slot)),
+      weights: Object.fromEntries(
+        Object.entries(weights).map(([server, weight]) => [byWhat.get(server) ?? server, weight]),
+      ),
+    }));
   }
 }
 
-function echo(server: number): http.Server {
+/** Answers with what it got, as an `Echo`. */
+export function echo(server: number): http.Server {
   return http.createServer((request, response) => {
     const { method, url, headers } = request;
-    const delayMs = Number(/[?&]delay=(\d+)/.exec(url ?? '')?.[1] ?? 0);
+    const isSlow = url?.endsWith(`?slow=${server}`) === true;
+    const delayMs = isSlow ? 100 : Number(/[?&]delay=(\d+)/.exec(url ?? '')?.[1] ?? 0);
     setTimeout(() => {
       response.setHeader('x-echo', 'yes');
       response.end(JSON.stringify({ server, method, url, headers }));

@@ -108,7 +108,9 @@ describe('a server behind a switch does not get', () => {
   for (const [what, bytes, lie] of lies) {
     it(what, async () => {
       const plain = await send(plainPort, bytes);
-      assert.match(plain.seen, lie, 'HAProxy alone lets it through');
+      // Since version 3, HAProxy refuses a NUL by itself.
+      if (what !== 'NUL in a value' || plain.seen !== '')
+        assert.match(plain.seen, lie, 'HAProxy alone lets it through');
       const { seen, status } = await send(rig.port, bytes);
       assert.doesNotMatch(seen, lie);
       assert.ok(status === 400 || seen.includes('x-forwarded-for: 127.0.0.1'), `${status}: ${seen}`);
@@ -170,12 +172,19 @@ describe('a switch', () => {
     assert.match(seen, /^upgrade: websocket\r\n/m);
   });
 
+  it('takes headers of 30 kB, which some applications fill with cookies', async () => {
+    const { seen } = await send(rig.port, get('/', `Cookie: ${'a'.repeat(30_000)}`));
+    assert.match(seen, /^cookie: a{30000}\r\n/m);
+  });
+
   it('ends headers and bodies that come too slowly', async () => {
     const slow = await Promise.all([
       sendAndWait(get('/').slice(0, -2)),
       sendAndWait(post(['Content-Length: 100'], 'x')),
+      // It may be a stream only where a GRPCRoute says so.
+      sendAndWait(post(['Content-Length: 100', 'Content-Type: application/grpc'], 'x')),
     ]);
-    assert.deepEqual(slow, [408, 408]);
+    assert.deepEqual(slow, [408, 408, 408]);
   });
 });
 

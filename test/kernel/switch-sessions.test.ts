@@ -2,6 +2,9 @@ import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
+import type { WeightOf } from '../../src/switch/goal/weighed-pools.ts';
+import { readServerCounters } from '../../src/switch/haproxy/counters.ts';
+import { ServerLoads } from '../../src/switch/server-loads.ts';
 import { SwitchRig, parse, serverRef } from './switch-rig.ts';
 
 const servers = 4;
@@ -16,6 +19,7 @@ after(async () => {
   await rig.stop();
 });
 
+const poolName = 'default/all:80 by default/p';
 const all = { ...serverRef(1), name: 'all' };
 
 /** A Gateway with a policy, and its route to these backends. */
@@ -108,11 +112,49 @@ describe('a session with a cookie', () => {
     assert.deepEqual(await ask(20, { headers: { cookie: first } }), [2]);
   });
 
+  it('stays at a server that is leaving until that refuses it, and nobody else comes there', async () => {
+    const policy = { ...sticky, weightPolicy: { type: 'InFlight' } };
+    await rig.apply(objects(policy));
+    const { cookie, server } = await visit();
+    const headers = { cookie };
+    const weightOf = (_: string, address: string) => (address.includes(`.${server}:`) ? 0 : 64);
+    assert.equal(await rig.apply(objects(policy), { weightOf }), 'Live');
+    assert.deepEqual(await ask(10, { headers }), [server]);
+    assert.ok(!(await ask(20)).includes(server));
+    const crash = rig.crash(server, 3000);
+    // A request on a connection that is just dying is lost, and repeated if it is a GET.
+    await rig.ask({ path: '/', headers });
+    const answer = await rig.ask({ path: '/', method: 'POST', headers });
+    assert.equal(answer.status, 200);
+    assert.notEqual(answer.echo?.server, server);
+    await crash;
+  });
+
+  it('moves when the drain of its server is over, without a reload', async () => {
+    const going = (state: string) =>
+      parse({
+        apiVersion: 'networking.lvs-operator.io/v1alpha1',
+        kind: 'RealServer',
+        metadata: { name: 'going' },
+        spec: { addresses: ['198.51.100.1'], ports: [{ port: 80 }], state },
+      });
+    const routes = objects(sticky, [{ ...serverRef(1), name: 'going' }, serverRef(2)]);
+    await rig.apply([going('Enabled'), ...routes]);
+    let session = await visit();
+    while (session.server !== 1) session = await visit();
+    const headers = { cookie: session.cookie };
+    assert.equal(await rig.apply([going('Drained'), ...routes]), 'Live');
+    assert.deepEqual([await ask(10, { headers }), await ask(10)], [[1], [2]]);
+    const hasLeft = (server: string) => server === '198.51.100.1:80';
+    assert.equal(await rig.apply([going('Drained'), ...routes], { hasLeft }), 'Live');
+    assert.deepEqual(await ask(10, { headers }), [2]);
+  });
+
   it('moves when its server fails', async () => {
     await rig.apply(objects(sticky));
     const { cookie, server } = await visit();
     const check = { ...sticky, healthCheck: { http: {} } };
-    await rig.apply(objects(check), { isUp: (id) => !id.endsWith(` 198.51.100.${server}`) });
+    await rig.apply(objects(check), { isUp: (id) => !id.includes(` 198.51.100.${server}:`) });
     const found = await ask(20, { headers: { cookie } });
     assert.ok(!found.includes(server), `${found.join()} without ${server}`);
   });
@@ -136,7 +178,7 @@ describe('a hash', () => {
     assert.deepEqual([...new Set(found)].toSorted(), ['1', '2', '3', '4']);
     // Only the users of a server that leaves are moved.
     const check = { ...policy, healthCheck: { http: {} } };
-    await rig.apply(objects(check), { isUp: (id) => !id.endsWith(' 198.51.100.4') });
+    await rig.apply(objects(check), { isUp: (id) => !id.includes(' 198.51.100.4:') });
     const after = await serverOfEach(rig);
     const moved = found.filter((server, index) => server !== '4' && server !== after[index]);
     assert.ok(!after.includes('4'));
@@ -157,18 +199,22 @@ describe('a hash', () => {
 
 describe('a policy', () => {
   it('has the schedulers that HAProxy has, and refuses the others in words', async () => {
-    for (const scheduler of ['rr', 'wrr', 'lc', 'wlc', 'twos', 'sh', 'mh']) {
+    for (const scheduler of ['rr', 'wrr', 'lc', 'wlc', 'sed', 'nq', 'twos', 'sh', 'mh']) {
       await rig.apply(objects({ scheduler }));
       assert.deepEqual(rig.goal?.refusals, []);
       const isByClient = scheduler === 'sh' || scheduler === 'mh';
       assert.equal((await ask(20)).length === 1, isByClient, scheduler);
     }
-    await rig.apply(objects({ scheduler: 'lblc', drain: {} }));
+    const weightPolicy = { type: 'CPULimit' };
+    await rig.apply(
+      objects({ scheduler: 'lblc', drain: { timeoutSeconds: 9, udpSeconds: 9 }, weightPolicy }),
+    );
     assert.deepEqual(
       rig.goal?.refusals.map(({ message }) => message),
       [
-        'spec.drain is about connections, which a switch does not forward; remove it.',
-        'spec.scheduler is lblc, which only IPVS has; a switch has rr, wrr, lc, wlc, twos, sh, mh. Servers get requests in turn.',
+        'spec.drain.udpSeconds is about connections, which a switch does not forward; remove it.',
+        'spec.scheduler is lblc, which only IPVS has; a switch has rr, wrr, lc, wlc, sed, nq, twos, sh, mh. Servers get requests in turn.',
+        'spec.weightPolicy.type is CPULimit, which needs a cluster; a switch that runs from files has InFlight.',
       ],
     );
   });
@@ -183,6 +229,67 @@ describe('a policy', () => {
     const ignored = rig.ask({ path: '/?delay=1500' });
     await new Promise((resolve) => setTimeout(resolve, 200));
     assert.ok((await ask(40)).includes((await ignored).echo?.server ?? 0));
+  });
+
+  it('gives servers their shares of the requests, and changes them without a reload', async () => {
+    const policy = { scheduler: 'wrr', weightPolicy: { type: 'InFlight' } };
+    const sharesWith = async (weights: readonly number[]) => {
+      const change = await rig.apply(objects(policy), {
+        weightOf: (_, server) => weights[Number(/\.(\d+):/.exec(server)?.[1]) - 1],
+      });
+      const counts = [0, 0, 0, 0];
+      for (let sent = 0; sent < 160; sent++) {
+        const { echo } = await rig.ask({ path: '/' });
+        if (echo !== undefined) counts[echo.server - 1] = (counts[echo.server - 1] ?? 0) + 1;
+      }
+      return { change, counts };
+    };
+    await sharesWith([64, 64, 64, 64]);
+    const { change, counts } = await sharesWith([64, 64, 192, 0]);
+    assert.equal(change, 'Live');
+    for (const [index, expected] of [32, 32, 96, 0].entries())
+      assert.ok(Math.abs((counts[index] ?? 0) - expected) <= 2, counts.join());
+  });
+
+  it('sends a server that answers slowly fewer requests, as HAProxy counts them', async () => {
+    const policy = { scheduler: 'wrr', weightPolicy: { type: 'InFlight' } };
+    const loads = new ServerLoads([]);
+    const weightOf: WeightOf = (pool, server) => loads.weightOf(pool, server);
+    const slow = 2;
+    let version = -1;
+    // Each step is a second for the loads, however long it takes.
+    for (let second = 1; (loads.weightOf(poolName, `198.51.100.${slow}:80`) ?? 64) > 32; second++) {
+      if (loads.version !== version) await rig.apply(objects(policy), { weightOf, keepsClients: true });
+      version = loads.version;
+      assert.ok(rig.goal);
+      loads.setPools(rig.goal);
+      await Promise.all(Array.from({ length: 8 }, () => rig.ask({ path: `/?slow=${slow}` })));
+      loads.update(
+        await readServerCounters(rig.socket, loads.counted, second % 2 === 0 ? 1 : 1000),
+        second * 1000,
+      );
+      assert.ok(second < 2000, 'the weight does not fall');
+    }
+    const others = [1, 3, 4].map((server) => loads.weightOf(poolName, `198.51.100.${server}:80`) ?? 0);
+    assert.ok(Math.min(...others) > 48, others.join());
+  });
+
+  it('raises a new server in steps, and not those that were there', async () => {
+    const without = { healthCheck: { http: {} } };
+    const newcomer = async (policy: Readonly<Record<string, unknown>>) => {
+      await rig.apply(objects(policy), { isUp: (id) => !id.includes(' 198.51.100.4:') });
+      assert.deepEqual(await ask(12), [1, 2, 3]);
+      await rig.apply(objects(policy));
+      let answers = 0;
+      for (let sent = 0; sent < 64; sent++)
+        answers += (await rig.ask({ path: '/' })).echo?.server === 4 ? 1 : 0;
+      return answers;
+    };
+    // Its turn comes a round later or earlier.
+    const whole = await newcomer(without);
+    assert.ok(whole >= 12, `${whole} of 64`);
+    const slowly = await newcomer({ ...without, slowStart: { durationSeconds: 600 } });
+    assert.ok(slowly <= 6, `${slowly} of 64`);
   });
 
   it('has a sorry server for the time without a quorum', async () => {
@@ -200,7 +307,7 @@ describe('a policy', () => {
     });
     const withUp = async (...up: readonly number[]) => {
       await rig.apply([three, ...objects(policy, backends)], {
-        isUp: (id) => up.some((last) => id.endsWith(` 198.51.100.${last}`)),
+        isUp: (id) => up.some((last) => id.includes(` 198.51.100.${last}:`)),
       });
       return ask(12);
     };
@@ -209,6 +316,36 @@ describe('a policy', () => {
     assert.deepEqual(await withUp(3, 4), [4]);
     // Nobody can answer better than those that fail.
     assert.deepEqual(await withUp(), [1, 2, 3]);
+  });
+
+  it('names proxies whose word about clients counts', async () => {
+    const headers = {
+      'x-forwarded-for': '203.0.113.9',
+      'x-forwarded-proto': 'https',
+      'x-forwarded-port': '443',
+      'x-forwarded-host': 'lie.example.org',
+      x_forwarded_for: '203.0.113.66',
+    };
+    const seenWith = async (trustedProxies: readonly string[]) => {
+      await rig.apply(objects({ scheduler: 'sh', requests: { trustedProxies } }));
+      const seen = (await rig.ask({ path: '/', headers })).echo?.headers ?? {};
+      return Object.entries(seen).filter(([name]) => name.startsWith('x'));
+    };
+    const others = Array.from({ length: 40 }, (_, index) => ({ 'x-forwarded-for': `203.0.113.${index}` }));
+    const serversOfOthers = async () =>
+      new Set((await Promise.all(others.map((each) => ask(2, { headers: each })))).map(String)).size;
+    assert.deepEqual(await seenWith(['127.0.0.0/8', '2001:db8::/32']), [
+      ['x-forwarded-for', '203.0.113.9, 127.0.0.1'],
+      ['x-forwarded-proto', 'https'],
+      ['x-forwarded-port', '443'],
+    ]);
+    assert.equal(await serversOfOthers(), servers, 'each client has its server, not the proxy');
+    assert.deepEqual(await seenWith(['192.0.2.0/24']), [
+      ['x-forwarded-for', '127.0.0.1'],
+      ['x-forwarded-proto', 'http'],
+      ['x-forwarded-port', '80'],
+    ]);
+    assert.equal(await serversOfOthers(), 1);
   });
 
   it('limits the connections of a Gateway, and those that are there go on', async () => {

@@ -5,6 +5,8 @@ import tls from 'node:tls';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/endpoint/index.ts';
+import { findRefusedCertificates } from '../../src/switch/haproxy/certificates.ts';
+import { temporaryFolder } from '../manifests/temporary-folder.ts';
 import { startClients } from './keep-alive-clients.ts';
 import { SwitchRig, parse, serverRef } from './switch-rig.ts';
 
@@ -60,13 +62,19 @@ function gateway(listeners: readonly GatewayListener[]): Resource {
   });
 }
 
-function routeTo(server: number, listener: string, rule: Readonly<Record<string, unknown>> = {}): Resource {
+function routeTo(
+  server: number,
+  listener: string,
+  rule: Readonly<Record<string, unknown>> = {},
+  hostnames: readonly string[] = [],
+): Resource {
   return parse({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'HTTPRoute',
     metadata: { name: `${listener}-${server}` },
     spec: {
       parentRefs: [{ name: 'web', sectionName: listener }],
+      hostnames,
       rules: [{ backendRefs: [serverRef(server)], ...rule }],
     },
   });
@@ -231,6 +239,57 @@ describe('a renewed certificate', () => {
   });
 });
 
+describe('what the conformance tests of the Gateway API ask of HTTPS, under their names', () => {
+  const path = { matches: [{ path: { value: '/' } }] };
+  before(async () => {
+    const secrets = ['web'];
+    await rig.apply([
+      secret('web', 'example.org'),
+      gateway([
+        { name: 'https', secrets },
+        { name: 'with-hostname', hostname: 'second-example.org', secrets },
+        { name: 'with-wildcard', hostname: '*.wildcard.org', secrets },
+        { name: 'matching-wildcard', hostname: 'fourth-example.wildcard.org', secrets },
+      ]),
+      routeTo(1, 'https', path, ['example.org']),
+      routeTo(2, 'with-hostname', path),
+      routeTo(3, 'with-wildcard', path),
+      routeTo(1, 'matching-wildcard', path),
+    ]);
+  });
+
+  it('HTTPRouteHTTPSListener', async () => {
+    assert.equal((await ask('example.org')).server, 1);
+    assert.equal((await ask('unknown-example.org')).status, 404);
+    assert.equal((await ask('second-example.org')).server, 2);
+  });
+
+  it('HTTPRouteHTTPSListenerDetectMisdirectedRequests', async () => {
+    // What the client asks for in TLS, then hosts of its requests with the server or status of the answer.
+    const cases: readonly (readonly [string, Readonly<Record<string, number>>])[] = [
+      ['example.org', { 'example.org': 1, 'second-example.org': 421, 'unknown-example.org': 404 }],
+      ['second-example.org', { 'second-example.org': 2, 'example.org': 421, 'unknown-example.org': 421 }],
+      [
+        'third-example.wildcard.org',
+        {
+          'third-example.wildcard.org': 3,
+          'fith-example.wildcard.org': 3,
+          'fourth-example.wildcard.org': 421,
+          'second-example.org': 421,
+          'unknown-example.org': 421,
+        },
+      ],
+      ['fourth-example.wildcard.org', { 'fourth-example.wildcard.org': 1, 'fith-example.wildcard.org': 421 }],
+      ['unknown-example.org', { 'example.org': 1, 'unknown-example.org': 404 }],
+    ];
+    for (const [name, hosts] of cases)
+      for (const [host, wanted] of Object.entries(hosts)) {
+        const { status, server } = await ask(host, name);
+        assert.equal(server ?? status, wanted, `${host} on a connection for ${name}`);
+      }
+  });
+});
+
 it('a route sends clients of HTTP to HTTPS', async () => {
   const filters = [{ type: 'RequestRedirect', requestRedirect: { scheme: 'https', statusCode: 301 } }];
   await rig.apply([
@@ -242,4 +301,17 @@ it('a route sends clients of HTTP to HTTPS', async () => {
   const { status, headers } = await rig.ask({ path: '/a?b=c' });
   assert.deepEqual([status, headers.location], [301, 'https://www.example.org/a?b=c']);
   assert.equal((await ask('www.example.org')).server, 2);
+});
+
+it('certificates that HAProxy cannot use are found among others', async () => {
+  const { cert, key } = certificateOf('www.example.org');
+  const all = Array.from(
+    { length: 40 },
+    (_, index) => [`shop/c${index}`, index % 3 === 0 ? 'x\n' : cert + key] as const,
+  );
+  using folder = temporaryFolder({});
+  assert.deepEqual(
+    findRefusedCertificates(folder.path, new Map(all)),
+    all.flatMap(([file, pem]) => (pem === 'x\n' ? [file] : [])),
+  );
 });

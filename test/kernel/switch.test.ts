@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { LabDirector, productFile } from '../lab/director-process.ts';
@@ -89,6 +90,17 @@ describe('a switch on the director', () => {
     }
   });
 
+  it('serves both families after a reload', async () => {
+    const from = lvsSwitch.log.length;
+    const matches = [{ headers: [{ name: 'x-new', value: 'yes' }] }];
+    director.write('new.yaml', httpRoute('new', 'web', [{ matches, backendRefs: [backendRef('two')] }]));
+    await lvsSwitch.waitForLog(/HAProxy has the routes +change=Reload/, from);
+    for (const vip of [network.vip4(0), network.vip6(0)]) {
+      const { body } = await askRaw(sockets, network.client, { vip }, request('/', undefined, 'X-New: yes'));
+      assert.equal(body, 'server2');
+    }
+  });
+
   it('tells servers the address of the client', async () => {
     assert.match(await ask('/echo'), /^x-forwarded-for: 192\.0\.2\.200\r$/m);
     assert.match(await ask('/echo', network.vip6(0)), /^x-forwarded-for: 2001:db8:c::c8\r$/m);
@@ -115,6 +127,50 @@ describe('a switch on the director', () => {
     await lvsSwitch.waitForLog(/passes its check again[^]*HAProxy has the routes/, from);
     await askUntil('/checked', ['server1', 'server2']);
   });
+});
+
+it('ends the requests of a drained server when its time is over, and no others', async () => {
+  const beginning = 'HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nbegun';
+  for (const host of network.realServers.slice(0, 2))
+    await sockets.serve(host, 'TCP', 82, {
+      onConnection: (socket) => socket.once('data', () => socket.write(beginning)),
+    });
+  const vip = network.vip4(1);
+  const own = [network.director.inside.ip4];
+  director.write('short.yaml', switchedService('short', [vip], own, 8081, { drain: { timeoutSeconds: 1 } }));
+  director.write('staying.yaml', backend('staying', ['198.51.100.11'], 82));
+  director.write('going.yaml', backend('going', ['198.51.100.12'], 82));
+  director.write(
+    'short-route.yaml',
+    httpRoute('short', 'short', [
+      { matches: [{ path: { value: '/going' } }], backendRefs: [backendRef('going')] },
+      { backendRefs: [backendRef('staying')] },
+    ]),
+  );
+  const begin = async (path: string) => {
+    for (;;) {
+      const socket = sockets.connect(network.client, vip, 80);
+      const heard = new Promise<string>((resolve) => {
+        socket.once('data', (data) => resolve(data.toString())).on('close', () => resolve(''));
+      });
+      socket.write(request(path));
+      if ((await heard).endsWith('begun')) return socket;
+      socket.destroy();
+      await sleep(100);
+    }
+  };
+  const [staying, going] = [await begin('/'), await begin('/going')];
+  const from = lvsSwitch.log.length;
+  const closed = once(going, 'close');
+  director.write('going.yaml', backend('going', ['198.51.100.12'], 82, { state: 'Drained' }));
+  await closed;
+  await lvsSwitch.waitForLog(
+    /their last requests have ended +realServers=198\.51\.100\.12:82 +requests=1/,
+    from,
+  );
+  assert.ok(!staying.destroyed);
+  staying.destroy();
+  for (const name of ['short', 'short-route', 'staying', 'going']) director.remove(`${name}.yaml`);
 });
 
 describe('what a switch does', () => {

@@ -39,15 +39,20 @@ const edit = (spec: Readonly<Record<string, unknown>>) =>
 const scheduler = () => rig.eyes.table().get(`TCP ${rig.vip}:80`)?.config.scheduler;
 
 /** Changes of people and of pods reach the kernel. */
-async function assertFollows(): Promise<void> {
+async function assertFollows(who: string): Promise<void> {
+  const say = (what: string): void => console.log(`${new Date().toISOString()} ${who}: ${what}`);
+  say('a pod starts');
   await rig.startPod(5);
   await rig.untilServing(1, 2, 3, 4, 5);
+  say('the scheduler changes');
   await edit({ scheduler: 'wlc' });
   await until('the scheduler follows', () => scheduler() === 'wlc');
   await edit({ scheduler: 'rr' });
   await until('and back', () => scheduler() === 'rr');
   await until('the VirtualService is ready', () => rig.isReady());
-  await rig.endPodGracefully(5, 1);
+  say('the pod ends');
+  await rig.endPodGracefully(5);
+  say('it has ended');
   await rig.untilServing(1, 2, 3, 4);
 }
 
@@ -58,12 +63,15 @@ describe('an upgrade', () => {
     const requests = await startRequests(rig.network.client, { host: rig.vip, port: 80, perSecond: 20 });
     await rig.controller.stop();
     rig.controller.start();
-    await assertFollows();
+    await assertFollows('the new controller');
     await rig.director.stop();
     await rig.director.start();
-    await assertFollows();
+    await assertFollows('the new director');
     const [sent, kept] = [await requests.stop(), await held.stop()];
-    console.log(`${sent.sent} requests; ${kept.opened} connections, longest gap ${kept.longestGapMs} ms`);
+    console.log(
+      `${sent.sent} requests; ${kept.opened} connections, longest gap ${kept.longestGapMs} ms`,
+      sent,
+    );
     assert.deepEqual([sent.failed, sent.failures], [0, {}]);
     assert.deepEqual([kept.opened, kept.broken, kept.failures], [connections, 0, {}]);
   });

@@ -14,6 +14,7 @@ export const labPackages: Readonly<Record<string, string>> = {
   iptables: 'the VIP guard, firewall marks and source NAT',
   nftables: 'foreign rules that must stay untouched',
   keepalived: 'elects the owner of shared addresses; rival in benchmarks',
+  bird2: 'announces addresses to a router by BGP',
   haproxy: 'reads the requests of a switch',
   tcpdump: 'announcements on the wire',
   'iputils-ping': 'reachability of a VIP',

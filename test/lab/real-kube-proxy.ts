@@ -40,11 +40,17 @@ export class RealKubeProxy {
       'conntrack-max-per-core': '0',
       'conntrack-tcp-timeout-established': '0s',
       'conntrack-tcp-timeout-close-wait': '0s',
+      // The widest choice, where a NodePort answers on every address of the node.
+      'nodeport-addresses': '0.0.0.0/0,::/0',
       v: '4',
     };
     const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     const env = { PATH: `/tmp/legacy:${process.env['PATH']}` };
     return new RealKubeProxy(name, host.spawn([realKubeProxyPath ?? '', ...argv], { env }));
+  }
+
+  get isOver(): boolean {
+    return this.#child.exitCode !== null;
   }
 
   pause(): void {

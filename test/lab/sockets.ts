@@ -47,6 +47,8 @@ export interface AskOptions {
   readonly fromPort?: number;
   /** @default 5000 */
   readonly timeoutMs?: number;
+  /** Size of a datagram, and of its answer. @default as small as can be */
+  readonly bytes?: number;
 }
 
 /** Sockets of one test file; everything that is still open ends with `close`. */
@@ -84,7 +86,9 @@ export class LabSockets {
     if (protocol === 'UDP') {
       const socket = await this.#datagramSocket(fd, address);
       if (options.isSilent !== true)
-        socket.on('message', (_, from) => socket.send(greeting(from.address), from.port, from.address));
+        socket.on('message', (question, from) =>
+          socket.send(greeting(from.address).padEnd(question.length), from.port, from.address),
+        );
       return;
     }
     const sockets = new Set<net.Socket>();
@@ -182,7 +186,7 @@ export class LabSockets {
           // Only what comes from the VIP is an answer; a real server's own address would reach no connected socket.
           settle(from.address === vip ? message.toString().trim() : `from ${from.address}`),
         );
-        socket.send('?', port, vip, (error) => {
+        socket.send('?'.padEnd(options.bytes ?? 1), port, vip, (error) => {
           if (error !== null) settle((error as NodeJS.ErrnoException).code ?? error.message);
         });
       });
@@ -196,6 +200,24 @@ export class LabSockets {
     const answer = await client.ask(port);
     client.close();
     return answer;
+  }
+
+  /** Whether the answer to a datagram is an ICMP error. Only a connected socket hears of it. */
+  async isRefused(host: LabHost, vip: string, port: number): Promise<boolean> {
+    const fd = this.#open(host, 'UDP', vip);
+    this.#bind(host, fd, anyAddress(vip), 0);
+    const socket = await this.#datagramSocket(fd, vip);
+    const isRefused = await new Promise<boolean>((resolve) => {
+      const timer = setTimeout(resolve, 2000, false);
+      const settle = (error?: NodeJS.ErrnoException): void => {
+        clearTimeout(timer);
+        resolve(error?.code === 'ECONNREFUSED');
+      };
+      socket.once('error', settle).once('message', () => settle());
+      socket.connect(port, vip, () => socket.send('?'));
+    });
+    await new Promise<void>((resolve) => socket.close(() => resolve()));
+    return isRefused;
   }
 
   /** A half-closed socket would hold its connection in the kernel's table; a reset ends both. */

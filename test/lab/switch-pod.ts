@@ -20,6 +20,11 @@ export class LabSwitchPod {
     this.#kubeconfig = kubeconfig;
   }
 
+  /** What `lvs-operator status` prints in the container of the product. */
+  status(): Promise<string> {
+    return this.host.check([process.execPath, productFile, 'status', '--state-dir', this.#stateDirectory]);
+  }
+
   get log(): string {
     return this.#log;
   }

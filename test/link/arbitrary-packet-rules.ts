@@ -56,6 +56,7 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
     passing: fc.option(
       fc.record({
         device: fc.constantFrom('eth0', 'bond0.100'),
+        clientDevices: fc.subarray(['eth0', 'eth1', 'eth2']),
         directors: fc.subarray(['02:00:5e:10:00:0a', '02:00:5e:10:00:0b']),
       }),
     ),

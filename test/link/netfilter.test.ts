@@ -4,8 +4,8 @@ import { isLvsError, parseIpAddress } from '../../src/base/index.ts';
 import type { IpFamily } from '../../src/base/index.ts';
 import { isSamePacketRules } from '../../src/link/index.ts';
 import type { PacketRules, RunCommand } from '../../src/link/index.ts';
-import { Netfilter } from '../../src/link/netfilter.ts';
-import type { RuleChangeProbe } from '../../src/link/rule-change-probe.ts';
+import { Netfilter } from '../../src/link/netfilter/netfilter.ts';
+import type { RuleChangeProbe } from '../../src/link/netfilter/rule-change-probe.ts';
 import { fakeIptablesHost } from '../fakes/fake-iptables.ts';
 import type { FakeIptables } from '../fakes/fake-iptables.ts';
 

@@ -8,9 +8,11 @@ import {
   decodeLink,
   deleteVipRequest,
   limitVipRequest,
+  setLinkDownRequest,
   setLinkUpRequest,
-} from '../../src/link/rtnetlink-codec.ts';
-import type { RouteRequest } from '../../src/link/rtnetlink-codec.ts';
+} from '../../src/link/routes/rtnetlink-codec.ts';
+import type { RouteRequest } from '../../src/link/routes/rtnetlink-codec.ts';
+import { setReversePathFilterRequest } from '../../src/link/routes/tunnel-codec.ts';
 import { MessageReader, MessageWriter } from '../../src/netlink/index.ts';
 
 function encode(request: RouteRequest): string {
@@ -122,6 +124,24 @@ test('rtnetlink: setting a link up names it by index and changes that flag alone
   assert.equal(encode(setLinkUpRequest(eth0)), '00000000' + '03000000' + '01000000' + '01000000');
 });
 
+test('rtnetlink: a link is set down by that flag alone', () => {
+  assert.equal(encode(setLinkDownRequest(eth0)), '00000000' + '03000000' + '00000000' + '01000000');
+});
+
+test('rtnetlink: rp_filter is a setting of IPv4 on one link', () => {
+  assert.equal(
+    encode(setReversePathFilterRequest(eth0, 2)),
+    '00000000' +
+      '03000000' +
+      '00000000' +
+      '00000000' + // link 3, no flags
+      '14001a80' + // IFLA_AF_SPEC
+      '10000280' + // AF_INET
+      '0c000180' + // IFLA_INET_CONF
+      '0800080002000000', // RP_FILTER 2
+  );
+});
+
 test('rtnetlink: a link as the kernel shows it', () => {
   const link = decodeLink(
     messageOf(
@@ -154,6 +174,28 @@ test('rtnetlink: addresses as the kernel shows them', () => {
       expected: { ip: '192.0.2.1', prefixLength: 24, family: 'IPv4', protocol: 0, isTentative: false },
     },
     {
+      payload: '02 20 80 00 03000000' + '0800 0200 c0000264' + '0800 0800 80020000',
+      expected: {
+        ip: '192.0.2.100',
+        prefixLength: 32,
+        family: 'IPv4',
+        protocol: 0,
+        isTentative: false,
+        hasVipFlags: true,
+      },
+    },
+    {
+      payload: '0a 80 02 00 03000000' + '1400 0100 20010db8000000000000000000000064' + '0800 0800 a2020000',
+      expected: {
+        ip: '2001:db8::64',
+        prefixLength: 128,
+        family: 'IPv6',
+        protocol: 0,
+        isTentative: false,
+        hasVipFlags: true,
+      },
+    },
+    {
       payload:
         '0a 80 40 00 03000000' +
         '1400 0100 20010db8000000000000000000000064' +
@@ -167,7 +209,11 @@ test('rtnetlink: addresses as the kernel shows them', () => {
     },
   ];
   for (const { payload, expected } of scenarios) {
-    assert.deepEqual(decodeAddress(messageOf(20, payload)), { ...expected, linkIndex: 3 });
+    assert.deepEqual(decodeAddress(messageOf(20, payload)), {
+      hasVipFlags: false,
+      ...expected,
+      linkIndex: 3,
+    });
   }
 });
 

@@ -57,6 +57,7 @@ test('rule tables: what the host answers for ports of services goes to the queue
       '-A OUTPUT -p tcp -m tcp --tcp-flags RST,ACK RST -j LVS-HOLD',
       '-A OUTPUT -p tcp -m tcp --tcp-flags RST,ACK RST,ACK -m owner --socket-exists -j LVS-HOLD',
       '-A OUTPUT -p icmp -m icmp --icmp-type 3/3 -j LVS-HOLD',
+      '-A LVS-HOLD -p icmp -m icmp --icmp-type 3/3 -m conntrack ! --ctstatus CONFIRMED -j RETURN',
       '-A LVS-HOLD -s 192.0.2.1/32 -g LVS-HOLD-1',
       '-A LVS-HOLD -s 192.0.2.2/32 -g LVS-HOLD-2',
       `-A LVS-HOLD-1 -p tcp -m multiport --sports 22,80,443 ${queue}`,
@@ -173,11 +174,12 @@ test('rule tables: connections that another director knows are passed on', () =>
   const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
   assert.deepEqual(print(new Map([...tables].filter(([name]) => name === 'mangle'))), [
     '*mangle',
-    '-A PREROUTING -i eth0 -p tcp -j LVS-PASS',
+    '-A PREROUTING -j LVS-ENTER',
     '-A LVS-PASS -d 192.0.2.1/32 -g LVS-PASS-1',
     '-A LVS-PASS-1 -p tcp -m multiport --dports 80 -g LVS-JUDGE',
-    '-A LVS-JUDGE -m conntrack ! --ctstate NEW -m addrtype --dst-type LOCAL -j RETURN',
-    '-A LVS-JUDGE -m conntrack ! --ctstate NEW -j MARK --set-xmark 0x4c56fffe/0xffffffff',
+    '-A LVS-ENTER -i eth0 -p tcp -j LVS-PASS',
+    '-A LVS-JUDGE -m conntrack ! --ctstate INVALID,NEW -m addrtype --dst-type LOCAL -j RETURN',
+    '-A LVS-JUDGE -m conntrack ! --ctstate INVALID,NEW -j MARK --set-xmark 0x4c56fffe/0xffffffff',
     `-A LVS-JUDGE ${isSyn} -m addrtype ! --dst-type LOCAL -m mac --mac-source 02:00:5e:10:00:0a -j MARK --set-xmark 0x4c56fffe/0xffffffff`,
     '-A LVS-JUDGE -m mark --mark 0x4c56fffe -j ACCEPT',
     `-A LVS-JUDGE ${isSyn} -m connmark ! --mark 0x4c56fffd -j RETURN`,
@@ -200,6 +202,26 @@ test('rule tables: connections that another director knows are passed on', () =>
       '-A LVS-AWAY-1 ! -p icmp -j CT --notrack',
     ],
     'other packets for an address that is at no director leave no trace in conntrack',
+  );
+});
+
+test('rule tables: a packet that is passed on gets no mark of a service, and one that arrives gets it later', () => {
+  const vip = ip('192.0.2.1');
+  const span = { vip, protocol: 'TCP', port: 80, endPort: 80 } as const;
+  const claims = [{ ...span, sourceRanges: [], mark: 0x4c560001 }];
+  const passing = { device: 'eth0', directors: ['02:00:5e:10:00:0a'] };
+  const tables = renderRuleTables({ ...emptyPacketRules, claims, sourceNat: [span], passing }, 'IPv4');
+  assert.deepEqual(
+    print(new Map([...tables].filter(([name]) => name === 'mangle'))).filter((line) =>
+      /^-A (?:LVS-ENTER|[A-Z]+) /.test(line),
+    ),
+    [
+      '-A OUTPUT -j LVS-MARK',
+      '-A PREROUTING -j LVS-ENTER',
+      '-A INPUT -m mark --mark 0x4c56fffe -j LVS-MARK',
+      '-A LVS-ENTER -i eth0 -p tcp -j LVS-PASS',
+      '-A LVS-ENTER -j LVS-MARK',
+    ],
   );
 });
 

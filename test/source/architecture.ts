@@ -23,6 +23,7 @@ const ranks: Readonly<Record<string, number>> = {
   gateway: 3,
   load: 3,
   plan: 3,
+  restart: 3,
   controller: 4,
   director: 4,
   switch: 4,

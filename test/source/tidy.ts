@@ -122,8 +122,11 @@ export function findDoorViolations(source: SourceText): string[] {
   } else if (header !== undefined && (headerLines < least || headerLines > 15)) {
     violations.push(`${source.file}: the header has ${headerLines} lines; ${least} to 15 say enough`);
   }
-  if (/\bexport\s*\*/.test(source.code)) violations.push(`${source.file}: a door names what it exports`);
-  const rest = source.code.replaceAll(/\bexport\s+(?:type\s+)?\{[^}]*\}\s*from\s*'[^']*';/g, '').trim();
+  // The names of pure code stand in its own door.
+  const hasPureDoor = source.text.includes("export * from './pure.ts';");
+  const code = hasPureDoor ? source.code.replace(/\bexport \* from '[^']*';/, '') : source.code;
+  if (/\bexport\s*\*/.test(code)) violations.push(`${source.file}: a door names what it exports`);
+  const rest = code.replaceAll(/\bexport\s+(?:type\s+)?\{[^}]*\}\s*from\s*'[^']*';/g, '').trim();
   if (rest !== '' && !violations.some((text) => text.endsWith('what it exports'))) {
     violations.push(`${source.file}: a door only exports from files of its room: ${rest.split('\n')[0]}`);
   }

@@ -13,7 +13,9 @@ import {
 import type { KubeObject } from '../../src/kube/index.ts';
 import { computeClusterGoal } from '../../src/switch/cluster/cluster-goal.ts';
 import type { SwitchWorld } from '../../src/switch/cluster/cluster-goal.ts';
+import { reweigh } from '../../src/switch/goal/reweigh.ts';
 
+const noResources = { cpuLimit: undefined, cpuRequest: undefined, memoryLimit: undefined };
 const place = { namespace: 'shop', creationTimestamp: '2026-01-01T00:00:00Z' };
 const object = (name: string, spec: unknown, more: object = {}): KubeObject => ({
   apiVersion: 'any',
@@ -52,7 +54,11 @@ const to = (name: string, more: object = {}) => ({ name, port: 80, ...more });
 
 const listeners = [{ name: 'http', port: 80, protocol: 'HTTP' }];
 
-function computeWith(world: Partial<SwitchWorld>, gateway: object = { listeners }) {
+function computeWith(
+  world: Partial<SwitchWorld>,
+  gateway: object = { listeners },
+  facts: Partial<Parameters<typeof computeClusterGoal>[1]> = {},
+) {
   const gateways = new Map([['shop/site', parseGateway(object('site', gateway))]]);
   const slices = [
     slice('one', [pod('10.8.0.1'), pod('10.8.0.2', { ready: false, serving: false })]),
@@ -65,16 +71,30 @@ function computeWith(world: Partial<SwitchWorld>, gateway: object = { listeners 
       namespaceLabels: new Map(),
       apiServerAddresses: ['192.0.2.1' as IpAddress],
       gateway: (key) => gateways.get(key),
+      gatewaysOf: () => [...gateways.values()],
       gatewayClass: () => undefined,
       balancingPolicy: () => undefined,
+      certificate: () => undefined,
       routesOf: () => [],
       slicesOf: (name) => slices.filter(({ serviceName }) => `shop/${serviceName}` === name),
       service: (_, name) => (name === 'nobody' ? undefined : service(name)),
       grantsOf: () => [],
-      isPod: (_, ip) => ip !== '10.8.0.6',
+      podAt: (_, ip) => (ip === '10.8.0.6' ? undefined : { resources: noResources }),
+      node: () => undefined,
+      tlsPoliciesOf: () => [],
+      problemOfAuthorities: () => '',
+      authorities: () => 'PEM',
       ...world,
     },
-    { ownAddresses: ['10.8.9.9', '127.0.0.1', '::1', 'fe80::1'], places: [] },
+    {
+      ownAddresses: ['10.8.9.9', '127.0.0.1', '::1', 'fe80::1'],
+      places: [],
+      isUp: () => true,
+      weightOf: () => undefined,
+      hasLeft: () => false,
+      refusedCertificates: new Set(),
+      ...facts,
+    },
   );
 }
 const serversOf = ({ places }: ReturnType<typeof computeWith>, service: string) =>
@@ -180,25 +200,217 @@ describe('what a switch has in a cluster', () => {
   });
 });
 
-it('a policy of a Gateway keeps its sessions, with a key that clients do not know', () => {
+describe('HTTPS listeners of a cluster', () => {
+  const certificateOf = (secret: string) => {
+    const [namespace, host = ''] = secret.split('/');
+    return namespace === 'shop' && host.includes('.')
+      ? { pem: `PEM of ${host}`, hostNames: [host], startsMs: 0, expiresMs: 0 }
+      : undefined;
+  };
+  const https = (hostname: string | undefined, ...refs: readonly object[]) => ({
+    name: hostname ?? 'all',
+    port: 443,
+    protocol: 'HTTPS',
+    hostname,
+    tls: { certificateRefs: refs },
+  });
+  const a = { name: 'a.example.org' };
+  const world: Partial<SwitchWorld> = {
+    switchServices: [switchService('site', 12_345, 443)],
+    certificate: certificateOf,
+    routesOf: () => [route('site', { rules: [{ backendRefs: [to('one')] }] })],
+  };
+  const tlsOf = ({ configuration }: ReturnType<typeof computeWith>) => configuration.listeners[0]?.tls;
+
+  it('present the certificates that they name', () => {
+    const goal = computeWith(world, { listeners: [https('a.example.org', a), https(undefined, a)] });
+    assert.deepEqual(tlsOf(goal)?.certificates, [
+      { file: 'shop/a.example.org', hostNames: [] },
+      { file: 'shop/a.example.org', hostNames: ['a.example.org'] },
+    ]);
+    assert.deepEqual([...goal.certificates], [['shop/a.example.org', 'PEM of a.example.org']]);
+    assert.ok(tlsOf(goal)?.isShared);
+  });
+
+  it('without a certificate have no clients, and leave the others theirs', () => {
+    const listeners = [https('a.example.org', a), https('b.example.org', { name: 'missing' })];
+    const goal = computeWith(world, { listeners });
+    assert.deepEqual(goal.description, ['port 443 a.example.org/…: Service shop/one:80']);
+    const alone = computeWith(world, { listeners: listeners.slice(1) });
+    assert.deepEqual(alone.configuration.listeners, []);
+    const refused = computeWith(
+      world,
+      { listeners },
+      {
+        refusedCertificates: new Set(['shop/a.example.org']),
+      },
+    );
+    assert.deepEqual([refused.configuration.listeners, refused.certificates.size], [[], 0]);
+  });
+
+  it('take no clients if these need certificates, which no switch checks', () => {
+    const validation = { caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: 'ca' }] };
+    const asking = { frontend: { default: { validation } } };
+    const portsWith = (tls: object) =>
+      computeWith(world, { listeners: [https(undefined, a)], tls }).configuration.listeners.length;
+    assert.equal(portsWith({}), 1);
+    assert.equal(portsWith(asking), 0);
+    // A port has settings of its own, which count more.
+    assert.equal(portsWith({ frontend: { ...asking.frontend, perPort: [{ port: 443, tls: {} }] } }), 1);
+    assert.equal(portsWith({ frontend: { perPort: [{ port: 443, tls: { validation } }] } }), 0);
+  });
+
+  it('have certificates of another namespace only while it grants them', () => {
+    const listeners = [https(undefined, { name: 'c.example.org', namespace: 'other' })];
+    const certificate = () => ({ pem: 'PEM', hostNames: [], startsMs: 0, expiresMs: 0 });
+    assert.deepEqual(computeWith({ ...world, certificate }, { listeners }).configuration.listeners, []);
+    const grant = {
+      from: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', namespace: 'shop' }],
+      to: [{ group: '', kind: 'Secret' }],
+    };
+    const metadata = { name: 'all', namespace: 'other' };
+    const granted = parseReferenceGrant({ ...object('all', grant), metadata });
+    const goal = computeWith({ ...world, certificate, grantsOf: () => [granted] }, { listeners });
+    assert.deepEqual([...goal.certificates.keys()], ['other/c.example.org']);
+  });
+});
+
+/** A Gateway with this policy, and a route to a Service with two pods. */
+function computeWithPolicy(
+  spec: object,
+  isUp: (check: string) => boolean = () => true,
+  world: Partial<SwitchWorld> = {},
+  facts: Parameters<typeof computeWith>[2] = {},
+) {
   const parsed = parseResource({
     apiVersion: 'networking.lvs-operator.io/v1alpha1',
     kind: 'BalancingPolicy',
-    metadata: { name: 'sticky', namespace: 'shop', uid: '0b1c-uid' },
-    spec: { scheduler: 'wlc', requests: { persistence: {}, maxConnections: 7 } },
+    metadata: { name: 'own', namespace: 'shop', uid: '0b1c-uid' },
+    spec,
   });
   assert.ok(parsed.ok && parsed.resource.kind === 'BalancingPolicy');
   const policy = parsed.resource;
-  const parametersRef = { group: 'networking.lvs-operator.io', kind: 'BalancingPolicy', name: 'sticky' };
-  const { places, configuration } = computeWith(
+  const parametersRef = { group: 'networking.lvs-operator.io', kind: 'BalancingPolicy', name: 'own' };
+  const pool = parseResource({
+    apiVersion: 'networking.lvs-operator.io/v1alpha1',
+    kind: 'AddressPool',
+    metadata: { name: 'any' },
+    spec: { addresses: ['192.0.2.10'], namespaces: ['*'], realServerCIDRs: ['198.51.100.0/24'] },
+  });
+  assert.ok(pool.ok && pool.resource.kind === 'AddressPool');
+  return computeWith(
     {
-      balancingPolicy: (key) => (key === 'shop/sticky' ? policy : undefined),
+      addressPools: [pool.resource],
+      balancingPolicy: (key) => (key === 'shop/own' ? policy : undefined),
       routesOf: () => [route('site', { rules: [{ backendRefs: [to('one')] }] })],
+      slicesOf: () => [slice('one', [pod('10.8.0.1'), pod('10.8.0.2')])],
+      ...world,
     },
     { listeners, infrastructure: { parametersRef } },
+    { isUp, ...facts },
   );
+}
+
+it('a policy of a Gateway keeps its sessions, with a key that clients do not know', () => {
+  const { places, configuration } = computeWithPolicy({
+    scheduler: 'wlc',
+    requests: { persistence: {}, maxConnections: 7 },
+  });
   const lines = places.find(({ key }) => key?.startsWith('Service shop/one:80'))?.lines ?? [];
   assert.deepEqual(lines.slice(0, 2), ['balance leastconn', 'dynamic-cookie-key 0b1c-uid']);
   assert.match(lines[2] ?? '', /^cookie lvs-session-[0-9a-f]+ insert indirect/);
   assert.equal(configuration.listeners[0]?.maxConnections, 7);
+});
+
+it('a pod that is ending keeps the clients with its cookie, and gets no others', () => {
+  const leaving = pod('10.8.0.3', { ready: false, serving: true, terminating: true });
+  const world = { slicesOf: () => [slice('one', [pod('10.8.0.1'), leaving])] };
+  const weightsWith = (spec: object) => {
+    const goal = computeWithPolicy(spec, undefined, world);
+    const [place] = goal.places;
+    return place?.slots.flatMap((server) =>
+      server === undefined ? [] : [[server, place.weights?.[server]]],
+    );
+  };
+  const cookie = { requests: { persistence: {} } };
+  assert.deepEqual(weightsWith({ scheduler: 'wlc' }), [['10.8.0.1:8080', undefined]]);
+  assert.deepEqual(weightsWith(cookie), [
+    ['10.8.0.1:8080', undefined],
+    ['10.8.0.3:8080', 0],
+  ]);
+  const weightPolicy = { type: 'CPULimit' };
+  assert.deepEqual(weightsWith({ ...cookie, weightPolicy }), [
+    ['10.8.0.1:8080', 64],
+    ['10.8.0.3:8080', 0],
+  ]);
+});
+
+it('a pod loses the clients with its cookie when its drain is over, and changed weights need no new computation', () => {
+  const leaving = pod('10.8.0.3', { ready: false, serving: true, terminating: true });
+  const world = { slicesOf: () => [slice('one', [pod('10.8.0.1'), leaving])] };
+  const spec = { requests: { persistence: {} }, weightPolicy: { type: 'InFlight' } };
+  const compute = (facts: Parameters<typeof computeWith>[2]) =>
+    computeWithPolicy(spec, undefined, world, facts);
+  const first = compute({});
+  assert.deepEqual(serversOf(first, 'one'), ['10.8.0.1:8080', '10.8.0.3:8080']);
+  assert.deepEqual([...first.serving.keys(), ...first.leaving.keys()], serversOf(first, 'one'));
+  const hasLeft = (server: string) => server === '10.8.0.3:8080';
+  assert.deepEqual(serversOf(compute({ hasLeft }), 'one'), ['10.8.0.1:8080']);
+  const weightOf = () => 17;
+  assert.deepEqual(reweigh(first, weightOf), compute({ weightOf, places: first.places }));
+});
+
+it('pods of a drained node get no new clients while there are others, and those of a cordoned one if the policy says so', () => {
+  const on = (address: string, nodeName: string) => ({ ...pod(address), nodeName });
+  const slices = [slice('one', [on('10.8.0.1', 'a'), on('10.8.0.2', 'b')])];
+  const serversWith = (spec: object, ...left: readonly ('Drained' | 'Cordoned' | undefined)[]) =>
+    serversOf(
+      computeWithPolicy(spec, undefined, {
+        slicesOf: () => slices,
+        node: (name) => {
+          const state = left[name === 'a' ? 0 : 1];
+          return { isDraining: state === 'Drained', isUnschedulable: state === 'Cordoned' };
+        },
+      }),
+      'one',
+    );
+  const both = ['10.8.0.1:8080', '10.8.0.2:8080'];
+  assert.deepEqual(serversWith({}, 'Drained'), both.slice(1));
+  assert.deepEqual(serversWith({}, 'Drained', 'Drained'), both);
+  assert.deepEqual(serversWith({}, 'Cordoned'), both);
+  assert.deepEqual(serversWith({ drain: { onCordon: true } }, 'Cordoned'), both.slice(1));
+  assert.deepEqual(serversWith({ drain: { onCordon: true } }, 'Cordoned', 'Cordoned'), both);
+});
+
+describe('a policy of a Gateway checks the pods behind its switches', () => {
+  const healthCheck = { http: { path: '/ready' } };
+  const sorryServer = { addresses: ['198.51.100.9', '203.0.113.1'] };
+  const both = ['10.8.0.1:8080', '10.8.0.2:8080'];
+  const failing =
+    (...servers: readonly string[]) =>
+    (check: string) =>
+      !servers.some((server) => check.endsWith(server));
+
+  it('a pod that fails gets no requests, unless all of them fail', () => {
+    const goal = computeWithPolicy({ healthCheck });
+    assert.deepEqual(
+      goal.checks.map(({ probe }) => [probe.target.ip, probe.target.port, probe.spec.type]),
+      [
+        ['10.8.0.1', 8080, 'http'],
+        ['10.8.0.2', 8080, 'http'],
+      ],
+    );
+    assert.deepEqual(serversOf(goal, 'one'), both);
+    assert.deepEqual(serversOf(computeWithPolicy({ healthCheck }, failing('0.2:8080')), 'one'), [both[0]]);
+    assert.deepEqual(serversOf(computeWithPolicy({ healthCheck }, failing('8080')), 'one'), both);
+  });
+
+  it('without the quorum, requests go to the sorry server at the port of the listener', () => {
+    const policy = { healthCheck, sorryServer, quorum: { minimum: 2 } };
+    assert.deepEqual(serversOf(computeWithPolicy(policy), 'one'), both);
+    assert.deepEqual(serversOf(computeWithPolicy(policy, failing('0.2:8080')), 'one'), ['198.51.100.9:80']);
+    // One is enough unless the policy says more.
+    const one = computeWithPolicy({ healthCheck, sorryServer }, failing('0.2:8080'));
+    assert.deepEqual(serversOf(one, 'one'), [both[0]]);
+  });
 });

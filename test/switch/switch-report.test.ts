@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseCounters } from '../../src/switch/haproxy/counters.ts';
-import { findFullLimits } from '../../src/switch/switch-report.ts';
+import { findFullLimits, nameCounters } from '../../src/switch/switch-report.ts';
 import { createSwitchMetrics } from '../../src/switch/switch-metrics.ts';
 import type { SwitchReport } from '../../src/switch/switch-report.ts';
 
@@ -16,13 +16,10 @@ const listener = {
 
 it('the counters of HAProxy have the numbers of their listeners and backends', () => {
   const text = [
-    '# pxname,svname,scur,econ,eresp,status,lbtot,hrsp_1xx,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,rtime,dcon,dses,',
-    'l1,FRONTEND,7,,,OPEN,,0,5,0,1,2,,2,1,',
-    'b12,s1,1,0,0,no check,3,,,,,,40,,,',
-    'b12,s2,0,0,0,no check,0,,,,,,0,,,',
-    'b12,s3,0,0,0,MAINT,9,,,,,,900,,,',
-    'b12,BACKEND,1,4,1,UP,3,0,3,0,0,0,40,,,',
-    'none,BACKEND,0,0,0,UP,0,0,0,0,9,0,0,,,',
+    '# pxname,svname,scur,econ,eresp,act,bck,lbtot,hrsp_1xx,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,rtime,dcon,dses,',
+    'l1,FRONTEND,7,,,,,,0,5,0,1,2,,2,1,',
+    'b12,BACKEND,1,4,1,2,0,3,0,3,0,0,0,40,,,',
+    'none,BACKEND,0,0,0,0,0,0,0,0,0,9,0,0,,,',
     '',
   ].join('\n');
   const { listeners, backends } = parseCounters(text);
@@ -31,6 +28,30 @@ it('the counters of HAProxy have the numbers of their listeners and backends', (
   assert.deepEqual(
     [...backends],
     [[12, { answers: own, openRequests: 1, errors: 5, responseMs: 40, realServers: 2 }]],
+  );
+});
+
+it('a backend has the weights of its servers, if they differ', () => {
+  const counters = { answers, openRequests: 1, errors: 0, responseMs: 5, realServers: 2 };
+  const place = {
+    key: 'a',
+    name: 'Service a/b:80',
+    lines: [],
+    slots: ['10.8.0.1:80', undefined, '10.8.0.2:80'],
+  };
+  const { backends } = nameCounters(
+    {
+      configuration: { listeners: [], conditionLists: [], backends: [] },
+      places: [
+        { ...place, weights: { '10.8.0.2:80': 0 } },
+        { ...place, name: 'Service a/c:80' },
+      ],
+    },
+    { listeners: new Map(), backends: new Map([1, 2].map((number) => [number, counters])) },
+  );
+  assert.deepEqual(
+    backends.map(({ weights }) => weights),
+    [{ '10.8.0.1:80': 1, '10.8.0.2:80': 0 }, undefined],
   );
 });
 
@@ -68,7 +89,7 @@ it('metrics say what the report does, and nothing before the first one', async (
     ],
     changes: { Live: 4, Reload: 1, Start: 1 },
     oldWorkers: 2,
-    certificates: [{ secret: 'a/b', expiresAt: '1970-01-01T00:01:00Z' }],
+    certificates: [{ secret: 'a/b', startsAt: '1970-01-01T00:00:30Z', expiresAt: '1970-01-01T00:01:00Z' }],
     problems: ['one'],
   };
   const text = await read();
@@ -85,6 +106,7 @@ it('metrics say what the report does, and nothing before the first one', async (
     'lvs_switch_changes_total{change="Live"} 4',
     'lvs_switch_old_workers 2',
     'lvs_switch_problems 1',
+    'lvs_switch_certificate_start_timestamp_seconds{secret="a/b"} 30',
     'lvs_switch_certificate_expiry_timestamp_seconds{secret="a/b"} 60',
   ])
     assert.ok(text.split('\n').includes(line), `${line}\nin\n${text}`);

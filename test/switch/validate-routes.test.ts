@@ -26,8 +26,11 @@ const one = backend('one', ['198.51.100.11']);
 const route = httpRoute('site', 'web', [{ backendRefs: [backendRef('one')] }]);
 const secure = virtualService('web', '192.0.2.150', { ports: [{ name: 'https', port: 443 }] });
 const ownSecure = realServer('web', '198.51.100.1', { ports: [{ name: 'https', port: 8443 }] });
-const { cert, key } = makeCertificate('www.example.org', Date.parse('2026-01-01'), Buffer.alloc(8, 1));
-const certificate = secret('web', { 'tls.crt': cert, 'tls.key': key });
+const certificateOf = (host: string) => {
+  const { cert, key } = makeCertificate(host, Date.parse('2026-01-01'), Buffer.alloc(8, 1));
+  return secret('web', { 'tls.crt': cert, 'tls.key': key });
+};
+const certificate = certificateOf('www.example.org');
 const gateway = (...listeners: readonly Readonly<Record<string, unknown>>[]) =>
   gatewayText('web', ['192.0.2.150'], listeners);
 const https = (more: Readonly<Record<string, unknown>> = {}) => ({
@@ -101,8 +104,27 @@ const table: readonly (readonly [what: string, objects: readonly string[], probl
   ],
   [
     'a Gateway that asks for other hosts',
-    [secure, ownSecure, certificate, gateway(https({ hostname: 'shop.example.org' })), one, behindGateway],
+    [
+      secure,
+      ownSecure,
+      certificateOf('shop.example.org'),
+      gateway(https({ hostname: 'shop.example.org' })),
+      one,
+      behindGateway,
+    ],
     /No host name of this route fits a listener of Gateway web/,
+  ],
+  [
+    'a certificate for other hosts',
+    [
+      secure,
+      ownSecure,
+      certificateOf('shop.example.org'),
+      gateway(https({ hostname: 'www.example.org' })),
+      one,
+      behindGateway,
+    ],
+    /The certificate of Secret default\/web is not for www\.example\.org, so clients refuse it/,
   ],
   [
     'a route past the Gateway of its port',

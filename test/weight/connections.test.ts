@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ServerConnections } from '../../src/weight/server-connections.ts';
+import { ServerConnections } from '../../src/weight/member/server-connections.ts';
 
 const reading = { realServer: 'a', director: 'x', atMs: 0, totalConnections: 0, activeConnections: 0 };
 

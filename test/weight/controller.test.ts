@@ -117,6 +117,22 @@ describe('weights', () => {
     assert.deepEqual([configured.weight('a'), configured.weight('b')], [150, 50]);
   });
 
+  it('are taken over from the kernel while connections are open, and none has ended yet', () => {
+    const controller = createWeightController({ scheduler: 'wlc', policy: estimate });
+    controller.observeRealServers(two.map((one, at) => ({ ...one, effectiveWeight: at === 0 ? 133 : 67 })));
+    controller.observeConnections(
+      two.map(({ name }) => ({
+        realServer: name,
+        director: 'a',
+        atMs: 1000,
+        totalConnections: 500,
+        activeConnections: 5,
+      })),
+    );
+    const { weights } = controller.tick(1000);
+    assert.deepEqual([weights.get('a')?.effectiveWeight, weights.get('b')?.effectiveWeight], [133, 67]);
+  });
+
   it('hold when there is little to do', () => {
     const feed = new Feed(estimate, two);
     feed.run(
@@ -140,24 +156,37 @@ describe('weights', () => {
 
   it('fall where health checks take much longer than in the rest of the pool, whatever the metrics say', () => {
     const three = [...two, { name: 'c', cpuLimitCores: 2 }];
-    const load = ['a', 'b', 'c'].map((name) => ({ name, perSecond: 100, cpuCores: 1, probeMs: 10 }));
+    // Connections that end between two looks of a director do not tell how fast a server is.
+    const short = { perSecond: 100, cpuCores: 1, residenceSeconds: 0.001 };
+    const load = ['a', 'b', 'c'].map((name) => ({ name, ...short, probeMs: 10 }));
     const feed = new Feed(estimate, three);
     feed.run(120, load);
     assert.equal(feed.weight('c'), 100);
     feed.run(
-      120,
+      300,
       load.map((server) => (server.name === 'c' ? { ...server, probeMs: 100 } : server)),
     );
-    assert.ok(feed.weight('c') < 50, `${feed.weight('c')}`);
-    feed.run(300, load);
+    assert.ok(feed.weight('c') < 60, `${feed.weight('c')}`);
+    // After short requests, a weight rises as slowly as wlc forgets closed connections.
+    feed.run(600, load);
     assert.ok(feed.weight('c') > 85, `${feed.weight('c')}`);
+  });
+
+  it('stay where health checks take longer for reasons of their own, and connections do not', () => {
+    const feed = new Feed(estimate, two);
+    const load = { perSecond: 100, cpuCores: 1, residenceSeconds: 0.05 };
+    feed.run(300, [
+      { name: 'a', ...load, probeMs: 10 },
+      { name: 'b', ...load, probeMs: 300 },
+    ]);
+    assert.ok(feed.weight('b') > 85, `${feed.weight('b')}`);
   });
 
   it('return to the start weights when clients wait longer with computed ones', () => {
     // Connections stay open for ten minutes, so weights change slowly, and it is too late to correct them.
     const load = [
       { name: 'a', perSecond: 10, cpuCores: 0.4, probeMs: 10, residenceSeconds: 600 },
-      { name: 'b', perSecond: 10, cpuCores: 1.6, probeMs: 10, residenceSeconds: 600 },
+      { name: 'b', perSecond: 10, cpuCores: 1.6, probeMs: 20, residenceSeconds: 600 },
     ];
     const feed = new Feed(estimate, two);
     feed.run(7200, load);

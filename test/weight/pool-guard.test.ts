@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Member } from '../../src/weight/member.ts';
-import { PoolGuard } from '../../src/weight/pool-guard.ts';
+import { Member } from '../../src/weight/member/member.ts';
+import { PoolGuard } from '../../src/weight/shares/pool-guard.ts';
 
 /** Two servers with equal start shares; the first has most of the load. */
 function loaded(): Member[] {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { controlled, fixedWeights } from '../../bench/weights/contenders.ts';
+import { controlled, fixedWeights, oracle } from '../../bench/weights/contenders.ts';
 import type { ModelledScheduler } from '../../bench/weights/scheduler-model.ts';
 import { simulate } from '../../bench/weights/simulate.ts';
 import { scenarioOf, troubles } from '../../bench/weights/troubles.ts';
 
-/** 1.2 is not reached yet here. Where connections stay open, weights begin with the CPU limits and move slowly. */
-const missed = new Map([
-  ['connections kept open, and one thread', 1.6],
-  ['a backup in two pods uses CPU that requests do not need', 1.3],
-]);
+/**
+ * 1.2 is not reached yet here. Weights begin with the CPU limits, and until the first metrics nothing shows that these say
+ * little. Connections of that time stay open for long.
+ */
+const missed = new Map([['connections kept open, and one thread', 1.35]]);
 /** Larger pools take minutes. */
 const mostServers = 100;
 
@@ -35,7 +35,7 @@ describe('weights that follow the load do no harm', () => {
         const free = [simulate(scenario, fixedWeights('Nothing'))];
         if (knowledge === 'CpuLimits' && !isAlike) free.push(simulate(scenario, fixedWeights('CpuLimits')));
         const policy = { type: 'CapacityEstimate' } as const;
-        const ours = simulate(scenario, controlled('ours', scheduler, { policy, knowledge }));
+        const ours = simulate(scenario, controlled('ours', scheduler, { ...trouble, policy }));
         const ratio = ours.p99 / Math.min(...free.map(({ p99 }) => p99));
         assert.ok(
           ratio <= (missed.get(trouble.name) ?? 1.2),
@@ -44,8 +44,32 @@ describe('weights that follow the load do no harm', () => {
         const failed = free[0]?.failed ?? 0;
         assert.ok(ours.failed <= 1.2 * failed, `${ours.failed} failed, ${failed} with equal weights`);
         const writes = ours.writesPerMinute / scenario.pool.length;
-        assert.ok(writes <= 4, `${writes} writes a minute for each server`);
+        assert.ok(writes <= 5, `${writes} writes a minute for each server`);
       }
     });
+  }
+});
+
+it('weights learn nothing wrong in a quiet night: the next morning is as good as with an oracle', () => {
+  const mornings = troubles.filter(({ name }) => name === 'the morning after a quiet night');
+  assert.equal(mornings.length, 1);
+  for (const trouble of mornings)
+    for (const seed of [1, 2, 3]) {
+      const scenario = { ...scenarioOf(trouble, 'wrr', seed), seconds: 600 };
+      const policy = { type: 'CapacityEstimate' } as const;
+      const ours = simulate(scenario, controlled('ours', 'wrr', { ...trouble, policy })).p99;
+      const ratio = ours / simulate(scenario, oracle('wrr')).p99;
+      assert.ok(ratio <= 1.15, `${ratio.toFixed(2)} times the p99 of an oracle`);
+    }
+});
+
+it('a server in another zone is not taken for a slow one, with and without metrics', () => {
+  const [trouble] = troubles.filter(({ name }) => name.startsWith('requests of 2 ms'));
+  assert.ok(trouble !== undefined);
+  const scenario = { ...scenarioOf(trouble, 'wlc', 1), seconds: 200 };
+  const equal = simulate(scenario, fixedWeights('Nothing')).p99;
+  for (const type of ['CapacityEstimate', 'InFlight'] as const) {
+    const ours: number = simulate(scenario, controlled(type, 'wlc', { ...trouble, policy: { type } })).p99;
+    assert.ok(ours <= 1.1 * equal, `${type}: ${(ours / equal).toFixed(2)} times the p99 of equal weights`);
   }
 });

@@ -102,6 +102,12 @@
   severity: warning
   summary: 'Director {{ $labels.instance }} cannot take over the shared virtual addresses'
   description: 'If the owner fails now, clients may reach no director. A maintenance is one reason. The condition Owner of the Director has others.'
+- alert: LvsConnectionsNotShared
+  expr: (max by (network, virtual_router) (lvs_director_shared_connections * on (instance, network, virtual_router) lvs_director_owner) > 100) > 2 * max by (network, virtual_router) (lvs_director_shared_connections * on (instance, network, virtual_router) (1 - lvs_director_owner))
+  for: 15m
+  severity: warning
+  summary: 'No other director in {{ $labels.network }} knows the open connections of the owner'
+  description: 'They end if the owner fails. Look whether UDP port 8848 to the group 224.0.0.81 passes between the directors. It is meant to be so with "synchronizeConnections: false".'
 - alert: LvsAddressInUse
   expr: max by (instance, state) (lvs_director_contested_vips) > 0
   for: 1m
@@ -133,6 +139,47 @@
   severity: warning
   summary: 'The connections of director {{ $labels.instance }} take much memory'
   description: 'It remembers more than three million clients, or it is short of memory and drops connections. Look for a flood of SYNs, and shorten persistence.timeoutSeconds.'
+- alert: LvsSwitchNotReady
+  expr: max by (instance) (lvs_switch_ready) == 0
+  for: 2m
+  severity: critical
+  summary: 'Switch {{ $labels.instance }} does not serve'
+  description: 'HAProxy does not run there, or has never had all routes. Directors send new clients to the other switches. "lvs-operator status" in that pod says why.'
+- alert: LvsSwitchBackendEmpty
+  expr: max by (backend) (lvs_switch_backend_real_servers{backend=~"(Service|RealServer) .*"}) == 0
+  for: 1m
+  severity: critical
+  summary: '{{ $labels.backend }} has no server for requests'
+  description: 'Its clients get status 503. Look for pods that are not ready, and for addresses that no AddressPool allows.'
+- alert: LvsSwitchBackendErrors
+  expr: |-
+    sum by (backend) (rate(lvs_switch_backend_requests_total{backend=~"(Service|RealServer) .*",code="5xx"}[5m]))
+    > 0.05 * sum by (backend) (rate(lvs_switch_backend_requests_total{backend=~"(Service|RealServer) .*"}[5m]))
+  for: 5m
+  severity: warning
+  summary: '{{ $labels.backend }} answers {{ $value | humanize }} requests a second with an error'
+  description: 'These are more than 5 % of its answers. lvs_switch_backend_errors_total grows if connections to its servers fail. Otherwise the servers themselves answer so.'
+- alert: LvsSwitchRefusesConnections
+  expr: sum by (listener) (increase(lvs_switch_refused_connections_total[5m])) > 0
+  for: 5m
+  severity: warning
+  summary: 'Switches refuse connections to {{ $labels.listener }}'
+  description: 'A limit is reached: requests.maxConnections of the Gateway, or maxConnectionsPerClient. "lvs-operator status" on the switch says which.'
+- alert: LvsSwitchProblems
+  expr: max by (instance) (lvs_switch_problems) > 0
+  for: 10m
+  severity: warning
+  summary: 'Switch {{ $labels.instance }} cannot do all that is asked for'
+  description: '"lvs-operator status" there lists the problems. The last routes that HAProxy took are served.'
+- alert: LvsSwitchCertificateExpires
+  expr: >-
+    (min by (secret) (lvs_switch_certificate_expiry_timestamp_seconds) - time() < 7 * 86400)
+    and (min by (secret) (lvs_switch_certificate_expiry_timestamp_seconds) - time()
+    < min by (secret) (lvs_switch_certificate_expiry_timestamp_seconds - lvs_switch_certificate_start_timestamp_seconds) / 4)
+  for: 1h
+  severity: warning
+  summary: 'The certificate in Secret {{ $labels.secret }} expires within a week, or has expired'
+  description: 'Renew the Secret. Switches take it without a reload. Some certificates live for days: they are told when a quarter of that is left.'
 - alert: LvsNoLeader
   expr: sum(lvs_controller_leader) == 0 or absent(lvs_controller_leader)
   for: 2m

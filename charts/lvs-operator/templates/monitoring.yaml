@@ -1,6 +1,6 @@
 {{- if .Values.monitoring.serviceMonitor.enabled }}
-{{- range $component := list "controller" "director" }}
-{{- $namespace := eq $component "controller" | ternary $.Release.Namespace $.Values.director.namespace.name }}
+{{- range $component := .Values.switch.enabled | ternary (list "controller" "director" "switch") (list "controller" "director") }}
+{{- $namespace := eq $component "director" | ternary $.Values.director.namespace.name $.Release.Namespace }}
 # For Prometheus to find the pods by.
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
 {{- if .Values.switch.enabled }}
-# What switches may read: docs/rbac.md. They write nothing.
+# What switches may read: docs/rbac.md. They write one ConfigMap.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -21,10 +21,10 @@ metadata:
     {{- include "lvs-operator.labels" . | nindent 4 }}
 rules:
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [gatewayclasses, gateways, httproutes, referencegrants]
+    resources: [gatewayclasses, gateways, httproutes, grpcroutes, tlsroutes, backendtlspolicies, referencegrants]
     verbs: [list, watch]
   - apiGroups: ['']
-    resources: [services, pods, namespaces]
+    resources: [services, pods, nodes, namespaces]
     verbs: [list, watch]
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
@@ -32,6 +32,13 @@ rules:
   - apiGroups: [networking.lvs-operator.io]
     resources: [addresspools, balancingpolicies]
     verbs: [list, watch]
+  # Who reads the endpoint of a switch, and whether he may.
+  - apiGroups: [authentication.k8s.io]
+    resources: [tokenreviews]
+    verbs: [create]
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -48,7 +55,89 @@ subjects:
     name: {{ .Values.switch.serviceAccount.name }}
     namespace: {{ .Release.Namespace }}
 ---
-# What the controller needs beside its other rights: the statuses of HTTPRoutes, and a Service for each Gateway, by which
+# Which certificates cannot be used: switches write it, and the controller reads it, because only switches read Secrets.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: lvs-switch-certificates
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+---
+# By which switches resume the TLS sessions of each other: they write it, and renew it twice a day.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: lvs-switch-sessions
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+type: Opaque
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: lvs-switch
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+rules:
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [lvs-switch-certificates]
+    verbs: [patch]
+  - apiGroups: ['']
+    resources: [secrets]
+    resourceNames: [lvs-switch-sessions]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: lvs-switch
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: lvs-switch
+subjects:
+  - kind: ServiceAccount
+    name: {{ .Values.switch.serviceAccount.name }}
+    namespace: {{ .Release.Namespace }}
+---
+# Bound only where switches may read certificates: docs/rbac.md.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: lvs-operator-certificates
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+rules:
+  - apiGroups: ['']
+    resources: [secrets, configmaps]
+    verbs: [get]
+{{- range .Values.switch.certificateNamespaces }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: lvs-operator-certificates
+  namespace: {{ . }}
+  labels:
+    {{- include "lvs-operator.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: lvs-operator-certificates
+subjects:
+  - kind: ServiceAccount
+    name: {{ $.Values.switch.serviceAccount.name }}
+    namespace: {{ $.Release.Namespace }}
+{{- end }}
+---
+# What the controller needs beside its other rights: the statuses of HTTPRoutes and GRPCRoutes, and a Service for each Gateway, by which
 # directors find the switches.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -58,10 +147,10 @@ metadata:
     {{- include "lvs-operator.labels" . | nindent 4 }}
 rules:
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [httproutes]
+    resources: [httproutes, grpcroutes, tlsroutes, backendtlspolicies]
     verbs: [list, watch]
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [httproutes/status]
+    resources: [httproutes/status, grpcroutes/status, tlsroutes/status, backendtlspolicies/status]
     verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -90,6 +179,10 @@ rules:
   - apiGroups: ['']
     resources: [services]
     verbs: [create, patch, delete]
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [lvs-switch-certificates]
+    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -73,15 +73,21 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             {{- include "lvs-operator.apiServerEnv" . | nindent 12 }}
           ports:
-            - name: health
+            - name: https
               containerPort: {{ .Values.switch.port }}
           # HAProxy starts when this has succeeded.
           startupProbe:
-            httpGet: { path: /healthz, port: health }
+            httpGet: { path: /healthz, port: https, scheme: HTTPS }
             periodSeconds: 1
             failureThreshold: 180
+          # A process that hangs follows no route any more. HAProxy serves on while it is restarted.
+          livenessProbe:
+            httpGet: { path: /healthz, port: https, scheme: HTTPS }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: health }
+            httpGet: { path: /readyz, port: https, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           securityContext:

@@ -48,6 +48,12 @@ export const addressPoolSpecSchema = fields({
           'True: each director has a part of the addresses, and gets it back a minute after it returns. False: one director ' +
             'has all of them, and they stay where they are when another one returns.',
         ),
+      allowedNodes: labelSelector()
+        .optional()
+        .describe(
+          'Only directors on nodes with these labels can have the addresses: no other one takes over. Default: all. Needs a ' +
+            'cluster.',
+        ),
       preferredNodes: labelSelector()
         .optional()
         .describe(

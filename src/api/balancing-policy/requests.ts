@@ -1,4 +1,4 @@
-import { fields, integer, text } from '../schema/fields.ts';
+import { cidr, fields, integer, set, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 
@@ -41,6 +41,12 @@ export const requestsSchema = fields({
     .optional()
     .describe(
       'Connections that each port of the Gateway has at each switch. More are refused. Default: no limit.',
+    ),
+  trustedProxies: set(cidr(), 0, 64)
+    .optional()
+    .describe(
+      'Networks of proxies in front of the Gateway, such as a CDN. Real servers get what these say about the client in ' +
+        'X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Port. From all others, the switch removes it. Default: none.',
     ),
 });
 

@@ -87,8 +87,9 @@ export const directorConfigurationSchema = fields({
     directors: list(ipAddress(), 2, 16)
       .optional()
       .describe(
-        'Address of each director, this one included. The same list on all of them, in one network. Required without a ' +
-          'cluster. In a cluster, directors are the nodes with the director label, and the field has no effect.',
+        'Address of each director, this one included. The same list on all of them, in one network unless routers lead to ' +
+          'all. Required without a cluster. In a cluster, directors are the nodes with the director label, and the ' +
+          'field has no effect.',
       ),
     gatewayAddresses: list(ipAddress(), 0, 16)
       .prefault([])

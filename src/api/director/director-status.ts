@@ -46,6 +46,13 @@ export const directorStatusSchema = lenientFields({
   })
     .optional()
     .describe('Connections that are left. Only present during maintenance.'),
+  sharedConnections: count()
+    .optional()
+    .describe(
+      'Open connections to the shared virtual addresses that this director knows, its own and those that it has heard of. What ' +
+        'the owner has more than another director ends if that one takes over. Counted every 30 seconds; differences below 10% ' +
+        'are left out. Only present while it shares addresses with another director.',
+    ),
   endpoint: lenientFields({
     port: integer(1, 65535).describe('Port on the addresses of the node.'),
     certificateSHA256: text('64 hexadecimal digits in lower case', /^[0-9a-f]{64}$/, 64).describe(

@@ -23,15 +23,14 @@ const listenerSchema = fields({
   name: objectName('a name'),
   hostname: anyHostName().optional(),
   port: integer(1, 65_535),
-  protocol: z.enum(['HTTP', 'HTTPS'], {
-    error: () => 'must be HTTP or HTTPS; connections of other protocols need a VirtualService and no switch',
+  protocol: z.enum(['HTTP', 'HTTPS', 'TLS'], {
+    error: () =>
+      'must be HTTP, HTTPS or TLS; connections of other protocols need a VirtualService and no switch',
   }),
   tls: fields(
     {
-      mode: z
-        .literal('Terminate', { error: () => 'must be Terminate: the switch ends TLS to read requests' })
-        .default('Terminate'),
-      certificateRefs: list(certificateRefSchema, 1, most),
+      mode: choice(['Terminate', 'Passthrough']).default('Terminate'),
+      certificateRefs: list(certificateRefSchema, 0, most).default([]),
     },
     { options: 'is not a field here: the switch has no options for TLS' },
   ).optional(),
@@ -45,7 +44,7 @@ const listenerSchema = fields({
           .default('Same'),
       }).prefault({}),
     },
-    { kinds: 'is not a field here: the switch serves HTTPRoutes alone' },
+    { kinds: 'is not a field here: the protocol says which routes go with a listener' },
   ).optional(),
 });
 
@@ -89,14 +88,26 @@ export type GatewayListener = GatewaySpec['listeners'][number];
 export const gatewayRules: readonly ObjectRule<GatewaySpec>[] = [
   {
     name: 'TlsMismatch',
-    promise: 'Listeners of HTTPS have certificates, and those of HTTP have none.',
+    promise: 'Listeners that end TLS have certificates, and all others have none.',
     violations: ({ listeners }) =>
       listeners.flatMap(({ protocol, tls }, index) => {
         const path = ['spec', 'listeners', index, 'tls'];
-        if (protocol === 'HTTPS' && tls === undefined)
-          return [{ path, message: 'is required for HTTPS: name a Secret in certificateRefs' }];
-        return protocol === 'HTTP' && tls !== undefined
-          ? [{ path, message: 'does not belong to a listener of HTTP; use protocol HTTPS' }]
+        if (protocol === 'HTTP')
+          return tls === undefined
+            ? []
+            : [{ path, message: 'does not belong to a listener of HTTP; use protocol HTTPS' }];
+        if (tls === undefined)
+          return [{ path, message: `is required for ${protocol}: name a Secret in certificateRefs` }];
+        const { mode, certificateRefs } = tls;
+        if (protocol === 'HTTPS' && mode === 'Passthrough')
+          return [
+            { path: [...path, 'mode'], message: 'must be Terminate: the switch ends TLS to read requests' },
+          ];
+        const refs = [...path, 'certificateRefs'];
+        if (mode === 'Terminate' && certificateRefs.length === 0)
+          return [{ path: refs, message: 'is required in mode Terminate: name a Secret' }];
+        return mode === 'Passthrough' && certificateRefs.length > 0
+          ? [{ path: refs, message: 'does not belong to mode Passthrough, where servers have certificates' }]
           : [];
       }),
   },

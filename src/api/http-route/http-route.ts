@@ -8,8 +8,8 @@ import { apiGroup } from '../schema/metadata.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
 
 /** The longest list of most fields. */
-const most = 16;
-const mostMatches = 64;
+export const most = 16;
+export const mostMatches = 64;
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH'] as const;
 
 /** The Gateway API allows more characters, which no program uses and which mean something in configurations. */
@@ -28,12 +28,15 @@ function path() {
   );
 }
 
-const exactType = () =>
+export const exactType = () =>
   z
     .literal('Exact', {
       error: () => 'must be Exact: the switch compares whole values and does not read regular expressions',
     })
     .default('Exact');
+
+export const headerMatches = () =>
+  list(fields({ type: exactType(), name: fieldName(), value: fieldValue(4096) }), 0, most).default([]);
 
 const matchSchema = fields({
   path: fields({
@@ -45,9 +48,7 @@ const matchSchema = fields({
       .default('PathPrefix'),
     value: path().default('/'),
   }).prefault({}),
-  headers: list(fields({ type: exactType(), name: fieldName(), value: fieldValue(4096) }), 0, most).default(
-    [],
-  ),
+  headers: headerMatches(),
   queryParams: list(
     fields({ type: exactType(), name: fieldName(), value: fieldValue(1024) }),
     0,
@@ -57,7 +58,7 @@ const matchSchema = fields({
 });
 
 const headerChange = () => fields({ name: fieldName(), value: fieldValue(4096) });
-const headerFilterSchema = fields({
+export const headerFilterSchema = fields({
   set: list(headerChange(), 0, most).default([]),
   add: list(headerChange(), 0, most).default([]),
   remove: list(fieldName(), 0, most).default([]),
@@ -76,7 +77,7 @@ function replacement() {
   return text('a path', /^(?:[-A-Za-z0-9/._~!$&'()*+,;=:@]|%[0-9a-fA-F]{2})*$/, 1024);
 }
 
-const unsupportedFilters = {
+export const unsupportedFilters = {
   requestMirror: 'is not a field here: the switch cannot send a request to a second server',
   extensionRef: 'is not a field here: the switch has no filters of its own',
   cors: 'is not a field here: the switch leaves CORS to the servers',
@@ -105,18 +106,24 @@ const filterSchema = fields(
   unsupportedFilters,
 );
 
-const backendSchema = fields({
+/** Of every kind of route. */
+export const backendFields = {
   group: z.literal(apiGroup, { error: () => `must be ${apiGroup}: files have RealServers and no Services` }),
   kind: z.literal('RealServer', { error: () => 'must be RealServer: files have no Services' }),
   namespace: label('a namespace').optional(),
   name: objectName('the name of a RealServer'),
   port: integer(1, 65_535).optional(),
   weight: integer(0, 1_000_000).default(1),
-  filters: list(filterSchema, 0, most).default([]),
-});
+} as const;
+
+const backendSchema = fields({ ...backendFields, filters: list(filterSchema, 0, most).default([]) });
 
 const duration = () =>
   text('a duration such as 10s, 500ms or 1m30s; 0s switches it off', /^([0-9]{1,5}(h|m|s|ms)){1,4}$/, 32);
+
+export const unsupportedInRules = {
+  sessionPersistence: 'is not a field here: it is an experiment of the Gateway API',
+};
 
 const ruleSchema = fields(
   {
@@ -128,22 +135,37 @@ const ruleSchema = fields(
   },
   {
     retry: 'is not a field here: the switch repeats requests by itself if a server dies',
-    sessionPersistence: 'is not a field here: it is an experiment of the Gateway API',
+    ...unsupportedInRules,
   },
 );
 
-const parentSchema = fields({
-  group: choice([gatewayApiGroup, apiGroup]).default(gatewayApiGroup),
-  kind: choice(['Gateway', 'VirtualService']).default('Gateway'),
+const parentFields = {
   namespace: label('a namespace').optional(),
   name: objectName('the name of a Gateway or VirtualService'),
   sectionName: objectName('the name of a listener or port').optional(),
   port: integer(1, 65_535).optional(),
+} as const;
+
+const parentSchema = fields({
+  group: choice([gatewayApiGroup, apiGroup]).default(gatewayApiGroup),
+  kind: choice(['Gateway', 'VirtualService']).default('Gateway'),
+  ...parentFields,
 });
 
-export const httpRouteSpecSchema = fields({
+/** For routes that need a listener, and not only a port. */
+export const gatewayParentSchema = fields({
+  group: choice([gatewayApiGroup]).default(gatewayApiGroup),
+  kind: choice(['Gateway']).default('Gateway'),
+  ...parentFields,
+});
+
+export const routeFields = {
   parentRefs: list(parentSchema, 1, 32),
   hostnames: list(anyHostName(), 0, most).default([]),
+};
+
+export const httpRouteSpecSchema = fields({
+  ...routeFields,
   rules: list(ruleSchema, 1, most).prefault([{}]),
 });
 
@@ -162,4 +184,9 @@ export interface HttpRouteResource {
   readonly metadata: NamespacedMetadata;
   readonly spec: HttpRouteSpec;
   readonly status?: Readonly<Record<string, unknown>>;
+}
+
+/** An HTTPRoute, or a GRPCRoute in words of HTTP. */
+export interface RequestRoute extends Omit<HttpRouteResource, 'kind'> {
+  readonly kind: 'HTTPRoute' | 'GRPCRoute';
 }

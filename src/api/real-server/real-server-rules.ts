@@ -1,6 +1,6 @@
 import { tunnelCel, tunnelViolations } from '../virtual-service/forwarding.ts';
 import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
-import { duplicatePortNameCel, portNameMissingCel } from '../schema/port-name-cel.ts';
+import { portNameRules } from '../schema/port-name-rules.ts';
 import { selectorCel, selectorPromise, selectorViolations } from '../schema/label-selector.ts';
 import {
   healthCheckCel,
@@ -109,35 +109,9 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
     cel: [],
     beyondApiServer: twoSpellings,
   },
-  {
-    name: 'PortNameMissing',
-    promise: 'Every port has a name when there are several.',
-    violations: ({ ports }) =>
-      ports.length < 2
-        ? []
-        : ports.flatMap(({ name }, index) =>
-            name === undefined
-              ? [
-                  {
-                    path: ['spec', 'ports', index, 'name'],
-                    message:
-                      'is required when there are several ports: it names the virtual port that this one serves',
-                  },
-                ]
-              : [],
-          ),
-    cel: [
-      portNameMissingCel(
-        'is required when there are several ports: it names the virtual port that this one serves',
-      ),
-    ],
-  },
-  {
-    name: 'DuplicatePortName',
-    promise: 'Port names are unique.',
-    violations: ({ ports }) => duplicateViolations(ports, ({ name }) => name, ['spec', 'ports'], 'name'),
-    cel: [duplicatePortNameCel],
-  },
+  ...portNameRules(
+    'is required when there are several ports: it names the virtual port that this one serves',
+  ),
   {
     name: 'ThresholdOrder',
     promise: 'lowerThreshold is at most upperThreshold.',

@@ -1,5 +1,5 @@
 import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
-import { duplicatePortNameCel, portNameMissingCel } from '../schema/port-name-cel.ts';
+import { portNameRules } from '../schema/port-name-rules.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 import type { RealServerSliceSpec } from './real-server-slice.ts';
 
@@ -36,21 +36,5 @@ export const realServerSliceRules: readonly ResourceRule<RealServerSliceSpec>[] 
       reason: 'FieldValueForbidden',
     })),
   },
-  {
-    name: 'PortNameMissing',
-    promise: 'Every port has a name when there are several.',
-    violations: ({ ports }) =>
-      ports.length < 2
-        ? []
-        : ports.flatMap(({ name }, index) =>
-            name === undefined ? [{ path: ['spec', 'ports', index, 'name'], message: portNameWhy }] : [],
-          ),
-    cel: [portNameMissingCel(portNameWhy)],
-  },
-  {
-    name: 'DuplicatePortName',
-    promise: 'Port names are unique.',
-    violations: ({ ports }) => duplicateViolations(ports, ({ name }) => name, ['spec', 'ports'], 'name'),
-    cel: [duplicatePortNameCel],
-  },
+  ...portNameRules(portNameWhy),
 ];

@@ -7,6 +7,7 @@ export interface Certificate {
   /** The host names that it is for: `www.example.org`, `*.example.org`. */
   readonly hostNames: readonly string[];
   /** Since 1970. */
+  readonly startsMs: number;
   readonly expiresMs: number;
 }
 
@@ -17,10 +18,26 @@ export type CertificateReading =
 
 /** OpenSSL serves no shorter ones in Debian. */
 const fewestBits = 2048;
+/** Those of TLS 1.3. */
+const servedKinds = new Set(['rsa', 'rsa-pss', 'prime256v1', 'secp384r1', 'secp521r1', 'ed25519']);
+/** All tenants wait while a switch signs: with 16,384 bits, it does so for a quarter of a second for each client. */
+const mostBits = 4096;
+/** What clients take. A short question must not lead to a huge answer either. */
+const mostBytes = 100_000;
+
+/** Authorities in PEM, written anew, since HAProxy refuses all routes for one that it cannot read. */
+export function readAuthorities(
+  text: string,
+): { readonly ok: true; readonly pem: string } | { readonly ok: false; readonly why: string } {
+  const found = blocksOf(text).map(parseCertificate);
+  if (found.length === 0) return { ok: false, why: 'holds no certificate in PEM' };
+  return found.includes(undefined)
+    ? { ok: false, why: 'holds a certificate that is damaged' }
+    : { ok: true, pem: found.map((one) => `${String(one).trim()}\n`).join('') };
+}
 
 export function readCertificate(certificates: string, privateKey: string): CertificateReading {
-  const blocks = certificates.match(/-----BEGIN CERTIFICATE-----[^]+?-----END CERTIFICATE-----/g) ?? [];
-  const chain = blocks.map(parseCertificate);
+  const chain = blocksOf(certificates).map(parseCertificate);
   const [leaf] = chain;
   const refuse = (entry: 'tls.crt' | 'tls.key', why: string): CertificateReading => ({
     ok: false,
@@ -31,10 +48,17 @@ export function readCertificate(certificates: string, privateKey: string): Certi
     return refuse('tls.crt', 'holds no certificate in PEM');
   const key = parseKey(privateKey);
   if (key === undefined) return refuse('tls.key', 'holds no private key in PEM without a passphrase');
+  const { modulusLength: bits = fewestBits, namedCurve } = key.asymmetricKeyDetails ?? {};
+  const kind = namedCurve ?? key.asymmetricKeyType ?? 'unknown';
+  if (!servedKinds.has(kind))
+    return refuse('tls.key', `is of the kind ${kind}, which clients refuse; use RSA, P-256 or P-384`);
+  if (bits < fewestBits) return refuse('tls.key', `has less than ${fewestBits} bits, which clients refuse`);
+  if (bits > mostBits)
+    return refuse('tls.key', `has more than ${mostBits} bits, with which each client would take long`);
   if (!leaf.checkPrivateKey(key))
     return refuse('tls.key', 'is not the key of the first certificate in tls.crt');
-  if ((key.asymmetricKeyDetails?.modulusLength ?? fewestBits) < fewestBits)
-    return refuse('tls.key', `has less than ${fewestBits} bits, which clients refuse`);
+  if (chain.reduce((sum, one) => sum + (one?.raw.length ?? 0), 0) > mostBytes)
+    return refuse('tls.crt', `has more than ${mostBytes / 1000} kB, which clients refuse`);
   return {
     ok: true,
     certificate: {
@@ -43,9 +67,14 @@ export function readCertificate(certificates: string, privateKey: string): Certi
         .map((block) => `${String(block).trim()}\n`)
         .join(''),
       hostNames: hostNamesOf(leaf),
+      startsMs: Date.parse(leaf.validFrom),
       expiresMs: Date.parse(leaf.validTo),
     },
   };
+}
+
+function blocksOf(text: string): readonly string[] {
+  return text.match(/-----BEGIN CERTIFICATE-----[^]+?-----END CERTIFICATE-----/g) ?? [];
 }
 
 function parseCertificate(pem: string): X509Certificate | undefined {

@@ -2,7 +2,7 @@ import { ipFamily } from '../../base/index.ts';
 import { deliveryRules } from './delivery-rules.ts';
 import { tunnelCel, tunnelViolations } from './forwarding.ts';
 import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
-import { duplicatePortNameCel, portNameMissingCel } from '../schema/port-name-cel.ts';
+import { portNameRules } from '../schema/port-name-rules.ts';
 import type { ResourceRule, RuleViolation } from '../schema/problem.ts';
 import { serviceHealthRules } from './service-health.ts';
 import type { VirtualPort, VirtualServiceSpec } from './virtual-service.ts';
@@ -107,32 +107,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
       },
     ],
   },
-  {
-    name: 'PortNameMissing',
-    promise: 'Every port has a name when there are several.',
-    violations: ({ ports }) =>
-      ports.length < 2
-        ? []
-        : ports.flatMap(({ name }, index) =>
-            name === undefined
-              ? [
-                  {
-                    path: ['spec', 'ports', index, 'name'],
-                    message: 'is required when there are several ports: RealServers join their ports by name',
-                  },
-                ]
-              : [],
-          ),
-    cel: [
-      portNameMissingCel('is required when there are several ports: RealServers join their ports by name'),
-    ],
-  },
-  {
-    name: 'DuplicatePortName',
-    promise: 'Port names are unique.',
-    violations: ({ ports }) => duplicateViolations(ports, ({ name }) => name, ['spec', 'ports'], 'name'),
-    cel: [duplicatePortNameCel],
-  },
+  ...portNameRules('is required when there are several ports: RealServers join their ports by name'),
   {
     name: 'PortRangeInvalid',
     promise: 'A port range ends where it begins or later, and belongs to portGrouping Together.',

@@ -16,12 +16,17 @@ export function readAssignment({ addresses, ports }: VirtualServiceStatus): Assi
   return addresses.length === 0 || ports.length === 0 ? undefined : { addresses, ports };
 }
 
-/** Whether directors serve two assignments in the same way. They ignore the pool. */
+/**
+ * Whether directors serve two assignments in the same way. They ignore the pool, and the order of addresses: some API servers
+ * keep that of the status before.
+ */
 export function isServedAlike(a: Assignment, b: Assignment): boolean {
   return (
     a === b ||
     (a.addresses.length === b.addresses.length &&
-      a.addresses.every(({ ip }, i) => ip === b.addresses[i]?.ip) &&
+      a.addresses.every(
+        ({ ip }, i) => ip === b.addresses[i]?.ip || b.addresses.some((other) => other.ip === ip),
+      ) &&
       isEqualJson(a.ports, b.ports))
   );
 }

@@ -106,15 +106,18 @@ export class AbsentDirectors {
     const { entry, nowMs } = seen;
     // A director in maintenance takes no clients, and nothing waits for it.
     if (entry !== undefined && isInMaintenance(entry.object)) return undefined;
-    const last = this.#watched.get(node.name);
+    const before = this.#watched.get(node.name);
     const isRunning = node.isReady && seen.pods.some((pod) => pod.isRunning);
     const runningSinceMs =
-      isRunning && last?.trouble.kind === 'Crashing' ? (last.runningSinceMs ?? nowMs) : undefined;
+      isRunning && before?.trouble.kind === 'Crashing' ? (before.runningSinceMs ?? nowMs) : undefined;
     const isInLoop = runningSinceMs !== undefined && nowMs - runningSinceMs < settledMs;
-    const found = isInLoop ? last?.trouble : this.#findTrouble(node, seen);
+    const found = isInLoop ? before?.trouble : this.#findTrouble(node, seen);
     if (found === undefined) return undefined;
+    // An answer holds for the trouble that it was about: later, the node itself may end.
+    const last = before?.hasAnswered === true && before.trouble.kind !== found.kind ? undefined : before;
     const isMarked = entry !== undefined && isMarkedAbsent(entry.object);
-    const canAnswer = found.kind === 'Silent' || found.kind === 'NodeNotReady';
+    // A director that runs as a service of its host has no pod.
+    const canAnswer = found.kind === 'Silent' || found.kind === 'NodeNotReady' || found.kind === 'NoPod';
     const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
     return {
       // The words of the kubelet change with each attempt.

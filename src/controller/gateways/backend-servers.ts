@@ -1,10 +1,8 @@
-import { readRealServerStatus } from '../../api/index.ts';
 import type { RealServerResource, VirtualServiceResource } from '../../api/index.ts';
 import type { IpFamily } from '../../base/index.ts';
 import type { GatewayListener, GatewayRecord, ServicePort } from '../../cluster/index.ts';
-import { podNotConfirmed } from '../endpoints/resolve-endpoints.ts';
 import { neededFamilies } from '../endpoints/virtual-service-needs.ts';
-import { endpointsRefused } from '../status/real-server-status.ts';
+import { refusalOfAll } from '../status/refusal-of-all.ts';
 import type { Backend, BackendWorld } from '../../gateway/index.ts';
 import { realServerNameOf, virtualServiceNameOf } from './object-names.ts';
 
@@ -71,19 +69,4 @@ function problemOfServers(
     reason: 'AddressFamilyMismatch',
     message: `Service ${namespace}/${service} has only ${ready.join()} endpoints, and Gateway ${gateway.name} only ${[...needed].join()} addresses.`,
   };
-}
-
-/**
- * Why no endpoint of a RealServer may be used: no AddressPool allows their addresses, for example.
- * @returns undefined if one may, or if they have not been judged yet
- */
-export function refusalOfAll(realServer: RealServerResource | undefined): string | undefined {
-  if (realServer === undefined) return undefined;
-  const { conditions, counts, endpoints } = readRealServerStatus(realServer);
-  // The pod may be known a moment later than its EndpointSlice, and clients should not be refused for that.
-  if (endpoints.some(({ reason }) => reason === podNotConfirmed)) return undefined;
-  const resolved = conditions.find(({ type }) => type === 'ResolvedEndpoints');
-  const isJudged =
-    resolved?.reason === endpointsRefused && resolved.observedGeneration === realServer.metadata.generation;
-  return isJudged && counts?.serving === 0 && counts.draining === 0 ? resolved.message : undefined;
 }

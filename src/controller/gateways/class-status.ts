@@ -21,11 +21,17 @@ const features = [
 
 /** What switches add. */
 const switchFeatures = [
+  'BackendTLSPolicy',
+  'GRPCRoute',
+  'GRPCRouteNamedRouteRule',
+  'GatewayHTTPSListenerDetectMisdirectedRequests',
   'GatewayHTTPListenerIsolation',
   'HTTPRoute',
   'HTTPRoute303RedirectStatusCode',
   'HTTPRoute307RedirectStatusCode',
   'HTTPRoute308RedirectStatusCode',
+  'HTTPRouteBackendProtocolH2C',
+  'HTTPRouteBackendProtocolWebSocket',
   'HTTPRouteBackendRequestHeaderModification',
   'HTTPRouteBackendTimeout',
   'HTTPRouteHostRewrite',
@@ -38,6 +44,9 @@ const switchFeatures = [
   'HTTPRouteRequestTimeout',
   'HTTPRouteResponseHeaderModification',
   'HTTPRouteSchemeRedirect',
+  'TLSRoute',
+  'TLSRouteModeMixed',
+  'TLSRouteModeTerminate',
 ];
 
 /**
@@ -73,7 +82,7 @@ export function classStatus(
   return {
     conditions: withVerdicts(conditions, verdicts, { generation, now }),
     supportedFeatures: [...features, ...(hasSwitches && !missing.includes('HTTPRoute') ? switchFeatures : [])]
-      .filter((name) => !missing.includes(name))
+      .filter((name) => !missing.some((kind) => name.startsWith(kind)))
       .toSorted()
       .map((name) => ({ name })),
   };

@@ -1,10 +1,12 @@
 import { isEqualJson } from '../../base/index.ts';
-import { gatewayType, isOwnerOf } from '../../cluster/index.ts';
-import type { EndpointSliceRecord, GatewayRecord } from '../../cluster/index.ts';
+import { gatewayType, isOwnerOf, listenerName } from '../../cluster/index.ts';
+import type { EndpointSliceRecord, GatewayRecord, ReferredObject } from '../../cluster/index.ts';
+import { endsTls } from '../../gateway/index.ts';
 import type { ServedRoute } from '../../gateway/index.ts';
 import type { ReadableStore, StoreChange } from '../../kube/index.ts';
 import { asksTheSame } from '../endpoints/virtual-service-needs.ts';
-import { refusalOfAll } from './backend-servers.ts';
+import { refusalOfAll } from '../status/refusal-of-all.ts';
+import { followTlsPolicies } from './follow-tls-policies.ts';
 import { policyKeyOf } from './parameters.ts';
 import { gatewayKeyOf, routeKinds, routesBy } from './store-world.ts';
 import type { GatewayKinds } from './store-world.ts';
@@ -43,6 +45,8 @@ export function followGateways(kinds: GatewayKinds, enqueue: (key: string) => vo
       ? []
       : [on(kinds.switchServices.store, ({ gateway }) => enqueue(`Gateway ${gateway}`))]),
     on(referenceGrants.store, ({ namespace }) => addRoutes(routesBy(kinds, 'backendNamespace', namespace))),
+    ...followCertificates(kinds, enqueue),
+    ...followTlsPolicies(kinds, enqueue),
     on(servicePorts.store, (service) => addRoutes(routesBy(kinds, 'service', gatewayKeyOf(service)))),
     endpointSlices.store.subscribe((change) => {
       // Pods come and go all the time. Only the first and the last one matter.
@@ -91,6 +95,48 @@ export function followGateways(kinds: GatewayKinds, enqueue: (key: string) => vo
   return () => {
     for (const end of unsubscribe) end();
   };
+}
+
+/** What decides whether Gateways may and can present certificates. */
+function followCertificates(
+  { gateways, referenceGrants, certificateReports }: GatewayKinds,
+  enqueue: (key: string) => void,
+): readonly (() => void)[] {
+  const add = (isMeant: (secret: ReferredObject) => boolean): void => {
+    for (const gateway of gateways.store.values())
+      if (gateway.listeners.some(({ tls }) => tls?.certificateRefs.some(isMeant)))
+        enqueue(`Gateway ${gatewayKeyOf(gateway)}`);
+  };
+  return [
+    // All Gateways of a namespace share a limit.
+    gateways.store.subscribe((change) => {
+      const isSame =
+        change.kind === 'changed' && isEqualJson(change.before.listeners, change.after.listeners);
+      for (const { namespace } of isSame ? [] : sidesOf(change).slice(-1))
+        for (const gateway of gateways.store.byIndex('namespace', namespace))
+          if (gateway.listeners.some(endsTls)) enqueue(`Gateway ${gatewayKeyOf(gateway)}`);
+    }),
+    on(referenceGrants.store, ({ namespace }) => add((secret) => secret.namespace === namespace)),
+    ...(certificateReports === undefined
+      ? []
+      : [
+          certificateReports.store.subscribe((change) => {
+            const [after, before] = sidesOf(change).toReversed();
+            for (const gateway of gateways.store.values()) {
+              const key = gatewayKeyOf(gateway);
+              const isToldAnew = gateway.listeners.some(({ name }) => {
+                const listener = listenerName(key, name);
+                return after?.get(listener) !== before?.get(listener);
+              });
+              if (isToldAnew) enqueue(`Gateway ${key}`);
+            }
+            add((secret) => {
+              const key = gatewayKeyOf(secret);
+              return before === undefined || after?.get(key) !== before.get(key);
+            });
+          }),
+        ]),
+  ];
 }
 
 /** The objects that Gateways own: people may have changed them, and directors report about the VirtualServices. */

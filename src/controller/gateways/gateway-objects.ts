@@ -2,10 +2,10 @@ import { apiVersion, formatFieldPath, hasFixedShares, parseResource } from '../.
 import type { FieldPath, ResourceProblem } from '../../api/index.ts';
 import { realServerType, virtualServiceType } from '../../cluster/index.ts';
 import type { GatewayRecord } from '../../cluster/index.ts';
-import { findBackends, needsSwitch, portNameOf } from '../../gateway/index.ts';
+import { countingFields, findBackends, needsSwitch, portNameOf } from '../../gateway/index.ts';
 import type { AttachedListener } from '../../gateway/index.ts';
 import type { ResourceType } from '../../kube/index.ts';
-import { readAnnotations, sayAnnotation, unknownAnnotations } from '../services/annotations.ts';
+import { readAnnotations, sayAnnotation, splitList, unknownAnnotations } from '../services/annotations.ts';
 import type { ObjectProblem } from '../services/annotations.ts';
 import type { WantedObject } from '../services/owned-objects.ts';
 import { fieldOfPolicy, noPolicy } from '../services/policies.ts';
@@ -50,6 +50,7 @@ export function gatewayObjects(
     ...unknownAnnotations(gateway, 'Gateway'),
     ...addressProblems(gateway),
     ...forwardingProblems(gateway, served),
+    ...countingProblems(served, policy),
   ];
   const granted = new Map<string, string>();
   if (served.length === 0) return { objects: [], problems, granted, switchedPorts: [] };
@@ -63,8 +64,10 @@ export function gatewayObjects(
       objects.push({ type, name: objectName, written, spec: parsed.resource.spec as WantedObject['spec'] });
     else problems.push(...parsed.problems.map((problem) => inWordsOfGateway(problem, gateway, policy)));
   };
+  const isOfSwitches = served.every(({ listener }) => needsSwitch(listener));
+  const isForSwitches = (field: string) => isOfSwitches && countingFields.some((name) => name === field);
   add(virtualServiceType, name, {
-    ...policy.fields,
+    ...Object.fromEntries(Object.entries(policy.fields).filter(([field]) => !isForSwitches(field))),
     ...addressFields(gateway, world.addressFamilies(gateway)),
     ...virtualServiceSpec(gateway, served),
     scheduler: schedulerOf(gateway, policy),
@@ -122,9 +125,12 @@ function virtualServiceSpec(
   gateway: GatewayRecord,
   served: readonly AttachedListener[],
 ): Readonly<Record<string, unknown>> {
-  const { 'weight-policy': weightPolicy, forwarding: method } = readAnnotations(gateway);
+  const annotations = readAnnotations(gateway);
+  const { 'weight-policy': weightPolicy, forwarding: method } = annotations;
+  const sourceRanges = splitList(annotations['source-ranges']);
   return {
     ports: portsFor(served),
+    ...(sourceRanges === undefined ? {} : { sourceRanges }),
     ...(weightPolicy === undefined ? {} : { weightPolicy: { type: weightPolicy } }),
     ...(method === undefined ? {} : { forwarding: { method, deliverTo: 'Node' } }),
   };
@@ -141,6 +147,16 @@ function forwardingProblems(gateway: GatewayRecord, served: readonly AttachedLis
   const { name, protocol } = other.listener;
   const message = `${sayAnnotation('forwarding')} is for clients of switches, and listener ${name} is for ${protocol}. Give it a Gateway of its own.`;
   return [{ reason: 'ForwardingNotUsed', message }];
+}
+
+/** Directors count the servers of a port: pods, but where switches stand between. Then switches count the pods. */
+function countingProblems(served: readonly AttachedListener[], policy: AppliedPolicy): ObjectProblem[] {
+  const ofSwitches = served.find(({ listener }) => needsSwitch(listener));
+  const ofDirectors = served.find(({ listener }) => !needsSwitch(listener));
+  const field = countingFields.find((name) => policy.fields[name] !== undefined);
+  if (ofSwitches === undefined || ofDirectors === undefined || field === undefined) return [];
+  const message = `${field} of ${policy.sourceOf(field)} counts real servers, and those of listener ${ofSwitches.listener.name} are switches. Give listener ${ofDirectors.listener.name} a Gateway of its own.`;
+  return [{ reason: 'InvalidParameters', message }];
 }
 
 /** Weights are shares of connections in the Gateway API, whatever becomes of these. */
@@ -178,6 +194,8 @@ function fieldOfGateway([, field, , part]: FieldPath): string {
       return sayAnnotation('weight-policy');
     case 'forwarding':
       return sayAnnotation('forwarding');
+    case 'sourceRanges':
+      return sayAnnotation('source-ranges');
     case 'addresses':
       if (part === 'pool') return sayAnnotation('address-pool');
       if (part === 'sharedAs') return sayAnnotation('shared-address');

@@ -1,22 +1,32 @@
 import { formatTime, isEqualJson } from '../../base/index.ts';
 import type { Clock } from '../../base/index.ts';
 import {
+  authoritiesName,
+  backendTlsPolicyType,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   mayRefer,
   realServerType,
   serviceType,
   tcpRouteType,
+  tlsRouteType,
   udpRouteType,
   virtualServiceType,
 } from '../../cluster/index.ts';
-import type { GatewayClassRecord, GatewayRecord, ParentRef } from '../../cluster/index.ts';
+import type {
+  BackendTlsPolicyRecord,
+  GatewayClassRecord,
+  GatewayRecord,
+  ParentRef,
+} from '../../cluster/index.ts';
 import {
   attach,
   findBackends,
   gatewayController,
   judgeListeners,
+  limitsOfSwitches,
   needsSwitch,
   refersTo,
 } from '../../gateway/index.ts';
@@ -37,10 +47,12 @@ import type { GatewayGoal } from './gateway-objects.ts';
 import { gatewayStatus } from './gateway-status.ts';
 import { virtualServiceNameOf } from './object-names.ts';
 import { policyOf, problemOfParameters } from './parameters.ts';
+import { RefusedRoutes } from './refused-routes.ts';
 import { routeParents } from './route-status.ts';
 import {
   areListed,
   attachedListeners,
+  certificateReport,
   gatewayKeyOf,
   gatewayWorld,
   labelsIn,
@@ -51,6 +63,7 @@ import {
 import type { GatewayKinds } from './store-world.ts';
 import { SupersededServers } from './superseded-servers.ts';
 import { SwitchServices } from './switch-services.ts';
+import { policyAncestors } from './tls-policy-status.ts';
 
 export interface GatewayReconcilerOptions {
   readonly kinds: GatewayKinds;
@@ -61,6 +74,8 @@ export interface GatewayReconcilerOptions {
   /** Of the switches, if there are any. */
   readonly namespace: string;
   readonly clock: Clock;
+  /** Asks for another look at an object, by its key. */
+  readonly ask: (key: string) => void;
 }
 
 const done: WorkResult = { kind: 'done' };
@@ -79,6 +94,7 @@ export class GatewayReconciler {
   readonly #options: GatewayReconcilerOptions;
   readonly #objects: OwnedObjects;
   readonly #superseded: SupersededServers;
+  readonly #refused = new RefusedRoutes();
   /** Undefined: the cluster has no switches. */
   readonly #switches: SwitchServices | undefined;
 
@@ -93,7 +109,7 @@ export class GatewayReconciler {
   /** @param key `Gateway shop/web`, `GatewayClass lvs`, `TCPRoute shop/db` and so on */
   async reconcile(key: string, signal: AbortSignal): Promise<WorkResult> {
     const { kinds } = this.#options;
-    const { gatewayClasses, tcpRoutes, udpRoutes, httpRoutes } = kinds;
+    const { gatewayClasses, tcpRoutes, udpRoutes, httpRoutes, grpcRoutes, tlsRoutes } = kinds;
     // An empty store proves nothing yet.
     if (!areListed(kinds)) return { kind: 'again', afterMs: unlistedMs };
     const space = key.indexOf(' ');
@@ -106,6 +122,12 @@ export class GatewayReconciler {
           return await this.#class(gatewayClasses.store.entry(name), signal);
         case httpRouteType.kind:
           return await this.#route(httpRouteType, httpRoutes?.store.entry(name), signal);
+        case grpcRouteType.kind:
+          return await this.#route(grpcRouteType, grpcRoutes?.store.entry(name), signal);
+        case backendTlsPolicyType.kind:
+          return await this.#tlsPolicy(kinds.backendTlsPolicies?.store.entry(name), signal);
+        case tlsRouteType.kind:
+          return await this.#route(tlsRouteType, tlsRoutes?.store.entry(name), signal);
         case tcpRouteType.kind:
           return await this.#route(tcpRouteType, tcpRoutes.store.entry(name), signal);
         default:
@@ -145,6 +167,7 @@ export class GatewayReconciler {
     const entry = kinds.gateways.store.entry(key);
     // Its objects go with it. Whatever is written now would stay behind.
     if (entry === undefined || entry.object.isDeleting || kinds.gateways.isAbsent) {
+      this.#refused.forget(key);
       grants.set(key, new Map());
       await this.#switches?.remove(key);
       return done;
@@ -158,10 +181,12 @@ export class GatewayReconciler {
     }
     if (isOurs !== true) return done;
     const listeners = attachedListeners(gateway, kinds);
+    for (const route of this.#refused.update(key, listeners)) this.#options.ask(route);
+    const policy = this.#policyOf(gateway);
     const goal = gatewayObjects(gateway, {
       listeners,
       world: gatewayWorld(kinds),
-      policy: this.#policyOf(gateway),
+      policy,
       switches: this.#switches?.refOf(key),
       nodeHealthPort: this.#switches?.healthPortOf(key),
     });
@@ -175,7 +200,14 @@ export class GatewayReconciler {
       listeners,
       problems,
       wanted: wanted?.spec as VirtualServiceSpec | undefined,
+      limits: limitsOfSwitches(policy.fields),
       virtualService: this.#virtualServiceOf(gateway),
+      certificates: {
+        grantsOf: (namespace) => gatewayWorld(kinds).grantsOf(namespace),
+        gatewaysOf: (namespace) =>
+          kinds.gateways.store.byIndex('namespace', namespace).filter((one) => this.#isOurs(one)),
+        report: certificateReport(kinds),
+      },
       now: this.#now(),
     });
     if (!isEqualJson(status, gateway.status)) await this.#writeStatus(gatewayType, entry, status, signal);
@@ -233,12 +265,16 @@ export class GatewayReconciler {
     this.#options.grants.set(gatewayKeyOf(gateway), services);
     const virtualService = this.#virtualServiceOf(gateway);
     const { addresses } = virtualService ? readVirtualServiceStatus(virtualService) : { addresses: [] };
-    const wish = {
-      ports: switchedPorts,
-      isToNodes: isToNodes(gateway),
-      addresses: addresses.map(({ ip }) => ip),
-    };
-    await this.#switches?.ensure(gatewayKeyOf(gateway), wish, signal);
+    const gatewayClass = this.#options.kinds.gatewayClasses.store.get(gateway.className);
+    if (gatewayClass !== undefined) {
+      const wish = {
+        ports: switchedPorts,
+        isToNodes: isToNodes(gateway),
+        addresses: addresses.map(({ ip }) => ip),
+        gatewayClass,
+      };
+      await this.#switches?.ensure(gatewayKeyOf(gateway), wish, signal);
+    }
     for (const object of objects) await this.#objects.write(gateway, object, signal);
     if (objects.length === 0) {
       const key = `${namespace}/${virtualServiceNameOf(gateway)}`;
@@ -288,9 +324,15 @@ export class GatewayReconciler {
       if (isOurs === undefined) unjudged.push(parentRef);
       if (isOurs !== true) return [];
       const listeners = judgeListeners(gateway, listenerRules(kinds));
-      const attachment = attach(route, parentRef, gateway, { listeners, labelsOf: labelsIn(kinds) });
-      const remark =
-        route.kind === 'HTTPRoute' ? undefined : remarkOf(schedulerOf(gateway, this.#policyOf(gateway)));
+      const key = gatewayKeyOf(gateway);
+      if (!this.#refused.isKnown(key)) this.#refused.update(key, attachedListeners(gateway, kinds));
+      const attachment = this.#refused.applyTo(
+        attach(route, parentRef, gateway, { listeners, labelsOf: labelsIn(kinds) }),
+        route,
+        key,
+      );
+      const isByPort = route.kind === 'TCPRoute' || route.kind === 'UDPRoute';
+      const remark = isByPort ? remarkOf(schedulerOf(gateway, this.#policyOf(gateway))) : undefined;
       const places = (attachment.kind === 'attached' ? attachment.listeners : [])
         .filter(({ listener }) => !needsSwitch(listener))
         .map(({ listener }) => ({ gateway, listener }));
@@ -298,6 +340,34 @@ export class GatewayReconciler {
     });
     const parents = routeParents(route, judged, { unjudged, now: this.#now() });
     if (!isEqualJson(parents, route.parents)) await this.#writeStatus(type, entry, { parents }, signal);
+    return done;
+  }
+
+  async #tlsPolicy(
+    entry: StoreEntry<BackendTlsPolicyRecord> | undefined,
+    signal: AbortSignal,
+  ): Promise<WorkResult> {
+    if (entry === undefined) return done;
+    const { kinds } = this.#options;
+    const { object: policy } = entry;
+    const { namespace, targets } = policy;
+    const parents = targets
+      .flatMap(({ name }) => routesBy(kinds, 'service', `${namespace}/${name}`))
+      .flatMap((route) => ('rules' in route ? route.parentRefs : []));
+    const gateways = [...new Set(parents.map(gatewayKeyOf))].toSorted().flatMap((key) => {
+      const gateway = kinds.gateways.store.get(key);
+      const isMeant = gateway !== undefined && parents.some((parent) => refersTo(parent, gateway));
+      return isMeant && this.#isOurs(gateway) !== false ? [gateway] : [];
+    });
+    const ancestors = policyAncestors(policy, {
+      gateways,
+      policies: kinds.backendTlsPolicies?.store.byIndex('namespace', namespace) ?? [],
+      problemOf: (key) => certificateReport(kinds).get(authoritiesName(key)),
+      service: (name) => kinds.servicePorts.store.get(`${namespace}/${name}`),
+      now: this.#now(),
+    });
+    if (!isEqualJson(ancestors, policy.ancestors))
+      await this.#writeStatus(backendTlsPolicyType, entry, { ancestors }, signal);
     return done;
   }
 

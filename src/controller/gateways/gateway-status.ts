@@ -13,6 +13,8 @@ import { annotationKey } from '../services/annotations.ts';
 import type { ObjectProblem } from '../services/annotations.ts';
 import { uninstalled } from '../status/uninstalled.ts';
 import type { AttachedListener } from '../../gateway/index.ts';
+import { judgeCertificates, remarkOnCertificates } from './certificate-status.ts';
+import type { CertificateWorld } from './certificate-status.ts';
 import { isToNodes } from './gateway-objects.ts';
 import { fails, holds, withVerdicts } from './own-conditions.ts';
 import type { Verdict } from './own-conditions.ts';
@@ -24,8 +26,11 @@ export interface GatewayStatusInput {
   readonly problems: readonly ObjectProblem[];
   /** What the Gateway asks for at present; undefined: nothing. */
   readonly wanted: VirtualServiceResource['spec'] | undefined;
+  /** What switches do not do of its policy. */
+  readonly limits: readonly string[];
   /** What there is. */
   readonly virtualService: VirtualServiceResource | undefined;
+  readonly certificates: CertificateWorld;
   /** RFC 3339 */
   readonly now: string;
 }
@@ -43,7 +48,7 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
       ({ type }) => !passingTypes.includes(type) || verdicts.some((verdict) => verdict.type === type),
     ),
     addresses: addressesOf(status.addresses, served),
-    listeners: listeners.map((listener) => listenerStatus(listener, programmed, { gateway, now })),
+    listeners: listeners.map((listener) => listenerStatus(listener, programmed, input)),
   };
 }
 
@@ -58,7 +63,7 @@ function judgeProgress(accepted: Verdict, programmed: Verdict): readonly Verdict
   return [holds(type, reason, message)];
 }
 
-function judgeAcceptance({ gateway, listeners, problems }: GatewayStatusInput): Verdict {
+function judgeAcceptance({ gateway, listeners, problems, certificates }: GatewayStatusInput): Verdict {
   const type = 'Accepted';
   const [first] = problems;
   if (first !== undefined) {
@@ -66,8 +71,12 @@ function judgeAcceptance({ gateway, listeners, problems }: GatewayStatusInput): 
     return fails(type, first.reason, message);
   }
   const refused = listeners.filter(({ problem }) => problem !== undefined);
-  if (refused.length === 0) return holds(type, 'Accepted', 'All listeners are accepted.');
-  const names = refused.map(({ listener }) => listener.name).join(', ');
+  const silent = listeners.filter(({ listener, problem }) => {
+    const trouble = judgeCertificates(gateway, listener, certificates);
+    return problem !== undefined || (trouble?.isWithout === true && trouble.status === 'False');
+  });
+  if (silent.length === 0) return holds(type, 'Accepted', 'All listeners are accepted.');
+  const names = silent.map(({ listener }) => listener.name).join(', ');
   const message = `Listener ${names} of Gateway ${gateway.name} takes no clients; its own conditions say why.`;
   return refused.length < listeners.length
     ? holds(type, 'ListenersNotValid', message)
@@ -134,22 +143,45 @@ function addressesOf(
     .map(({ ip }) => ({ type: 'IPAddress', value: ip }));
 }
 
-/** Servers must not take the address of a director for a client's. */
-function remarkOf(listener: GatewayListener, gateway: GatewayRecord): string {
-  if (!needsSwitch(listener) || isToNodes(gateway)) return '';
-  return ` X-Forwarded-For has an address of a director. With the annotation ${annotationKey('forwarding')}: DR it has the client's.`;
+/** What its author should know: servers must not take the address of a director for a client's. */
+function remarksOf(
+  listener: GatewayListener,
+  { gateway, limits }: Pick<GatewayStatusInput, 'gateway' | 'limits'>,
+): readonly string[] {
+  if (!needsSwitch(listener)) return [];
+  const annotation = annotationKey('forwarding');
+  const address = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: DR it has the client's.`;
+  const hasNoHeaders = listener.protocol === 'TLS';
+  const { options = [] } = listener.tls ?? {};
+  const unread = [
+    ...(options.length === 0 ? [] : [`Switches do not know tls.options ${options.join(', ')}.`]),
+    ...(gateway.tls.hasOwnCertificate
+      ? ['Pods get no certificate from switches, as spec.tls.backend asks.']
+      : []),
+  ];
+  return [...(isToNodes(gateway) || hasNoHeaders ? [] : [address]), ...unread, ...limits];
+}
+
+function verdictOf(type: string, { status, reason, message }: Omit<Verdict, 'type'>): Verdict {
+  return { type, status, reason, message };
 }
 
 function listenerStatus(
   { listener, supportedKinds, hasInvalidKinds, problem, routes }: AttachedListener,
   programmed: Verdict,
-  { gateway, now }: Pick<GatewayStatusInput, 'gateway' | 'now'>,
+  { gateway, certificates, limits, now }: GatewayStatusInput,
 ): ListenerStatus {
   const { name, protocol } = listener;
-  const isConflicted = problem !== undefined && problem.reason !== 'UnsupportedProtocol';
+  const trouble = judgeCertificates(gateway, listener, certificates);
+  const remark = remarkOnCertificates(gateway, listener, certificates);
+  const isConflicted = problem?.reason === 'ProtocolConflict' || problem?.reason === 'HostnameConflict';
   const verdicts = [
     problem === undefined
-      ? holds('Accepted', 'Accepted', `The listener is accepted.${remarkOf(listener, gateway)}`)
+      ? holds(
+          'Accepted',
+          'Accepted',
+          ['The listener is accepted.', ...remarksOf(listener, { gateway, limits })].join(' '),
+        )
       : fails('Accepted', problem.reason, problem.message),
     isConflicted
       ? holds('Conflicted', problem.reason, problem.message)
@@ -160,10 +192,14 @@ function listenerStatus(
           'InvalidRouteKinds',
           `allowedRoutes.kinds has kinds of routes that do not go with ${protocol}.`,
         )
-      : holds('ResolvedRefs', 'ResolvedRefs', 'It refers to nothing that is missing.'),
-    problem === undefined
-      ? programmed
-      : fails('Programmed', isConflicted ? problem.reason : 'Invalid', problem.message),
+      : trouble === undefined
+        ? holds('ResolvedRefs', 'ResolvedRefs', `It refers to nothing that is missing.${remark}`)
+        : { ...verdictOf('ResolvedRefs', trouble), message: trouble.message + remark },
+    problem !== undefined
+      ? fails('Programmed', isConflicted ? problem.reason : 'Invalid', problem.message)
+      : trouble?.isWithout === true
+        ? fails('Programmed', trouble.status === 'Unknown' ? 'Pending' : 'Invalid', trouble.message)
+        : programmed,
   ];
   const stored = gateway.status.listeners.find((known) => known.name === name);
   return {

@@ -54,7 +54,9 @@ export function routeParents(
 const shares = {
   TCPRoute: 'Clients that it would get are refused.',
   UDPRoute: 'Clients that it would get are refused.',
+  TLSRoute: 'Clients that it would get are refused.',
   HTTPRoute: 'Requests that it would get are answered with status 500.',
+  GRPCRoute: 'Calls that it would get end with UNAVAILABLE.',
 } as const;
 
 interface RefusedRules {
@@ -64,7 +66,7 @@ interface RefusedRules {
 }
 
 function messagesOfRules(route: ServedRoute): RefusedRules {
-  const rules = route.kind === 'HTTPRoute' ? route.rules : [];
+  const rules = 'rules' in route ? route.rules : [];
   const messages = rules.flatMap((rule) => (rule.kind === 'unsupported' ? [rule.message] : []));
   return { messages, isAll: messages.length > 0 && messages.length === rules.length };
 }
@@ -92,7 +94,8 @@ function judgeAttachment(
       `It belongs to listener ${names}, which takes no clients; the status of the Gateway says why.`,
     );
   if (isAll) return fails(type, 'UnsupportedValue', messages.join(' '));
-  const whose = kind === 'HTTPRoute' ? '' : ' The oldest route of a listener gets its clients.';
+  const isAlone = kind === 'TCPRoute' || kind === 'UDPRoute';
+  const whose = isAlone ? ' The oldest route of a listener gets its clients.' : '';
   return holds(type, 'Accepted', `It belongs to listener ${names}.${whose}`);
 }
 

@@ -1,5 +1,17 @@
-import { httpRouteType, referenceGrantType, tcpRouteType, udpRouteType } from '../../cluster/index.ts';
-import type { GatewayRecord, ReferenceGrantRecord, WatchedKind } from '../../cluster/index.ts';
+import {
+  grpcRouteType,
+  httpRouteType,
+  referenceGrantType,
+  tcpRouteType,
+  tlsRouteType,
+  udpRouteType,
+} from '../../cluster/index.ts';
+import type {
+  CertificateReport,
+  GatewayRecord,
+  ReferenceGrantRecord,
+  WatchedKind,
+} from '../../cluster/index.ts';
 import type { ObjectKey } from '../../kube/index.ts';
 import { findTargetPort } from '../endpoints/join-slice-ports.ts';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
@@ -15,7 +27,11 @@ export type GatewayKinds = Pick<
   | 'tcpRoutes'
   | 'udpRoutes'
   | 'httpRoutes'
+  | 'grpcRoutes'
+  | 'backendTlsPolicies'
+  | 'tlsRoutes'
   | 'switchServices'
+  | 'certificateReports'
   | 'referenceGrants'
   | 'servicePorts'
   | 'endpointSlices'
@@ -57,6 +73,14 @@ export function gatewayWorld(kinds: GatewayKinds): GatewayWorld {
   };
 }
 
+/** What switches say of certificates. Empty: nothing yet. */
+export function certificateReport({
+  certificateReports,
+}: Pick<GatewayKinds, 'certificateReports'>): CertificateReport {
+  const [report] = certificateReports?.store.values() ?? [];
+  return report ?? new Map();
+}
+
 /** The routes that name a Gateway as a parent, or use a Service. */
 export function routesBy(
   kinds: RouteKinds,
@@ -68,10 +92,10 @@ export function routesBy(
   );
 }
 
-type RouteKinds = Pick<GatewayKinds, 'tcpRoutes' | 'udpRoutes' | 'httpRoutes'>;
+type RouteKinds = Pick<GatewayKinds, 'tcpRoutes' | 'udpRoutes' | 'httpRoutes' | 'grpcRoutes' | 'tlsRoutes'>;
 
-export function routeKinds({ tcpRoutes, udpRoutes, httpRoutes }: RouteKinds) {
-  return [tcpRoutes, udpRoutes, ...(httpRoutes === undefined ? [] : [httpRoutes])];
+export function routeKinds({ tcpRoutes, udpRoutes, httpRoutes, grpcRoutes, tlsRoutes }: RouteKinds) {
+  return [tcpRoutes, udpRoutes, ...[httpRoutes, grpcRoutes, tlsRoutes].filter((kind) => kind !== undefined)];
 }
 
 export function listenerRules({ switchServices }: Pick<GatewayKinds, 'switchServices'>): ListenerRules {
@@ -91,13 +115,16 @@ export function labelsIn({ namespaces }: Pick<GatewayKinds, 'namespaces'>) {
 
 /** Whether every kind of the Gateway API has been listed, or is known to be missing. */
 export function areListed(kinds: GatewayKinds): boolean {
-  const { gatewayClasses, gateways, referenceGrants, switchServices } = kinds;
+  const { gatewayClasses, gateways, referenceGrants, switchServices, certificateReports } = kinds;
+  const { backendTlsPolicies } = kinds;
   const all: readonly Pick<WatchedKind<unknown>, 'store' | 'isAbsent'>[] = [
     gatewayClasses,
     gateways,
     referenceGrants,
     ...routeKinds(kinds),
     ...(switchServices === undefined ? [] : [switchServices]),
+    ...(certificateReports === undefined ? [] : [certificateReports]),
+    ...(backendTlsPolicies === undefined ? [] : [backendTlsPolicies]),
   ];
   return all.every(({ store, isAbsent }) => isAbsent || store.state.kind === 'synced');
 }
@@ -107,6 +134,8 @@ export function missingKinds({
   tcpRoutes,
   udpRoutes,
   httpRoutes,
+  grpcRoutes,
+  tlsRoutes,
   referenceGrants,
 }: GatewayKinds): readonly string[] {
   const all: readonly (readonly [Pick<WatchedKind<unknown>, 'isAbsent'> | undefined, string])[] = [
@@ -114,6 +143,8 @@ export function missingKinds({
     [tcpRoutes, tcpRouteType.kind],
     [udpRoutes, udpRouteType.kind],
     [httpRoutes, httpRouteType.kind],
+    [grpcRoutes, grpcRouteType.kind],
+    [tlsRoutes, tlsRouteType.kind],
   ];
   return all.flatMap(([watched, kind]) => (watched?.isAbsent === true ? [kind] : []));
 }

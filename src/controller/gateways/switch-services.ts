@@ -3,13 +3,19 @@ import { isEqualJson } from '../../base/index.ts';
 import { apiGroup } from '../../api/index.ts';
 import {
   gatewayAnnotation,
+  gatewayClassType,
   portsOfSwitches,
   serviceType,
   switchPodLabels,
   switchServiceLabels,
 } from '../../cluster/index.ts';
-import type { SwitchPort, SwitchServiceRecord, WatchedKind } from '../../cluster/index.ts';
-import { isKubeError } from '../../kube/index.ts';
+import type {
+  GatewayClassRecord,
+  SwitchPort,
+  SwitchServiceRecord,
+  WatchedKind,
+} from '../../cluster/index.ts';
+import { apiVersionOf, isKubeError } from '../../kube/index.ts';
 import type { KubeClient, ObjectKey } from '../../kube/index.ts';
 
 export interface SwitchServicesOptions {
@@ -29,6 +35,8 @@ export interface SwitchServiceWish {
   readonly isToNodes: boolean;
   /** Those that its clients use. */
   readonly addresses: readonly string[];
+  /** Of the Gateway. The Service goes with it at the latest. */
+  readonly gatewayClass: Pick<GatewayClassRecord, 'name' | 'uid'>;
 }
 
 /** Nobody else gives such Services an address, and neither do we. */
@@ -76,7 +84,7 @@ export class SwitchServices {
   }
 
   async ensure(gateway: ObjectKey, wish: SwitchServiceWish, signal: AbortSignal): Promise<void> {
-    const { ports, isToNodes } = wish;
+    const { ports, isToNodes, gatewayClass } = wish;
     if (ports.length === 0) return this.remove(gateway);
     const { services, client, fieldManager } = this.#options;
     const { namespace, name } = this.refOf(gateway);
@@ -94,6 +102,7 @@ export class SwitchServices {
     });
     if (
       found?.gateway === gateway &&
+      found.classUid === gatewayClass.uid &&
       isEqualJson(found.ports, chosen) &&
       isEqualJson(found.selector, switchPodLabels) &&
       isToNodes === found.isToNodes
@@ -107,6 +116,15 @@ export class SwitchServices {
         name,
         labels: switchServiceLabels,
         annotations: { [gatewayAnnotation]: gateway },
+        // An uninstall deletes the class. The Gateway cannot be the owner, since it has another namespace.
+        ownerReferences: [
+          {
+            apiVersion: apiVersionOf(gatewayClassType),
+            kind: gatewayClassType.kind,
+            name: gatewayClass.name,
+            uid: gatewayClass.uid,
+          },
+        ],
       },
       spec: {
         ...(isToNodes ? byNodes : { type: 'ClusterIP' }),

@@ -22,11 +22,12 @@ const annotationNames = [
   'weight-policy',
   'forwarding',
   'policy',
+  'source-ranges',
 ] as const;
-/** A Gateway has a field for its policy, and a Service for its address families. */
+/** A Gateway has a field for its policy, and a Service for its address families and the networks of its clients. */
 const onlyOf: Readonly<Record<'Service' | 'Gateway', readonly AnnotationName[]>> = {
   Service: ['policy'],
-  Gateway: ['address-families'],
+  Gateway: ['address-families', 'source-ranges'],
 };
 type AnnotationName = (typeof annotationNames)[number];
 export type Annotations = Readonly<Partial<Record<AnnotationName, string>>>;
@@ -62,7 +63,11 @@ export function unknownAnnotations({ annotations }: Annotated, kind: 'Service' |
 
 /** The addresses that the annotation names, as written. */
 export function addressesOf({ addresses }: Annotations): readonly string[] | undefined {
-  return addresses?.split(',').map((ip) => ip.trim());
+  return splitList(addresses);
+}
+
+export function splitList(text: string | undefined): readonly string[] | undefined {
+  return text?.split(',').map((part) => part.trim());
 }
 
 /** The fields of a VirtualService about addresses. Pools choose one of each family if none is named. */

@@ -20,6 +20,8 @@ import type {
   StoreEntry,
   WorkResult,
 } from '../../kube/index.ts';
+import { endpointsRefused } from '../status/real-server-status.ts';
+import { refusalOfAll } from '../status/refusal-of-all.ts';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
 import { readAnnotations, sayAnnotation } from './annotations.ts';
 import type { ObjectProblem } from './annotations.ts';
@@ -155,7 +157,7 @@ export class ServiceReconciler {
     const { ingress, accepted } = service;
     const stored = { loadBalancer: { ingress }, conditions: accepted === undefined ? [] : [accepted] };
     if (!isEqualJson(status, stored)) await this.#write(entry, status, signal);
-    return this.#tell(service, [...problems, ...this.#refusedByDirectors(key)], status.conditions[0]);
+    return this.#tell(service, [...problems, ...this.#refusedEndpoints(key)], status.conditions[0]);
   }
 
   /**
@@ -168,9 +170,17 @@ export class ServiceReconciler {
     return hasSelector && slices.some((slice) => slice.ports.some((port) => !names.has(port.name)));
   }
 
-  /** Pods that directors cannot reach, such as those on nodes beyond a router with `externalTrafficPolicy: Local`. */
-  #refusedByDirectors(key: ObjectKey): readonly ObjectProblem[] {
-    const [message] = [...this.#options.kinds.directors.store.values()].flatMap(
+  /**
+   * Endpoints whose addresses no AddressPool allows, and pods that directors cannot reach, such as those on nodes beyond a
+   * router with `externalTrafficPolicy: Local`.
+   */
+  #refusedEndpoints(key: ObjectKey): readonly ObjectProblem[] {
+    const { directors, realServers } = this.#options.kinds;
+    const realServer = realServers.store.get(key);
+    const isOwned = isOwnerOf(serviceType, realServer?.metadata.controller);
+    const refusal = isOwned ? refusalOfAll(realServer) : undefined;
+    if (refusal !== undefined) return [{ reason: endpointsRefused, message: refusal }];
+    const [message] = [...directors.store.values()].flatMap(
       (director) => refusedPods(director).get(key) ?? [],
     );
     return message === undefined ? [] : [{ reason: 'PodsNotServed', message }];

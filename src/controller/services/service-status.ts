@@ -1,5 +1,6 @@
 import { mergeCondition, readVirtualServiceStatus } from '../../api/index.ts';
 import type { Condition, VirtualServiceResource, VirtualServiceStatus } from '../../api/index.ts';
+import { ipFamily } from '../../base/index.ts';
 import { acceptedCondition } from '../../cluster/index.ts';
 import type { IngressRecord, ServiceRecord } from '../../cluster/index.ts';
 import { uninstalled } from '../status/uninstalled.ts';
@@ -18,7 +19,7 @@ export interface ServiceStatus {
  * @param now RFC 3339, for a condition that changes
  */
 export function serviceStatus(
-  service: Pick<ServiceRecord, 'ingress' | 'accepted'>,
+  service: Pick<ServiceRecord, 'ingress' | 'accepted' | 'ipFamilies'>,
   {
     problems,
     virtualService,
@@ -41,7 +42,7 @@ export function serviceStatus(
   return {
     loadBalancer: {
       ingress:
-        status === undefined || accepted === undefined ? ingress : ingressOf(ingress, status, isToNodes),
+        status === undefined || accepted === undefined ? ingress : ingressOf(service, status, isToNodes),
     },
     conditions: verdict === undefined ? conditions : mergeCondition(conditions, ofService(verdict), now),
   };
@@ -52,15 +53,15 @@ function ofService({ status, reason, message }: Pick<Condition, 'status' | 'reas
 }
 
 /**
- * The addresses of the VirtualService that a director serves. One that was told before stays while the VirtualService has
- * it, since directors come and go. It goes when lvs-operator is uninstalled. `ipMode: Proxy` says that packets come through
- * the director, so kube-proxy leaves them alone (KEP-1860).
+ * The addresses of the VirtualService that a director serves, in the order of the families of the Service. One that was told
+ * before stays while the VirtualService has it, since directors come and go. It goes when lvs-operator is uninstalled.
+ * `ipMode: Proxy` says that packets come through the director, so kube-proxy leaves them alone (KEP-1860).
  *
  * Nodes that get the packets themselves need the address before it can be served, since they write their rules by it. To them
  * `ipMode: VIP` says that packets come with this address.
  */
 function ingressOf(
-  told: readonly IngressRecord[],
+  { ingress: told, ipFamilies }: Pick<ServiceRecord, 'ingress' | 'ipFamilies'>,
   { addresses, conditions, counts }: VirtualServiceStatus,
   isToNodes: boolean,
 ): readonly IngressRecord[] {
@@ -68,5 +69,6 @@ function ingressOf(
   const isServed = isToNodes || (counts?.programmed ?? 0) > 0;
   return addresses
     .filter(({ ip }) => isServed || told.some((entry) => entry.ip === ip))
+    .toSorted((a, b) => ipFamilies.indexOf(ipFamily(a.ip)) - ipFamilies.indexOf(ipFamily(b.ip)))
     .map(({ ip }) => ({ ip, ipMode: isToNodes ? 'VIP' : 'Proxy' }));
 }

@@ -12,13 +12,17 @@ import type { Logger } from '../../base/index.ts';
 import {
   addressPoolType,
   apiServerSlices,
+  backendTlsPolicyType,
   balancingPolicyType,
+  certificateReports,
+  configMapType,
   directorPods,
   directorType,
   endpointSliceIndexes,
   endpointSliceType,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   layer4RouteParser,
   livePods,
@@ -26,10 +30,13 @@ import {
   namespaceType,
   nodeType,
   parseApiServerSlice,
+  parseCertificateReport,
   parseDirectorPod,
   parseEndpointSlice,
   parseGateway,
   parseGatewayClass,
+  parseBackendTlsPolicy,
+  parseGrpcRoute,
   parseHttpRoute,
   parseNamespace,
   parseNode,
@@ -39,6 +46,7 @@ import {
   parseServiceCidr,
   parseServicePorts,
   parseSwitchService,
+  parseTlsRoute,
   podIndexes,
   podParser,
   podType,
@@ -49,6 +57,7 @@ import {
   serviceType,
   switchServices,
   tcpRouteType,
+  tlsRouteType,
   udpRouteType,
   virtualAddressType,
   virtualServiceType,
@@ -56,6 +65,8 @@ import {
 } from '../../cluster/index.ts';
 import type {
   ApiServerSliceRecord,
+  BackendTlsPolicyRecord,
+  CertificateReport,
   ClusterConnection,
   DirectorPodRecord,
   EndpointSliceIndex,
@@ -73,6 +84,7 @@ import type {
   ServicePortsRecord,
   ServiceRecord,
   SwitchServiceRecord,
+  TlsRoute,
   WatchedKind,
 } from '../../cluster/index.ts';
 import type { ReflectorHealth, ResourceType } from '../../kube/index.ts';
@@ -102,13 +114,18 @@ export interface ControllerKinds {
   readonly apiServerSlices: WatchedKind<ApiServerSliceRecord>;
   readonly balancingPolicies: WatchedKind<BalancingPolicyResource>;
   readonly gatewayClasses: WatchedKind<GatewayClassRecord>;
-  readonly gateways: WatchedKind<GatewayRecord>;
+  readonly gateways: WatchedKind<GatewayRecord, 'namespace'>;
   readonly tcpRoutes: WatchedKind<Layer4Route, RouteIndex>;
   readonly udpRoutes: WatchedKind<Layer4Route, RouteIndex>;
-  /** Undefined, like the next one: the cluster has no switches. */
+  /** Undefined, like the next three: the cluster has no switches. */
   readonly httpRoutes?: WatchedKind<HttpRoute, RouteIndex>;
+  readonly grpcRoutes?: WatchedKind<HttpRoute, RouteIndex>;
+  readonly backendTlsPolicies?: WatchedKind<BackendTlsPolicyRecord, 'namespace'>;
+  readonly tlsRoutes?: WatchedKind<TlsRoute, RouteIndex>;
   /** By which directors find the switches of each Gateway. */
   readonly switchServices?: WatchedKind<SwitchServiceRecord>;
+  /** What switches say of certificates. */
+  readonly certificateReports?: WatchedKind<CertificateReport>;
   readonly referenceGrants: WatchedKind<ReferenceGrantRecord, 'namespace'>;
 }
 
@@ -135,12 +152,7 @@ export function watchControllerKinds(
   { directorNamespace, switchNamespace }: PodNamespaces = {},
 ): WatchedCluster {
   const unreadable = { virtualServices: new UnreadableObjects(), addressPools: new UnreadableObjects() };
-  const basics = (type: ResourceType) => ({
-    connection,
-    type,
-    logger,
-    onHealth: (health: ReflectorHealth) => reportHealth(type, health, logger),
-  });
+  const basics = basicsOf(connection, logger);
   /** Of a kind that the cluster may lack. */
   const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
   const kinds = {
@@ -189,7 +201,11 @@ export function watchControllerKinds(
     }),
     balancingPolicies: watchKind({ ...basics(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
-    gateways: watchKind({ ...optional(gatewayType), parse: parseGateway }),
+    gateways: watchKind({
+      ...optional(gatewayType),
+      parse: parseGateway,
+      indexes: { namespace: ({ namespace }: GatewayRecord) => [namespace] },
+    }),
     tcpRoutes: watchKind({
       ...optional(tcpRouteType),
       parse: layer4RouteParser('TCPRoute'),
@@ -200,18 +216,7 @@ export function watchControllerKinds(
       parse: layer4RouteParser('UDPRoute'),
       indexes: routeIndexes,
     }),
-    ...(switchNamespace !== undefined && {
-      httpRoutes: watchKind({
-        ...optional(httpRouteType),
-        parse: parseHttpRoute,
-        indexes: routeIndexes,
-      }),
-      switchServices: watchKind({
-        ...basics(serviceType),
-        ...switchServices(switchNamespace),
-        parse: parseSwitchService,
-      }),
-    }),
+    ...(switchNamespace !== undefined && watchKindsOfSwitches(basics, switchNamespace)),
     referenceGrants: watchKind({
       ...optional(referenceGrantType),
       parse: parseReferenceGrant,
@@ -219,6 +224,41 @@ export function watchControllerKinds(
     }),
   };
   return { kinds, unreadable };
+}
+
+function basicsOf(connection: ClusterConnection, logger: Logger) {
+  return (type: ResourceType) => ({
+    connection,
+    type,
+    logger,
+    onHealth: (health: ReflectorHealth) => reportHealth(type, health, logger),
+  });
+}
+
+/** What the controller needs to know if the cluster has switches. @param namespace of the switches */
+function watchKindsOfSwitches(basics: ReturnType<typeof basicsOf>, namespace: string) {
+  const routes = (type: ResourceType) => ({ ...basics(type), isOptional: true, indexes: routeIndexes });
+  return {
+    httpRoutes: watchKind({ ...routes(httpRouteType), parse: parseHttpRoute }),
+    grpcRoutes: watchKind({ ...routes(grpcRouteType), parse: parseGrpcRoute }),
+    backendTlsPolicies: watchKind({
+      ...basics(backendTlsPolicyType),
+      isOptional: true,
+      parse: parseBackendTlsPolicy,
+      indexes: { namespace: ({ namespace }: BackendTlsPolicyRecord) => [namespace] },
+    }),
+    tlsRoutes: watchKind({ ...routes(tlsRouteType), parse: parseTlsRoute }),
+    switchServices: watchKind({
+      ...basics(serviceType),
+      ...switchServices(namespace),
+      parse: parseSwitchService,
+    }),
+    certificateReports: watchKind({
+      ...basics(configMapType),
+      ...certificateReports(namespace),
+      parse: parseCertificateReport,
+    }),
+  };
 }
 
 export function startKinds(kinds: ControllerKinds): void {

@@ -1,7 +1,8 @@
-import type { Clock } from '../../base/index.ts';
+import type { Clock, IpAddress } from '../../base/index.ts';
 import type { ObservedRealServer, TrafficStats } from '../../ipvs/index.ts';
 import { withLabels, directorMetrics, healthMetrics, processMetrics } from '../../metrics/index.ts';
 import type { LabelText, Metrics, Series } from '../../metrics/index.ts';
+import { vipsByMark } from '../../plan/index.ts';
 import { provideHealthMetrics } from './health-metrics.ts';
 import { serviceLabels } from './metric-labels.ts';
 import type { DirectorReadings, DirectorSnapshot } from './director-readings.ts';
@@ -100,9 +101,9 @@ function providePass(metrics: DirectorMetrics, director: DirectorMetricsSource['
   );
 }
 
-/** Those that a VirtualService has. */
-function listContested({ contested, desired }: PassResult): readonly { readonly state: string }[] {
-  const wanted = new Set(desired.vips.map(({ vip }) => vip));
+/** Those that a VirtualService has, and those of the gateway. */
+function listContested({ contested, desired, failover }: PassResult): readonly { readonly state: string }[] {
+  const wanted = new Set([...desired.vips.map(({ vip }) => vip), ...(failover?.gatewayAddresses ?? [])]);
   return contested
     .filter(({ ip }) => wanted.has(ip))
     .map(({ isHeld }) => ({ state: isHeld ? 'bound' : 'left' }));
@@ -169,6 +170,12 @@ function provideTraffic(
     }
     ({ services, realServers } = labelled);
   });
+  metrics.provide('lvs_director_shared_connections', () =>
+    countShared(
+      director()?.snapshot().lastPass,
+      services.map(({ service }) => service),
+    ),
+  );
   const ofServices = function* (value: (stats: TrafficStats) => bigint): Series {
     for (const { text, service } of services)
       if (service.stats !== undefined) yield [text, value(service.stats)];
@@ -205,6 +212,28 @@ function provideTraffic(
   metrics.provideSeries('lvs_director_real_server_weight', () =>
     ofRealServers(({ config }) => config.weight),
   );
+}
+
+/** Open connections by the addresses that move together. The kernel counts those that another director has told of, too. */
+function countShared(
+  pass: PassResult | undefined,
+  services: readonly ServiceTraffic[],
+): (readonly [{ readonly network: string; readonly virtual_router: string }, number])[] {
+  const { network, groups = [] } = pass?.failover ?? {};
+  if (pass === undefined || network === undefined) return [];
+  const vipsOfMark = vipsByMark(pass.desired.allocations.marks);
+  const connections = new Map<IpAddress, number>();
+  for (const { key, realServers } of services) {
+    const [vip] = key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []);
+    if (vip === undefined) continue;
+    let open = connections.get(vip) ?? 0;
+    for (const realServer of realServers.values()) open += realServer.connections.active;
+    connections.set(vip, open);
+  }
+  return groups.map(({ virtualRouterId, vips }) => [
+    { network, virtual_router: String(virtualRouterId) },
+    vips.reduce((sum, vip) => sum + (connections.get(vip) ?? 0), 0),
+  ]);
 }
 
 /** struct ip_vs_conn of 64-bit kernels, rounded up to cache lines. */

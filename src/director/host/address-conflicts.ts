@@ -3,18 +3,16 @@ import type { IpAddress } from '../../base/index.ts';
 import type { Link, VipBinding } from '../../link/index.ts';
 import { listForeignAddresses } from '../../plan/index.ts';
 import type { Change, ContestedVip } from '../../plan/index.ts';
+import { answerMs, repeatMs } from '../../restart/index.ts';
 
-/**
- * How long other hosts have to answer before an address is bound for the first time, and when they are asked again
- * meanwhile, in case the first question was lost. RFC 5227 waits for seconds, since it includes hosts that are slow to
- * wake up; hosts of a data centre answer within a millisecond.
- */
-const answerMs = 500;
-const repeatMs = 200;
 /** An address that another host has is asked for again after this time. */
 const recheckMs = 10_000;
-/** A host that has claimed an address of this director is asked after this time whether it still has the address. */
-const reclaimMs = 20_000;
+/**
+ * A host that takes an address of this director need not say so: Linux does not when a person adds one. So the network is asked
+ * for each of them this often, and for no more than so many in one look.
+ */
+const rivalsEveryMs = 30_000;
+const questionsPerLook = 256;
 /** A claim of another host is told for so long after it was heard last. */
 const claimMs = 60_000;
 
@@ -44,12 +42,14 @@ export class AddressConflicts {
   #freed: ReadonlySet<IpAddress> = new Set();
   #awaited: readonly IpAddress[] = [];
   #rivalsAskedMs = Number.NEGATIVE_INFINITY;
+  /** Addresses of this director for which the network is still to be asked. */
+  #unasked: readonly VipBinding[] = [];
   #changes = 0;
   #addressesOfOthers: readonly IpAddress[] = [];
   #taken: ReadonlyMap<IpAddress, Holder> = new Map();
   #claims: ReadonlyMap<IpAddress, Holder> = new Map();
 
-  /** @param isAsking false: addresses are bound without a question, and only claims are heard */
+  /** @param isAsking false: addresses are bound without a question, and others are asked only after a claim */
   constructor(
     link: Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>,
     isAsking = true,
@@ -111,16 +111,25 @@ export class AddressConflicts {
     };
   }
 
-  /** Takes in what an earlier process has bound. */
+  /** Takes in what the host has: an earlier process may have bound it, or one that shares addresses. */
   adopt(bindings: readonly VipBinding[]): void {
     for (const binding of bindings) this.#bound.set(binding.vip, binding);
+  }
+
+  isBound(vip: IpAddress): boolean {
+    return this.#bound.has(vip);
   }
 
   /** Remembers what was bound and released. */
   record(applied: readonly Change[]): void {
     for (const change of applied) {
       if (change.type === 'bindVip') this.#bound.set(change.binding.vip, change.binding);
-      else if (change.type === 'releaseVip') this.#bound.delete(change.binding.vip);
+      // One that moves to another device is bound there first.
+      else if (
+        change.type === 'releaseVip' &&
+        this.#bound.get(change.binding.vip)?.device === change.binding.device
+      )
+        this.#bound.delete(change.binding.vip);
     }
   }
 
@@ -145,11 +154,18 @@ export class AddressConflicts {
     if (this.#freed.size > 0) this.#take(new Map([...this.#taken].filter(([ip]) => !this.#freed.has(ip))));
   }
 
-  /** A host claims an address once, when it takes it, and has it from then on. */
   #askForRivals(nowMs: number): void {
-    if (this.#claims.size === 0 || nowMs - this.#rivalsAskedMs < reclaimMs) return;
-    this.#rivalsAskedMs = nowMs;
-    this.#link.askForRivals([...this.#claims.values()].map(({ binding }) => binding));
+    if (this.#unasked.length === 0 && nowMs - this.#rivalsAskedMs >= rivalsEveryMs) {
+      this.#rivalsAskedMs = nowMs;
+      const held = this.#isAsking
+        ? [...this.#bound.values()]
+        : [...this.#claims.values()].map(({ binding }) => binding);
+      this.#unasked = held.filter(({ announce }) => announce);
+    }
+    if (this.#unasked.length === 0) return;
+    const asked = this.#unasked.slice(0, questionsPerLook);
+    this.#unasked = this.#unasked.slice(questionsPerLook);
+    this.#link.askForRivals(asked.filter(({ vip }) => this.#bound.has(vip)));
   }
 
   /** Asks, asks again, and judges. @returns the addresses that no other host has answered for in time */

@@ -1,6 +1,14 @@
 import type { Logger } from '../../base/index.ts';
 import { formatVips } from '../../failover/index.ts';
-import type { Failover, FailoverState } from '../../failover/index.ts';
+import type { Ability, Failover, FailoverState } from '../../failover/index.ts';
+import type { DesiredState } from '../../plan/index.ts';
+import type { Host } from './host.ts';
+import { SharedConnections } from './shared-connections.ts';
+
+export interface SharingState extends FailoverState {
+  /** Open connections to the shared addresses that this director knows. Undefined: no other director shares them. */
+  readonly knownConnections: number | undefined;
+}
 
 /** How often keepalived needs a sign. */
 const tendMs = 1000;
@@ -8,40 +16,42 @@ const tendMs = 1000;
 /** Shows the other directors that this one works, and notices when the virtual addresses come and go. */
 export class FailoverWatch {
   readonly #failover: Failover | undefined;
+  readonly #connections: SharedConnections;
   readonly #logger: Logger;
   readonly #onTurn: () => void;
-  #state: FailoverState | undefined;
+  #state: SharingState | undefined;
   #tendedMs = Number.NEGATIVE_INFINITY;
 
-  /**
-   * @param failover undefined: this director has its addresses alone
-   * @param onTurn the addresses have come or gone
-   */
-  constructor(failover: Failover | undefined, logger: Logger, onTurn: () => void = () => {}) {
-    this.#failover = failover;
+  /** @param onTurn the addresses have come or gone */
+  constructor(
+    host: Pick<Host, 'failover' | 'state' | 'countConnections'>,
+    logger: Logger,
+    onTurn: () => void = () => {},
+  ) {
+    this.#failover = host.failover;
+    this.#connections = new SharedConnections(host);
     this.#onTurn = onTurn;
     this.#logger = logger;
   }
 
   /** Undefined: this director shares no address. */
-  get state(): FailoverState | undefined {
+  get state(): SharingState | undefined {
     return this.#state;
   }
 
-  /** When the next pass must begin, by the monotonic clock; undefined: this director shares no address. */
+  /** When the next pass must begin, by the monotonic clock; undefined: no other director needs a sign. */
   get dueAtMs(): number | undefined {
-    return this.#state === undefined ? undefined : this.#tendedMs + tendMs;
+    return this.#failover?.isInUse === true ? this.#tendedMs + tendMs : undefined;
   }
 
-  /**
-   * After each good pass.
-   * @param isAble whether this director could serve the addresses if it had them
-   * @returns whether the state has changed
-   */
-  tend(isAble: boolean, nowMs: number): boolean {
+  /** After each good pass. @returns whether the state has changed */
+  tend(ability: Ability, desired: DesiredState, nowMs: number): boolean {
     if (this.#failover === undefined) return false;
     this.#tendedMs = nowMs;
-    const state = this.#failover.tend(isAble);
+    const found = this.#failover.tend(ability);
+    const vips = new Set(found?.isAlone === false ? found.groups.flatMap((group) => group.vips) : []);
+    const knownConnections = this.#connections.look(vips, desired, nowMs);
+    const state = found && { ...found, knownConnections };
     const before = this.#state;
     if (describe(state) === describe(before)) return false;
     this.#state = state;
@@ -65,13 +75,14 @@ export class FailoverWatch {
 }
 
 /** Equal texts for what people see as equal. */
-function describe(state: FailoverState | undefined): string | undefined {
+function describe(state: SharingState | undefined): string | undefined {
   return (
     state &&
     JSON.stringify([
       state.groups,
       state.isAlone,
       state.hasRival,
+      state.knownConnections,
       state.isAble,
       state.problem?.message,
       state.syncProblem?.message,

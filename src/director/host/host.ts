@@ -13,8 +13,8 @@ import type {
   VirtualServiceKey,
 } from '../../ipvs/index.ts';
 import {
-  coversNodePaths,
   emptyPacketRules,
+  isAnnouncedOn,
   passedPorts,
   routedVipDevice,
   vipAddressProtocol,
@@ -34,6 +34,7 @@ import { FloodWatch } from './flood-watch.ts';
 import type { HostCounters, HostOptions, HostState, KernelFacts } from './host-state.ts';
 import { HostSysctls } from './host-sysctls.ts';
 import { KernelTable } from './kernel-table.ts';
+import { NodePathKeeper } from './node-path-keeper.ts';
 
 /** Longer than an answer waits for its verdict. */
 const heldAfterLossMs = 1000;
@@ -59,9 +60,7 @@ export class Host implements HostWriter {
   #firewalls: readonly string[] = [];
   /** The error of the last background reading of packet rules. The next observation throws it. */
   #lookError: unknown;
-  /** What was made, and the links of that time. */
-  #nodePaths: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
-  #hasNodePaths = true;
+  readonly #nodePaths: NodePathKeeper;
   #announcementProblem: LvsError | undefined;
   #isFirstLook = true;
   #hasSetTimeouts = false;
@@ -75,6 +74,7 @@ export class Host implements HostWriter {
     this.#conflicts = new AddressConflicts(options.link, options.configuration.addressCheck === 'Ask');
     this.#sysctls = new HostSysctls(options.link, options.configuration.sysctls);
     const { connectionFiles, logger } = options;
+    this.#nodePaths = new NodePathKeeper(options.link, logger);
     this.#floods = connectionFiles && new FloodWatch(connectionFiles, logger);
   }
 
@@ -89,7 +89,7 @@ export class Host implements HostWriter {
       denyingChains: this.#denyingChains,
       firewalls: this.#firewalls,
       isFlooded: this.#floods?.isFlooded ?? false,
-      hasNodePaths: this.#hasNodePaths,
+      hasNodePaths: this.#nodePaths.isPossible,
       packetRules: this.#packetRules,
       sysctls: this.#sysctls.values,
     };
@@ -114,9 +114,9 @@ export class Host implements HostWriter {
 
   /** Ends what an earlier director with `failover` has started here. */
   endFailover(options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>): void {
-    const { client, configuration } = this.#options;
-    endFailover({ ...options, keepalived: configuration.keepalived, syncDaemons: client });
-    this.#options.link.keepPassingRoutes(undefined);
+    const { client, configuration, link } = this.#options;
+    endFailover({ ...options, keepalived: configuration.keepalived, syncDaemons: client, link });
+    link.keepPassingRoutes(undefined);
   }
 
   /** Why a virtual address could not be announced to the network; undefined: it was. */
@@ -274,28 +274,12 @@ export class Host implements HostWriter {
 
   /** Must be called now and then, so that switches know the way to the pods of this director. */
   showNodePath(): void {
-    if (this.#hasNodePaths && this.#nodePaths !== undefined)
-      this.#options.link.showNodePath(this.#nodePaths.paths);
+    this.#nodePaths.show();
   }
 
   /** Makes the ways to the pods of directors. If the kernel refuses them, `state` says so, and the next goal does without. */
   keepNodePaths(paths: NodePaths | undefined): void {
-    if (paths === undefined || (paths === this.#nodePaths?.paths && this.#links === this.#nodePaths.links))
-      return;
-    const { link, logger } = this.#options;
-    this.#nodePaths = { paths, links: this.#links };
-    if (coversNodePaths(link.observeNodePaths(), paths)) return;
-    try {
-      link.makeNodePaths(paths);
-      link.showNodePath(paths);
-    } catch (error) {
-      if (!isLvsError(error)) throw error;
-      logger.warn('pods on directors get no clients, since the kernel has no devices for the way to them', {
-        error,
-      });
-      this.#hasNodePaths = false;
-      this.#version++;
-    }
+    if (!this.#nodePaths.keep(paths, this.#links)) this.#version++;
   }
 
   writeSysctls(profile: SysctlProfile): readonly OperationOutcome[] {
@@ -325,6 +309,15 @@ export class Host implements HostWriter {
     });
   }
 
+  /**
+   * Announces addresses again that were bound before this process had its code, unless a pass has released them. The first
+   * time only one frame was sent, and a switch port that wakes up loses that.
+   */
+  announceRestored(bindings: readonly VipBinding[]): void {
+    const bound = bindings.filter(({ vip }) => this.#conflicts.isBound(vip));
+    if (bound.length > 0) this.#options.link.announceVips(bound);
+  }
+
   releaseVips(bindings: readonly VipBinding[]): readonly OperationOutcome[] {
     return this.#options.link.releaseVips(bindings).map((outcome) => outcome.error ?? 'done');
   }
@@ -352,11 +345,11 @@ export class Host implements HostWriter {
       .observeAddresses()
       .filter(({ device }) => !isRoutedDown || device !== routedVipDevice);
     this.#nextHops = keepIfEqual(this.#nextHops, link.observeNextHops());
-    if (this.#isFirstLook) this.#conflicts.adopt(ourBindings(addresses));
+    this.#conflicts.adopt([...ourBindings(addresses), ...(this.failover?.gatewayBindings ?? [])]);
     if (!isEqualJson(links, this.#links)) {
       this.#links = links;
       // What was missing may be there now.
-      this.#hasNodePaths = true;
+      this.#nodePaths.isPossible = true;
       this.#version++;
     }
     if (!isEqualJson(addresses, this.#addresses)) {
@@ -401,5 +394,5 @@ export class Host implements HostWriter {
 function ourBindings(addresses: readonly ObservedAddress[]): readonly VipBinding[] {
   return addresses
     .filter(({ protocol }) => protocol === vipAddressProtocol)
-    .map(({ ip, device }) => ({ vip: ip, device, announce: device !== routedVipDevice }));
+    .map(({ ip, device }) => ({ vip: ip, device, announce: isAnnouncedOn(device) }));
 }

@@ -3,7 +3,7 @@ import type { IpFamily, LvsError } from '../../base/index.ts';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
-  isSameRealServerConfig,
+  isSameRealServers,
   isSameVirtualServiceConfig,
   predictTableFingerprint,
   serviceFlags,
@@ -251,19 +251,6 @@ const mostAtOnce = 64;
 
 /** After this many real servers the count yields to the event loop; they take a few milliseconds. */
 const mostCountedAtOnce = 256;
-
-/** Ignores connection counts, which change all the time. */
-function isSameRealServers(
-  a: ReadonlyMap<string, ObservedRealServer>,
-  b: ReadonlyMap<string, ObservedRealServer>,
-): boolean {
-  if (a.size !== b.size) return false;
-  for (const [key, { config }] of a) {
-    const other = b.get(key);
-    if (other === undefined || !isSameRealServerConfig(config, other.config)) return false;
-  }
-  return true;
-}
 
 /** Applies operations to a table of immutable services: each changed service is copied once. */
 class TableDraft {

@@ -1,7 +1,10 @@
+import type { IpAddress } from '../../base/index.ts';
 import type { IpvsTable } from '../../ipvs/index.ts';
-import { formatEntry, tableWithoutMaintenance, vipsByMark } from '../../plan/index.ts';
+import { formatEntry, isServedAnywhere, listRoutedVips, tableWithoutMaintenance } from '../../plan/index.ts';
 import type { DesiredState } from '../../plan/index.ts';
 import type { Host } from './host.ts';
+import { RoutedTraffic } from './routed-traffic.ts';
+import { hasOnlyVips } from './shared-connections.ts';
 import type { Ledger } from '../state/ledger.ts';
 import { isDrained } from '../state/maintenance.ts';
 import type { Maintenance, MaintenanceProgress } from '../state/maintenance.ts';
@@ -11,11 +14,15 @@ const recheckMs = 1000;
 /** Timers may fire this much early. */
 const timerSlackMs = 20;
 
-type MaintainedHost = Pick<Host, 'state' | 'countConnections' | 'countPassedConnections' | 'failover'>;
+type MaintainedHost = Pick<
+  Host,
+  'state' | 'countConnections' | 'countPassedConnections' | 'failover' | 'observeServiceStats'
+>;
 
 /** Counts the connections that are left on a director in maintenance. */
 export class MaintenanceWatch {
   readonly #host: MaintainedHost;
+  readonly #routed = new RoutedTraffic();
   #last: { readonly atMs: number; readonly progress: MaintenanceProgress } | undefined;
 
   constructor(host: MaintainedHost) {
@@ -49,6 +56,7 @@ export class MaintenanceWatch {
     const last = this.#last;
     if (maintenance === undefined) {
       this.#last = undefined;
+      this.#routed.forget();
       return undefined;
     }
     const { sinceMs, reason } = maintenance;
@@ -61,9 +69,23 @@ export class MaintenanceWatch {
     // Checked before the count, so that the count includes every connection that was accepted until the weights were
     // 0. The ledger lists all services by the end of the first round.
     const isQuiesced = last !== undefined && areQuiesced(this.#host.state.table, keys);
-    const { active, inactive } = this.#host.countConnections(keys);
+    const isLast = this.#host.failover?.isLastWithRouted === true;
+    const own = isLast ? keys : keys.filter((key) => !isServedElsewhere(key, desired));
+    const routedVips = new Set(isLast ? [] : desired && listRoutedVips(desired));
+    const routed = own.filter((key) => this.#isOn(key, desired, (vip) => routedVips.has(vip)));
+    const { quiet, isStillLed } = this.#routed.look(
+      routed,
+      routed.length === 0 ? new Map() : this.#host.observeServiceStats(),
+      nowMs,
+    );
+    const { active, inactive } = this.#host.countConnections(own.filter((key) => !quiet.has(key)));
     const passed = desired === undefined ? 0 : this.#host.countPassedConnections(desired.packetRules);
-    const found = { ...maintenance, isQuiesced, connections: { active: active + passed, inactive } };
+    const found = {
+      ...maintenance,
+      isQuiesced,
+      isStillLed,
+      connections: { active: active + passed, inactive },
+    };
     const progress = last !== undefined && isSame(last.progress, found) ? last.progress : found;
     this.#last = { atMs: nowMs, progress };
     return progress;
@@ -71,13 +93,19 @@ export class MaintenanceWatch {
 
   /** Whether another director has all its addresses. Its connections are known here too, and most do not pass here. */
   #isElsewhere(service: string, desired: DesiredState | undefined): boolean {
-    const { failover, state } = this.#host;
-    const key = state.table.get(service)?.key;
-    if (failover === undefined || key === undefined) return false;
-    const vips =
-      key.kind === 'address' ? [key.vip] : (vipsByMark(desired?.allocations.marks ?? {}).get(key.mark) ?? []);
-    return vips.length > 0 && vips.every((vip) => failover.isElsewhere(vip));
+    const { failover } = this.#host;
+    return failover !== undefined && this.#isOn(service, desired, (vip) => failover.isElsewhere(vip));
   }
+
+  #isOn(service: string, desired: DesiredState | undefined, isSuch: (vip: IpAddress) => boolean): boolean {
+    const key = this.#host.state.table.get(service)?.key;
+    return key !== undefined && hasOnlyVips(key, desired, isSuch);
+  }
+}
+
+function isServedElsewhere(key: string, desired: DesiredState | undefined): boolean {
+  const service = desired?.services.get(key);
+  return desired !== undefined && service !== undefined && isServedAnywhere(service, desired);
 }
 
 /**
@@ -104,6 +132,7 @@ function isSame(a: MaintenanceProgress, b: MaintenanceProgress): boolean {
     a.sinceMs === b.sinceMs &&
     a.reason === b.reason &&
     a.isQuiesced === b.isQuiesced &&
+    a.isStillLed === b.isStillLed &&
     a.connections.active === b.connections.active &&
     a.connections.inactive === b.connections.inactive
   );

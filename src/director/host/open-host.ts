@@ -1,7 +1,7 @@
 import type { DirectorConfiguration } from '../../api/index.ts';
 import type { Clock, Logger } from '../../base/index.ts';
 import { openFailover } from '../../failover/index.ts';
-import { IpvsClient, ipvsTableFingerprint, readProcConnections } from '../../ipvs/index.ts';
+import { IpvsClient, readProcConnections } from '../../ipvs/index.ts';
 import { openLink } from '../../link/index.ts';
 import { loadLibc } from '../../netlink/index.ts';
 import type { Libc } from '../../netlink/index.ts';
@@ -56,10 +56,7 @@ export function openHost(options: OpenHostOptions): Host {
       failover,
       configuration,
       logger,
-      readTableFingerprint: () => {
-        const text = procTable.read();
-        return text === undefined ? undefined : ipvsTableFingerprint(text);
-      },
+      readTableFingerprint: () => procTable.readFingerprint(),
       readConnections: () => {
         const text = procTable.read();
         return text === undefined ? undefined : readProcConnections(text);
@@ -72,7 +69,8 @@ export function openHost(options: OpenHostOptions): Host {
   }
 }
 
-function backendOf({ netfilter }: DirectorConfiguration): 'auto' | 'legacy' | 'nft' {
+/** Which commands write the packet rules. */
+export function backendOf({ netfilter }: DirectorConfiguration): 'auto' | 'legacy' | 'nft' {
   switch (netfilter) {
     case 'Legacy':
       return 'legacy';

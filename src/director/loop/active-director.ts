@@ -3,6 +3,7 @@ import type { DirectorConfiguration } from '../../api/index.ts';
 import type { Clock, Logger, Timers } from '../../base/index.ts';
 import type { ListenAddress } from '../../endpoint/index.ts';
 import { ReportPoller } from '../../load/index.ts';
+import type { VipBinding } from '../../link/index.ts';
 import type { Libc } from '../../netlink/index.ts';
 import { DirectorAgent } from './agent.ts';
 import type { DirectorReadings } from '../endpoint/director-readings.ts';
@@ -12,7 +13,8 @@ import { openDirectorHealth } from '../health/director-health.ts';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import { LedgerStore } from '../state/ledger.ts';
-import { openHost } from '../host/open-host.ts';
+import { openTableStore } from '../state/table-store.ts';
+import { backendOf, openHost } from '../host/open-host.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
 import { StatusReporter } from '../status/status-reporter.ts';
 import type { StatusReporterOptions } from '../status/status-reporter.ts';
@@ -31,6 +33,13 @@ export interface DirectorOptions {
   readonly netlinkDebug?: ((line: string) => void) | undefined;
   /** @default the C library of this process */
   readonly libc?: Libc | undefined;
+  /**
+   * Says where the objects come from, and how this director is configured. The next process restores the kernel's table after a
+   * reboot only if it was told the same (`restart`). @default the table is not saved
+   */
+  readonly origin?: string | undefined;
+  /** Addresses that were bound with the restored table. @default none */
+  readonly restoredVips?: readonly VipBinding[] | undefined;
   /** Counts passes and changes. @default nothing is counted */
   readonly metrics?: DirectorMetrics | undefined;
   /** Address of the HTTP endpoint. @default there is none */
@@ -95,6 +104,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       host,
       ledgerStore,
       lastGood,
+      tableStore: openTableStore(options, backendOf(configuration)),
       health,
       statusReporter,
       configuration,
@@ -139,6 +149,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       start: async () => {
         judgeAnswers();
         await agent.start();
+        host.announceRestored(options.restoredVips ?? []);
         logger.info('director serves', { pid });
       },
       wake: () => agent.wake(),

@@ -2,7 +2,7 @@ import { formatObjectRef, objectRefOf } from '../../api/index.ts';
 import type { DirectorConfiguration } from '../../api/index.ts';
 import { formatErrorForPeople } from '../../base/index.ts';
 import type { Clock, Logger } from '../../base/index.ts';
-import { isRepair, refuseContestedVips } from '../../plan/index.ts';
+import { isRepair, listRoutedVips, refuseContestedVips } from '../../plan/index.ts';
 import type { ChangePlan, DesiredState, Refusal } from '../../plan/index.ts';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import type { DirectorHealth } from '../health/director-health.ts';
@@ -18,6 +18,7 @@ import { LedgerKeeper } from '../state/ledger-keeper.ts';
 import type { LedgerStore } from '../state/ledger.ts';
 import { logMaintenance } from '../state/maintenance.ts';
 import type { Maintenance } from '../state/maintenance.ts';
+import type { TableStore } from '../state/table-store.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { PassResult } from '../status/status-parts.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
@@ -30,6 +31,8 @@ export interface DirectorAgentOptions {
   readonly host: Host;
   readonly ledgerStore: LedgerStore;
   readonly lastGood: LastGoodStore;
+  /** @default the table is not saved */
+  readonly tableStore?: TableStore | undefined;
   /** Undefined: every real server counts as up. */
   readonly health?: DirectorHealth | undefined;
   readonly statusReporter: StatusReporter;
@@ -82,7 +85,7 @@ export class DirectorAgent {
     this.#planner = new PassPlanner(options);
     this.#ledger = new LedgerKeeper({ store: ledgerStore, onWrite: (error) => this.#noteLedger(error) });
     this.#timer = new PassTimer({ run: () => this.#runPass(), nextInMs: () => this.#nextInMs() });
-    this.#failover = new FailoverWatch(host.failover, logger, () =>
+    this.#failover = new FailoverWatch(host, logger, () =>
       options.metrics?.count('lvs_director_owner_changes_total', {}),
     );
     this.#conflictingWriter = new ConflictingWriterWatch(host, logger);
@@ -108,6 +111,7 @@ export class DirectorAgent {
   async stop(): Promise<void> {
     await this.#timer.stop();
     await this.#ledger.settle();
+    await this.#options.tableStore?.flush();
     this.#options.statusReporter.flush();
   }
 
@@ -237,6 +241,8 @@ export class DirectorAgent {
       isDone: isWithoutFailure && isComplete && !plan.isFollowedUp,
       wakeAtMs: this.#wakeAtMs,
     });
+    // A view that lacks objects must not replace a table that was made from all of them.
+    if (pass.view.isComplete) this.#options.tableStore?.saveSoon(host.state, this.#ledger.current.vips);
     this.#tendFailover(pass);
     this.#publish(pass, result);
     return plan.isFollowedUp && result.applied.length > 0;
@@ -255,13 +261,14 @@ export class DirectorAgent {
   }
 
   /** A director that others can replace gives its addresses up while it is in maintenance or has lost its real servers. */
-  #tendFailover({ view, maintenance, health }: PlannedPass): void {
+  #tendFailover({ view, desired, maintenance, health, isWhole }: PlannedPass): void {
     const { host, clock } = this.#options;
     // One that starts while no API server answers may know old objects only. If it has the addresses, it keeps them.
     const isCurrent = this.#hasServedWhole || view.isComplete || host.failover?.isOwner === true;
     const isAble = isCurrent && maintenance === undefined && health.memory.isolation === undefined;
     // The status has to tell a change, even if nothing else is new.
-    if (this.#failover.tend(isAble, clock.monotonicMs())) this.#planner.forgetIdle();
+    const ability = { isAble, isWhole, routedVips: listRoutedVips(desired) };
+    if (this.#failover.tend(ability, desired, clock.monotonicMs())) this.#planner.forgetIdle();
   }
 
   /** Logs new refusals, and saves the accepted objects for the next process. */

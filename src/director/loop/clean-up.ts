@@ -7,9 +7,9 @@ import type { IpvsOperation } from '../../ipvs/index.ts';
 import { isOwnAddress } from '../../link/index.ts';
 import type { ObservedAddress, VipBinding } from '../../link/index.ts';
 import { hasOwnerFlag } from '../../plan/index.ts';
+import { acquireDirectorLock, compiledCodeFolder, savedTableFile } from '../../restart/index.ts';
 import { LedgerStore } from '../state/ledger.ts';
 import type { Ledger } from '../state/ledger.ts';
-import { acquireDirectorLock } from '../host/lock.ts';
 import { openHost } from '../host/open-host.ts';
 
 export interface CleanUpOptions {
@@ -64,6 +64,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
       report(`${would(isDryRun, 'restore')} ${path.replaceAll('/', '.')} = ${value}`);
     report(`${would(isDryRun, 'remove')} the packet rules, the device of the director, and the ledger`);
     if (isDryRun) return true;
+    forgetTable(options.stateDirectory);
 
     const failures: string[] = [];
     const note = (outcome: unknown): void => {
@@ -86,13 +87,23 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     for (const failure of new Set(failures)) report(`Failed: ${failure}`);
     if (failures.length > 0) return false;
     store.remove();
-    for (const file of ['last-good.json', 'status.json'])
+    for (const file of ['last-good.json', 'status.json', savedTableFile])
       rmSync(join(options.stateDirectory, file), { force: true });
-    rmSync(join(options.stateDirectory, 'failover'), { recursive: true, force: true });
+    for (const folder of ['failover', compiledCodeFolder])
+      rmSync(join(options.stateDirectory, folder), { recursive: true, force: true });
     report('Done. Nothing of the director is left on this host.');
     return true;
   } finally {
     host.close();
+  }
+}
+
+/** Before anything else is removed, so that nothing comes back if the host restarts in the middle. */
+function forgetTable(stateDirectory: string): void {
+  try {
+    rmSync(join(stateDirectory, savedTableFile), { force: true });
+  } catch {
+    // A disk that is read-only keeps no clean-up from the kernel. It is tried again at the end.
   }
 }
 

@@ -1,5 +1,11 @@
 import type { Clock } from '../../base/index.ts';
-import { computeChanges, quiesceDirector } from '../../plan/index.ts';
+import {
+  computeChanges,
+  findLostVips,
+  hasRoutedVips,
+  quiesceDirector,
+  withdrawRoutedVips,
+} from '../../plan/index.ts';
 import type { ChangePlan, DesiredState, PeerFacts } from '../../plan/index.ts';
 import { noHealth } from '../health/director-health.ts';
 import type { DirectorHealth, HealthState } from '../health/director-health.ts';
@@ -33,6 +39,8 @@ export interface PlannedPass {
   /** The goal for the kernel. */
   readonly desired: DesiredState;
   readonly health: HealthState;
+  /** Whether each routed address has a real server that works, as far as this director can tell. */
+  readonly isWhole: boolean;
   /** Undefined: no maintenance. */
   readonly maintenance: Maintenance | undefined;
   readonly progress: MaintenanceProgress | undefined;
@@ -111,10 +119,10 @@ export class PassPlanner {
     if (mustCount) await host.countDraining(this.#drainCounts.take(ledger.drains, true));
     const nowMs = clock.wallMs();
     const maintenance = nextMaintenance(view.cluster, ledger.maintenance, nowMs);
-    const { desired, health } = this.#judge(this.#goals.compute(view, ledger), ledger, maintenance);
+    const { desired, health, isWhole } = this.#judge(this.#goals.compute(view, ledger), ledger, maintenance);
     const progress = this.#maintenance.look(maintenance, { nowMs: startMs, ledger, desired: this.goal });
     host.observeSysctls(desired.sysctls, look.isLook);
-    const pass = { view, desired, health, maintenance, progress, plan: undefined };
+    const pass = { view, desired, health, isWhole, maintenance, progress, plan: undefined };
     if (this.#idle !== undefined && this.#isIdle(pass) && !(mustCount && ledger.drains.length > 0)) {
       this.#idle = { ...this.#idle, view };
       return pass;
@@ -167,10 +175,10 @@ export class PassPlanner {
     );
   }
 
-  /** Another director takes over within this time, if one can. Until then clients still need this one. */
-  #isHandingOver({ sinceMs }: Maintenance): boolean {
+  /** Clients find another director within this time, if there is one. Until then they still need this one. */
+  #isHandingOver({ sinceMs }: Maintenance, goal: DesiredState): boolean {
     const { host, clock } = this.#options;
-    return host.failover?.isOwner === true && clock.wallMs() - sinceMs < handOverMs;
+    return (host.failover?.isOwner === true || hasRoutedVips(goal)) && clock.wallMs() - sinceMs < handOverMs;
   }
 
   /** Applies health checks and maintenance to the goal of the objects. */
@@ -178,11 +186,15 @@ export class PassPlanner {
     goal: DesiredState,
     ledger: Ledger,
     maintenance: Maintenance | undefined,
-  ): { readonly desired: DesiredState; readonly health: HealthState } {
+  ): Pick<PlannedPass, 'desired' | 'health' | 'isWhole'> {
     const { health, clock, host } = this.#options;
-    const isQuiesced = maintenance !== undefined && !this.#isHandingOver(maintenance);
-    const quiesce = isQuiesced ? quiesceDirector : (desired: DesiredState) => desired;
-    if (health === undefined) return { desired: quiesce(goal), health: noHealth };
+    const quiesce = (desired: DesiredState): DesiredState => {
+      if (maintenance === undefined) return desired;
+      // Without another director, open connections would lose their way.
+      const withdrawn = host.failover?.isLastWithRouted === true ? desired : withdrawRoutedVips(desired);
+      return this.#isHandingOver(maintenance, desired) ? withdrawn : quiesceDirector(withdrawn);
+    };
+    if (health === undefined) return { desired: quiesce(goal), health: noHealth, isWhole: true };
     const { table, links } = host.state;
     const isMaintained = maintenance !== undefined || ledger.maintenance !== undefined;
     const judged = health.judge(
@@ -191,6 +203,13 @@ export class PassPlanner {
       this.#uplinks.areAllDown(links, this.#goals.uplinks),
     );
     this.#healthWakeAtMs = judged.wakeInMs === undefined ? undefined : clock.wallMs() + judged.wakeInMs;
-    return { desired: quiesce(judged.desired), health: judged.health };
+    const lost = findLostVips(goal, judged.desired);
+    const isIsolated = judged.health.memory.isolation !== undefined;
+    // The keeper has them in any case: there may be no director that can do better.
+    const served =
+      host.failover?.hasOtherKeeper === true
+        ? withdrawRoutedVips(judged.desired, isIsolated ? undefined : lost)
+        : judged.desired;
+    return { desired: quiesce(served), health: judged.health, isWhole: lost.size === 0 };
   }
 }

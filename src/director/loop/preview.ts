@@ -129,6 +129,7 @@ async function previewPass(
       problems: collectProblems({
         ...pass,
         failures: new Map(),
+        contested: [],
         locate: (object, path) => source.locate(object, path),
       }),
     };

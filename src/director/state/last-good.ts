@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatCidr, isRecord, parseCidr, parseIpAddress } from '../../base/index.ts';
 import type { Logger } from '../../base/index.ts';
@@ -8,16 +7,13 @@ import type { RealServerSliceResource, Resource } from '../../api/index.ts';
 import { groupResources, takeSource, writeNetworksAsText } from '../../manifests/index.ts';
 import type { KnownDocuments, ManifestObject } from '../../manifests/index.ts';
 import type { ClusterFacts, NamespaceLabels, PeerFacts, Resources } from '../../plan/index.ts';
-import { writeFileAtomically } from './ledger.ts';
+import { QuietFile } from './quiet-file.ts';
 
 const lastGoodFile = 'last-good.json';
 /** Raised when a field changes its meaning. */
 const schemaVersion = 1;
-/**
- * Only a restart reads this file, so it is written after a quiet moment, and at the latest after `longestDelayMs`.
- */
-const quietMs = 1000;
-const longestDelayMs = 5000;
+/** So many objects are formatted at once. */
+const objectsOfPart = 100;
 
 /** What an earlier process has served. */
 export interface LastGood {
@@ -43,20 +39,20 @@ export interface LastGoodState {
  */
 export class LastGoodStore {
   readonly #path: string;
-  readonly #logger: Logger;
+  readonly #file: QuietFile<LastGoodState>;
   /** The content of the file. A start asks for it several times before it saves a new one. */
   #body: Body | undefined;
-  #pending: LastGoodState | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #latest: NodeJS.Timeout | undefined;
-  #writing: Promise<void> = Promise.resolve();
   readonly #texts = new WeakMap<Resource, { readonly file: string; readonly text: string }>();
-  #saved: LastGoodState | undefined;
-  #isFailing = false;
 
   constructor(stateDirectory: string, logger: Logger) {
     this.#path = join(stateDirectory, lastGoodFile);
-    this.#logger = logger;
+    this.#file = new QuietFile({
+      path: this.#path,
+      isSame: isSameState,
+      format: (state) => this.#format(state),
+      logger,
+      failure: 'the last good state was not saved',
+    });
   }
 
   /** Returns nothing if the file is missing or damaged. */
@@ -96,63 +92,27 @@ export class LastGoodStore {
   /** Saves the state soon, unless it is the last saved one. */
   saveSoon(state: LastGoodState): void {
     this.#body = undefined;
-    if (isSameState(state, this.#pending ?? this.#saved)) return;
-    this.#pending = state;
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.#save(), quietMs);
-    this.#latest ??= setTimeout(() => void this.#save(), longestDelayMs);
+    this.#file.saveSoon(state);
   }
 
   /** Writes a pending state now. */
-  async flush(): Promise<void> {
-    await this.#writing;
-    const state = this.#takePending();
-    if (state === undefined) return;
-    try {
-      writeFileAtomically(this.#path, this.#format(state));
-    } catch (error) {
-      this.#logger.warn('the last good state was not saved', { error });
-    }
+  flush(): Promise<void> {
+    return this.#file.flush();
   }
 
-  #takePending(): LastGoodState | undefined {
-    clearTimeout(this.#timer);
-    clearTimeout(this.#latest);
-    this.#timer = undefined;
-    this.#latest = undefined;
-    const state = this.#pending;
-    this.#pending = undefined;
-    return state;
-  }
-
-  /** Writes asynchronously, because a disk may need long for a few megabytes, and changes must not wait. */
-  async #save(): Promise<void> {
-    const state = this.#takePending();
-    if (state === undefined) return;
-    this.#saved = state;
-    const before = this.#writing;
-    this.#writing = before.then(async () => {
-      try {
-        await replaceFile(this.#path, this.#format(state));
-        this.#isFailing = false;
-      } catch (error) {
-        this.#saved = undefined;
-        // Logged once: it is tried again at every pass, and the disk may be full.
-        if (!this.#isFailing) this.#logger.warn('the last good state was not saved', { error });
-        this.#isFailing = true;
-      }
-    });
-    await this.#writing;
-  }
-
-  #format({ accepted, view, cluster, fileOf }: LastGoodState): string {
+  *#format({ accepted, view, cluster, fileOf }: LastGoodState): Generator<string> {
     const resources: readonly Resource[] = [
       ...accepted.addressPools,
       ...accepted.virtualServices,
       ...accepted.realServers,
       ...(view.realServerSlices ?? []),
     ];
-    const objects = resources.map((resource) => this.#formatObject(resource, fileOf(resource) ?? ''));
+    yield `{"schemaVersion":${schemaVersion},"objects":[`;
+    for (let first = 0; first < resources.length; first += objectsOfPart) {
+      const part = resources.slice(first, first + objectsOfPart);
+      const texts = part.map((resource) => this.#formatObject(resource, fileOf(resource) ?? ''));
+      yield `${first === 0 ? '' : ',\n'}${texts.join(',\n')}`;
+    }
     const more = {
       ...(view.namespaceLabels === undefined
         ? {}
@@ -160,7 +120,7 @@ export class LastGoodStore {
       ...(cluster === undefined ? {} : { cluster: formatClusterFacts(cluster) }),
     };
     const tail = JSON.stringify(more).slice(1, -1);
-    return `{"schemaVersion":${schemaVersion},"objects":[${objects.join(',\n')}]${tail === '' ? '' : `,\n${tail}`}}\n`;
+    yield `]${tail === '' ? '' : `,\n${tail}`}}\n`;
   }
 
   /** Formats each object once, since an object stays the same until it is edited. */
@@ -193,9 +153,8 @@ function listEntries({ objects }: Body): readonly Entry[] {
   return Array.isArray(objects) ? objects.filter(isRecord) : [];
 }
 
-function isSameState(a: LastGoodState, b: LastGoodState | undefined): boolean {
+function isSameState(a: LastGoodState, b: LastGoodState): boolean {
   return (
-    b !== undefined &&
     a.accepted === b.accepted &&
     a.view.realServerSlices === b.view.realServerSlices &&
     a.view.namespaceLabels === b.view.namespaceLabels &&
@@ -290,17 +249,4 @@ function readNodes(nodes: ClusterFacts['nodes'] = {}): ClusterFacts['nodes'] {
 
 function readPeer({ ip, labels }: PeerFacts): PeerFacts {
   return { ip: parseIpAddress(ip), labels };
-}
-
-/** As `writeFileAtomically`, but asynchronous. */
-async function replaceFile(path: string, content: string): Promise<void> {
-  const temporary = `${path}.new`;
-  const file = await open(temporary, 'w', 0o600);
-  try {
-    await file.writeFile(content);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(temporary, path);
 }

@@ -3,7 +3,6 @@ import {
   closeSync,
   existsSync,
   fsyncSync,
-  mkdirSync,
   openSync,
   readFileSync,
   renameSync,
@@ -11,10 +10,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { isRecord, LvsError } from '../../base/index.ts';
 import type { VipBinding } from '../../link/pure.ts';
 import type { Allocations, DrainRecord } from '../../plan/index.ts';
+import { ensureDirectory } from '../../restart/index.ts';
 import type { Maintenance } from './maintenance.ts';
 
 /**
@@ -321,16 +321,6 @@ async function syncDirectory(path: string): Promise<void> {
   } finally {
     await directory.close();
   }
-}
-
-/**
- * `mkdir -p`. Node's own `recursive: true` never returns below /proc, where mkdir(2) answers ENOENT although the
- * parent exists.
- */
-export function ensureDirectory(path: string): void {
-  if (existsSync(path)) return;
-  ensureDirectory(dirname(path));
-  mkdirSync(path, { mode: 0o700 });
 }
 
 function checksum(text: string): string {

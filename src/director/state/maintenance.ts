@@ -14,6 +14,8 @@ export interface Maintenance {
 export interface MaintenanceProgress extends Maintenance {
   /** Whether every real server had weight 0 when the connections were counted. Before that, new ones may come. */
   readonly isQuiesced: boolean;
+  /** Whether routers lead clients here although the addresses are withdrawn. */
+  readonly isStillLed: boolean;
   /** Connections of this director's services, including draining ones. */
   readonly connections: ProcConnections;
 }
@@ -54,10 +56,15 @@ export function describeMaintenance({ reason }: Maintenance): string {
 }
 
 /** `12 connections are left (9 open, 3 closing).` */
-export function describeConnections({ active, inactive }: ProcConnections): string {
+export function describeConnections({
+  connections: { active, inactive },
+  isStillLed,
+}: Pick<MaintenanceProgress, 'connections' | 'isStillLed'>): string {
   const total = active + inactive;
   if (total === 0) return 'No connection is left.';
-  return `${total} ${total === 1 ? 'connection is' : 'connections are'} left (${active} open, ${inactive} closing).`;
+  const left = `${total} ${total === 1 ? 'connection is' : 'connections are'} left (${active} open, ${inactive} closing).`;
+  if (!isStillLed) return left;
+  return `${left} Routers still lead clients here. Remove static routes to this director, and let its BGP speaker announce lvs0 only.`;
 }
 
 /** Logs the beginning and the end of a maintenance. */

@@ -65,6 +65,7 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
     ...(identity.endpoint === undefined ? {} : { endpoint: identity.endpoint }),
     conditions,
     ...describeProgress(pass),
+    ...describeSharing(pass),
     programmedThrough: programmedThrough(input),
     releasing: releasing.slice(0, maxDirectorExceptions),
     addressesInUse: listAddressesInUse(pass).slice(0, maxDirectorExceptions),
@@ -89,6 +90,11 @@ function describeProgress({ maintenance }: PassResult): Pick<DirectorReport, 'ma
   if (maintenance === undefined) return {};
   const { sinceMs, connections } = maintenance;
   return { maintenance: { since: formatTime(sinceMs), ...connections } };
+}
+
+function describeSharing({ failover }: PassResult): Pick<DirectorReport, 'sharedConnections'> {
+  const count = failover?.knownConnections;
+  return count === undefined ? {} : { sharedConnections: count };
 }
 
 /** Lists the worst services first, because the list is limited. */

@@ -26,6 +26,8 @@ export interface DirectorStatus {
   readonly drains: readonly DrainStatus[];
   readonly failing: readonly FailingStatus[];
   readonly problems: readonly ProblemStatus[];
+  /** Open connections to shared addresses that this director knows. Undefined: it shares none with another director. */
+  readonly sharedConnections?: number | undefined;
   readonly counts: StatusCounts;
   readonly counters: DirectorCounters;
 }

@@ -1,7 +1,6 @@
 import { formatObjectRef } from '../../api/index.ts';
 import { formatErrorForPeople, formatTime } from '../../base/index.ts';
 import type { LvsError } from '../../base/index.ts';
-import type { FailoverState } from '../../failover/index.ts';
 import { describeHealth } from '../../plan/index.ts';
 import type { ContestedVip, DesiredState, HealthSummary } from '../../plan/index.ts';
 import type { ApplyResult, ChangeFailure } from '../host/apply.ts';
@@ -12,6 +11,7 @@ import type {
   ProblemStatus,
 } from '../source/desired-source.ts';
 import type { HealthState } from '../health/director-health.ts';
+import type { SharingState } from '../host/failover-watch.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { Ledger } from '../state/ledger.ts';
 import type { MaintenanceProgress } from '../state/maintenance.ts';
@@ -35,7 +35,7 @@ export interface PassResult {
   readonly conflictingWriter: string | undefined;
   readonly announcementProblem: LvsError | undefined;
   /** Undefined: this director has its addresses alone. */
-  readonly failover?: FailoverState | undefined;
+  readonly failover?: SharingState | undefined;
   /** Undefined: no maintenance. */
   readonly maintenance: MaintenanceProgress | undefined;
   readonly locate: DesiredSource['locate'];
@@ -43,7 +43,7 @@ export interface PassResult {
 
 /** Everything that is not served as configured. */
 export function collectProblems(
-  pass: Pick<PassResult, 'view' | 'desired' | 'failures' | 'health' | 'locate'>,
+  pass: Pick<PassResult, 'view' | 'desired' | 'failures' | 'health' | 'locate' | 'contested' | 'failover'>,
 ): readonly ProblemStatus[] {
   const { view, desired, failures, health, locate } = pass;
   const refusals = desired.refusals.map((refusal) => ({
@@ -67,7 +67,24 @@ export function collectProblems(
     reason: failure.error.code,
     message: formatErrorForPeople(failure.error),
   }));
-  return [...view.problems, ...refusals, ...unasked, ...kernel];
+  const gateways = listContestedGateways(pass).map(({ hardwareAddress, ip }) => ({
+    where: 'failover.gatewayAddresses',
+    object: undefined,
+    severity: 'warning' as const,
+    reason: 'AddressInUse',
+    message:
+      `${ip} is claimed by the host with the hardware address ${hardwareAddress} as well, so some answers of real ` +
+      'servers go to that host. Take the address off one of the two.',
+  }));
+  return [...view.problems, ...refusals, ...unasked, ...kernel, ...gateways];
+}
+
+/** Addresses of the gateway that this director has and another host claims. */
+export function listContestedGateways({
+  contested,
+  failover,
+}: Pick<PassResult, 'contested' | 'failover'>): readonly ContestedVip[] {
+  return contested.filter(({ ip }) => failover?.gatewayAddresses.includes(ip) === true);
 }
 
 /** The draining real servers, at most `listCap`. */

@@ -3,7 +3,6 @@ import type { ConditionVerdict } from '../../api/index.ts';
 import { formatErrorForPeople, formatTime } from '../../base/index.ts';
 import type { Clock } from '../../base/index.ts';
 import { formatVips } from '../../failover/index.ts';
-import type { FailoverState } from '../../failover/index.ts';
 import type { Isolation } from '../../health/index.ts';
 import { hasOwnerFlag, isRepair } from '../../plan/index.ts';
 import type { ChangeFailure } from '../host/apply.ts';
@@ -17,6 +16,7 @@ import {
   describeDrains,
   describeFailing,
   summarizeHealth,
+  listContestedGateways,
 } from './status-parts.ts';
 import type { PassResult } from './status-parts.ts';
 import { listCap, otherFirewall } from './director-status.ts';
@@ -170,7 +170,7 @@ export class StatusReporter {
     if (addressFailure === undefined && pass.announcementProblem !== undefined) {
       this.#set('AddressesBound', 'False', 'NotAnnounced', formatErrorForPeople(pass.announcementProblem));
     } else this.#setPart('AddressesBound', addressFailure, 'The virtual addresses are on their interfaces.');
-    this.#setOwner(pass.failover);
+    this.#setOwner(pass);
     const kernelFailure = partOf('ipvs');
     if (kernelFailure !== undefined) this.#setPart('Programmed', kernelFailure, '');
     else
@@ -208,14 +208,22 @@ export class StatusReporter {
       );
   }
 
-  #setOwner(failover: FailoverState | undefined): void {
+  #setOwner({ failover, contested }: PassResult): void {
     if (failover === undefined) {
       this.#conditions = this.#conditions.filter(({ type }) => type !== 'Owner');
       return;
     }
     const { isOwner, isAlone, hasRival, groups, problem } = failover;
+    const gateways = listContestedGateways({ contested, failover });
     const own = groups.flatMap((group) => (group.isOwner ? group.vips : []));
     if (problem !== undefined) this.#set('Owner', 'False', 'NoElection', formatErrorForPeople(problem));
+    else if (groups.every(({ vips }) => vips.length === 0))
+      this.#set(
+        'Owner',
+        'False',
+        'NotAllowed',
+        'AddressPools let only other directors have their addresses (announce.l2.allowedNodes).',
+      );
     else if (isOwner && hasRival)
       this.#set(
         'Owner',
@@ -223,6 +231,15 @@ export class StatusReporter {
         'TwoOwners',
         `Another director has some of these addresses, too: ${formatVips(own)}. The two do not hear each other. Let IP ` +
           'protocol 112 pass between the directors.',
+      );
+    else if (isOwner && gateways.length > 0)
+      this.#set(
+        'Owner',
+        'True',
+        'GatewayInUse',
+        `This director has ${formatVips(own)}, but another host claims the gateway address, too: ` +
+          `${gateways.map(({ ip, hardwareAddress }) => `${ip} (${hardwareAddress})`).join(', ')}. Some answers of real ` +
+          'servers go there. Take the address off that host.',
       );
     else if (isOwner && isAlone)
       this.#set(
@@ -249,7 +266,7 @@ export class StatusReporter {
       this.#set('Drained', 'False', 'Quiescing', 'Some real servers still have a weight above 0.');
     } else if (isDrained(maintenance)) {
       this.#set('Drained', 'True', 'NoConnections', 'No connection is left.');
-    } else this.#set('Drained', 'False', 'ConnectionsLeft', describeConnections(maintenance.connections));
+    } else this.#set('Drained', 'False', 'ConnectionsLeft', describeConnections(maintenance));
   }
 
   #setHealth(pass: PassResult): void {
@@ -297,6 +314,7 @@ export class StatusReporter {
       drains: describeDrains(pass),
       failing: describeFailing(pass),
       problems: problems.slice(0, listCap),
+      sharedConnections: pass.failover?.knownConnections,
       counts: {
         virtualServices: view.resources.virtualServices.length,
         services: countServices(desired),

@@ -4,6 +4,8 @@ import type { FailureReason, ProbeOutcome } from './outcome.ts';
 export interface VerdictPolicy {
   readonly successThreshold: number;
   readonly failureThreshold: number;
+  /** The same where the host says that the port is closed. @default failureThreshold */
+  readonly refusalThreshold?: number | undefined;
 }
 
 /** Whether one server is up. Immutable: an outcome that changes nothing returns the same object. */
@@ -99,11 +101,11 @@ function comeUp(verdict: Verdict, { successThreshold }: VerdictPolicy, nowMs: nu
 function goDown(
   verdict: Verdict,
   reason: FailureReason,
-  { failureThreshold }: VerdictPolicy,
+  { failureThreshold, refusalThreshold = failureThreshold }: VerdictPolicy,
   nowMs: number,
 ): Verdict {
   const contradictions = verdict.contradictions + 1;
-  return contradictions >= failureThreshold
+  return contradictions >= (reason === 'ConnectionRefused' ? refusalThreshold : failureThreshold)
     ? { isUp: false, isProven: true, contradictions: 0, reason, sinceMs: nowMs }
     : { ...verdict, contradictions, reason };
 }

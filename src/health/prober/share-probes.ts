@@ -128,7 +128,8 @@ function findCounter(counters: readonly HealthCounter[], policy: VerdictPolicy):
   return counters.find(
     (counter) =>
       counter.policy.successThreshold === policy.successThreshold &&
-      counter.policy.failureThreshold === policy.failureThreshold,
+      counter.policy.failureThreshold === policy.failureThreshold &&
+      counter.policy.refusalThreshold === policy.refusalThreshold,
   );
 }
 

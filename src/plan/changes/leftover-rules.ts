@@ -1,5 +1,6 @@
 import type { IpAddress } from '../../base/index.ts';
-import type { IpvsTable, ObservedVirtualService, Protocol } from '../../ipvs/pure.ts';
+import type { IpvsTable, Protocol, RealServerConfig, VirtualServiceKey } from '../../ipvs/pure.ts';
+import { isSamePacketRules } from '../../link/pure.ts';
 import type { PacketRules, PortSpan, VipBinding, VipClaim } from '../../link/pure.ts';
 import { natAnswers } from '../host/nat-answers.ts';
 import { hasOwnerFlag } from '../types.ts';
@@ -17,7 +18,7 @@ import type { Allocations, DesiredState } from '../types.ts';
  * Services of other programs on our addresses stay open as well.
  */
 export function computeRulesGoal(input: RulesGoalInput): PacketRules {
-  const goal = withLeftover(input);
+  const goal = withLeavingNat(withLeftover(input), input);
   if (goal.acceptIn?.some((chain) => chain.endsWith('FORWARD')) !== true) return goal;
   const { services, table, marks } = input;
   // Those that drain are not among the desired ones.
@@ -51,9 +52,7 @@ function withLeftover(input: RulesGoalInput): PacketRules {
   const tracked = foreign.filter(({ hasNat }) => hasNat);
   for (const { key, realServers } of leftover.values()) {
     const mark = key.kind === 'mark' ? key.mark : undefined;
-    const own: readonly PortSpan[] =
-      key.kind === 'mark' ? spansOfMark(key.mark, marks) : [{ ...key, endPort: key.port }];
-    for (const span of own) {
+    for (const span of spansOf(key, marks)) {
       const free = subtract(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []);
       spans.push(...free);
       if (usesNat(realServers)) tracked.push(...free.map((part) => ({ ...part, hasNat: true })));
@@ -77,6 +76,26 @@ function withLeftover(input: RulesGoalInput): PacketRules {
   };
 }
 
+/**
+ * The last NAT real servers of a service keep their source NAT and connection tracking until they are gone, although those that follow
+ * need none. Otherwise answers would not pass here: of open connections, of those that begin before these servers have weight 0, and of
+ * those from a port that a client had used for them.
+ */
+function withLeavingNat(goal: PacketRules, { services, table, inForce, marks }: RulesGoalInput): PacketRules {
+  if (inForce === undefined || isSamePacketRules(goal, inForce)) return goal;
+  const spans = [...services].flatMap(([name, { key, realServers }]) => {
+    const there = table.get(name);
+    const isLeaving = there !== undefined && usesNat(there.realServers) && !usesNat(realServers);
+    return isLeaving ? spansOf(key, marks) : [];
+  });
+  if (spans.length === 0) return goal;
+  return {
+    ...goal,
+    sourceNat: [...goal.sourceNat, ...spans.flatMap((span) => clip(inForce.sourceNat, span))],
+    tracked: [...(goal.tracked ?? []), ...spans],
+  };
+}
+
 type ServedSpan = PortSpan & { readonly hasNat: boolean };
 
 function foreignSpans(table: IpvsTable, guarded: ReadonlySet<IpAddress>): readonly ServedSpan[] {
@@ -91,11 +110,15 @@ function foreignSpans(table: IpvsTable, guarded: ReadonlySet<IpAddress>): readon
   return spans;
 }
 
-function usesNat(realServers: ObservedVirtualService['realServers']): boolean {
+function usesNat(
+  realServers: ReadonlyMap<string, { readonly config: Pick<RealServerConfig, 'forwarding'> }>,
+): boolean {
   return [...realServers.values()].some(({ config }) => config.forwarding === 'NAT');
 }
 
-function spansOfMark(mark: number, marks: Allocations['marks']): readonly PortSpan[] {
+function spansOf(key: VirtualServiceKey, marks: Allocations['marks']): readonly PortSpan[] {
+  if (key.kind === 'address') return [{ ...key, endPort: key.port }];
+  const { mark } = key;
   return Object.values(marks)
     .filter((allocation) => allocation.mark === mark)
     .flatMap(({ vip, claims }) => claims.map((claim) => ({ vip, ...claim })));

@@ -43,11 +43,15 @@ export function checkProblem(spec: HealthCheckSpec): CheckProblem | undefined {
   return compile(spec).problem;
 }
 
+/** How long kube-proxy may take to start again. Its rules stay in the kernel meanwhile, and it closes its port for health. */
+const nodeRefusalMs = 30_000;
+
 /**
  * The check of one real server; undefined: it has none.
  * @param at.port port that the server listens on
  * @param at.askedPort port of the probe. @default that of the spec, else `port`
  * @param at.vip address of the service, for probes that go through it
+ * @param at.isNode a node is asked whether it has ready pods
  */
 export function serverCheck(
   spec: HealthCheckSpec,
@@ -56,14 +60,15 @@ export function serverCheck(
     readonly port: number;
     readonly vip: IpAddress;
     readonly askedPort?: number | undefined;
+    readonly isNode?: boolean;
   },
 ): ServerCheck | undefined {
   const { probeSpec, checks } = compile(spec);
   if (probeSpec === undefined) return undefined;
-  const { rip, vip, askedPort = spec.port ?? at.port } = at;
+  const { rip, vip, askedPort = spec.port ?? at.port, isNode = false } = at;
   const isThrough = spec.through === 'virtualService';
   const target = { ip: isThrough ? vip : rip, port: probeSpec.type === 'icmp' ? 0 : askedPort };
-  const key = `${target.ip} ${target.port}`;
+  const key = `${target.ip} ${target.port} ${isNode}`;
   let check = checks.get(key);
   if (check === undefined) {
     const { intervalSeconds, timeoutSeconds, successThreshold, failureThreshold, initialState } = spec;
@@ -74,7 +79,13 @@ export function serverCheck(
         intervalMs: intervalSeconds * 1000,
         timeoutMs: timeoutSeconds * 1000,
       },
-      policy: { successThreshold, failureThreshold },
+      policy: {
+        successThreshold,
+        failureThreshold,
+        ...(isNode && {
+          refusalThreshold: Math.max(failureThreshold, Math.ceil(nodeRefusalMs / (intervalSeconds * 1000))),
+        }),
+      },
       initialState,
       goesThroughService: isThrough,
     };

@@ -4,6 +4,7 @@ import { computePacketRulesPart, smallestTunnelMtu } from '../host/desired-rules
 import type { PacketRulesPart } from '../host/desired-rules.ts';
 import { enterRealServers } from '../real-servers/enter-real-servers.ts';
 import type { RealServerGroup } from '../real-servers/enter-real-servers.ts';
+import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { RealServerCache } from './real-server-cache.ts';
 import { acceptServices, rememberAcceptedServices } from './accepted-services.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
@@ -145,6 +146,8 @@ function warnOfTunnelMtu(
   const mtu = smallestTunnelMtu(draft.services, uplinks);
   if (mtu === undefined || mtu >= ordinaryMtu) return;
   const hasUdp = draft.resource.spec.ports.some(({ protocol }) => protocol !== 'TCP');
+  // Nodes tell TCP clients themselves (`lvs-operator node-tunnel`).
+  if (isDeliveredToNodes(draft.resource.spec) && !hasUdp) return;
   const family = draft.vips.some((vip) => ipFamily(vip) === 'IPv6') ? 'IPv6' : 'IPv4';
   refusals.warn({
     object: draft.owner,

@@ -1,4 +1,5 @@
 import type { IpvsTable, ObservedRealServer, ObservedVirtualService } from '../../ipvs/pure.ts';
+import { routedVipDevice } from '../../link/pure.ts';
 import { formatEntry } from '../format-entry.ts';
 import { acceptedServicesOf, rememberAcceptedServices } from '../desired/accepted-services.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
@@ -23,6 +24,22 @@ export function quiesceDirector(desired: DesiredState): DesiredState {
     quiescedGoals.set(desired, goal);
   }
   return goal;
+}
+
+/**
+ * Whether its connections go on at any director to which routers lead them: each finds the same real server. With NAT, the
+ * answers would come to this one.
+ */
+export function isServedAnywhere(
+  { key, config, realServers }: DesiredVirtualService,
+  { vips }: DesiredState,
+): boolean {
+  return (
+    key.kind === 'address' &&
+    config.scheduler === 'mh' &&
+    vips.some(({ vip, device }) => vip === key.vip && device === routedVipDevice) &&
+    [...realServers.values()].every((server) => server.config.forwarding !== 'NAT')
+  );
 }
 
 function quiesceService(service: DesiredVirtualService): DesiredVirtualService {

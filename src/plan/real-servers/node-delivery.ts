@@ -30,7 +30,7 @@ export interface Place {
   readonly isDirect?: boolean | undefined;
 }
 
-/** Where a director reaches the node of an endpoint. Only a tunnel can go to an address of the other family. */
+/** Where a director reaches the node of an endpoint. */
 export function findNode(
   { address, nodeName = '' }: Endpoint,
   method: ForwardingMethod,
@@ -41,13 +41,15 @@ export function findNode(
   if (node === undefined) {
     return refuse(
       'NodeUnknown',
-      'is known on no node, and this VirtualService delivers to nodes; use deliverTo: Endpoint.',
+      'is known on no node, and packets go to the nodes of pods; use deliverTo: Endpoint, or in a Service ' +
+        'externalTrafficPolicy: Cluster.',
     );
   }
   const family = ipFamily(address);
-  const host =
-    node.addresses.find((each) => ipFamily(each) === family) ??
-    (method === 'TUN' ? node.addresses[0] : undefined);
+  // Nodes unwrap IPv6 in IPv6 and IPv4 in IPv4 (`lvs-operator node-tunnel`).
+  const hosts = node.addresses.filter((each) => ipFamily(each) === family);
+  // Some have an address in a network for storage or the like, too.
+  const host = hosts.find(isNear) ?? hosts[0];
   if (host === undefined)
     return refuse('NodeAddressMissing', `is on node ${nodeName}, which has no internal ${family} address.`);
   const isOwn = ownAddresses.has(host);

@@ -84,7 +84,7 @@ export class ServerMaker {
     endpoint: Endpoint,
     { isDirect, host = key.rip, ...asked }: AskedServer,
   ): DesiredRealServer {
-    const { owner, resource, healthCheck } = this.#context;
+    const { owner, resource, healthCheck, isToNodes: isNode } = this.#context;
     const { phase, deadline, lastResort } = endpoint;
     const isEnding = phase === 'Draining';
     const weight = effectiveWeight(this.#context, endpoint);
@@ -101,7 +101,8 @@ export class ServerMaker {
       lastResort: isLastResort ? this.#config(weight) : undefined,
       configuredWeight: resource.spec.weight,
       ...(hasGroupWeight(this.#context) ? { hasGroupWeight: true } : {}),
-      check: healthCheck === undefined ? undefined : serverCheck(healthCheck, { rip: host, ...asked }),
+      check:
+        healthCheck === undefined ? undefined : serverCheck(healthCheck, { rip: host, isNode, ...asked }),
       isSorry: false,
       owner,
     };

@@ -1,6 +1,7 @@
 import { apiGroup } from '../../api/index.ts';
 import type { BalancingPolicyResource } from '../../api/index.ts';
 import type { GatewayClassRecord, GatewayRecord } from '../../cluster/index.ts';
+import { requestFields } from '../../gateway/pure.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 
 /**
@@ -20,14 +21,14 @@ export function requestPolicyOf(
   const [nearest] = found;
   if (nearest === undefined) return undefined;
   const source = found.find(({ spec }) => spec.requests !== undefined) ?? nearest;
-  const scheduler = found.find(({ spec }) => spec.scheduler !== undefined)?.spec.scheduler;
   const { namespace, name, uid = `${namespace}-${name}` } = source.metadata;
+  const fields = requestFields.flatMap((field) => {
+    const value = found.find(({ spec }) => spec[field] !== undefined)?.spec[field];
+    return value === undefined ? [] : [[field, value] as const];
+  });
   return {
-    id: `${namespace}/${name}`,
+    id: found.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`).join(' and '),
     cookieKey: uid.replaceAll('.', '_'),
-    spec: {
-      ...(scheduler === undefined ? {} : { scheduler }),
-      ...(source.spec.requests === undefined ? {} : { requests: source.spec.requests }),
-    },
+    spec: Object.fromEntries(fields),
   };
 }

@@ -3,31 +3,42 @@ import { isSameList } from '../../base/index.ts';
 import type { Logger } from '../../base/index.ts';
 import {
   addressPoolType,
+  backendTlsPolicyType,
   balancingPolicyType,
+  configMapType,
   endpointSliceIndexes,
   endpointSliceType,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   livePods,
   namespaceType,
+  nodeType,
+  parseBackendTlsPolicy,
   parseEndpointSlice,
   parseGateway,
   parseGatewayClass,
+  parseGrpcRoute,
   parseHttpRoute,
   parseNamespace,
+  parseNode,
   parseReferenceGrant,
   parserOf,
   parseServicePorts,
   parseSwitchService,
+  parseTlsRoute,
+  podIndexes,
   podParser,
   podType,
   referenceGrantType,
   serviceType,
   switchServices,
+  tlsRouteType,
   watchKind,
 } from '../../cluster/index.ts';
 import type {
+  BackendTlsPolicyRecord,
   ClusterConnection,
   EndpointSliceIndex,
   EndpointSliceRecord,
@@ -35,30 +46,44 @@ import type {
   GatewayRecord,
   HttpRoute,
   NamespaceRecord,
+  NodeRecord,
   PodRecord,
   ReferenceGrantRecord,
   ServicePortsRecord,
   SwitchServiceRecord,
+  TlsRoute,
   WatchedKind,
 } from '../../cluster/index.ts';
 import type { ResourceType } from '../../kube/index.ts';
 
+type RouteIndex = 'gateway' | 'service';
+
 /** What a switch needs to know of a cluster. It writes nothing there. */
 export interface SwitchKinds {
   readonly gatewayClasses: WatchedKind<GatewayClassRecord>;
-  readonly gateways: WatchedKind<GatewayRecord>;
-  readonly httpRoutes: WatchedKind<HttpRoute, 'gateway' | 'service'>;
+  readonly gateways: WatchedKind<GatewayRecord, 'namespace'>;
+  readonly httpRoutes: WatchedKind<HttpRoute, RouteIndex>;
+  readonly grpcRoutes: WatchedKind<HttpRoute, RouteIndex>;
+  readonly backendTlsPolicies: WatchedKind<BackendTlsPolicyRecord, 'service'>;
+  readonly tlsRoutes: WatchedKind<TlsRoute, RouteIndex>;
   readonly referenceGrants: WatchedKind<ReferenceGrantRecord, 'namespace'>;
   readonly services: WatchedKind<ServicePortsRecord>;
   readonly endpointSlices: WatchedKind<EndpointSliceRecord, EndpointSliceIndex>;
   /** Whether an endpoint is the pod that its slice says. */
-  readonly pods: WatchedKind<PodRecord>;
+  readonly pods: WatchedKind<PodRecord, 'address'>;
+  /** Whether a person takes one out of service. */
+  readonly nodes: WatchedKind<NodeRecord>;
   readonly namespaces: WatchedKind<NamespaceRecord>;
   readonly addressPools: WatchedKind<AddressPoolResource>;
   readonly balancingPolicies: WatchedKind<BalancingPolicyResource>;
   /** By which the controller tells where the clients of each Gateway arrive. */
   readonly switchServices: WatchedKind<SwitchServiceRecord>;
 }
+
+const indexes = {
+  gateway: ({ parentRefs }: HttpRoute | TlsRoute) => keysOf(parentRefs),
+  service: ({ backendRefs }: HttpRoute | TlsRoute) => keysOf(backendRefs),
+};
 
 /** @param namespace of the switches */
 export function watchSwitchKinds(
@@ -71,15 +96,19 @@ export function watchSwitchKinds(
   const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
   return {
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
-    gateways: watchKind({ ...optional(gatewayType), parse: parseGateway }),
-    httpRoutes: watchKind({
-      ...optional(httpRouteType),
-      parse: parseHttpRoute,
-      indexes: {
-        gateway: ({ parentRefs }: HttpRoute) => keysOf(parentRefs),
-        service: ({ backendRefs }: HttpRoute) => keysOf(backendRefs),
-      },
+    gateways: watchKind({
+      ...optional(gatewayType),
+      parse: parseGateway,
+      indexes: { namespace: ({ namespace }: GatewayRecord) => [namespace] },
     }),
+    httpRoutes: watchKind({ ...optional(httpRouteType), parse: parseHttpRoute, indexes }),
+    grpcRoutes: watchKind({ ...optional(grpcRouteType), parse: parseGrpcRoute, indexes }),
+    backendTlsPolicies: watchKind({
+      ...optional(backendTlsPolicyType),
+      parse: parseBackendTlsPolicy,
+      indexes: { service: servicesOfPolicy },
+    }),
+    tlsRoutes: watchKind({ ...optional(tlsRouteType), parse: parseTlsRoute, indexes }),
     referenceGrants: watchKind({
       ...optional(referenceGrantType),
       parse: parseReferenceGrant,
@@ -91,7 +120,13 @@ export function watchSwitchKinds(
       parse: parseEndpointSlice,
       indexes: endpointSliceIndexes,
     }),
-    pods: watchKind({ ...basics(podType), ...livePods, parse: podParser() }),
+    pods: watchKind({
+      ...basics(podType),
+      ...livePods,
+      parse: podParser(),
+      indexes: { address: podIndexes.address },
+    }),
+    nodes: watchKind({ ...basics(nodeType), parse: parseNode }),
     namespaces: watchKind({ ...basics(namespaceType), parse: parseNamespace }),
     addressPools: watchKind({ ...basics(addressPoolType), parse: parserOf('AddressPool') }),
     balancingPolicies: watchKind({ ...basics(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
@@ -112,8 +147,8 @@ export function listKinds(kinds: SwitchKinds): readonly WatchedKind<unknown>[] {
  * @returns a function that ends it
  */
 export function followSwitchKinds(kinds: SwitchKinds, onChange: () => void): () => void {
-  const isUsed = (service: string): boolean => kinds.httpRoutes.store.byIndex('service', service).length > 0;
-  const { services, endpointSlices, pods, ...others } = kinds;
+  const isUsed = (service: string) => isBackend(service, kinds);
+  const { services, endpointSlices, pods, nodes, ...others } = kinds;
   const unsubscribe = [
     services.store.subscribe((change) => {
       if (change.kind === 'listed' || isUsed(change.key)) onChange();
@@ -128,6 +163,14 @@ export function followSwitchKinds(kinds: SwitchKinds, onChange: () => void): () 
       const slices = isSame ? [] : endpointSlices.store.byIndex('pod', change.key);
       if (slices.some(({ namespace, serviceName }) => isUsed(`${namespace}/${serviceName}`))) onChange();
     }),
+    nodes.store.subscribe((change) => {
+      // Each node writes its status every few minutes.
+      const isSame =
+        change.kind === 'changed' &&
+        change.before.isDraining === change.after.isDraining &&
+        change.before.isUnschedulable === change.after.isUnschedulable;
+      if (!isSame) onChange();
+    }),
     ...Object.values(others).map(({ store }) => store.subscribe(onChange)),
   ];
   return () => {
@@ -137,4 +180,29 @@ export function followSwitchKinds(kinds: SwitchKinds, onChange: () => void): () 
 
 function keysOf(refs: readonly { readonly namespace: string; readonly name: string }[]): readonly string[] {
   return [...new Set(refs.map(({ namespace, name }) => `${namespace}/${name}`))];
+}
+
+/** The Services that a BackendTLSPolicy names. */
+function servicesOfPolicy({ namespace, targets }: BackendTlsPolicyRecord): readonly string[] {
+  return [...new Set(targets.map(({ name }) => `${namespace}/${name}`))];
+}
+
+function isBackend(service: string, { httpRoutes, grpcRoutes, tlsRoutes }: SwitchKinds): boolean {
+  return [httpRoutes, grpcRoutes, tlsRoutes].some(
+    ({ store }) => store.byIndex('service', service).length > 0,
+  );
+}
+
+/** The ConfigMaps by which the pods of routes prove who they are, as `namespace/name`. */
+export function findAuthorities(kinds: SwitchKinds): ReadonlySet<string> {
+  const policies = [...kinds.backendTlsPolicies.store.values()].filter((policy) =>
+    servicesOfPolicy(policy).some((service) => isBackend(service, kinds)),
+  );
+  return new Set(
+    policies.flatMap(({ namespace, authorityRefs }) =>
+      authorityRefs.flatMap(({ group, kind, name }) =>
+        group === configMapType.group && kind === configMapType.kind ? [`${namespace}/${name}`] : [],
+      ),
+    ),
+  );
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { BalancingPolicyResource, SchedulerName } from '../../api/index.ts';
+import { keepsClients, requestSchedulers } from '../../gateway/pure.ts';
 
 /** What a BalancingPolicy says about the servers of a Gateway. */
 export interface RequestPolicy {
@@ -20,14 +21,18 @@ export interface Balancing {
 }
 
 const toClients = ['balance source', 'hash-type consistent'];
+/** The same behind proxies that are trusted. */
+const toClientsOfProxies = ['balance hash var(txn.client)', 'hash-type consistent'];
 
-/** The schedulers of IPVS that HAProxy has, too. Their servers have one weight here, because shares are those of routes. */
-const schedulers: Readonly<Partial<Record<SchedulerName, readonly string[]>>> = {
+const schedulers: Readonly<Record<(typeof requestSchedulers)[number], readonly string[]>> = {
   // In turn, as without a line.
   rr: [],
   wrr: [],
   lc: ['balance leastconn'],
   wlc: ['balance leastconn'],
+  // It divides the requests of a server, with the new one, by its weight, and takes idle servers first.
+  sed: ['balance leastconn'],
+  nq: ['balance leastconn'],
   twos: ['balance random(2)'],
   sh: toClients,
   mh: toClients,
@@ -35,9 +40,14 @@ const schedulers: Readonly<Partial<Record<SchedulerName, readonly string[]>>> = 
 
 /** Why a switch cannot choose servers as this scheduler does, as the end of a sentence; undefined: it can. */
 export function refuseScheduler(scheduler: SchedulerName): string | undefined {
-  return schedulers[scheduler] === undefined
-    ? `is ${scheduler}, which only IPVS has; a switch has ${Object.keys(schedulers).join(', ')}`
+  return linesOf(scheduler) === undefined
+    ? `is ${scheduler}, which only IPVS has; a switch has ${requestSchedulers.join(', ')}`
     : undefined;
+}
+
+function linesOf(scheduler: SchedulerName): readonly string[] | undefined {
+  const known = requestSchedulers.find((name) => name === scheduler);
+  return known && schedulers[known];
 }
 
 /** @param backend what makes its cookie differ from those of others */
@@ -47,13 +57,20 @@ export function formatBalancing(
 ): Balancing {
   const { scheduler = 'wrr', requests } = spec;
   const sample = sampleOf(requests?.hashOn);
+  const byScheduler = linesOf(scheduler) ?? [];
+  const hasProxies = (requests?.trustedProxies ?? []).length > 0;
   const choice =
-    sample === undefined ? (schedulers[scheduler] ?? []) : [`balance hash ${sample}`, 'hash-type consistent'];
+    sample !== undefined
+      ? [`balance hash ${sample}`, 'hash-type consistent']
+      : hasProxies && byScheduler === toClients
+        ? toClientsOfProxies
+        : byScheduler;
   const persistence = requests?.persistence?.cookie;
   const cookie = persistence && `${persistence.name}-${hashText(backend).toString(16)}`;
   return {
     lines: [
       ...choice,
+      ...formatSlowStart(spec),
       ...(cookie === undefined
         ? []
         : [
@@ -64,6 +81,20 @@ export function formatBalancing(
     cookie,
     isHashed: choice.includes('hash-type consistent'),
   };
+}
+
+/** Without what a request says: connections have neither cookies nor headers. */
+export function formatConnectionBalancing(policy: RequestPolicy | undefined): readonly string[] {
+  const { spec = {} } = policy ?? {};
+  return [...(linesOf(spec.scheduler ?? 'wrr') ?? []), ...formatSlowStart(spec)];
+}
+
+/** For servers that begin to get requests while HAProxy runs. */
+function formatSlowStart(spec: RequestPolicy['spec']): readonly string[] {
+  const { slowStart } = spec;
+  return slowStart === undefined || keepsClients(spec)
+    ? []
+    : [`default-server slowstart ${slowStart.durationSeconds}s`];
 }
 
 /** A filter may have changed the path since `txn.path` was set. */

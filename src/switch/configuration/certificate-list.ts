@@ -1,3 +1,5 @@
+import { sharedHostnames } from '../../gateway/pure.ts';
+
 /** A certificate that HAProxy presents, and to whom. */
 export interface ServedCertificate {
   /** Its file, `NAMESPACE/SECRET`. */
@@ -6,15 +8,40 @@ export interface ServedCertificate {
   readonly hostNames: readonly string[];
 }
 
+/**
+ * Decides which names of a listener each of its certificates is for.
+ * @param certificates with the names that are in them
+ * @param hostname of the listener; `*` for all
+ */
+export function shareCertificates(
+  certificates: readonly ServedCertificate[],
+  hostname: string,
+): readonly ServedCertificate[] {
+  return certificates.map(({ file, hostNames }, index) => {
+    const shared = hostNames.flatMap((name) => sharedHostnames(name, hostname) ?? []);
+    // The first one is also for names of the listener that are in no certificate: clients then say what is wrong.
+    const own = index === 0 && hostname !== '*' ? [hostname] : [];
+    return { file, hostNames: [...new Set([...own, ...shared])] };
+  });
+}
+
 /** The file that lists the certificates of a listener. */
 export function certificateListFile(listener: number): string {
   return `certificates-${listener}.list`;
 }
 
+/** HAProxy refuses a line with more than 2048 words or 64 KiB, and with it all routes. A name has up to 253 characters. */
+const mostNames = 200;
+
 /** @param certificates the first one is for clients who name no host, if there is a listener for all hosts */
 function formatCertificateList(certificates: readonly ServedCertificate[]): string {
   return certificates
-    .map(({ file, hostNames }) => `${file} ${hostNames.length === 0 ? '!*' : hostNames.join(' ')}\n`)
+    .flatMap(({ file, hostNames }) =>
+      Array.from({ length: Math.max(1, Math.ceil(hostNames.length / mostNames)) }, (_, part) => {
+        const names = hostNames.slice(part * mostNames, (part + 1) * mostNames);
+        return `${file} ${names.length === 0 ? '!*' : names.join(' ')}\n`;
+      }),
+    )
     .join('');
 }
 

@@ -1,5 +1,5 @@
 import type { HttpPathChange, HttpRouteFilter } from '../../api/index.ts';
-import { normalizePath } from '../routes/route-match.ts';
+import { normalizePath } from '../../gateway/pure.ts';
 import { quoted } from './quote.ts';
 
 /** Where the filters of a rule apply. */

@@ -5,9 +5,12 @@
 export function requestRules({
   port,
   scheme,
+  trustsProxies,
 }: {
   readonly port: number;
   readonly scheme: 'http' | 'https';
+  /** Whether the frontend has an ACL `trusted`. */
+  readonly trustsProxies: boolean;
 }): readonly string[] {
   return [
     // Whom a request is for must be clear.
@@ -29,12 +32,29 @@ export function requestRules({
     'http-request del-header http2-settings',
     'http-request set-header connection upgrade if { var(txn.websocket) -m bool }',
     'http-request set-header upgrade websocket if { var(txn.websocket) -m bool }',
-    // Who the client is says the switch alone. Some servers read "_" as "-".
-    `http-request del-header '^(x[-_](forwarded([-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)$' -m reg`,
-    'http-request set-header x-forwarded-for %[src]',
-    `http-request set-header x-forwarded-proto ${scheme}`,
-    `http-request set-header x-forwarded-port ${port}`,
-    // A body that comes byte by byte would hold a server for hours. Streams of gRPC are such bodies by nature.
-    'http-request wait-for-body time 10s if !{ req.hdr(content-type) -m beg application/grpc }',
+    ...(trustsProxies ? keepClient : forgetClient),
+    `http-request set-header x-forwarded-proto ${scheme}${trustsProxies ? unlessTold : ''}`,
+    `http-request set-header x-forwarded-port ${port}${trustsProxies ? unlessTold : ''}`,
   ];
 }
+
+/** Headers by which servers learn who the client is. Some servers read "_" as "-". */
+const aboutClient = '(x[-_](forwarded([-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)$';
+
+/** The switch alone says who the client is. */
+const forgetClient = [
+  `http-request del-header '^${aboutClient}' -m reg`,
+  'http-request set-header x-forwarded-for %[src]',
+];
+
+/** Proxies that are trusted say it, too. `txn.client` is whom the last of them has seen. */
+const keepClient = [
+  `http-request del-header '^${aboutClient}' -m reg if !trusted`,
+  `http-request del-header '^(?!x-forwarded-(for|proto|port)$)${aboutClient}' -m reg if trusted`,
+  'http-request set-var(txn.client) src',
+  'http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-1) if trusted { req.hdr_ip(x-forwarded-for,-1) -m found }',
+  'http-request add-header x-forwarded-for %[src]',
+  'http-request set-var(txn.told) bool(true) if trusted { req.fhdr(x-forwarded-proto) -m str http https }',
+];
+
+const unlessTold = ' if !{ var(txn.told) -m bool }';

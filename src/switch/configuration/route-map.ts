@@ -6,7 +6,11 @@ import { formatCondition } from './conditions.ts';
 export type Shares = readonly { readonly backend: number; readonly weight: number }[];
 
 /** A list of conditions as it stands in the configuration; many decisions can share it. */
-export type ConditionList = readonly string[];
+export interface ConditionList {
+  readonly conditions: readonly string[];
+  /** Those with a path that has it. Requests of others do not pass it. */
+  readonly listeners: ReadonlySet<number>;
+}
 
 export interface RouteMap {
   /** Key and value of each entry. They can change while HAProxy runs, and the lists cannot. */
@@ -33,16 +37,23 @@ export function writeRouteMap<Outcome>(
   sharesOf: (outcome: Outcome) => Shares,
 ): RouteMap {
   const hosts = listeners.flatMap((tables, index) =>
-    tables.map((table) => ({ ...table, home: `${index + 1}/${table.host}` })),
+    tables.map((table) => ({ ...table, number: index + 1, home: `${index + 1}/${table.host}` })),
   );
-  const decisions = hosts.flatMap(({ home, exact, prefixes }) => [
-    ...[...exact].map(([path, decision]) => [`e/${home}${path}`, decision] as const),
-    ...[...prefixes].map(([path, decision]) => [`p/${home}${path}/`, decision] as const),
+  const decisions = hosts.flatMap(({ number, home, exact, prefixes }) => [
+    ...[...exact].map(([path, decision]) => [`e/${home}${path}`, decision, number] as const),
+    ...[...prefixes].map(([path, decision]) => [`p/${home}${path}/`, decision, number] as const),
   ]);
-  const lists = new Map<string, ConditionList>();
-  for (const [, decision] of decisions) {
-    const list = listOf(decision);
-    if (list.length > 0) lists.set(JSON.stringify(list), list);
+  const lists = new Map<
+    string,
+    { readonly conditions: readonly string[]; readonly listeners: Set<number> }
+  >();
+  for (const [, decision, listener] of decisions) {
+    const conditions = listOf(decision);
+    if (conditions.length === 0) continue;
+    const key = JSON.stringify(conditions);
+    const list = lists.get(key) ?? { conditions, listeners: new Set() };
+    lists.set(key, list);
+    list.listeners.add(listener);
   }
   const numbers = new Map([...lists.keys()].toSorted().map((key, index) => [key, index + 1]));
   const patterns = new Map<string, readonly number[]>();
@@ -78,10 +89,10 @@ export function writeRouteMap<Outcome>(
           .map((backend, number) => [`w/${pattern}/${number}`, String(backend)] as const),
       ),
     ],
-    conditionLists: [...numbers.keys()].map((key) => lists.get(key) ?? []),
+    conditionLists: [...numbers.keys()].flatMap((key) => lists.get(key) ?? []),
   };
 }
 
-function listOf({ conditional }: Decision<unknown>): ConditionList {
+function listOf({ conditional }: Decision<unknown>): readonly string[] {
   return conditional.map(({ condition }) => formatCondition(condition));
 }

@@ -34,17 +34,39 @@ export function routingRules(input: RoutingInput): readonly string[] {
     'http-request set-var(txn.path) path',
     `http-request set-var(txn.to) ${lookUp(`str(e/${listener}/),concat(,txn.host),concat(,txn.path)`)}`,
     `http-request set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host),concat(,txn.path,/)`, 'map_beg')} ${isUnknown('to')}`,
-    ...conditionLists.flatMap((list, index) =>
-      list.map(
+    ...conditionLists.flatMap(({ conditions, listeners }, index) =>
+      (listeners.has(listener) ? conditions : []).map(
         (condition, nth) =>
           `http-request set-var(txn.to) var(txn.to),field(${nth + 3},|) if { var(txn.to) -m beg c${index + 1}| } ${condition}`,
       ),
     ),
     'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
-    ...chooseShare,
+    ...chooseShare('http-request'),
     'use_backend %[var(txn.to)] if { var(txn.to) -m beg b }',
   ];
 }
+
+interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabels'> {
+  /** Whether the clients speak TLS with this listener, and not with the server. */
+  readonly endsTls: boolean;
+}
+
+/** Finds the backend of a connection by the name that its client asks for in TLS. An unknown one ends it. */
+export function connectionRules(input: ConnectionInput): readonly string[] {
+  const { listener, endsTls } = input;
+  const when = 'tcp-request content';
+  return [
+    ...(endsTls ? [] : ['tcp-request inspect-delay 5s', `${when} reject if !{ req.ssl_hello_type 1 }`]),
+    `${when} set-var(txn.asked) ${endsTls ? 'ssl_fc_sni' : 'req.ssl_sni'},lower,rtrim(.)`,
+    ...findHost(input, when, 'txn'),
+    `${when} set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host,/)`)}`,
+    ...chooseShare(when),
+    `${when} reject if !{ var(txn.to) -m beg b }`,
+    'use_backend %[var(txn.to)]',
+  ];
+}
+
+type Moment = 'http-request' | 'tcp-request session' | 'tcp-request content';
 
 /**
  * The name that a client has asked for in TLS belongs to a listener. Requests for hosts of another one would see a certificate
@@ -60,8 +82,8 @@ function refuseMisdirected(input: RoutingInput): readonly string[] {
 
 /** From the variable `asked` to `host`, the name in the map that is nearest to it. */
 function findHost(
-  { listener, wildcardLabels }: RoutingInput,
-  when: 'http-request' | 'tcp-request session',
+  { listener, wildcardLabels }: Pick<RoutingInput, 'listener' | 'wildcardLabels'>,
+  when: Moment,
   scope: 'txn' | 'sess',
 ): readonly string[] {
   const depths = [...new Set([...usualLabels, ...wildcardLabels])].toSorted((a, b) => b - a);
@@ -83,13 +105,15 @@ function findHost(
 }
 
 /** A change of the map may fall between two lookups. Then the first backend serves the request. */
-const chooseShare: readonly string[] = [
-  'http-request set-var(txn.parts) var(txn.to),field(1,:),bytes(1) if { var(txn.to) -m beg s }',
-  `http-request set-var(txn.number) rand(${shareParts}) if { var(txn.parts) -m found }`,
-  `http-request set-var(txn.share) str(w/),concat(,txn.parts,/),concat(,txn.number),map_str(${mapFile},1) if { var(txn.parts) -m found }`,
-  ...Array.from(
-    { length: mostShares },
-    (_, index) =>
-      `http-request set-var(txn.to) var(txn.to),field(${index + 2},:) if { var(txn.share) -m str ${index + 1} }`,
-  ),
-];
+function chooseShare(when: Moment): readonly string[] {
+  return [
+    `${when} set-var(txn.parts) var(txn.to),field(1,:),bytes(1) if { var(txn.to) -m beg s }`,
+    `${when} set-var(txn.number) rand(${shareParts}) if { var(txn.parts) -m found }`,
+    `${when} set-var(txn.share) str(w/),concat(,txn.parts,/),concat(,txn.number),map_str(${mapFile},1) if { var(txn.parts) -m found }`,
+    ...Array.from(
+      { length: mostShares },
+      (_, index) =>
+        `${when} set-var(txn.to) var(txn.to),field(${index + 2},:) if { var(txn.share) -m str ${index + 1} }`,
+    ),
+  ];
+}

@@ -1,5 +1,10 @@
 import type { HttpRouteRule } from '../../api/index.ts';
 
+/** How long a stream of gRPC may be silent. */
+export const streamTimeout = '1h';
+/** The line of a backend that has streams. */
+export const forStreams = `timeout server ${streamTimeout}`;
+
 const unitMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
 /** For "0s", no limit. HAProxy takes no more than 24 days. */
 const foreverMs = 24 * 86_400_000;

@@ -21,10 +21,17 @@ export function describeRoutes(
             ({ condition, outcome }) =>
               `${place} with ${describeCondition(condition)}: ${describeShares(outcome)}`,
           ),
-          ...(otherwise === undefined ? [] : [`${place}: ${describeShares(otherwise)}`]),
+          ...(otherwise === undefined || isInside(otherwise)
+            ? []
+            : [`${place}: ${describeShares(otherwise)}`]),
         ];
       }),
   );
+}
+
+/** Another listener describes its routes. */
+function isInside(shares: readonly WeighedBackend[]): boolean {
+  return shares.every(({ backend }) => backend.name === '');
 }
 
 function describeCondition({ method, headers, queryParams, cookie }: Condition): string {

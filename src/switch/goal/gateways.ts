@@ -9,9 +9,11 @@ import type {
 } from '../../api/index.ts';
 import { compareText } from '../../base/index.ts';
 import type { Refusal } from '../../plan/index.ts';
+import { shareCertificates } from '../configuration/certificate-list.ts';
 import type { ServedCertificate } from '../configuration/certificate-list.ts';
-import { sharedHostnames } from '../../gateway/pure.ts';
+import { remarksOnCertificate } from '../../gateway/pure.ts';
 import { PolicyFinder } from './policies.ts';
+import type { Way } from './way.ts';
 import { isSwitchable, keyOf } from './switch-ports.ts';
 import type { Finding, HostListener, SwitchPort, SwitchPorts } from './switch-ports.ts';
 
@@ -22,6 +24,8 @@ export interface GatewayInput {
   readonly virtualServices: readonly VirtualServiceResource[];
   /** Those that HAProxy cannot use, as `NAMESPACE/SECRET`. @default none */
   readonly refusedCertificates?: ReadonlySet<string> | undefined;
+  /** Since 1970. @default it does not matter whether certificates have expired */
+  readonly nowMs?: number | undefined;
 }
 
 /** A listener of a Gateway and what serves it here: one for each VirtualService with an address of the Gateway. */
@@ -46,14 +50,16 @@ export function openGateways(
     const at = ['spec', 'listeners', index];
     const report = ({ path = [], ...finding }: Finding): void =>
       refuse({ object: objectRefOf(gateway), severity: 'error', ...finding, path: [...at, ...path] });
+    const way = wayOf(listener);
     const certificates = findCertificates(gateway, listener, {
       secrets,
       refused: input.refusedCertificates,
+      nowMs: input.nowMs,
       report,
     });
     const own = {
       hostname: listener.hostname ?? '*',
-      protocol: listener.protocol,
+      way,
       owner: `Gateway ${keyOf(gateway)}`,
       certificates,
       policy: policies.policyOf(gateway),
@@ -72,7 +78,7 @@ export function openGateways(
       return [];
     });
     // Without a certificate it has its hosts and no routes, so that no other listener answers for it.
-    const isBroken = listener.protocol === 'HTTPS' && certificates.length === 0;
+    const isBroken = (way === 'HTTPS' || way === 'Terminate') && certificates.length === 0;
     return { listener, hostListeners: isBroken ? [] : hostListeners };
   };
   return new Map(
@@ -85,11 +91,16 @@ export function openGateways(
   );
 }
 
-/** Whoever is first has the host name of a port, and decides whether the port ends TLS. */
+function wayOf({ protocol, tls }: GatewayListener): Way {
+  return protocol === 'TLS' ? (tls?.mode ?? 'Terminate') : protocol;
+}
+
+/** The first Gateway has the host name of a port, and decides whether its clients speak TLS. */
 export function addListener({ port, listeners }: SwitchPort, listener: HostListener): HostListener | Finding {
   const [first] = listeners.values();
-  if (first !== undefined && first.protocol !== listener.protocol) {
-    const message = `Port ${port.port} is ${first.protocol} for ${first.owner}; use another port.`;
+  if (first !== undefined && (first.way === 'HTTP') !== (listener.way === 'HTTP')) {
+    const protocol = first.way === 'HTTP' ? 'HTTP' : 'TLS';
+    const message = `Port ${port.port} is ${protocol} for ${first.owner}; use another port.`;
     return { path: ['protocol'], reason: 'ProtocolConflict', message };
   }
   const known = listeners.get(listener.hostname);
@@ -123,14 +134,16 @@ function findPorts(
 /** A certificate that is missing or broken leaves the others of its listener. */
 function findCertificates(
   { metadata }: GatewayResource,
-  { hostname = '*', tls }: GatewayListener,
+  { hostname, tls }: GatewayListener,
   {
     secrets,
     refused,
+    nowMs,
     report,
   }: {
     readonly secrets: ReadonlyMap<string, SecretResource>;
     readonly refused: GatewayInput['refusedCertificates'];
+    readonly nowMs: GatewayInput['nowMs'];
     readonly report: (finding: Finding) => void;
   },
 ): readonly ServedCertificate[] {
@@ -161,12 +174,9 @@ function findCertificates(
         'InvalidCertificateRef',
         `HAProxy cannot use the certificate of Secret ${ref.name}, so its hosts are not served.`,
       );
-    const hostNames = secret.spec.hostNames.flatMap((name) => sharedHostnames(name, hostname) ?? []);
-    return [{ file, hostNames }];
+    for (const message of remarksOnCertificate(file, secret.spec, { hostname, nowMs }))
+      report({ path, reason: 'CertificateUnfit', severity: 'warning', message });
+    return [{ file, hostNames: secret.spec.hostNames }];
   });
-  // The first one is also for names of the listener that are in no certificate: clients then say what is wrong.
-  return found.map(({ file, hostNames }, index) => ({
-    file,
-    hostNames: [...new Set([...(index === 0 && hostname !== '*' ? [hostname] : []), ...hostNames])],
-  }));
+  return shareCertificates(found, hostname ?? '*');
 }

@@ -1,15 +1,21 @@
-import { objectRefOf } from '../../api/index.ts';
-import type { HttpRouteParent, HttpRouteResource, VirtualServiceResource } from '../../api/index.ts';
+import { formatObjectRef, objectRefOf } from '../../api/index.ts';
+import type {
+  HttpRouteParent,
+  RequestRoute,
+  TlsRouteResource,
+  VirtualServiceResource,
+} from '../../api/index.ts';
 import { compareText } from '../../base/index.ts';
 import type { Refusal } from '../../plan/index.ts';
-import { commonHostnames } from '../../gateway/pure.ts';
+import { commonHostnames, findRivals } from '../../gateway/pure.ts';
 import { addListener, openGateways } from './gateways.ts';
 import type { GatewayInput, OpenListener } from './gateways.ts';
 import { SwitchPorts, isSwitchable, keyOf } from './switch-ports.ts';
-import type { Finding, HostListener, PortInput, SwitchPort } from './switch-ports.ts';
+import type { FileRoute, Finding, HostListener, PortInput, SwitchPort } from './switch-ports.ts';
 
 export interface ListenerInput extends GatewayInput, PortInput {
-  readonly httpRoutes: readonly HttpRouteResource[];
+  readonly httpRoutes: readonly RequestRoute[];
+  readonly tlsRoutes: readonly TlsRouteResource[];
 }
 
 /** Finds the ports that this switch serves, and the routes of each of their listeners. */
@@ -20,7 +26,11 @@ export function attachRoutes(
   const ports = new SwitchPorts(input);
   const gateways = openGateways(input, ports, refuse);
   const virtualServices = new Map(input.virtualServices.map((one) => [keyOf(one), one]));
-  for (const route of input.httpRoutes.toSorted((a, b) => compareText(keyOf(a), keyOf(b)))) {
+  const routes: readonly FileRoute[] = [...input.httpRoutes, ...input.tlsRoutes];
+  const ordered = routes
+    .map((route) => [keyOf(route), route] as const)
+    .toSorted(([a], [b]) => compareText(a, b));
+  for (const [, route] of ordered) {
     const { namespace } = route.metadata;
     route.spec.parentRefs.forEach((parent, index) => {
       const report = ({ path = [], ...finding }: Finding): void =>
@@ -40,7 +50,7 @@ export function attachRoutes(
       const gateway = kind === 'Gateway' ? gateways.get(key) : undefined;
       const virtualService = kind === 'VirtualService' ? virtualServices.get(key) : undefined;
       if (gateway !== undefined) attachToGateway(route, parent, gateway, report);
-      else if (virtualService !== undefined)
+      else if (virtualService !== undefined && route.kind !== 'TLSRoute')
         attachToVirtualService(route, parent, virtualService, { ports, report });
       else {
         const message = `There is no ${kind} ${name} in namespace ${namespace}; make it, or correct the name.`;
@@ -48,13 +58,32 @@ export function attachRoutes(
       }
     });
   }
-  return ports.list();
+  const served = ports.list();
+  for (const { listeners } of served)
+    for (const { hostname, routes } of listeners.values())
+      for (const [{ route }, rival] of findRivals([...routes].map(withHostnames), hostname)) {
+        routes.delete(route);
+        const message = `${formatObjectRef(objectRefOf(rival.route))} has a host name of this route; an HTTPRoute and a GRPCRoute cannot share one.`;
+        const object = objectRefOf(route);
+        refuse({
+          object,
+          severity: 'error',
+          path: ['spec', 'hostnames'],
+          reason: 'HostnameConflict',
+          message,
+        });
+      }
+  return served;
+}
+
+function withHostnames(route: FileRoute) {
+  return { kind: route.kind, hostnames: route.spec.hostnames, route };
 }
 
 /** Listeners that are not served have said why. */
 function attachToGateway(
-  route: HttpRouteResource,
-  parent: HttpRouteParent,
+  route: FileRoute,
+  parent: Pick<HttpRouteParent, 'name' | 'sectionName' | 'port'>,
   gateway: readonly OpenListener[],
   report: (finding: Finding) => void,
 ): void {
@@ -67,7 +96,15 @@ function attachToGateway(
     report({ reason: 'NoMatchingParent', message: `Gateway ${parent.name} has no such listener.` });
     return;
   }
-  const fitting = named.filter(
+  const isForTls = route.kind === 'TLSRoute';
+  const ofKind = named.filter(({ listener }) => (listener.protocol === 'TLS') === isForTls);
+  if (ofKind.length === 0) {
+    const protocols = isForTls ? 'TLS' : 'HTTP or HTTPS';
+    const message = `A ${route.kind} needs a listener of ${protocols}, and Gateway ${parent.name} has none that it names.`;
+    report({ reason: 'NotAllowedByListeners', message });
+    return;
+  }
+  const fitting = ofKind.filter(
     ({ listener }) => commonHostnames(listener.hostname, route.spec.hostnames).length > 0,
   );
   if (fitting.length === 0) {
@@ -79,7 +116,7 @@ function attachToGateway(
 
 /** Without a Gateway, a port is one listener for all hosts. */
 function attachToVirtualService(
-  route: HttpRouteResource,
+  route: RequestRoute,
   parent: HttpRouteParent,
   virtualService: VirtualServiceResource,
   { ports, report }: { readonly ports: SwitchPorts; readonly report: (finding: Finding) => void },
@@ -109,7 +146,7 @@ function findOwnListener(port: SwitchPort, owner: string): HostListener | Findin
   if (known?.owner === owner) return known;
   const added = addListener(port, {
     hostname: '*',
-    protocol: 'HTTP',
+    way: 'HTTP',
     owner,
     certificates: [],
     policy: undefined,

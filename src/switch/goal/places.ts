@@ -28,8 +28,8 @@ export function assignPlaces(last: readonly Place[], backends: readonly Backend[
     const backend = place.key === undefined ? undefined : wanted.get(place.key);
     if (backend !== undefined) wanted.delete(backend.key);
     return backend === undefined
-      ? { ...place, key: undefined, name: undefined, slots: place.slots.map(() => undefined) }
-      : { ...place, name: backend.name, slots: slotsOf(backend, place.slots) };
+      ? { ...place, ...nobody, slots: place.slots.map(() => undefined) }
+      : { ...place, ...ownerOf(backend), slots: slotsOf(backend, place.slots) };
   });
   // A place that is free only since now may still have requests under way.
   const free = last.flatMap(({ key }, index) => (key === undefined ? [index] : []));
@@ -38,7 +38,7 @@ export function assignPlaces(last: readonly Place[], backends: readonly Backend[
     const [index] = fitting < 0 ? [] : free.splice(fitting, 1);
     const place = index === undefined ? undefined : kept[index];
     if (index === undefined || place === undefined) return true;
-    kept[index] = { ...place, key: backend.key, name: backend.name, slots: slotsOf(backend, place.slots) };
+    kept[index] = { ...place, ...ownerOf(backend), slots: slotsOf(backend, place.slots) };
     return false;
   });
   if (homeless.length === 0 && last.length > 0) return kept;
@@ -51,12 +51,16 @@ export function assignPlaces(last: readonly Place[], backends: readonly Backend[
   return [...places, ...Array.from({ length: Math.max(0, missing) }, () => spare)];
 }
 
-const spare: Place = { key: undefined, name: undefined, lines: [], slots: emptySlots(fewestSlots) };
+const nobody = { key: undefined, name: undefined, weights: undefined };
+const spare: Place = { ...nobody, lines: [], slots: emptySlots(fewestSlots) };
+
+function ownerOf({ key, name, weights }: Backend): Pick<Place, 'key' | 'name' | 'weights'> {
+  return { key, name, weights };
+}
 
 function occupy(backend: Backend | undefined): Place | undefined {
   if (backend === undefined) return undefined;
-  const { key, name, lines } = backend;
-  return { key, name, lines, slots: slotsOf(backend, []) };
+  return { ...ownerOf(backend), lines: backend.lines, slots: slotsOf(backend, []) };
 }
 
 function fits(place: Place | undefined, backend: Backend): boolean {

@@ -1,19 +1,11 @@
-import { objectRefOf } from '../../api/index.ts';
+import { hasAdvisedWeights, objectRefOf } from '../../api/index.ts';
 import type { BalancingPolicyResource, FieldPath, GatewayResource } from '../../api/index.ts';
+import { hasIdleShares, idleShares, isOfConnections } from '../../gateway/pure.ts';
+import { defaultDrainSettings } from '../../plan/index.ts';
 import type { Refusal } from '../../plan/index.ts';
 import { refuseScheduler } from '../configuration/balancing.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import { keyOf } from './switch-ports.ts';
-
-/** What a switch uses of a policy. The rest is about connections. */
-const ofRequests: ReadonlySet<string> = new Set([
-  'scheduler',
-  'healthCheck',
-  'quorum',
-  'sorryServer',
-  'panicThresholdPercent',
-  'requests',
-]);
 
 /** Finds the policies that Gateways name, and says what a switch cannot do of them. */
 export class PolicyFinder {
@@ -54,13 +46,29 @@ export class PolicyFinder {
         reason: 'NotForRequests',
         message,
       });
-    const { scheduler, sorryServer } = policy.spec;
-    for (const field of Object.keys(policy.spec))
-      if (!ofRequests.has(field))
-        refuse([field], `spec.${field} is about connections, which a switch does not forward; remove it.`);
+    const { scheduler, sorryServer, weightPolicy, drain } = policy.spec;
+    const refuseForConnections = (...path: readonly string[]): void =>
+      refuse(
+        path,
+        `spec.${path.join('.')} is about connections, which a switch does not forward; remove it.`,
+      );
+    for (const field of Object.keys(policy.spec)) if (isOfConnections(field)) refuseForConnections(field);
+    // What is not written has its default.
+    if (drain !== undefined && drain.settleSeconds * 1000 !== defaultDrainSettings.settleMs)
+      refuseForConnections('drain', 'settleSeconds');
+    if (drain !== undefined && drain.udpSeconds * 1000 !== defaultDrainSettings.udpMs)
+      refuseForConnections('drain', 'udpSeconds');
+    if (drain?.onCordon === true)
+      refuse(['drain', 'onCordon'], 'spec.drain.onCordon needs a cluster; remove it.');
     const problem = scheduler && refuseScheduler(scheduler);
     if (problem !== undefined)
       refuse(['scheduler'], `spec.scheduler ${problem}. Servers get requests in turn.`);
+    if (hasAdvisedWeights(policy.spec) && weightPolicy?.type !== 'InFlight')
+      refuse(
+        ['weightPolicy', 'type'],
+        `spec.weightPolicy.type is ${weightPolicy?.type}, which needs a cluster; a switch that runs from files has InFlight.`,
+      );
+    if (hasIdleShares(policy.spec)) refuse([], idleShares);
     if (sorryServer?.forwarding !== undefined)
       refuse(['sorryServer', 'forwarding'], 'spec.sorryServer.forwarding is about packets; remove it.');
     if (sorryServer !== undefined && sorryServer.port === undefined)

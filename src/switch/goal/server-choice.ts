@@ -11,9 +11,13 @@ export interface ServerGroup {
   /** Of their checks. */
   readonly id: string;
   readonly namespace: string;
-  readonly addresses: readonly IpAddress[];
-  readonly port: number;
+  readonly servers: readonly ServerAddress[];
   readonly check: WrittenCheck | undefined;
+}
+
+export interface ServerAddress {
+  readonly ip: IpAddress;
+  readonly port: number;
 }
 
 /** A check and where it is written. */
@@ -67,10 +71,9 @@ export class ServerChoice {
   #healthy(group: ServerGroup): readonly string[] {
     const { check } = group;
     if (check === undefined || !this.#canRun(check)) return socketsOf(group);
-    return group.addresses
-      .filter((ip) => this.#isHealthy(group, check.spec, ip))
-      .map((ip) => formatSocket(ip, group.port))
-      .toSorted();
+    return socketsOf({
+      servers: group.servers.filter((server) => this.#isHealthy(group, check.spec, server)),
+    });
   }
 
   /** Without a check that can run, all servers count as healthy. */
@@ -90,7 +93,7 @@ export class ServerChoice {
     return false;
   }
 
-  #isHealthy({ id, namespace, port }: ServerGroup, spec: HealthCheckSpec, ip: IpAddress): boolean {
+  #isHealthy({ id, namespace }: ServerGroup, spec: HealthCheckSpec, { ip, port }: ServerAddress): boolean {
     const check = serverCheck(spec, { rip: ip, vip: ip, port });
     if (check === undefined) return true;
     const { probe, policy, initialState } = check;
@@ -98,12 +101,12 @@ export class ServerChoice {
     const beginning: Check['beginning'] = this.#options.served.has(formatSocket(ip, port))
       ? { kind: 'kept', isUp: true }
       : { kind: 'new', initialState };
-    const checkId = `${id} ${ip}`;
+    const checkId = `${id} ${formatSocket(ip, port)}`;
     this.#checks.set(checkId, { id: checkId, probe, policy, tenant: namespace, beginning });
     return this.#options.isUp(checkId);
   }
 }
 
-function socketsOf({ addresses, port }: ServerGroup): readonly string[] {
-  return addresses.map((ip) => formatSocket(ip, port)).toSorted();
+function socketsOf({ servers }: Pick<ServerGroup, 'servers'>): readonly string[] {
+  return servers.map(({ ip, port }) => formatSocket(ip, port)).toSorted();
 }

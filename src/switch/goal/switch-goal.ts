@@ -1,17 +1,21 @@
 import type {
   AddressPoolResource,
+  BackendTlsPolicyResource,
   BalancingPolicyResource,
+  ConfigMapResource,
   GatewayResource,
-  HttpRouteResource,
+  RequestRoute,
   RealServerResource,
   SecretResource,
+  TlsRouteResource,
   VirtualServiceResource,
 } from '../../api/index.ts';
-import { compareText } from '../../base/index.ts';
+import { compareText, formatCidr } from '../../base/index.ts';
+import type { Cidr } from '../../base/index.ts';
 import type { Check } from '../../health/pure.ts';
 import type { Refusal } from '../../plan/index.ts';
-import type { ServedCertificate } from '../configuration/certificate-list.ts';
-import type { Configuration, Listener, ListenerTls } from '../configuration/configuration.ts';
+import type { Configuration } from '../configuration/configuration.ts';
+import type { Listener, ListenerTls } from '../configuration/listener.ts';
 import { writeRouteMap } from '../configuration/route-map.ts';
 import type { RouteMap } from '../configuration/route-map.ts';
 import { prefixOf } from '../routes/route-match.ts';
@@ -26,17 +30,28 @@ import { describeRoutes } from './describe-routes.ts';
 import { attachRoutes } from './listeners.ts';
 import { assignPlaces } from './places.ts';
 import type { Place } from './places.ts';
+import { anyConnection, layOutPort } from './port-layers.ts';
+import type { RoutedPort } from './routed-port.ts';
 import { keyOf } from './switch-ports.ts';
 import type { HostListener } from './switch-ports.ts';
+import type { WeighedPool, WeightOf } from './weighed-pools.ts';
 
 export interface SwitchGoalInput {
   readonly virtualServices: readonly VirtualServiceResource[];
   readonly realServers: readonly RealServerResource[];
   readonly addressPools: readonly AddressPoolResource[];
-  readonly httpRoutes: readonly HttpRouteResource[];
+  readonly httpRoutes: readonly RequestRoute[];
+  readonly tlsRoutes: readonly TlsRouteResource[];
   readonly gateways: readonly GatewayResource[];
   readonly secrets: readonly SecretResource[];
+  readonly backendTlsPolicies: readonly BackendTlsPolicyResource[];
+  /** With authorities. */
+  readonly configMaps: readonly ConfigMapResource[];
   readonly balancingPolicies: readonly BalancingPolicyResource[];
+  /** Those of Mozilla, in PEM. @default not known */
+  readonly systemAuthorities?: string;
+  /** Since 1970. @default it does not matter whether certificates have expired */
+  readonly nowMs?: number;
   /** Of this host; undefined: any host. */
   readonly ownAddresses: readonly string[] | undefined;
   /** Where other programs of this host listen. @default nowhere */
@@ -45,6 +60,10 @@ export interface SwitchGoalInput {
   readonly refusedCertificates?: ReadonlySet<string>;
   /** Whether a server passes its check, by the id of the check. @default all do */
   readonly isUp?: (check: string) => boolean;
+  /** What each server can do. @default not known */
+  readonly weightOf?: WeightOf;
+  /** Whether the drain of a server is over. @default it is not */
+  readonly hasLeft?: (server: string) => boolean;
   /** Those of the last goal. */
   readonly places: readonly Place[];
 }
@@ -56,10 +75,20 @@ export interface SwitchGoal {
   readonly places: readonly Place[];
   /** In PEM with their keys, by `NAMESPACE/SECRET`. */
   readonly certificates: ReadonlyMap<string, string>;
+  /** What servers have to prove themselves by, in PEM by the file. */
+  readonly authorities: ReadonlyMap<string, string>;
+  /** By which all switches resume the TLS sessions of each other, the oldest first. Empty: each has its own. */
+  readonly sessionKeys: readonly string[];
   /** A line for people for each host, path and condition. */
   readonly description: readonly string[];
   /** The checks of all real servers that get requests. */
   readonly checks: readonly Check[];
+  /** The servers that get their weights by load. */
+  readonly pools: readonly WeighedPool[];
+  /** How long servers would keep their requests if they left now, in milliseconds by `198.51.100.11:8080`. */
+  readonly serving: ReadonlyMap<string, number>;
+  /** The same for those that are leaving, and still have clients with a cookie. */
+  readonly leaving: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];
 }
 
@@ -72,45 +101,46 @@ export function computeSwitchGoal(input: SwitchGoalInput): SwitchGoal {
   const ports = attachRoutes({ ...input, ownAddresses }, refuse);
   const binds = new Set(ports.flatMap((port) => port.binds));
   const served = new Set(input.places.flatMap(({ slots }) => slots));
-  const finder = new BackendFinder({ isUp: () => true, ...input, ownAddresses, binds, served }, refuse);
-  const routed = ports.map(({ virtualService, port, binds: own, listeners }) => {
-    const all = [...listeners];
-    return {
-      name: `VirtualService ${keyOf(virtualService)} port ${port.port}`,
-      port: port.port,
-      binds: own,
-      matches: new Map(all.map(([name, listener]) => [name, matchesOf(port.port, listener, finder)])),
-      certificates: all.some(([, { protocol }]) => protocol === 'HTTPS')
-        ? new Map(all.map(([name, { certificates }]) => [name, certificates]))
-        : undefined,
-      maxConnections: smallest(all.map(([, { policy }]) => policy?.spec.requests?.maxConnections)),
-    };
+  const unknown = { isUp: () => true, weightOf: () => undefined, hasLeft: () => false };
+  const finder = new BackendFinder({ ...unknown, ...input, ownAddresses, binds, served }, refuse);
+  const routed = ports.flatMap(({ virtualService, port, binds: own, listeners }) => {
+    const all = [...listeners.values()];
+    return layOutPort(
+      {
+        name: `VirtualService ${keyOf(virtualService)} port ${port.port}`,
+        port: port.port,
+        binds: own,
+        maxConnections: smallest(all.map(({ policy }) => policy?.spec.requests?.maxConnections)),
+        trustedProxies: commonOf(all.map(({ policy }) => policy?.spec.requests?.trustedProxies ?? [])),
+        drainMs:
+          1000 *
+          Math.max(
+            ...all.map(({ policy }) => (policy?.spec.drain ?? virtualService.spec.drain).timeoutSeconds),
+          ),
+      },
+      all.map((listener) => ({ ...listener, matches: matchesOf(port.port, listener, finder) })),
+    );
   });
   const certificates = new Map(input.secrets.map((secret) => [keyOf(secret), secret.spec.pem]));
   return {
     ...assembleGoal(routed, { last: input.places, certificates }),
+    authorities: finder.authorities,
+    sessionKeys: [],
     checks: finder.checks,
+    pools: finder.pools,
     refusals: [...refusals.values()],
   };
-}
-
-/** A port, and what becomes of its requests. */
-export interface RoutedPort {
-  /** For people. */
-  readonly name: string;
-  readonly port: number;
-  readonly binds: readonly string[];
-  /** By the host names of its listeners; `*` is all hosts. */
-  readonly matches: ReadonlyMap<string, readonly RouteMatch<readonly WeighedBackend[]>[]>;
-  /** By the same; undefined: HTTP. */
-  readonly certificates: ReadonlyMap<string, readonly ServedCertificate[]> | undefined;
-  /** Undefined: no limit. */
-  readonly maxConnections: number | undefined;
 }
 
 function smallest(limits: readonly (number | undefined)[]): number | undefined {
   const given = limits.filter((limit) => limit !== undefined);
   return given.length === 0 ? undefined : Math.min(...given);
+}
+
+/** What all Gateways of a port trust. */
+function commonOf([first = [], ...others]: readonly (readonly Cidr[])[]): readonly Cidr[] {
+  const known = others.map((list) => new Set(list.map(formatCidr)));
+  return first.filter((cidr) => known.every((list) => list.has(formatCidr(cidr))));
 }
 
 /**
@@ -123,10 +153,20 @@ export function assembleGoal(
     last,
     certificates,
   }: { readonly last: readonly Place[]; readonly certificates: SwitchGoal['certificates'] },
-): Omit<SwitchGoal, 'checks' | 'refusals'> {
+): Omit<SwitchGoal, 'authorities' | 'sessionKeys' | 'checks' | 'pools' | 'refusals'> {
   const backends = new Map<string, Backend>();
-  for (const { outcome } of ports.flatMap(({ matches }) => [...matches.values()].flat()))
-    for (const { backend } of outcome) backends.set(backend.key, backend);
+  const serving = new Map<string, number>();
+  const leaving = new Map<string, number>();
+  for (const { matches, drainMs } of ports)
+    for (const { backend } of [...matches.values()].flat().flatMap(({ outcome }) => outcome)) {
+      backends.set(backend.key, backend);
+      // A server of several Gateways goes by the most patient one.
+      const note = (times: Map<string, number>) => (server: string) =>
+        times.set(server, Math.max(drainMs, times.get(server) ?? 0));
+      const { leaving: going = [] } = backend;
+      backend.servers.filter((server) => !going.includes(server)).forEach(note(serving));
+      going.forEach(note(leaving));
+    }
   const places = assignPlaces(last, [...backends.values()]);
   const numbers = new Map(places.map(({ key }, index) => [key, index + 1]));
   const tables = ports.map(({ matches }) =>
@@ -145,6 +185,8 @@ export function assembleGoal(
     configuration: { listeners, conditionLists, backends: places },
     entries,
     places,
+    serving,
+    leaving,
     certificates: new Map([...certificates].filter(([file]) => files.has(file))),
     description: listeners.flatMap(({ port }, index) => describeRoutes(port, tables[index] ?? [])),
   };
@@ -158,14 +200,25 @@ function keepSessions(
   const sessions = match.outcome.flatMap(({ backend }) =>
     backend.cookie === undefined
       ? []
-      : [{ ...match, cookie: backend.cookie, outcome: [{ backend, weight: 1 }] }],
+      : [
+          {
+            ...match,
+            cookie: backend.cookie,
+            outcome: hasGone(backend) ? match.outcome : [{ backend, weight: 1 }],
+          },
+        ],
   );
   // In an order that does not depend on weights: other conditions need a reload.
   return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), match];
 }
 
+/** Its sessions go to the others then. The condition stays, because HAProxy would need a reload without it. */
+function hasGone({ servers, leaving = [] }: Backend): boolean {
+  return servers.length === 0 && leaving.length > 0;
+}
+
 function describeListener(
-  { name, port, binds, certificates, maxConnections }: RoutedPort,
+  { name, port, binds, matches, certificates, maxConnections, trustedProxies, by, socket }: RoutedPort,
   tables: readonly HostTable<unknown>[],
 ): Listener {
   const wildcards = tables.map(({ host }) => host).filter((host) => host.startsWith('*.'));
@@ -176,7 +229,13 @@ function describeListener(
     binds,
     wildcardLabels: [...labels].toSorted((a, b) => a - b),
     tls: certificates && describeTls(certificates),
+    by,
+    socket,
     maxConnections,
+    trustedProxies: trustedProxies.map(formatCidr),
+    hasStreams: [...matches.values()]
+      .flat()
+      .some(({ outcome }) => outcome.some(({ backend }) => backend.hasStreams === true)),
   };
 }
 
@@ -200,24 +259,25 @@ function describeTls(certificates: NonNullable<RoutedPort['certificates']>): Lis
 
 function matchesOf(
   port: number,
-  { hostname, protocol, policy, routes }: HostListener,
+  { hostname, way, policy, routes }: HostListener,
   finder: BackendFinder,
 ): readonly RouteMatch<readonly WeighedBackend[]>[] {
-  const scheme = protocol === 'HTTPS' ? 'https' : 'http';
-  return [...routes].flatMap((route) =>
-    route.spec.rules.flatMap((rule, ruleIndex) =>
+  const scheme = way === 'HTTPS' ? 'https' : 'http';
+  return [...routes].flatMap((route): readonly RouteMatch<readonly WeighedBackend[]>[] => {
+    const hosts = commonHostnames(hostname, route.spec.hostnames);
+    if (route.kind === 'TLSRoute') {
+      const outcome = finder.connectionsOf(route, policy, way === 'Passthrough');
+      return hosts.map((host) => ({ ...anyConnection, host, route, outcome }));
+    }
+    return route.spec.rules.flatMap((rule, ruleIndex) =>
       rule.matches.flatMap((match, matchIndex) => {
         const prefix = match.path.type === 'PathPrefix' ? prefixOf(match) : '';
-        const outcome = finder.backendsOf(route, rule, { prefix, port, scheme, policy, rule: ruleIndex });
+        const isGrpc = route.kind === 'GRPCRoute';
+        const place = { prefix, port, scheme, policy, isGrpc, rule: ruleIndex } as const;
+        const outcome = finder.backendsOf(route, rule, place);
         const order = ruleIndex * 64 + matchIndex;
-        return commonHostnames(hostname, route.spec.hostnames).map((host) => ({
-          host,
-          match,
-          route,
-          order,
-          outcome,
-        }));
+        return hosts.map((host) => ({ host, match, route, order, outcome }));
       }),
-    ),
-  );
+    );
+  });
 }

@@ -1,7 +1,8 @@
 import type {
   FieldPath,
-  HttpRouteResource,
+  RequestRoute,
   RealServerResource,
+  TlsRouteResource,
   VirtualPort,
   VirtualServiceResource,
 } from '../../api/index.ts';
@@ -12,19 +13,21 @@ import { joinPorts } from '../../plan/index.ts';
 import type { Refusal } from '../../plan/index.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import type { ServedCertificate } from '../configuration/certificate-list.ts';
+import type { Way } from './way.ts';
 
 /** The hosts of a port that belong together, as a listener of a Gateway says. */
 export interface HostListener {
   /** `www.example.org`, `*.example.org`, or `*` for all. */
   readonly hostname: string;
-  /** The same for all listeners of a port. */
-  readonly protocol: 'HTTP' | 'HTTPS';
+  readonly way: Way;
   /** Who has asked for it first, for messages. */
   readonly owner: string;
   readonly certificates: readonly ServedCertificate[];
   readonly policy: RequestPolicy | undefined;
-  readonly routes: Set<HttpRouteResource>;
+  readonly routes: Set<FileRoute>;
 }
+
+export type FileRoute = RequestRoute | TlsRouteResource;
 
 /** A port of a VirtualService, and where its connections arrive on this host. */
 export interface SwitchPort {
@@ -62,16 +65,9 @@ export class SwitchPorts {
     this.#realServers = Map.groupBy(input.realServers, virtualServiceKeyOf);
   }
 
-  /** Those that can be served, in a stable order. */
+  /** In a stable order. */
   list(): readonly SwitchPort[] {
-    return [...this.#ports]
-      .filter(([, { listeners }]) =>
-        [...listeners.values()].some(
-          ({ protocol, certificates }) => protocol === 'HTTP' || certificates.length > 0,
-        ),
-      )
-      .toSorted(([a], [b]) => compareText(a, b))
-      .map(([, port]) => port);
+    return [...this.#ports].toSorted(([a], [b]) => compareText(a, b)).map(([, port]) => port);
   }
 
   open(virtualService: VirtualServiceResource, port: VirtualPort): SwitchPort | Finding {

@@ -27,12 +27,18 @@ export async function exchangeCertificate(socket: string, file: string, pem: str
 
 /**
  * Which certificates HAProxy would refuse, and with them its whole configuration. OpenSSL has rules of its own about keys and
- * signatures, and they differ from host to host.
+ * signatures, and they differ from host to host. HAProxy names most of them at once, so that hundreds do not delay the routes
+ * of others.
  * @param folder for files that exist for a moment
  */
 export function findRefusedCertificates(folder: string, certificates: Certificates): readonly string[] {
-  if (certificates.size === 0 || canUse(folder, certificates)) return [];
-  const all = [...certificates];
+  const complaint = certificates.size === 0 ? undefined : tryCertificates(folder, certificates);
+  if (complaint === undefined) return [];
+  const named = [...complaint.matchAll(/ file '([^']+)'/g)].flatMap(([, file = '']) =>
+    certificates.has(file) ? [file] : [],
+  );
+  const all = [...certificates].filter(([file]) => !named.includes(file));
+  if (named.length > 0) return [...new Set(named), ...findRefusedCertificates(folder, new Map(all))];
   if (all.length === 1) return all.map(([file]) => file);
   const middle = Math.ceil(all.length / 2);
   return [all.slice(0, middle), all.slice(middle)].flatMap((half) =>
@@ -40,7 +46,8 @@ export function findRefusedCertificates(folder: string, certificates: Certificat
   );
 }
 
-function canUse(folder: string, certificates: Certificates): boolean {
+/** @returns what HAProxy says; undefined: it can use them all */
+function tryCertificates(folder: string, certificates: Certificates): string | undefined {
   const trial = join(folder, 'trial');
   const configuration = [
     'global\n  default-path config\n  ssl-load-extra-files none',
@@ -54,9 +61,11 @@ function canUse(folder: string, certificates: Certificates): boolean {
       mkdirSync(dirname(join(trial, file)), { recursive: true, mode: 0o700 });
       writeFileSync(join(trial, file), text, { mode: 0o600 });
     }
-    return (
-      spawnSync(findHaproxy(), ['-c', '-f', join(trial, 'haproxy.cfg')], { stdio: 'ignore' }).status === 0
-    );
+    const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', join(trial, 'haproxy.cfg')], {
+      encoding: 'utf8',
+      maxBuffer: Number.POSITIVE_INFINITY,
+    });
+    return status === 0 ? undefined : stderr;
   } finally {
     rmSync(trial, { recursive: true, force: true });
   }

@@ -20,71 +20,132 @@ export interface BackendCounters {
   readonly answers: Answers;
   readonly openRequests: number;
   readonly errors: number;
-  /** Average of the servers, each over its last 1024 requests; undefined: none of them has answered. */
+  /** Average of the last 1024 requests; undefined: there was none. */
   readonly responseMs: number | undefined;
   readonly realServers: number;
+}
+
+/** What HAProxy has counted for one server. It begins anew after a reload. */
+export interface ServerCounters {
+  /** From 1. */
+  readonly slot: number;
+  readonly requests: number;
+  readonly openRequests: number;
+  /** Average of its last 1024 requests; undefined: it has had none. */
+  readonly responseMs: number | undefined;
 }
 
 const classes = ['1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 
 type Row = Readonly<Record<string, string>>;
 
+const numbers = [
+  'scur',
+  'stot',
+  'lbtot',
+  'econ',
+  'eresp',
+  'rtime',
+  'act',
+  'bck',
+  'dcon',
+  'dses',
+  ...classes.map((name) => `hrsp_${name}` as const),
+] as const;
+const read: ReadonlySet<string> = new Set(['pxname', 'svname', ...numbers]);
+
 /** @throws LvsError LVS_SWITCH_UNAVAILABLE */
 export async function readCounters(socket: string): Promise<Counters> {
-  return parseCounters(await sendCommand(socket, 'show stat'));
+  // Without the servers. With thousands of backends, these would be hundreds of thousands of numbers.
+  return parseCounters(await sendCommand(socket, 'show stat -1 3 -1'));
+}
+
+/** HAProxy takes as long for the question about one backend as for the servers of so many. */
+const backendsOfQuestion = 16;
+
+/**
+ * The servers of some backends, by the numbers of these.
+ * @param all how many backends HAProxy has
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+export async function readServerCounters(
+  socket: string,
+  backends: readonly number[],
+  all: number,
+): Promise<ReadonlyMap<number, readonly ServerCounters[]>> {
+  const found = new Map<number, ServerCounters[]>(backends.map((backend) => [backend, []]));
+  if (backends.length === 0) return found;
+  const asked =
+    backends.length * backendsOfQuestion < all ? backends.map((backend) => `b${backend}`) : ['-1'];
+  // HAProxy reads one buffer of commands.
+  for (let from = 0; from < asked.length; from += 100) {
+    const commands = asked.slice(from, from + 100).map((backend) => `show stat ${backend} 4 -1 no-maint`);
+    for (const table of (await sendCommand(socket, commands.join(';'))).split('\n\n'))
+      for (const row of parseRows(table))
+        found.get(Number(row['pxname']?.slice(1)))?.push({
+          slot: Number(row['svname']?.slice(1)),
+          requests: count(row, 'stot'),
+          openRequests: count(row, 'scur'),
+          responseMs: responseMsOf(row),
+        });
+  }
+  return found;
 }
 
 /** @param text a table with a head, separated by commas. Names of ours have none. */
-export function parseCounters(text: string): Counters {
+function parseRows(text: string): readonly Row[] {
   const [head = '', ...lines] = text.split('\n');
   const names = head.replace('# ', '').split(',');
-  const rows = lines.map((line): Row => {
-    const cells = line.split(',');
-    return Object.fromEntries(names.map((name, index) => [name, cells[index] ?? '']));
+  // Each line has a hundred cells, and few are read.
+  const wanted = names.map((name) => (read.has(name) ? name : undefined));
+  wanted.length = 1 + wanted.findLastIndex((name) => name !== undefined);
+  return lines.map((line) => {
+    const row: Record<string, string> = {};
+    let from = 0;
+    for (const name of wanted) {
+      const to = line.indexOf(',', from);
+      if (to < 0) break;
+      if (name !== undefined) row[name] = line.slice(from, to);
+      from = to + 1;
+    }
+    return row;
   });
+}
+
+/** @param text the answer to `show stat`, without servers */
+export function parseCounters(text: string): Counters {
   const listeners = new Map<number, ListenerCounters>();
   const backends = new Map<number, BackendCounters>();
-  for (const [name, own] of Map.groupBy(rows, (row) => row['pxname'] ?? '')) {
+  for (const row of parseRows(text)) {
+    const name = row['pxname'] ?? '';
     const number = Number(name.slice(1));
-    const sum = own.find(({ svname }) => svname === 'FRONTEND' || svname === 'BACKEND');
-    if (sum === undefined || !(number > 0)) continue;
+    if (!(number > 0)) continue;
     if (name.startsWith('l'))
       listeners.set(number, {
-        answers: answersOf(sum),
-        openConnections: count(sum, 'scur'),
-        refusedConnections: count(sum, 'dcon') + count(sum, 'dses'),
+        answers: answersOf(row),
+        openConnections: count(row, 'scur'),
+        refusedConnections: count(row, 'dcon') + count(row, 'dses'),
       });
     else
-      backends.set(
-        number,
-        describeBackend(
-          sum,
-          own.filter((row) => row !== sum),
-        ),
-      );
+      backends.set(number, {
+        answers: answersOf(row),
+        openRequests: count(row, 'scur'),
+        errors: count(row, 'econ') + count(row, 'eresp'),
+        responseMs: responseMsOf(row),
+        realServers: count(row, 'act') + count(row, 'bck'),
+      });
   }
   return { listeners, backends };
 }
 
-function describeBackend(sum: Row, servers: readonly Row[]): BackendCounters {
-  const serving = servers.filter(({ status }) => status !== 'MAINT');
-  const times = serving
-    .filter((server) => count(server, 'lbtot') > 0)
-    .map((server) => count(server, 'rtime'));
-  return {
-    answers: answersOf(sum),
-    openRequests: count(sum, 'scur'),
-    errors: count(sum, 'econ') + count(sum, 'eresp'),
-    responseMs:
-      times.length === 0 ? undefined : times.reduce((total, time) => total + time, 0) / times.length,
-    realServers: serving.length,
-  };
+function responseMsOf(row: Row): number | undefined {
+  return count(row, 'lbtot') === 0 ? undefined : count(row, 'rtime');
 }
 
 function answersOf(row: Row): Answers {
   return Object.fromEntries(classes.map((name) => [name, count(row, `hrsp_${name}`)])) as Answers;
 }
 
-function count(row: Row, name: string): number {
+function count(row: Row, name: (typeof numbers)[number]): number {
   return Number(row[name] ?? 0);
 }

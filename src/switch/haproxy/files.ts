@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import {
   mkdirSync,
   readFileSync,
@@ -21,6 +22,8 @@ export interface SwitchFiles {
   /** Which certificate is for whom, by the name of the file. */
   readonly certificateLists: ReadonlyMap<string, string>;
   readonly certificates: ReadonlyMap<string, string>;
+  readonly authorities: ReadonlyMap<string, string>;
+  readonly sessionKeys: ReadonlyMap<string, string>;
   readonly entries: readonly (readonly [string, string])[];
   readonly places: readonly Place[];
   readonly description: readonly string[];
@@ -41,7 +44,17 @@ export function currentFolder(stateDirectory: string): string {
   return join(folderOf(stateDirectory), 'current');
 }
 
-/** Where HAProxy listens, by the files. */
+/** The secret by which its listeners know each other. It stays, because another one would need a reload. */
+export function readHandOverKey(stateDirectory: string): string {
+  const file = join(folderOf(stateDirectory), 'hand-over.key');
+  const known = readText(file);
+  if (known !== undefined && /^[0-9a-f]{32}$/.test(known)) return known;
+  const made = randomBytes(16).toString('hex');
+  writeFileSync(file, made, { mode: 0o600 });
+  return made;
+}
+
+/** Where HAProxy listens for clients, by the files. */
 export function readBinds(stateDirectory: string): readonly string[] {
   const text = readText(join(currentFolder(stateDirectory), configurationFile)) ?? '';
   return [...text.matchAll(/^ {2}bind (\S+)/gm)].flatMap(([, bind]) => bind ?? []);
@@ -64,15 +77,32 @@ export function readFiles(stateDirectory: string): Pick<SwitchFiles, 'places' | 
  */
 export function writeFiles(
   stateDirectory: string,
-  { configuration, certificateLists, certificates, entries, places, description }: SwitchFiles,
+  {
+    configuration,
+    certificateLists,
+    certificates,
+    authorities,
+    sessionKeys,
+    entries,
+    places,
+    description,
+  }: SwitchFiles,
   check: (file: string) => void,
 ): boolean {
   const current = currentFolder(stateDirectory);
   const files = {
-    ...Object.fromEntries([...certificateLists, ...certificates]),
+    ...Object.fromEntries([
+      ...certificateLists,
+      ...certificates,
+      ...sessionKeys,
+      ...readOldAuthorities(current, configuration),
+      ...authorities,
+    ]),
     [configurationFile]: configuration,
     [mapFile]: entries.map(([key, value]) => `${key} ${value}\n`).join(''),
-    [placesFile]: JSON.stringify(places.map(({ key, name, lines, slots }) => ({ key, name, lines, slots }))),
+    [placesFile]: JSON.stringify(
+      places.map(({ key, name, lines, slots, weights }) => ({ key, name, lines, slots, weights })),
+    ),
     [descriptionFile]: description.map((line) => `${line}\n`).join(''),
   };
   if (Object.entries(files).every(([name, text]) => text === readText(join(current, name)))) return false;
@@ -97,18 +127,22 @@ interface StoredPlace {
   readonly name?: string;
   readonly lines: readonly string[];
   readonly slots: readonly (string | null)[];
+  readonly weights?: Place['weights'];
 }
 
 /** Damaged files count as none: then backends get new numbers, which costs a reload. */
 function readPlaces(text: string | undefined): readonly Place[] {
   try {
     // Free slots are null in JSON.
-    return (JSON.parse(text ?? '[]') as readonly StoredPlace[]).map(({ key, name, lines, slots }) => ({
-      key,
-      name,
-      lines,
-      slots: slots.map((server) => server ?? undefined),
-    }));
+    return (JSON.parse(text ?? '[]') as readonly StoredPlace[]).map(
+      ({ key, name, lines, slots, weights }) => ({
+        key,
+        name,
+        lines,
+        slots: slots.map((server) => server ?? undefined),
+        weights,
+      }),
+    );
   } catch {
     return [];
   }
@@ -128,4 +162,15 @@ function readLink(path: string): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** A backend that was given up keeps its lines until the next reload, and HAProxy refuses a configuration that lacks a file. */
+function readOldAuthorities(
+  folder: string,
+  configuration: string,
+): readonly (readonly [file: string, pem: string])[] {
+  return [...configuration.matchAll(/ ca-file (\S+)/g)].flatMap(([, file = '']) => {
+    const pem = readText(join(folder, file));
+    return pem === undefined ? [] : [[file, pem] as const];
+  });
 }

@@ -5,15 +5,31 @@ import { LvsError } from '../../base/index.ts';
 import type { Clock, Timers } from '../../base/index.ts';
 import { formatCertificateLists } from '../configuration/certificate-list.ts';
 import { formatConfiguration } from '../configuration/configuration.ts';
-import type { ProcessSettings } from '../configuration/configuration.ts';
+import type { ProcessSettings } from '../configuration/listener.ts';
 import type { SwitchGoal } from '../goal/switch-goal.ts';
 import { exchangeCertificate, isTooLong } from './certificates.ts';
 import { sendCommand } from './command-socket.ts';
-import { readCounters } from './counters.ts';
-import type { Counters } from './counters.ts';
-import { configurationFile, currentFolder, finishingMark, folderOf, writeFiles } from './files.ts';
+import { readCounters, readServerCounters } from './counters.ts';
+import type { Counters, ServerCounters } from './counters.ts';
+import {
+  configurationFile,
+  currentFolder,
+  finishingMark,
+  folderOf,
+  readHandOverKey,
+  writeFiles,
+} from './files.ts';
+import { endRequests } from './end-requests.ts';
 import { HaproxyProcess } from './haproxy-process.ts';
-import { findServerChanges, hasEntries, replaceMap } from './run-time-changes.ts';
+import { exchangeSessionKeys, formatSessionKeys } from './session-keys.ts';
+import {
+  findServerChanges,
+  hasEntries,
+  isSameEntries,
+  readServers,
+  replaceMap,
+  serversOf,
+} from './run-time-changes.ts';
 
 /**
  * How a goal came into force. `Later`: it needs a reload, and the last one was a moment ago, or HAProxy does not run
@@ -23,7 +39,7 @@ export type SwitchChange = 'Nothing' | 'Live' | 'Reload' | 'Start' | 'Later';
 
 export interface KeeperOptions {
   readonly stateDirectory: string;
-  readonly settings: Omit<ProcessSettings, 'socket'>;
+  readonly settings: Omit<ProcessSettings, 'socket' | 'handOverKey' | 'hasSessionKeys' | 'socketFolder'>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Shortest time between two reloads. Changes that come together are one. @default 3000 */
@@ -32,6 +48,8 @@ export interface KeeperOptions {
   readonly startsHaproxy?: boolean;
 }
 
+/** Another user cannot enter the state directory. */
+const openFolder = '/run/lvs-switch';
 const patienceMs = 30_000;
 /** From the choice of a backend to the connection to its server. */
 const settleMs = 50;
@@ -43,27 +61,47 @@ const settleMs = 50;
 export class HaproxyKeeper {
   readonly #options: KeeperOptions;
   readonly #haproxy: HaproxyProcess;
+  readonly #handOverKey: string;
+  readonly #socketFolder: string;
   #reloadedMs = Number.NEGATIVE_INFINITY;
   /** Those that the running process has; undefined: not known. */
   #certificates: SwitchGoal['certificates'] | undefined;
+  /** What it has by our own commands; undefined: not known. */
+  #live: Pick<SwitchGoal, 'places' | 'entries'> | undefined;
+  /** The same for the keys of sessions, by file. */
+  #sessionKeys: ReadonlyMap<string, string> | undefined;
 
   constructor(options: KeeperOptions) {
-    const { stateDirectory } = options;
+    const { stateDirectory, settings } = options;
     this.#options = options;
     mkdirSync(folderOf(stateDirectory), { recursive: true, mode: 0o700 });
+    this.#socketFolder = settings.uid === undefined ? folderOf(stateDirectory) : openFolder;
+    this.#handOverKey = readHandOverKey(stateDirectory);
     this.#haproxy = new HaproxyProcess(
       folderOf(stateDirectory),
       join(currentFolder(stateDirectory), configurationFile),
     );
   }
 
-  /** @throws LvsError LVS_SWITCH_UNAVAILABLE; HAProxy goes on with what it had */
-  async ensure(goal: SwitchGoal): Promise<SwitchChange> {
+  /**
+   * @param trustsItself whether HAProxy counts as having what we told it last. To ask for 10,000 backends takes a second
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE; HAProxy goes on with what it had
+   */
+  async ensure(goal: SwitchGoal, trustsItself = false): Promise<SwitchChange> {
     const { configuration, entries, places, certificates } = goal;
     const { settings, stateDirectory, clock, reloadPauseMs = 3000, startsHaproxy = true } = this.#options;
     if (existsSync(finishingMark(stateDirectory))) return 'Later';
-    const own = { ...settings, socket: this.#haproxy.socket };
+    const own = {
+      ...settings,
+      socket: this.#haproxy.socket,
+      handOverKey: this.#handOverKey,
+      hasSessionKeys: goal.sessionKeys.length > 0,
+      socketFolder: this.#socketFolder,
+    };
+    if (configuration.listeners.some((listener) => listener.socket !== undefined))
+      mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 });
     const withoutServers = places.map((place) => ({ ...place, slots: place.slots.map(() => undefined) }));
+    const sessionKeys = formatSessionKeys(goal.sessionKeys, configuration.listeners);
     const certificateLists = formatCertificateLists(configuration.listeners);
     const mark = createHash('sha256')
       .update(formatConfiguration({ ...configuration, backends: withoutServers }, own, ''))
@@ -73,9 +111,17 @@ export class HaproxyKeeper {
     const running = this.#haproxy.isRunning ? await this.#haproxy.runningMark() : undefined;
     if (running !== undefined && running !== mark && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs)
       return 'Later';
+    const live = trustsItself ? this.#live : undefined;
+    // A process that starts from now on has the files that follow.
+    this.#live = undefined;
     const isWritten = writeFiles(
       stateDirectory,
-      { ...goal, certificateLists, configuration: formatConfiguration(configuration, own, mark) },
+      {
+        ...goal,
+        certificateLists,
+        sessionKeys,
+        configuration: formatConfiguration(configuration, own, mark),
+      },
       // Only servers differ from a configuration that it has accepted.
       (file) => (running === mark ? undefined : this.#haproxy.check(file)),
     );
@@ -87,12 +133,20 @@ export class HaproxyKeeper {
       await this.#waitFor(mark);
       this.#reloadedMs = clock.monotonicMs();
       this.#certificates = certificates;
+      this.#sessionKeys = sessionKeys;
+      this.#live = goal;
       return isStart ? 'Start' : 'Reload';
     }
     const { socket } = this.#haproxy;
     await this.#exchangeCertificates(certificates);
-    const { additions, removals } = await findServerChanges(socket, places);
-    const isSame = await hasEntries(socket, entries);
+    await exchangeSessionKeys(socket, sessionKeys, this.#sessionKeys);
+    this.#sessionKeys = sessionKeys;
+    const { additions, removals } = findServerChanges(
+      places,
+      live === undefined ? await readServers(socket) : serversOf(live.places),
+    );
+    const isSame =
+      live === undefined ? await hasEntries(socket, entries) : isSameEntries(live.entries, entries);
     // Servers are there before the first request comes, and until the last one has found them.
     for (const command of additions) await sendCommand(socket, command);
     if (!isSame) {
@@ -100,6 +154,7 @@ export class HaproxyKeeper {
       if (removals.length > 0) await this.#sleep(settleMs);
     }
     for (const command of removals) await sendCommand(socket, command);
+    this.#live = goal;
     return isWritten || !isSame || additions.length + removals.length > 0 ? 'Live' : 'Nothing';
   }
 
@@ -117,9 +172,22 @@ export class HaproxyKeeper {
     return readCounters(this.#haproxy.socket);
   }
 
+  /** The same for the servers of some backends. @throws LvsError LVS_SWITCH_UNAVAILABLE */
+  readServerCounters(
+    backends: readonly number[],
+    all: number,
+  ): Promise<ReadonlyMap<number, readonly ServerCounters[]>> {
+    return readServerCounters(this.#haproxy.socket, backends, all);
+  }
+
   /** Workers of earlier configurations, which still have clients. */
   countOldWorkers(): Promise<number> {
     return this.#haproxy.countOldWorkers();
+  }
+
+  /** Ends the requests that some servers still have. @returns how many there were. @throws LvsError LVS_SWITCH_UNAVAILABLE */
+  endRequests(servers: ReadonlySet<string>): Promise<number> {
+    return endRequests(this.#haproxy.masterSocket, servers);
   }
 
   /** HAProxy finishes its requests and ends. */

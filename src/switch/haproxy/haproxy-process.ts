@@ -26,6 +26,11 @@ export class HaproxyProcess {
     return join(this.#folder, 'haproxy.sock');
   }
 
+  /** For commands to all workers. */
+  get masterSocket(): string {
+    return join(this.#folder, 'master.sock');
+  }
+
   get isRunning(): boolean {
     return this.#pid !== undefined;
   }
@@ -61,7 +66,7 @@ export class HaproxyProcess {
     const log = openSync(join(this.#folder, 'haproxy.log'), 'w', 0o600);
     const child = spawn(
       findHaproxy(),
-      ['-W', '-S', `${join(this.#folder, 'master.sock')},mode,600`, '-p', this.#pidFile, '-f', this.#file],
+      ['-W', '-S', `${this.masterSocket},mode,600`, '-p', this.#pidFile, '-f', this.#file],
       { detached: true, stdio: ['ignore', log, log] },
     );
     closeSync(log);
@@ -83,7 +88,7 @@ export class HaproxyProcess {
   /** Workers of earlier configurations, which still have clients. */
   async countOldWorkers(): Promise<number> {
     // The master waits for more commands, unless it is told that there are none.
-    const shown = await sendCommand(join(this.#folder, 'master.sock'), 'show proc;quit');
+    const shown = await sendCommand(this.masterSocket, 'show proc;quit');
     const old = /# old workers\n([^]*?)(?:\n#|$)/.exec(shown)?.[1] ?? '';
     return old.split('\n').filter((line) => line.includes('worker')).length;
   }

@@ -36,32 +36,48 @@ export async function hasEntries(socket: string, entries: Entries): Promise<bool
   );
 }
 
+export function isSameEntries(a: Entries, b: Entries): boolean {
+  return (
+    a.length === b.length && a.every(([key, value], index) => b[index]?.[0] === key && b[index][1] === value)
+  );
+}
+
 export interface ServerChanges {
   /** Servers that come, or replace others in their slots. */
   readonly additions: readonly string[];
   readonly removals: readonly string[];
 }
 
+type Servers = (
+  backend: number,
+  slot: number,
+) => { readonly server: string; readonly weight: number } | undefined;
+
 /** The commands that bring the slots of all backends to their servers. Requests under way are not disturbed. */
-export async function findServerChanges(
-  socket: string,
-  backends: readonly BackendSection[],
-): Promise<ServerChanges> {
-  const present = readServers(await sendCommand(socket, 'show servers state'));
+export function findServerChanges(backends: readonly BackendSection[], present: Servers): ServerChanges {
   const additions: string[] = [];
   const removals: string[] = [];
-  for (const [backend, { slots }] of backends.entries()) {
+  for (const [backend, { slots, weights }] of backends.entries()) {
     for (const [slot, server] of slots.entries()) {
-      const name = `b${backend + 1}/s${slot + 1}`;
-      if (present.get(name) === server) continue;
+      const known = present(backend, slot);
       if (server === undefined) {
-        removals.push(`set server ${name} state maint`);
+        if (known !== undefined) removals.push(`set server ${nameOf(backend, slot)} state maint`);
+        continue;
+      }
+      const weight = weightOf(server, weights);
+      if (known?.server === server && known.weight === weight) continue;
+      const name = nameOf(backend, slot);
+      const setWeight = `set server ${name} weight ${weight}`;
+      if (known?.server === server) {
+        // A server that leaves does so when others have come.
+        (weight === 0 ? removals : additions).push(setWeight);
         continue;
       }
       const split = server.lastIndexOf(':');
       const address = server.slice(0, split).replace(/^\[|\]$/g, '');
       additions.push(
         `set server ${name} addr ${address} port ${server.slice(split + 1)}`,
+        setWeight,
         `set server ${name} state ready`,
       );
     }
@@ -69,18 +85,37 @@ export async function findServerChanges(
   return { additions, removals };
 }
 
-/** By `b1/s1`, the servers that get requests. The columns are those of version 1 of the answer. */
-function readServers(state: string): ReadonlyMap<string, string> {
-  return new Map(
+/** The servers that HAProxy has when it has these backends. */
+export function serversOf(backends: readonly BackendSection[]): Servers {
+  return (backend, slot) => {
+    const { slots, weights } = backends[backend] ?? {};
+    const server = slots?.[slot];
+    return server === undefined ? undefined : { server, weight: weightOf(server, weights) };
+  };
+}
+
+function weightOf(server: string, weights: BackendSection['weights']): number {
+  return weights?.[server] ?? 1;
+}
+
+function nameOf(backend: number, slot: number): string {
+  return `b${backend + 1}/s${slot + 1}`;
+}
+
+/** Asks HAProxy for the servers that get requests. The columns are those of version 1 of the answer. */
+export async function readServers(socket: string): Promise<Servers> {
+  const state = await sendCommand(socket, 'show servers state');
+  const found = new Map(
     state.split('\n').flatMap((line) => {
       const columns = line.split(' ');
-      const [, backend, , slot, address = '', operation] = columns;
+      const [, backend, , slot, address = '', operation, , weight] = columns;
       // 0: stopped.
       if (columns.length < 19 || operation === '0') return [];
       const host = address.includes(':') ? `[${address}]` : address;
-      return [[`${backend}/${slot}`, `${host}:${columns[18]}`]];
+      return [[`${backend}/${slot}`, { server: `${host}:${columns[18]}`, weight: Number(weight) }]];
     }),
   );
+  return (backend, slot) => found.get(nameOf(backend, slot));
 }
 
 function* splitPayload(lines: readonly string[]): Generator<readonly string[]> {

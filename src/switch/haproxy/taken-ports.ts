@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 
 /**
  * Which of these addresses and ports HAProxy could not listen on. It would refuse its whole configuration for one of them: the
- * running process would go on without any later change, and the next start would serve nobody.
+ * running process would go on without any later change, and the next start would serve no client.
  * @param binds `198.51.100.1:8080`, none of which HAProxy has already
  */
 export async function findTakenPorts(binds: readonly string[]): Promise<ReadonlySet<string>> {

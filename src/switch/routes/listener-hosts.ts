@@ -1,4 +1,4 @@
-import { hostsAbove } from './route-match.ts';
+import { hostsAbove } from '../../gateway/pure.ts';
 import type { HostTable } from './route-table.ts';
 
 /** The listener that a host belongs to: the one with the most special name. */

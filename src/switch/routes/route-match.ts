@@ -1,5 +1,6 @@
 import type { HttpRouteMatch, HttpRouteResource } from '../../api/index.ts';
 import { compareText } from '../../base/index.ts';
+import { normalizePath } from '../../gateway/pure.ts';
 
 /** One match of a rule, on one host name, and what becomes of its requests. */
 export interface RouteMatch<Outcome> {
@@ -48,26 +49,6 @@ function firstOfEach(list: readonly NameAndValue[]): readonly NameAndValue[] {
 /** A prefix means whole elements of a path, so `/a` and `/a/` are the same. The root is empty. */
 export function prefixOf({ path }: HttpRouteMatch): string {
   return normalizePath(path.value).replace(/\/$/, '');
-}
-
-/** As HAProxy writes the path of a request: what need not be encoded is not, and the rest is in capitals. */
-export function normalizePath(path: string): string {
-  return path.replace(/%[0-9a-f]{2}/gi, (code) => {
-    const character = String.fromCharCode(Number.parseInt(code.slice(1), 16));
-    return /[-A-Za-z0-9._~]/.test(character) ? character : code.toUpperCase();
-  });
-}
-
-/** The host names that a host name belongs to, from the most special one: itself, `*.example.org`, `*.org`, `*`. */
-export function hostsAbove(host: string): readonly string[] {
-  if (host === '*') return ['*'];
-  const labels = host.replace(/^\*\./, '').split('.');
-  const first = host.startsWith('*.') ? 0 : 1;
-  return [
-    ...(first === 1 ? [host] : []),
-    ...labels.slice(first).map((_, index) => `*.${labels.slice(first + index).join('.')}`),
-    '*',
-  ];
 }
 
 /** The order of the Gateway API: the match that comes first gets the request. Both must fit the host of the request. */

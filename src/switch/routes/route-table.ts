@@ -1,11 +1,5 @@
-import {
-  compareMatches,
-  conditionOf,
-  hostsAbove,
-  isAlwaysTrue,
-  normalizePath,
-  prefixOf,
-} from './route-match.ts';
+import { hostsAbove, normalizePath, prefixesOf } from '../../gateway/pure.ts';
+import { compareMatches, conditionOf, isAlwaysTrue, prefixOf } from './route-match.ts';
 import type { Condition, RouteMatch } from './route-match.ts';
 
 /** What becomes of the requests for one host and path. */
@@ -50,16 +44,6 @@ export function compileRouteTables<Outcome>(
       prefixes: mapValues(prefixes, (_, prefix) => decide(below(prefix))),
     };
   });
-}
-
-/** `/a/b` → `/a/b`, `/a` and the root, which is empty. */
-function prefixesOf(path: string): readonly string[] {
-  const found = [path];
-  for (let end = path.lastIndexOf('/'); end >= 0; end = path.lastIndexOf('/', end - 1)) {
-    found.push(path.slice(0, end));
-    if (end === 0) break;
-  }
-  return [...new Set(found)];
 }
 
 function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {

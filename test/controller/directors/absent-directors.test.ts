@@ -215,6 +215,21 @@ describe('a director that works counts', () => {
     assert.equal(node.after(600), undefined);
   });
 
+  it('when it contradicts the controller: it runs as a service of its host, without a pod', () => {
+    const node = new Node();
+    node.reports('100');
+    node.after(0);
+    assert.equal(node.after(31), 'NoPod');
+    node.marks('NoPod');
+    assert.equal(node.after(1), 'NoPod');
+    node.reports('100');
+    assert.equal(node.after(1), undefined, 'otherwise both would write for ever');
+    assert.equal(node.after(600), undefined);
+    node.node(false);
+    assert.equal(node.after(1), undefined);
+    assert.equal(node.after(31), 'NodeNotReady', 'the node loses its power');
+  });
+
   it('not on a node without the label, nor during maintenance', () => {
     const node = working();
     node.node(false, {});

@@ -1,14 +1,19 @@
 /** Gateways, routes and Services on an API server, with a controller that serves them. */
 import {
+  certificateReportName,
+  configMapType,
   endpointSliceType,
+  formatCertificateReport,
   gatewayClassType,
   gatewayType,
+  grpcRouteType,
   httpRouteType,
   podType,
   realServerType,
   referenceGrantType,
   serviceType,
   tcpRouteType,
+  tlsRouteType,
   udpRouteType,
 } from '../../../src/cluster/index.ts';
 import { apiVersionOf } from '../../../src/kube/index.ts';
@@ -36,7 +41,13 @@ interface Condition {
   readonly observedGeneration: number;
 }
 
-const typeOf = { TCP: tcpRouteType, UDP: udpRouteType, HTTP: httpRouteType };
+const typeOf = {
+  TCP: tcpRouteType,
+  UDP: udpRouteType,
+  HTTP: httpRouteType,
+  GRPC: grpcRouteType,
+  TLS: tlsRouteType,
+};
 type Protocol = keyof typeof typeOf;
 
 export class GatewayRig extends ClusterRig {
@@ -90,6 +101,20 @@ export class GatewayRig extends ClusterRig {
     return this.make(httpRouteType, name, { parentRefs, ...spec }, place);
   }
 
+  /** @param spec beside `parentRefs` */
+  grpcRoute(name: string, parentRefs: readonly Raw[], spec: Raw, place: Place = {}): Promise<KubeObject> {
+    return this.make(grpcRouteType, name, { parentRefs, ...spec }, place);
+  }
+
+  tlsRoute(
+    name: string,
+    parentRefs: readonly Raw[],
+    hostnames: readonly string[],
+    ...backendRefs: readonly Raw[]
+  ): Promise<KubeObject> {
+    return this.make(tlsRouteType, name, { parentRefs, hostnames, rules: [{ backendRefs }] });
+  }
+
   grant(name: string, from: Raw, to: Raw, place: Place): Promise<KubeObject> {
     const { group } = gatewayType;
     return this.make(
@@ -97,6 +122,21 @@ export class GatewayRig extends ClusterRig {
       name,
       { from: [{ group, ...from }], to: [{ group: '', kind: 'Service', ...to }] },
       place,
+    );
+  }
+
+  /** What switches say of certificates, by Secret. An empty text: they can use it. */
+  async certificates(report: Readonly<Record<string, string>>): Promise<void> {
+    const { namespace } = this;
+    await this.client.apply(
+      configMapType,
+      {
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { namespace, name: certificateReportName },
+        data: formatCertificateReport(new Map(Object.entries(report))),
+      },
+      { fieldManager: 'switches' },
     );
   }
 

@@ -251,6 +251,24 @@ onEveryServer(
       await until('the annotation counts more', async () => (await specOf('balanced'))['scheduler'] === 'mh');
     });
 
+    it('admits only clients of the networks that its annotation names', async () => {
+      const key = `${group}/source-ranges`;
+      const ofIpv4 = { [`${group}/address-families`]: 'IPv4' };
+      const listeners = [tcp('main', 80)];
+      await rig.gateway(
+        'closed',
+        listeners,
+        {},
+        { annotations: { ...ofIpv4, [key]: '192.0.2.0/24, 10.0.0.0/8' } },
+      );
+      await rig.waitForGateway('closed', 'Programmed', 'True Programmed');
+      assert.deepEqual((await specOf('closed'))['sourceRanges'], ['192.0.2.0/24', '10.0.0.0/8']);
+      await rig.gateway('wrong', listeners, {}, { annotations: { ...ofIpv4, [key]: 'office' } });
+      await until('its author reads which annotation is wrong', async () =>
+        JSON.stringify(await rig.read(gatewayType, 'wrong')).includes(`annotation ${key}`),
+      );
+    });
+
     it('a Service names a policy by an annotation', async () => {
       const spec = { type: 'LoadBalancer', loadBalancerClass: `${group}/lvs`, ports: [{ port: 80 }] };
       const annotations = { [`${group}/policy`]: 'of-services' };

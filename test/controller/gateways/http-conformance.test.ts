@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import {
+  balancingPolicyType,
   gatewayClassType,
   gatewayType,
   httpRouteType,
@@ -62,7 +63,13 @@ onEveryServer(
       );
       assert.deepEqual(
         [attachedRoutes, supportedKinds, Accepted, Conflicted, Programmed],
-        [1, [{ group, kind: 'HTTPRoute' }], 'True Accepted', 'False NoConflicts', 'True Programmed'],
+        [
+          1,
+          ['HTTPRoute', 'GRPCRoute'].map((kind) => ({ group, kind })),
+          'True Accepted',
+          'False NoConflicts',
+          'True Programmed',
+        ],
       );
     });
 
@@ -80,6 +87,8 @@ onEveryServer(
         [80, 8080],
       );
       assert.deepEqual(services.get('ports')?.selector, switchPodLabels);
+      const { metadata } = await rig.client.get(gatewayClassType, { name: rig.className });
+      assert.equal(services.get('ports')?.classUid, metadata.uid, 'an uninstall would leave the Service');
       const all = [...services.values()].flatMap(({ ports }) => ports.map(({ targetPort }) => targetPort));
       assert.equal(new Set(all).size, all.length);
       const name = 'ports.gateway.http-80.switches';
@@ -212,6 +221,21 @@ onEveryServer(
       assert.deepEqual(await rig.routeCondition('HTTP', 'partial', 'PartiallyInvalid'), [undefined]);
     });
 
+    it('a route that would fill the switches is refused, and others go on', async () => {
+      const matches = Array.from({ length: 30 }, (_, index) => ({
+        path: { value: '/a'.repeat(index + 1) },
+        headers: [{ name: 'x', value: `v${index}` }],
+      }));
+      const backendRefs = [to('one')];
+      await rig.httpRoute('greedy', [{ name: 'same-namespace' }], { rules: [{ matches, backendRefs }] });
+      await rig.waitForRoute('HTTP', 'greedy', 'Accepted', 'False LimitExceeded');
+      await rig.waitForRoute('HTTP', 'simple', 'Accepted', 'True Accepted');
+      await rig.httpRoute('greedy', [{ name: 'same-namespace' }], {
+        rules: [{ matches: matches.slice(0, 9), backendRefs }],
+      });
+      await rig.waitForRoute('HTTP', 'greedy', 'Accepted', 'True Accepted');
+    });
+
     it('clients keep their addresses if the Gateway asks for it, and come by the nodes', async () => {
       const annotations = { 'networking.lvs-operator.io/forwarding': 'DR' };
       await rig.gateway('direct', [http('http')], {}, { annotations });
@@ -236,6 +260,28 @@ onEveryServer(
       const tcp = { name: 'tcp', port: 5432, protocol: 'TCP' };
       await rig.gateway('direct', [http('http'), tcp], {}, { annotations });
       await rig.waitForGateway('direct', 'Accepted', 'False ForwardingNotUsed');
+    });
+
+    it('its policy is for the pods behind the switches, and the status says what no switch can do', async () => {
+      const quorum = { minimum: 3 };
+      await rig.put(balancingPolicyType, 'strict', {
+        quorum,
+        scheduler: 'lblc',
+        weightPolicy: { type: 'Static' },
+        drain: { timeoutSeconds: 9 },
+      });
+      const parametersRef = { group: balancingPolicyType.group, kind: 'BalancingPolicy', name: 'strict' };
+      const more = { infrastructure: { parametersRef } };
+      await rig.gateway('strict', [http('http')], more);
+      await rig.waitForGateway('strict', 'Programmed', 'True Programmed');
+      const name = 'strict.gateway';
+      const { spec } = await rig.client.get(virtualServiceType, { namespace: rig.namespace, name });
+      assert.equal((spec as Record<string, unknown>)['quorum'], undefined, 'directors would count switches');
+      const told = JSON.stringify(await rig.read(gatewayType, 'strict'));
+      assert.match(told, /Of its drain, pods behind switches follow timeoutSeconds and onCordon/);
+      assert.match(told, /Scheduler lblc is for connections, so servers get requests in turn/);
+      await rig.gateway('strict', [http('http'), { name: 'tcp', port: 5432, protocol: 'TCP' }], more);
+      await rig.waitForGateway('strict', 'Accepted', 'False InvalidParameters');
     });
 
     it('GatewayModifyListeners and GatewayObservedGenerationBump', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseIpAddress } from '../../../src/base/index.ts';
+import { ipFromBigInt, parseIpAddress } from '../../../src/base/index.ts';
 import type { IpAddress } from '../../../src/base/index.ts';
 import { AddressConflicts } from '../../../src/director/host/address-conflicts.ts';
 import type { VipBinding } from '../../../src/link/index.ts';
@@ -146,5 +146,34 @@ describe('a claim of another host on an address that the director holds', () => 
     others.owners.clear();
     for (let nowMs = 601_000; nowMs <= 662_000; nowMs += 1000) conflicts.look(nowMs);
     assert.equal(conflicts.contested.length, 0);
+  });
+
+  it('is heard although that host told nobody, and also when the address has moved to another interface', () => {
+    const others = new Neighbours();
+    const conflicts = new AddressConflicts(others);
+    const vips = Array.from({ length: 1000 }, (_, i) => ipFromBigInt(BigInt(0xc0000200 + i), 'IPv4'));
+    const changes = vips.map((vip): Change => ({ ...bind, binding: { ...binding, vip } }));
+    conflicts.record(changes);
+    const [vip = ip] = vips.slice(-1);
+    const there: VipBinding = { ...binding, vip, device: 'eth1' };
+    conflicts.record([{ type: 'bindVip', binding: there, isRepair: false }]);
+    conflicts.record([{ type: 'releaseVip', binding: { ...binding, vip } }]);
+    for (let nowMs = 0; nowMs < 60_000; nowMs += 1000) conflicts.look(nowMs);
+    assert.deepEqual(conflicts.contested, [], 'the control');
+    others.owners.set(vip, '02:00:00:00:00:02');
+    for (let nowMs = 60_000; nowMs < 95_000; nowMs += 1000) conflicts.look(nowMs);
+    assert.deepEqual(conflicts.contested, [{ ip: vip, hardwareAddress: '02:00:00:00:00:02', isHeld: true }]);
+  });
+
+  it('is asked for only after a claim where a router answers for every address', () => {
+    const others = new Neighbours();
+    const conflicts = new AddressConflicts(others, false);
+    conflicts.record([bind]);
+    others.owners.set(ip, '02:00:00:00:00:02');
+    for (let nowMs = 0; nowMs < 120_000; nowMs += 1000) conflicts.look(nowMs);
+    assert.deepEqual(conflicts.contested, []);
+    others.claims.set(ip, '02:00:00:00:00:02');
+    for (let nowMs = 120_000; nowMs < 240_000; nowMs += 1000) conflicts.look(nowMs);
+    assert.equal(conflicts.contested.length, 1);
   });
 });

@@ -34,7 +34,7 @@ describe('passes', () => {
     const passes = new Passes();
     passes.timer.wake();
     passes.timer.wake();
-    passes.nextInMs = 20;
+    passes.nextInMs = 500;
     await passes.end(false);
     assert.equal(passes.ends.length, 1);
     while (passes.ends.length === 1) await new Promise((resolve) => setTimeout(resolve, 5));

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, beforeEach, describe, it } from 'node:test';
 import { defaultDirectorConfiguration } from '../../../src/api/index.ts';
 import type { DirectorMaintenance } from '../../../src/api/index.ts';
+import { parseIpAddress } from '../../../src/base/index.ts';
 import type { Logger } from '../../../src/base/index.ts';
 import { DirectorAgent } from '../../../src/director/loop/agent.ts';
 import type { DesiredView } from '../../../src/director/source/desired-source.ts';
@@ -21,7 +22,13 @@ import type { DirectorCondition } from '../../../src/director/status/director-st
 import { firstVerdict } from '../../../src/health/index.ts';
 import type { Check, Verdict } from '../../../src/health/index.ts';
 import type { IpvsClient, IpvsOperation } from '../../../src/ipvs/index.ts';
-import type { Link, SysctlProfile, VipBinding } from '../../../src/link/index.ts';
+import type {
+  Link,
+  ObservedAddress,
+  ObservedLink,
+  SysctlProfile,
+  VipBinding,
+} from '../../../src/link/index.ts';
 import {
   ModelHost,
   addressPool,
@@ -39,6 +46,26 @@ after(() => {
 });
 
 const server = '10.0.0.5:80';
+/** The virtual address is in its network, so that no router could lead clients to another director. */
+const uplink: ObservedLink = {
+  index: 2,
+  name: 'eth0',
+  kind: undefined,
+  mtu: 1500,
+  isUp: true,
+  hasCarrier: true,
+  isLoopback: false,
+  hasArp: true,
+  hardwareAddress: new Uint8Array(6),
+};
+const ownAddress: ObservedAddress = {
+  ip: parseIpAddress('192.0.2.250'),
+  device: uplink.name,
+  prefixLength: 24,
+  family: 'IPv4',
+  protocol: 0,
+  isTentative: false,
+};
 const checked = { tcp: {}, initialState: 'Down' };
 
 class World {
@@ -175,8 +202,8 @@ class World {
     const { kernel } = this;
     return {
       ...fakeLink,
-      observeLinks: () => [],
-      observeAddresses: () => kernel.addresses,
+      observeLinks: () => [uplink],
+      observeAddresses: () => [ownAddress, ...kernel.addresses],
       pollAddressesChanged: () => true,
       bindVips: (bindings: readonly VipBinding[]) => {
         for (const binding of bindings) kernel.apply({ type: 'bindVip', binding, isRepair: false });

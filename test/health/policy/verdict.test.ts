@@ -6,10 +6,11 @@ import type { ProbeOutcome } from '../../../src/health/policy/outcome.ts';
 import { firstVerdict, isSuspect, nextVerdict } from '../../../src/health/policy/verdict.ts';
 import type { Beginning, Verdict } from '../../../src/health/policy/verdict.ts';
 
-const policy = { successThreshold: 2, failureThreshold: 3 };
+const policy = { successThreshold: 2, failureThreshold: 3, refusalThreshold: 5 };
 const outcomes: Readonly<Record<string, ProbeOutcome>> = {
   p: passed,
   f: failed('ConnectTimeout'),
+  r: failed('ConnectionRefused'),
   v: voided('ProberLate'),
 };
 const newDown: Beginning = { kind: 'new', initialState: 'Down' };
@@ -43,6 +44,7 @@ describe('a verdict', () => {
     ['a success breaks a row of failures', keptUp, 'ffpffpfff', 'UUUUUUUUD'],
     ['a failure breaks a row of successes', keptDown, 'pfpp', 'DDDU'],
     ['void probes neither count nor break a row', keptUp, 'fvvfvvf', 'UUUUUUD'],
+    ['a closed port has a threshold of its own', keptUp, 'rrrrr', 'UUUUD'],
     ['void probes do not prove a new server', newDown, 'vvv', 'DDD'],
     ['the state of the kernel stands until the thresholds are reached', keptDown, 'pp', 'DU'],
   ];

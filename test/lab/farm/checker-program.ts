@@ -3,7 +3,7 @@
  * lines of JSON; a line on its input asks for the totals. Its end is that of its input.
  */
 // As in the product, before everything else.
-import '../../../src/cli/small-heap.ts';
+import '../../../src/cli/process/small-heap.ts';
 import { createInterface } from 'node:readline';
 import { isMainThread } from 'node:worker_threads';
 import { parseIpAddress } from '../../../src/base/index.ts';

@@ -47,6 +47,7 @@ function countAnswer(into: RequestCounts, server: string, sinceMs: number): void
 function countFailure(into: RequestCounts, kind: string): void {
   into.failed++;
   into.failures[kind] = (into.failures[kind] ?? 0) + 1;
+  into.lastFailure = new Date().toISOString();
 }
 
 type Target = Extract<ClientJob, { job: 'requests' }>;
@@ -59,6 +60,7 @@ function sendOne(
 ): Promise<void> {
   into.sent++;
   const sinceMs = performance.now();
+  let isAnswered = false;
   return new Promise((resolve) => {
     const request = http.get(
       {
@@ -73,6 +75,7 @@ function sendOne(
         let body = '';
         response.setEncoding('utf8').on('data', (chunk: string) => (body += chunk));
         response.on('end', () => {
+          isAnswered = true;
           if (response.statusCode === 200) countAnswer(into, body, sinceMs);
           else countFailure(into, `status ${response.statusCode}`);
           resolve();
@@ -80,8 +83,9 @@ function sendOne(
         response.on('error', (error) => fail(error));
       },
     );
+    // What happens to the connection after the whole answer has come is nothing to a client.
     const fail = (error: Error & { code?: string }): void => {
-      countFailure(into, error.code ?? error.message);
+      if (!isAnswered) countFailure(into, error.code ?? error.message);
       resolve();
     };
     request.on('timeout', () => request.destroy(Object.assign(new Error('timeout'), { code: 'timeout' })));

@@ -55,6 +55,8 @@ export interface RequestCounts {
   byServer: Record<string, number>;
   /** By errno name, `timeout`, or `status N`. */
   failures: Record<string, number>;
+  /** The lab's date, to compare with the logs of its programs. */
+  lastFailure?: string;
   /** Longest time from start to answer. */
   longestMs: number;
 }

@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { schedulerNames } from '../../../src/api/index.ts';
-import { quiesceDirector, tableWithoutMaintenance } from '../../../src/plan/index.ts';
+import {
+  isServedAnywhere,
+  quiesceDirector,
+  tableWithoutMaintenance,
+  withdrawRoutedVips,
+} from '../../../src/plan/index.ts';
 import type { DesiredState } from '../../../src/plan/index.ts';
 import {
+  addressPool,
   busy,
   desire,
   draining,
@@ -104,6 +110,47 @@ describe('a director in maintenance', () => {
     assert.equal(server?.config.weight, 100, 'without maintenance it serves');
     const [quiesced] = [...(quiesceDirector(ending).services.get(key)?.realServers.values() ?? [])];
     assert.deepEqual([quiesced?.isDrained, quiesced?.config.weight], [true, 0]);
+  });
+
+  it('takes addresses off the device that BGP speakers announce, serves what still comes, and puts them back', () => {
+    const director = new ModelDirector().read({
+      addressPools: [addressPool('routed', { addresses: ['203.0.113.0/24'] })],
+      virtualServices: [virtualService('web', { addresses: [{ ip: '203.0.113.10' }] })],
+      realServers: [a, b],
+    });
+    director.pass();
+    const places = () => director.host.addresses.map(({ ip, device }) => `${ip} ${device}`);
+    const settle = () => {
+      const kinds: string[] = [];
+      for (let pass = 0; pass < 3; pass++) kinds.push(...director.pass().changes.map(({ type }) => type));
+      return kinds;
+    };
+    assert.ok(places().includes('203.0.113.10 lvs0'));
+    director.judge = withdrawRoutedVips;
+    assert.deepEqual(settle(), ['bindVip', 'releaseVip'], 'the host has it all the time');
+    assert.ok(places().includes('203.0.113.10 lo') && !places().includes('203.0.113.10 lvs0'));
+    director.judge = serves;
+    settle();
+    assert.ok(places().includes('203.0.113.10 lvs0') && !places().includes('203.0.113.10 lo'));
+    const desired = director.desired ?? assert.fail();
+    assert.equal(withdrawRoutedVips(desired), withdrawRoutedVips(desired));
+  });
+
+  it('need not wait for connections that go on at any other director', () => {
+    const isServed = (ip: string, spec: Readonly<Record<string, unknown>>) => {
+      const desired = desire({
+        addressPools: [addressPool('all', { addresses: ['192.0.2.0/24', '203.0.113.0/24'] })],
+        virtualServices: [virtualService('web', { addresses: [{ ip }], ...spec })],
+        realServers: [a, b],
+      });
+      const [service = assert.fail()] = [...desired.services.values()];
+      return isServedAnywhere(service, desired);
+    };
+    const direct = { scheduler: 'mh', forwarding: { method: 'DR' } };
+    assert.equal(isServed('203.0.113.10', direct), true);
+    assert.equal(isServed('192.0.2.10', direct), false, 'no router leads there');
+    assert.equal(isServed('203.0.113.10', { ...direct, scheduler: 'rr' }), false, 'another server');
+    assert.equal(isServed('203.0.113.10', { scheduler: 'mh' }), false, 'answers come back to this one');
   });
 
   it('makes the same goal of the same goal, and of the same service', () => {

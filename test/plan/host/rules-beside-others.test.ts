@@ -52,4 +52,30 @@ describe('packet rules beside others', () => {
     assert.deepEqual(director.host.packetRules.acceptIn, denyingChains);
     assert.deepEqual(trackedPorts(director), [80]);
   });
+
+  it('they stay as they are while the last NAT real server of a service drains and nodes follow it', () => {
+    const service = virtualService('web', {
+      ports: [{ name: 'a', port: 80 }],
+      forwarding: { method: 'NAT', sourceNAT: true },
+    });
+    const all = { realServers: [realServer('n', 'web', ['10.0.0.5'])], facts: { ...facts, denyingChains } };
+    const director = new ModelDirector().read({ virtualServices: [service], ...all });
+    director.pass();
+    const [before] = director.host.packetRules.sourceNat;
+    assert.equal(before?.port, 80);
+    director.host.connect('TCP 192.0.2.10:80', '10.0.0.5:80', busy);
+    const direct = virtualService('web', { ports: [{ name: 'a', port: 80 }], forwarding: { method: 'DR' } });
+    director.read({ virtualServices: [direct], ...all, realServers: [realServer('d', 'web', ['10.0.0.6'])] });
+    director.pass();
+    assert.deepEqual(director.host.packetRules.sourceNat, [before]);
+    assert.deepEqual(trackedPorts(director), [80]);
+    assert.equal(director.host.sysctls.get('net/ipv4/vs/conntrack'), '1');
+    assert.deepEqual(director.pass().changes, []);
+    director.host.connect('TCP 192.0.2.10:80', '10.0.0.5:80', {});
+    director.later(1000).pass();
+    director.pass();
+    assert.deepEqual(director.host.packetRules.sourceNat, []);
+    assert.deepEqual(trackedPorts(director), []);
+    assert.equal(director.host.sysctls.get('net/ipv4/vs/conntrack'), '0');
+  });
 });

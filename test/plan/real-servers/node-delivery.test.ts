@@ -19,6 +19,7 @@ const nodes = {
   a: { addresses: ['10.0.1.1', '2001:db8:1::1'] as IpAddress[] },
   b: { addresses: ['10.0.1.2'] as IpAddress[] },
   far: { addresses: ['10.9.0.1'] as IpAddress[] },
+  storage: { addresses: ['10.9.0.3', '10.0.1.3'] as IpAddress[] },
   own: {
     addresses: ['10.0.0.1'] as IpAddress[],
     path: { addresses: ['169.254.80.1', 'fd4c::1'] as IpAddress[], hardwareAddress: '02:4c:00:00:00:01' },
@@ -51,6 +52,11 @@ describe('deliverTo: Node', () => {
   it('sends clients to the nodes of pods, with the weight of their ready pods', () => {
     const slices = [slice(app, [on('a', '10.244.1.5'), on('a', '10.244.1.6'), on('b', '10.244.2.5')])];
     assert.deepEqual(serversOf({ realServerSlices: slices }), ['10.0.1.1:80=200', '10.0.1.2:80=100']);
+  });
+
+  it('takes the address that directors reach, if a node has several', () => {
+    const slices = [slice(app, [on('storage', '10.244.3.5')])];
+    assert.deepEqual(serversOf({ realServerSlices: slices }), ['10.0.1.3:80=100']);
   });
 
   it('goes to the virtual port, whatever port the pods have, each in a slice of its own', () => {
@@ -158,6 +164,7 @@ describe('deliverTo: Node', () => {
       'TUN 10.0.0.2:80',
       'TUN 10.9.0.1:80',
     ]);
+    assert.deepEqual(goal.refusals, [], 'nodes tell clients what the tunnel takes');
   });
 
   const refused: readonly (readonly [
@@ -174,6 +181,12 @@ describe('deliverTo: Node', () => {
       on('b', '2001:db8:2::5'),
       'NodeAddressMissing',
       { addresses: [{ ip: '2001:db8::10' }] },
+    ],
+    [
+      'on a node whose tunnel takes the other family only',
+      on('b', '2001:db8:2::5'),
+      'NodeAddressMissing',
+      { addresses: [{ ip: '2001:db8::10' }], forwarding: { method: 'TUN', deliverTo: 'Node' } },
     ],
   ];
   for (const [what, bad, reason, spec] of refused)

@@ -1706,6 +1706,19 @@ spec:
                       minimum: 1
                       maximum: 1000000
                       format: int32
+                    trustedProxies:
+                      description: "Networks of proxies in front of the Gateway, such as a CDN. Real servers get what these say
+                        about the client in X-Forwarded-For, X-Forwarded-Proto and X-Forwarded-Port. From all
+                        others, the switch removes it. Default: none. At most 64 entries."
+                      type: array
+                      maxItems: 64
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
           required:
             - spec
       additionalPrinterColumns:

@@ -182,6 +182,15 @@ spec:
                     - since
                     - active
                     - inactive
+                sharedConnections:
+                  description: Open connections to the shared virtual addresses that this director knows, its own and those that
+                    it has heard of. What the owner has more than another director ends if that one takes
+                    over. Counted every 30 seconds; differences below 10% are left out. Only present while it
+                    shares addresses with another director.
+                  type: integer
+                  minimum: 0
+                  maximum: 9007199254740991
+                  format: int64
                 endpoint:
                   description: Where the director serves counters and metrics over HTTPS.
                   type: object
@@ -573,6 +582,12 @@ spec:
           type: string
           description: "In maintenance: whether all connections have ended."
           jsonPath: .status.conditions[?(@.type=="Drained")].status
+          priority: 1
+        - name: Shared-Connections
+          type: integer
+          description: Open connections to shared virtual addresses that it knows. They end with a director that alone
+            knows them.
+          jsonPath: .status.sharedConnections
           priority: 1
         - name: Version
           type: string

@@ -1,0 +1,49 @@
+# What Ingress objects for ingress-nginx become: a canary, a rewritten path, sessions, and clients of some networks only.
+# `ingress2gateway` writes the routes. The policy and the annotation are the rest.
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata:
+  name: office
+  namespace: office
+  annotations:
+    # whitelist-source-range. It holds for all hosts of the Gateway, and each family of its addresses needs a network.
+    networking.lvs-operator.io/address-families: IPv4
+    networking.lvs-operator.io/source-ranges: 192.0.2.0/24, 198.51.100.0/24
+spec:
+  gatewayClassName: lvs
+  listeners: [{ name: http, protocol: HTTP, port: 80, hostname: office.example.org }]
+  infrastructure:
+    parametersRef: { group: networking.lvs-operator.io, kind: BalancingPolicy, name: sessions }
+---
+# affinity: cookie, with session-cookie-name
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: BalancingPolicy
+metadata:
+  name: sessions
+  namespace: office
+spec:
+  requests: { persistence: { cookie: { name: office } } }
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata:
+  name: office
+  namespace: office
+spec:
+  parentRefs: [{ name: office }]
+  hostnames: [office.example.org]
+  rules:
+    # canary-by-header
+    - matches: [{ headers: [{ name: x-canary, value: always }] }]
+      backendRefs: [{ name: office-next, port: 80 }]
+    # canary-weight: 10
+    - backendRefs:
+        - { name: office, port: 80, weight: 90 }
+        - { name: office-next, port: 80, weight: 10 }
+    # rewrite-target: /, and proxy-read-timeout
+    - matches: [{ path: { type: PathPrefix, value: /files } }]
+      filters:
+        - type: URLRewrite
+          urlRewrite: { path: { type: ReplacePrefixMatch, replacePrefixMatch: / } }
+      timeouts: { request: 30s }
+      backendRefs: [{ name: files, port: 80 }]

@@ -1,0 +1,99 @@
+# Connections by the name that clients ask for in TLS. The database ends TLS itself and has its own certificate, so the switch
+# needs none. The pages on the same port are HTTPS, whose certificate is a Secret in the same folder (see https.yaml).
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: VirtualService
+metadata:
+  name: names
+spec:
+  addresses:
+    - ip: 192.0.2.47
+  ports:
+    - name: tls
+      port: 443
+  healthCheck:
+    tcp: {}
+---
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: RealServer
+metadata:
+  name: names-switch
+spec:
+  virtualServiceRef:
+    name: names
+  addresses:
+    - 198.51.100.1
+  ports:
+    - name: tls
+      port: 8444
+---
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: RealServer
+metadata:
+  name: names-database
+spec:
+  addresses:
+    - 198.51.100.67
+  ports:
+    - port: 5432
+---
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: RealServer
+metadata:
+  name: names-pages
+spec:
+  addresses:
+    - 198.51.100.68
+  ports:
+    - port: 80
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata:
+  name: names
+spec:
+  addresses:
+    - value: 192.0.2.47
+  listeners:
+    - name: database
+      port: 443
+      protocol: TLS
+      hostname: db.example.org
+      tls:
+        mode: Passthrough
+    - name: pages
+      port: 443
+      protocol: HTTPS
+      hostname: pages.example.org
+      tls:
+        certificateRefs:
+          - name: pages
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: TLSRoute
+metadata:
+  name: names-database
+spec:
+  parentRefs:
+    - name: names
+      sectionName: database
+  hostnames:
+    - db.example.org
+  rules:
+    - backendRefs:
+        - group: networking.lvs-operator.io
+          kind: RealServer
+          name: names-database
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata:
+  name: names-pages
+spec:
+  parentRefs:
+    - name: names
+      sectionName: pages
+  rules:
+    - backendRefs:
+        - group: networking.lvs-operator.io
+          kind: RealServer
+          name: names-pages

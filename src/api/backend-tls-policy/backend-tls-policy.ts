@@ -1,0 +1,85 @@
+import * as z from 'zod';
+import type { gatewayApiVersion } from '../gateway/gateway.ts';
+import { preciseHostName } from '../gateway/host-names.ts';
+import { choice, fields, label, list, objectName } from '../schema/fields.ts';
+import type { Immutable } from '../schema/immutable.ts';
+import { apiGroup } from '../schema/metadata.ts';
+import type { NamespacedMetadata } from '../schema/metadata.ts';
+import type { ObjectRule } from '../schema/problem.ts';
+
+const most = 16;
+const mostAuthorities = 8;
+
+const targetSchema = fields({
+  group: z.literal(apiGroup, { error: () => `must be ${apiGroup}, the group of RealServers` }),
+  kind: z.literal('RealServer', { error: () => 'must be RealServer: from files, there are no Services' }),
+  name: objectName('the name of a RealServer'),
+  sectionName: label('the name of a port').optional(),
+});
+
+const authoritySchema = fields({
+  group: z.literal('', { error: () => 'must be empty, the group of ConfigMaps' }),
+  kind: z.literal('ConfigMap', { error: () => 'must be ConfigMap' }),
+  name: objectName('the name of a ConfigMap'),
+});
+
+const validationSchema = fields({
+  hostname: preciseHostName(),
+  caCertificateRefs: list(authoritySchema, 0, mostAuthorities).default([]),
+  wellKnownCACertificates: choice(['System']).optional(),
+  subjectAltNames: list(
+    fields({
+      type: z.literal('Hostname', { error: () => 'must be Hostname: the switch compares no URIs' }),
+      hostname: preciseHostName(),
+    }),
+    0,
+    5,
+  ).default([]),
+});
+
+export const backendTlsPolicySpecSchema = fields(
+  { targetRefs: list(targetSchema, 1, most), validation: validationSchema },
+  { options: 'is not a field here: the switch has no options for TLS' },
+);
+
+export type BackendTlsPolicySpec = Immutable<z.output<typeof backendTlsPolicySpecSchema>>;
+
+export const backendTlsPolicyRules: readonly ObjectRule<BackendTlsPolicySpec>[] = [
+  {
+    name: 'AuthoritiesMismatch',
+    promise: 'A policy names its authorities, or uses those of the system.',
+    violations: ({ validation: { caCertificateRefs, wellKnownCACertificates } }) =>
+      (caCertificateRefs.length === 0) === (wellKnownCACertificates === undefined)
+        ? [
+            {
+              path: ['spec', 'validation'],
+              message: 'must have either caCertificateRefs or wellKnownCACertificates',
+            },
+          ]
+        : [],
+  },
+  {
+    name: 'OtherNames',
+    promise: 'The host name that a switch asks for is the one in the certificate.',
+    violations: ({ validation: { hostname, subjectAltNames } }) =>
+      subjectAltNames.flatMap((name, index) =>
+        name.hostname === hostname
+          ? []
+          : [
+              {
+                path: ['spec', 'validation', 'subjectAltNames', index, 'hostname'],
+                message: `must be ${hostname}, as hostname: the switch compares no other name`,
+              },
+            ],
+      ),
+  },
+];
+
+/** Says that RealServers speak TLS with a switch, and how they prove who they are. */
+export interface BackendTlsPolicyResource {
+  readonly apiVersion: typeof gatewayApiVersion;
+  readonly kind: 'BackendTLSPolicy';
+  readonly metadata: NamespacedMetadata;
+  readonly spec: BackendTlsPolicySpec;
+  readonly status?: Readonly<Record<string, unknown>>;
+}

@@ -1,0 +1,91 @@
+import * as z from 'zod';
+import type { gatewayApiVersion } from '../gateway/gateway.ts';
+import { choice, fields, list, objectName, text } from '../schema/fields.ts';
+import type { Immutable } from '../schema/immutable.ts';
+import type { NamespacedMetadata } from '../schema/metadata.ts';
+import {
+  backendFields,
+  headerFilterSchema,
+  headerMatches,
+  most,
+  mostMatches,
+  routeFields,
+  unsupportedFilters,
+  unsupportedInRules,
+} from './http-route.ts';
+import type { HttpRouteMatch, RequestRoute } from './http-route.ts';
+
+const matchSchema = fields({
+  method: fields({
+    type: z
+      .literal('Exact', {
+        error: () => 'must be Exact: the switch looks methods up and does not read regular expressions',
+      })
+      .default('Exact'),
+    service: text(
+      'the name of a service with its package, such as shop.Cart: the switch finds methods by their service',
+      /^\.?[A-Za-z_][A-Za-z_0-9]*(\.[A-Za-z_][A-Za-z_0-9]*)*$/,
+      1024,
+    ),
+    method: text('the name of a method', /^[A-Za-z_][A-Za-z_0-9]*$/, 1024).optional(),
+  }).optional(),
+  headers: headerMatches(),
+});
+
+const filters = () =>
+  list(
+    fields(
+      {
+        type: choice(['RequestHeaderModifier', 'ResponseHeaderModifier']),
+        requestHeaderModifier: headerFilterSchema.optional(),
+        responseHeaderModifier: headerFilterSchema.optional(),
+      },
+      unsupportedFilters,
+    ),
+    0,
+    most,
+  ).default([]);
+
+const ruleSchema = fields(
+  {
+    name: objectName('a name').optional(),
+    matches: list(matchSchema, 0, mostMatches).prefault([{}]),
+    filters: filters(),
+    backendRefs: list(fields({ ...backendFields, filters: filters() }), 0, most).default([]),
+  },
+  unsupportedInRules,
+);
+
+export const grpcRouteSpecSchema = fields({
+  ...routeFields,
+  rules: list(ruleSchema, 1, most).prefault([{}]),
+});
+
+export type GrpcRouteSpec = Immutable<z.output<typeof grpcRouteSpecSchema>>;
+type GrpcRouteMatch = GrpcRouteSpec['rules'][number]['matches'][number];
+
+/** Sends calls of gRPC methods to RealServers, by service, method and headers. */
+export interface GrpcRouteResource {
+  readonly apiVersion: typeof gatewayApiVersion;
+  readonly kind: 'GRPCRoute';
+  readonly metadata: NamespacedMetadata;
+  readonly spec: GrpcRouteSpec;
+  readonly status?: Readonly<Record<string, unknown>>;
+}
+
+/** The same route in the words of HTTP: a call is a POST to `/SERVICE/METHOD`. */
+export function inWordsOfHttp({ spec, ...others }: GrpcRouteResource): RequestRoute {
+  const rules = spec.rules.map((rule) => ({
+    ...rule,
+    matches: rule.matches.map(({ method, headers }) => ({ path: pathOf(method), headers, queryParams: [] })),
+  }));
+  return { ...others, spec: { ...spec, rules } };
+}
+
+function pathOf(called: GrpcRouteMatch['method']): HttpRouteMatch['path'] {
+  if (called === undefined) return { type: 'PathPrefix', value: '/' };
+  const { service, method } = called;
+  return method === undefined
+    ? { type: 'PathPrefix', value: `/${service}` }
+    : { type: 'Exact', value: `/${service}/${method}` };
+}

@@ -1,0 +1,53 @@
+import * as z from 'zod';
+import { parseWith, problem } from '../schema/collect-problems.ts';
+import type { ParseOptions, ParseResult } from '../schema/collect-problems.ts';
+import { fields, flag } from '../schema/fields.ts';
+import { namespacedMetadataSchema, selectMetadata } from '../schema/metadata.ts';
+import type { NamespacedMetadata } from '../schema/metadata.ts';
+import { readAuthorities } from './certificate.ts';
+
+const entry = 'ca.crt';
+
+/** Authorities by which real servers prove to a switch who they are. */
+export interface ConfigMapResource {
+  readonly apiVersion: 'v1';
+  readonly kind: 'ConfigMap';
+  readonly metadata: NamespacedMetadata;
+  readonly data: Readonly<Record<typeof entry, string>>;
+  /** What the data mean. */
+  readonly spec: { readonly pem: string };
+}
+
+const configMapSchema = fields({
+  apiVersion: z.literal('v1'),
+  kind: z.literal('ConfigMap'),
+  metadata: namespacedMetadataSchema,
+  immutable: flag().nullish(),
+  // Other entries are skipped.
+  data: z.object(
+    {
+      [entry]: z.string({ error: () => 'is required: a switch reads authorities, and no other ConfigMaps' }),
+    },
+    { error: () => `must be a mapping with ${entry}` },
+  ),
+});
+
+/** Broken authorities are refused here, so that the last good ones stay in use. */
+export function parseConfigMap(written: unknown, options?: ParseOptions): ParseResult<ConfigMapResource> {
+  const parsed = parseWith(configMapSchema, written, options);
+  if (!parsed.ok) return parsed;
+  const { metadata, data } = parsed.value;
+  const reading = readAuthorities(data[entry]);
+  if (!reading.ok)
+    return { ok: false, problems: [problem(['data', entry], reading.why, 'CertificateInvalid')] };
+  return {
+    ok: true,
+    value: {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { ...selectMetadata(metadata), namespace: metadata.namespace },
+      data: { [entry]: reading.pem },
+      spec: { pem: reading.pem },
+    },
+  };
+}

@@ -1,0 +1,30 @@
+import type * as z from 'zod';
+import type { gatewayApiVersion } from '../gateway/gateway.ts';
+import { anyHostName } from '../gateway/host-names.ts';
+import { backendFields, gatewayParentSchema } from '../http-route/http-route.ts';
+import { fields, list, objectName } from '../schema/fields.ts';
+import type { Immutable } from '../schema/immutable.ts';
+import type { NamespacedMetadata } from '../schema/metadata.ts';
+
+const most = 16;
+
+export const tlsRouteSpecSchema = fields({
+  parentRefs: list(gatewayParentSchema, 1, 32),
+  hostnames: list(anyHostName(), 1, 1024),
+  rules: list(
+    fields({ name: objectName('a name').optional(), backendRefs: list(fields(backendFields), 1, most) }),
+    1,
+    1,
+  ),
+});
+
+export type TlsRouteSpec = Immutable<z.output<typeof tlsRouteSpecSchema>>;
+
+/** Sends connections of a Gateway to RealServers by the name that clients ask for in TLS. */
+export interface TlsRouteResource {
+  readonly apiVersion: typeof gatewayApiVersion;
+  readonly kind: 'TLSRoute';
+  readonly metadata: NamespacedMetadata;
+  readonly spec: TlsRouteSpec;
+  readonly status?: Readonly<Record<string, unknown>>;
+}

@@ -1,0 +1,30 @@
+import { cleanupCommand } from './commands/command-cleanup.ts';
+import { controllerCommand } from './commands/command-controller.ts';
+import { directorCommand } from './commands/command-director.ts';
+import { drainCommand, undrainCommand } from './commands/command-drain.ts';
+import { logLevelCommand } from './commands/command-log-level.ts';
+import { nodeTunnelCommand } from './commands/command-node-tunnel.ts';
+import { planCommand } from './commands/command-plan.ts';
+import { statusCommand } from './commands/command-status.ts';
+import { switchCommand } from './commands/command-switch.ts';
+import { validateCommand } from './commands/command-validate.ts';
+import { weightsCommand } from './commands/command-weights.ts';
+import { withdrawCommand } from './commands/command-withdraw.ts';
+import type { Command } from './command.ts';
+
+/** In the order of the help. */
+export const commands: readonly Command[] = [
+  directorCommand,
+  controllerCommand,
+  switchCommand,
+  nodeTunnelCommand,
+  planCommand,
+  validateCommand,
+  statusCommand,
+  weightsCommand,
+  logLevelCommand,
+  drainCommand,
+  undrainCommand,
+  cleanupCommand,
+  withdrawCommand,
+];

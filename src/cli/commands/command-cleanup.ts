@@ -1,0 +1,50 @@
+import { cleanUp } from '../../director/index.ts';
+import { requireString } from '../command.ts';
+import type { Command } from '../command.ts';
+import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
+import { createLogger } from '../process/logger.ts';
+import { netlinkDebugSink } from '../process/netlink-debug.ts';
+import { readConfiguration } from '../flags/read-configuration.ts';
+import { waitForStop } from '../process/stop-signal.ts';
+import { systemClock } from '../system-clock.ts';
+
+export const cleanupCommand: Command = {
+  name: 'cleanup',
+  summary: 'Remove everything that a director set up on this host.',
+  usage: 'cleanup [FLAGS]',
+  description: `
+Removes the virtual addresses, IPVS services, packet rules and network device of the director, restores the sysctls,
+and deletes the ledger. Entries of other programs stay. Refuses to run beside a director.
+
+Open connections are cut. To avoid that, drain the director first, or let another director take over the addresses.`,
+  flags: [
+    stateDirFlag,
+    configFlag,
+    { name: 'dry-run', type: 'boolean', description: 'Print what would be removed, and remove nothing.' },
+    {
+      name: 'stay',
+      type: 'boolean',
+      description: 'Keep running afterwards, for a DaemonSet that would restart the command.',
+    },
+  ],
+  takesArguments: false,
+  run: async (input, io) => {
+    const isDone = await cleanUp({
+      stateDirectory: requireString(input, 'state-dir'),
+      configuration: readConfiguration(input.strings['config']),
+      clock: systemClock,
+      logger: createLogger({ level: 'warn' }, 'text', (line) => io.err(line)),
+      netlinkDebug: netlinkDebugSink(io),
+      isDryRun: input.booleans['dry-run'] === true,
+      report: (step) => io.out(`${step}\n`),
+    });
+    if (!isDone) return 1;
+    if (input.booleans['stay'] === true) {
+      // A signal handler does not keep the process alive.
+      const hold = setInterval(() => {}, 2 ** 30);
+      await waitForStop();
+      clearInterval(hold);
+    }
+    return 0;
+  },
+};

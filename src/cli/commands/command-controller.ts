@@ -1,0 +1,253 @@
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { connectCluster, countAnswers } from '../../cluster/index.ts';
+import {
+  allMetrics,
+  defaultLeaseName,
+  openControllerEndpoint,
+  runController,
+} from '../../controller/index.ts';
+import type { Controller, ControllerMetrics } from '../../controller/index.ts';
+import { makeGuard } from '../../endpoint/index.ts';
+import { systemTimers } from '../../kube/index.ts';
+import { Metrics } from '../../metrics/index.ts';
+import { UsageError, requireString } from '../command.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
+import { logFlags } from '../flags/log-flags.ts';
+import { openLog } from '../process/logger.ts';
+import { openLogLevelSwitch } from '../process/log-level-switch.ts';
+import { controllerPort, readListen } from '../flags/listen-flag.ts';
+import { waitForStop } from '../process/stop-signal.ts';
+import { readPrometheus } from '../flags/prometheus-flags.ts';
+import { systemClock } from '../system-clock.ts';
+import { version } from '../version.ts';
+import { answerWeightsQuestion } from './weights-question.ts';
+
+export const controllerCommand: Command = {
+  name: 'controller',
+  summary: 'Manage addresses, endpoints and status for a whole cluster.',
+  usage: 'controller [FLAGS]',
+  description: `
+Allocates addresses and ports for VirtualServices, finds the endpoints of RealServers among pods and EndpointSlices,
+and writes status and events. The directors program the result. Run two or more controllers: one leads, and another
+takes over when it stops. While no controller runs, the directors keep serving.
+
+The HTTP endpoint has /healthz, /readyz and /metrics. On a loopback address it is plain HTTP. On other addresses it is
+HTTPS, and metrics need a token with the right to get them.
+
+With --prometheus-url, authors of VirtualServices can run queries in that Prometheus.
+
+SIGTERM and SIGINT stop the process and release the Lease.`,
+  flags: [
+    {
+      name: 'kubeconfig',
+      type: 'string',
+      placeholder: 'FILE',
+      description: 'Credentials for the cluster. Default: the service account of the pod.',
+    },
+    {
+      name: 'context',
+      type: 'string',
+      placeholder: 'NAME',
+      description: 'Context of the kubeconfig. Default: its current context.',
+    },
+    {
+      name: 'namespace',
+      type: 'string',
+      placeholder: 'NS',
+      description: 'Namespace of the Lease.',
+      default: 'lvs-system',
+    },
+    {
+      name: 'identity',
+      type: 'string',
+      placeholder: 'NAME',
+      description: 'Name of this process in the Lease. A random id is appended. Default: the host name.',
+    },
+    {
+      name: 'lease-name',
+      type: 'string',
+      placeholder: 'NAME',
+      description: 'Name of the Lease. Controllers with the same Lease elect one leader.',
+      default: defaultLeaseName,
+    },
+    {
+      name: 'lease-duration',
+      type: 'string',
+      placeholder: 'SECONDS',
+      description:
+        'Time after which another controller takes over from a leader that does not renew the Lease.',
+      default: '15',
+    },
+    {
+      name: 'lease-renew-deadline',
+      type: 'string',
+      placeholder: 'SECONDS',
+      description: 'Time after which a leader that cannot renew the Lease stops leading.',
+      default: '10',
+    },
+    {
+      name: 'lease-retry-period',
+      type: 'string',
+      placeholder: 'SECONDS',
+      description: 'Time between two attempts to get or renew the Lease.',
+      default: '2',
+    },
+    {
+      name: 'director-namespace',
+      type: 'string',
+      placeholder: 'NS',
+      description:
+        'Namespace of the pods of directors. The controller reports nodes on which none runs. Empty: directors are no pods.',
+      default: 'lvs-directors',
+    },
+    {
+      name: 'director-token-file',
+      type: 'string',
+      placeholder: 'FILE',
+      description:
+        'Token for the counters of directors, of audience networking.lvs-operator.io/directors. Needed for weights that follow the load.',
+    },
+    {
+      name: 'services-without-class',
+      type: 'boolean',
+      description:
+        'Also serve Services of type LoadBalancer that have no loadBalancerClass. No other program may do so.',
+    },
+    {
+      name: 'switches',
+      type: 'boolean',
+      description:
+        'Serve HTTP and HTTPS listeners of Gateways, too. Their clients go to the pods of "lvs-operator switch" in --namespace.',
+    },
+    {
+      name: 'prometheus-url',
+      type: 'string',
+      placeholder: 'URL',
+      description:
+        'Prometheus for the queries of weight policies, such as http://prometheus.monitoring:9090.',
+    },
+    {
+      name: 'prometheus-token-file',
+      type: 'string',
+      placeholder: 'FILE',
+      description: 'Bearer token for Prometheus. Needs https. The file is read for each query.',
+    },
+    {
+      name: 'prometheus-ca-file',
+      type: 'string',
+      placeholder: 'FILE',
+      description: 'CA certificates for Prometheus, in PEM. Default: those of Node.js.',
+    },
+    {
+      name: 'listen',
+      type: 'string',
+      placeholder: 'ADDRESS:PORT|off',
+      description: 'Address of the HTTP endpoint.',
+      default: `:${controllerPort}`,
+    },
+    {
+      name: 'control-dir',
+      type: 'string',
+      placeholder: 'DIR',
+      description:
+        'Folder for the control socket that "lvs-operator log-level" and "weights" use. Default: none.',
+    },
+    ...logFlags,
+  ],
+  takesArguments: false,
+  run: runControllerCommand,
+};
+
+async function runControllerCommand(input: CommandInput, io: CommandIo): Promise<number> {
+  const stopped = waitForStop();
+  const lease = readLease(input);
+  const prometheus = readPrometheus(input);
+  const namespace = requireString(input, 'namespace');
+  const log = openLog(input, io);
+  const { logger } = log;
+  const { kubeconfig, context, identity = hostname() } = input.strings;
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = io.env;
+  const listen = readListen(input, `:${controllerPort}`);
+  const metrics: ControllerMetrics = new Metrics(allMetrics);
+  const connection = connectCluster({
+    ...(kubeconfig === undefined
+      ? {}
+      : { kubeconfig: { file: kubeconfig, ...(context === undefined ? {} : { context }) } }),
+    ...(host === undefined || port === undefined ? {} : { service: { host, port } }),
+    userAgent: `lvs-controller/${version}`,
+    clock: systemClock,
+    timers: systemTimers,
+    random: Math.random,
+    onAnswer: countAnswers(metrics),
+  });
+  const controlDirectory = input.strings['control-dir'];
+  let controller: Controller | undefined;
+  const logLevelSwitch =
+    controlDirectory === undefined
+      ? undefined
+      : await openLogLevelSwitch(controlDirectory, log, systemTimers, (line) =>
+          answerWeightsQuestion(line, controller),
+        );
+  const endpoint =
+    listen === undefined
+      ? undefined
+      : await openControllerEndpoint({
+          listen,
+          guard: makeGuard(listen, hostname(), systemClock, connection.client.transport),
+          clock: systemClock,
+          timers: systemTimers,
+          logger,
+          version,
+          metrics,
+          retryPeriodMs: lease.retryPeriodMs,
+          controller: () => controller,
+        });
+  // Unique, so that a restarted process does not mistake its predecessor's Lease for its own.
+  const name = `${identity}_${randomUUID()}`;
+  controller = await runController({
+    connection,
+    logger,
+    namespace,
+    identity: name,
+    lease,
+    directorNamespace: input.strings['director-namespace'] || undefined,
+    hasSwitches: input.booleans['switches'],
+    servesWithoutClass: input.booleans['services-without-class'],
+    prometheus,
+    metrics,
+    directorTokenFile: input.strings['director-token-file'],
+  });
+  logger.info('following the cluster', { identity: name, namespace });
+  logger.info('stopping', { signal: await stopped });
+  await controller.stop();
+  await endpoint?.close();
+  await connection.close();
+  await logLevelSwitch?.close();
+  return 0;
+}
+
+/** @throws UsageError */
+function readLease(input: CommandInput) {
+  const lease = {
+    name: requireString(input, 'lease-name'),
+    durationMs: readSeconds(input, 'lease-duration'),
+    renewDeadlineMs: readSeconds(input, 'lease-renew-deadline'),
+    retryPeriodMs: readSeconds(input, 'lease-retry-period'),
+  };
+  // The rules of client-go: a leader gives up before others take over, and has time for two attempts to renew.
+  if (lease.durationMs <= lease.renewDeadlineMs)
+    throw new UsageError('--lease-duration must be longer than --lease-renew-deadline');
+  if (lease.renewDeadlineMs < 2 * lease.retryPeriodMs)
+    throw new UsageError('--lease-renew-deadline must be at least twice --lease-retry-period');
+  return lease;
+}
+
+/** @throws UsageError */
+function readSeconds(input: CommandInput, name: string): number {
+  const value = requireString(input, name);
+  const seconds = Number(value);
+  if (!/^\d+(?:\.\d{1,3})?$/.test(value) || seconds < 0.1 || seconds > 3600)
+    throw new UsageError(`--${name} must be a number of seconds from 0.1 to 3600, not "${value}"`);
+  return seconds * 1000;
+}

@@ -1,0 +1,91 @@
+import { isLvsError, parseCidr } from '../../base/index.ts';
+import type { Cidr } from '../../base/index.ts';
+import { pause, systemTimers } from '../../kube/index.ts';
+import { openNodeTunnel } from '../../link/index.ts';
+import { UsageError } from '../command.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
+import { logFlags } from '../flags/log-flags.ts';
+import { openLog } from '../process/logger.ts';
+import { netlinkDebugSink } from '../process/netlink-debug.ts';
+import { waitForStop } from '../process/stop-signal.ts';
+
+/** Packets in the tunnel are lost for as long as another program has it in pieces. */
+const lookMs = 250;
+/** IPv6 has no smaller ones. */
+const smallestMtu = 1280;
+const largestMtu = 65_535;
+
+export const nodeTunnelCommand: Command = {
+  name: 'node-tunnel',
+  summary: 'Let directors beyond a router reach the Services of this node.',
+  usage: 'node-tunnel [FLAGS]',
+  description: `
+For Services of type LoadBalancer with externalTrafficPolicy Local and the annotation forwarding: TUN. Directors send
+packets for them in IP tunnels. This command sets up the end of the tunnels on a node (tunl0 and ip6tnl0), and repairs
+it. It also tells clients of TCP that the tunnel takes 20 or 40 bytes of each packet.
+
+SIGTERM and SIGINT remove all of it. Needs CAP_NET_ADMIN in the network of the host, and iptables.`,
+  flags: [
+    {
+      name: 'directors',
+      type: 'string',
+      placeholder: 'CIDR,…',
+      description:
+        'Networks of the directors. Tunnels from elsewhere are refused. Default: any host may send.',
+    },
+    {
+      name: 'mtu',
+      type: 'string',
+      placeholder: 'BYTES',
+      description:
+        'Largest packet that the network carries from directors to this node. Default: that of its interfaces, at most 1500.',
+    },
+    ...logFlags,
+  ],
+  takesArguments: false,
+  run: runNodeTunnel,
+};
+
+async function runNodeTunnel(input: CommandInput, io: CommandIo): Promise<number> {
+  const stop = new AbortController();
+  void waitForStop().then(() => stop.abort());
+  const { logger } = openLog(input, io);
+  const sink = netlinkDebugSink(io);
+  const tunnel = openNodeTunnel({
+    mtu: readMtu(input),
+    directors: readNetworks(input),
+    ...(sink === undefined ? {} : { debug: { sink } }),
+  });
+  try {
+    logger.info('node tunnel is ready', { made: tunnel.keep() });
+    while (!stop.signal.aborted) {
+      await pause(systemTimers, lookMs, stop.signal);
+      const repaired = tunnel.keep();
+      if (repaired.length > 0) logger.warn('another program had changed the node tunnel', { repaired });
+    }
+    tunnel.remove();
+    logger.info('node tunnel is removed');
+    return 0;
+  } finally {
+    tunnel.close();
+  }
+}
+
+/** @throws UsageError */
+function readMtu({ strings: { mtu } }: CommandInput): number | undefined {
+  if (mtu === undefined) return undefined;
+  const bytes = Number(mtu);
+  if (/^\d+$/.test(mtu) && bytes >= smallestMtu && bytes <= largestMtu) return bytes;
+  throw new UsageError(`--mtu must be a number from ${smallestMtu} to ${largestMtu}, not "${mtu}"`);
+}
+
+/** @throws UsageError */
+function readNetworks({ strings: { directors } }: CommandInput): readonly Cidr[] {
+  if (directors === undefined) return [];
+  try {
+    return directors.split(',').map((text) => parseCidr(text.trim()));
+  } catch (error) {
+    if (!isLvsError(error)) throw error;
+    throw new UsageError(`--directors must be networks such as 192.0.2.0/24: ${error.message}`);
+  }
+}

@@ -1,0 +1,54 @@
+import { previewCluster, previewManifests } from '../../director/index.ts';
+import type { PreviewOptions } from '../../director/index.ts';
+import { systemTimers } from '../../kube/index.ts';
+import { previewSwitch } from '../../switch/index.ts';
+import { requireString } from '../command.ts';
+import type { Command } from '../command.ts';
+import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
+import { goalFlags, readGoalSource } from '../flags/goal-source.ts';
+import { createLogger } from '../process/logger.ts';
+import { listHostAddresses } from '../process/host-addresses.ts';
+import { netlinkDebugSink } from '../process/netlink-debug.ts';
+import { readConfiguration } from '../flags/read-configuration.ts';
+import { systemClock } from '../system-clock.ts';
+import { version } from '../version.ts';
+
+export const planCommand: Command = {
+  name: 'plan',
+  summary: 'Show what a director would change, without changing it.',
+  usage: 'plan (--manifests DIR | --node-name NAME) [FLAGS]',
+  description: `
+Compares the manifests or the cluster with the kernel, as a director does, and prints the changes of its next pass in
+order. With HTTPRoutes, it also prints the routes that a switch on this host would add or remove. Problems go to stderr with file and line, or with the object. Can run beside a director. Needs CAP_NET_ADMIN to
+read the IPVS table.
+
+Exit status: 0 without changes, 3 with changes, 1 after an error.`,
+  flags: [...goalFlags, stateDirFlag, configFlag],
+  takesArguments: false,
+  run: async (input, io) => {
+    const goal = readGoalSource(input, io);
+    const options: PreviewOptions = {
+      stateDirectory: requireString(input, 'state-dir'),
+      configuration: readConfiguration(input.strings['config']),
+      clock: systemClock,
+      timers: systemTimers,
+      logger: createLogger({ level: 'error' }, 'text', () => {}),
+      netlinkDebug: netlinkDebugSink(io),
+    };
+    const preview =
+      goal.kind === 'manifests'
+        ? await previewManifests(goal.folder, options)
+        : await previewCluster(
+            { ...goal, random: Math.random, userAgent: `lvs-operator-plan/${version}` },
+            options,
+          );
+    const routes =
+      goal.kind === 'manifests'
+        ? previewSwitch(goal.folder, { ...options, ownAddresses: listHostAddresses() })
+        : { lines: [], problems: [] };
+    for (const problem of [...preview.problems, ...routes.problems])
+      io.err(`${problem.where}: ${problem.message}\n`);
+    io.out(`${[...preview.lines, ...routes.lines].join('\n')}\n`);
+    return preview.hasChanges || routes.lines.length > 0 ? 3 : 0;
+  },
+};

@@ -1,0 +1,130 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { readPidNamespace } from '../../director/index.ts';
+import type { DirectorStatus } from '../../director/index.ts';
+import { findDirectorOf } from '../../restart/index.ts';
+import { readReport } from '../../switch/index.ts';
+import type { SwitchReport } from '../../switch/index.ts';
+import { requireString } from '../command.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
+import { stateDirFlag } from '../flags/common-flags.ts';
+import { describeAge, formatStatus } from '../format/format-status.ts';
+import type { StatusAge } from '../format/format-status.ts';
+import { formatSwitchStatus, isSwitchWell } from '../format/format-switch-status.ts';
+import { systemClock } from '../system-clock.ts';
+
+export const statusCommand: Command = {
+  name: 'status',
+  summary: 'Show virtual services, failing servers, drains and problems.',
+  usage: 'status [FLAGS]',
+  description: `
+Shows what the director of this host serves: virtual services with addresses and real servers, failing and draining
+real servers, and problems with file and line. Then what a switch does, if one has this state directory: its listeners,
+backends and certificates. Reads the status files in the state directory, and needs no other privileges.
+
+Exit status: 0 if clients of every virtual service are served, 1 otherwise, also if the director or the switch does not
+run or its status is old.`,
+  flags: [
+    stateDirFlag,
+    {
+      name: 'json',
+      type: 'boolean',
+      description: 'Print the status file, which has more detail: that of the director if there is one.',
+    },
+  ],
+  takesArguments: false,
+  run: (input, io) => {
+    const path = join(requireString(input, 'state-dir'), 'status.json');
+    const report = readReport(requireString(input, 'state-dir'));
+    if (report !== undefined && !existsSync(path)) return Promise.resolve(showSwitch(report, input, io));
+    let text: string;
+    let writtenMs: number;
+    try {
+      text = readFileSync(path, 'utf8');
+      writtenMs = statSync(path).mtimeMs;
+    } catch (error) {
+      const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+      io.err(
+        `lvs-operator status: ${path} cannot be read (${reason}). Is a director running with this --state-dir?\n`,
+      );
+      return Promise.resolve(1);
+    }
+    const status = parseStatus(text);
+    if (status === undefined) {
+      io.err(
+        `lvs-operator status: ${path} is damaged or was written by another version. ` +
+          'A running director replaces it at the next change.\n',
+      );
+      return Promise.resolve(1);
+    }
+    const nowMs = systemClock.wallMs();
+    const age = ageOf(status, nowMs - writtenMs, () => findDirectorOf(requireString(input, 'state-dir')));
+    if (input.booleans['json'] === true) {
+      io.out(text);
+      if (age.kind !== 'current') io.err(`lvs-operator status: ${describeAge(status, age)}\n`);
+    } else io.out(formatStatus(status, age, nowMs));
+    const isReady = status.conditions.some(
+      (condition) => condition.type === 'Ready' && condition.status === 'True',
+    );
+    const areAllServed = status.virtualServices.every(({ ready }) => ready);
+    const isWell = isReady && areAllServed && age.kind === 'current';
+    if (report === undefined) return Promise.resolve(isWell ? 0 : 1);
+    if (input.booleans['json'] !== true) io.out('\n');
+    const switchCode = input.booleans['json'] === true ? 0 : showSwitch(report, input, io);
+    return Promise.resolve(isWell ? switchCode : 1);
+  },
+};
+
+/** @returns the exit status */
+function showSwitch(report: SwitchReport, { booleans }: CommandInput, io: CommandIo): number {
+  const nowMs = systemClock.wallMs();
+  const isLiving = isRunning(report.pid);
+  io.out(
+    booleans['json'] === true
+      ? `${JSON.stringify(report, undefined, 2)}\n`
+      : formatSwitchStatus(report, isLiving, nowMs),
+  );
+  return isSwitchWell(report, isLiving, nowMs) ? 0 : 1;
+}
+
+/** Undefined if a part is missing: the file can be damaged or of another version. */
+function parseStatus(text: string): DirectorStatus | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  if (typeof value !== 'object' || value === null) return undefined;
+  const parts = new Map<string, unknown>(Object.entries(value));
+  const isWhole =
+    ['conditions', 'virtualServices', 'drains', 'problems'].every((name) => Array.isArray(parts.get(name))) &&
+    ['kernel', 'source', 'counts', 'counters'].every((name) => parts.get(name) instanceof Object);
+  return isWhole ? (value as DirectorStatus) : undefined;
+}
+
+/** @param sinceMs time since the director wrote or confirmed the status. Below 0 after a jump of the clock */
+function ageOf(
+  { pid, pidNamespace, confirmSeconds = 10 }: DirectorStatus,
+  sinceMs: number,
+  findOther: () => number | undefined,
+): StatusAge {
+  const isSameNamespace = pidNamespace === undefined || pidNamespace === readPidNamespace();
+  if (isSameNamespace && !isRunning(pid)) {
+    const other = findOther();
+    return other === undefined ? { kind: 'ended' } : { kind: 'replaced', pid: other };
+  }
+  // Three missed confirmations. The process with this number can be another one after a reboot.
+  const isOld = Math.abs(sinceMs) > (5 + 3 * confirmSeconds) * 1000;
+  return isOld ? { kind: 'old', sinceMs: Math.abs(sinceMs) } : { kind: 'current' };
+}
+
+/** Signal 0 only checks whether the process exists. EPERM: it exists and belongs to another user. */
+function isRunning(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+  }
+}

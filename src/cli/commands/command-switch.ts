@@ -1,0 +1,178 @@
+import { hostname } from 'node:os';
+import { connectCluster } from '../../cluster/index.ts';
+import type { ClusterConnection } from '../../cluster/index.ts';
+import { makeGuard } from '../../endpoint/index.ts';
+import { systemTimers } from '../../kube/index.ts';
+import { finishHaproxy, openSwitchEndpoint, runSwitch } from '../../switch/index.ts';
+import type { RunningSwitch } from '../../switch/index.ts';
+import { UsageError, oneOf, requireString } from '../command.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
+import { stateDirFlag } from '../flags/common-flags.ts';
+import { listHostAddresses } from '../process/host-addresses.ts';
+import { readListen, switchPort } from '../flags/listen-flag.ts';
+import { logFlags } from '../flags/log-flags.ts';
+import { openLog } from '../process/logger.ts';
+import { waitForStop } from '../process/stop-signal.ts';
+import { systemClock } from '../system-clock.ts';
+import { version } from '../version.ts';
+
+export const switchCommand: Command = {
+  name: 'switch',
+  summary: 'Send HTTP requests to real servers by host, path, method and headers.',
+  usage: 'switch [--manifests DIR] [FLAGS]',
+  description: `
+Keeps an HAProxy on this host equal to HTTPRoutes, GRPCRoutes and TLSRoutes. Needs the program haproxy and no privileges.
+
+With --manifests, the routes come from a folder. The director of the same folder sends the connections of a virtual
+address here: the VirtualService that a route names has a RealServer with an address of this host.
+
+Without --manifests, they come from the cluster in whose pod this runs: those of Gateways that lvs-operator serves.
+
+The HTTP endpoint has /healthz and /readyz. It has /metrics on a loopback address, and in a cluster by TLS for those with the
+right to read it.
+
+SIGTERM and SIGINT stop the process, and HAProxy keeps serving. SIGHUP reads the manifests again.`,
+  flags: [
+    {
+      name: 'manifests',
+      type: 'string',
+      placeholder: 'DIR',
+      description: 'Folder with manifests in YAML or JSON, including subfolders.',
+    },
+    {
+      name: 'kubeconfig',
+      type: 'string',
+      placeholder: 'FILE',
+      description: 'Credentials for the cluster. Default: the service account of the pod.',
+    },
+    {
+      name: 'namespace',
+      type: 'string',
+      placeholder: 'NS',
+      description: 'Namespace of the switches in a cluster, which is that of the controller.',
+      default: 'lvs-system',
+    },
+    {
+      name: 'listen',
+      type: 'string',
+      placeholder: 'ADDRESS:PORT|off',
+      description: `Address of the HTTP endpoint. Default: 127.0.0.1:${switchPort}, in a cluster :${switchPort}.`,
+    },
+    stateDirFlag,
+    {
+      name: 'haproxy',
+      type: 'string',
+      placeholder: 'start|wait',
+      description: 'Whether this process starts HAProxy, or another container does.',
+      default: 'start',
+    },
+    {
+      name: 'finish-after',
+      type: 'string',
+      placeholder: 'SECONDS',
+      description:
+        'Only end the HAProxy of the state directory: wait, let it answer its last requests, and return then. For the ' +
+        'preStop hook of a pod.',
+    },
+    {
+      name: 'on-stop',
+      type: 'string',
+      placeholder: 'keep|finish',
+      description: 'What HAProxy does when the process stops: keep serving, or finish its requests and end.',
+      default: 'keep',
+    },
+    {
+      name: 'max-connections',
+      type: 'string',
+      placeholder: 'NUMBER',
+      description:
+        'Connections of all clients together. More wait. Default: half of the files that HAProxy may open.',
+    },
+    {
+      name: 'max-connections-per-client',
+      type: 'string',
+      placeholder: 'NUMBER',
+      description: 'Connections of one client, which is an IPv4 address or a /64 of IPv6. More are refused.',
+      default: '1000',
+    },
+    ...logFlags,
+  ],
+  takesArguments: false,
+  run: runSwitchCommand,
+};
+
+async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<number> {
+  const onStop = oneOf(input, 'on-stop', ['keep', 'finish']);
+  const stateDirectory = requireString(input, 'state-dir');
+  if (input.strings['finish-after'] !== undefined) {
+    const delayMs = readNumber(input, 'finish-after') * 1000;
+    await finishHaproxy(stateDirectory, { delayMs, timers: systemTimers });
+    return 0;
+  }
+  const stopped = waitForStop();
+  const { logger } = openLog(input, io);
+  const { manifests: manifestFolder } = input.strings;
+  const connection = manifestFolder === undefined ? connect(input, io) : undefined;
+  const listen = readListen(
+    input,
+    manifestFolder === undefined ? `:${switchPort}` : `127.0.0.1:${switchPort}`,
+  );
+  let running: RunningSwitch | undefined;
+  const endpoint =
+    listen &&
+    (await openSwitchEndpoint({
+      listen,
+      guard: connection && makeGuard(listen, hostname(), systemClock, connection.client.transport),
+      clock: systemClock,
+      timers: systemTimers,
+      logger,
+      version,
+      running: () => running,
+    }));
+  running = await runSwitch({
+    from:
+      connection === undefined
+        ? { manifestFolder: requireString(input, 'manifests') }
+        : { connection, namespace: requireString(input, 'namespace') },
+    stateDirectory,
+    startsHaproxy: oneOf(input, 'haproxy', ['start', 'wait']) === 'start',
+    settings: {
+      // nobody: HAProxy needs no rights once it has its ports.
+      uid: process.getuid?.() === 0 ? 65_534 : undefined,
+      maxConnections:
+        input.strings['max-connections'] === undefined ? undefined : readNumber(input, 'max-connections'),
+      maxConnectionsOfClient: readNumber(input, 'max-connections-per-client'),
+    },
+    clock: systemClock,
+    timers: systemTimers,
+    logger,
+    listAddresses: listHostAddresses,
+  });
+  process.on('SIGHUP', () => running?.reload());
+  const signal = await stopped;
+  logger.info('stopping', { signal, onStop });
+  await running.stop(onStop === 'finish');
+  await endpoint?.close();
+  await connection?.close();
+  return 0;
+}
+
+function connect({ strings: { kubeconfig } }: CommandInput, { env }: CommandIo): ClusterConnection {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
+  return connectCluster({
+    ...(kubeconfig === undefined ? {} : { kubeconfig: { file: kubeconfig } }),
+    ...(host === undefined || port === undefined ? {} : { service: { host, port } }),
+    withoutCluster: 'Name a folder with --manifests, or a kubeconfig with --kubeconfig.',
+    userAgent: `lvs-switch/${version}`,
+    clock: systemClock,
+    timers: systemTimers,
+    random: Math.random,
+  });
+}
+
+function readNumber(input: CommandInput, name: string): number {
+  const text = requireString(input, name);
+  const number = Number(text);
+  if (/^[1-9][0-9]{0,6}$/.test(text)) return number;
+  throw new UsageError(`--${name} must be a whole number from 1 to 9999999, not "${text}"`);
+}

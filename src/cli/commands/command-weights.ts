@@ -1,0 +1,195 @@
+import { existsSync } from 'node:fs';
+import { hasAdvisedWeights, refuseDynamicWeights } from '../../api/index.ts';
+import { defaultLeaseName } from '../../controller/index.ts';
+import type { WeightsExplanation } from '../../controller/index.ts';
+import { clusterFlags, connectAsPerson } from '../flags/cluster-flags.ts';
+import { UsageError, requireString } from '../command.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
+import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
+import { foldText } from '../fold-text.ts';
+import { formatExplanation, formatFromStatuses, formatStatic } from '../format/format-weights.ts';
+import { weightsAdvice } from '../format/weights-advice.ts';
+import type { WeightsAnswer, WeightsQuestion } from './weights-question.ts';
+import { findLeader, readWeightsSubject } from './weights-subject.ts';
+
+/** Where the chart's controller has its control socket. */
+const usualFolder = '/run/lvs-operator';
+
+export const weightsCommand: Command = {
+  name: 'weights',
+  summary: 'Explain the weights of the real servers of a VirtualService.',
+  usage: 'weights explain [NAME] [ADDRESS…] [FLAGS]',
+  description: `
+Prints the configured, advised and effective weight of each real server, with the reason. Changes nothing. Without a
+NAME, it says which scheduler and which weightPolicy a service needs.
+
+The controller that leads also knows the measurements and each step of the computation. It prints them in its own pod:
+
+  kubectl -n lvs-system exec POD -- lvs-operator weights explain NAME --namespace NS
+
+Elsewhere the command reads the weights from the statuses of the RealServers, and prints this line with the right pod.`,
+  flags: [
+    {
+      name: 'namespace',
+      short: 'n',
+      type: 'string',
+      placeholder: 'NS',
+      description: 'Namespace of the VirtualService.',
+      default: 'default',
+    },
+    {
+      name: 'json',
+      type: 'boolean',
+      description: 'Print measurements and steps as JSON. Only in the pod of the controller that leads.',
+    },
+    {
+      name: 'controller-namespace',
+      type: 'string',
+      placeholder: 'NS',
+      description: 'Namespace of the controllers and of their Lease.',
+      default: 'lvs-system',
+    },
+    {
+      name: 'lease-name',
+      type: 'string',
+      placeholder: 'NAME',
+      description: 'Name of the Lease.',
+      default: defaultLeaseName,
+    },
+    {
+      name: 'control-dir',
+      type: 'string',
+      placeholder: 'DIR',
+      description: `Folder with the control socket of the controller. Default: ${usualFolder}.`,
+    },
+    ...clusterFlags,
+  ],
+  takesArguments: true,
+  run: runWeightsCommand,
+};
+
+interface Question {
+  readonly namespace: string;
+  readonly name: string;
+  /** Empty: all. */
+  readonly addresses: readonly string[];
+}
+
+async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<number> {
+  const [verb, ...names] = input.positionals;
+  if (verb === 'explain' && names.length === 0) {
+    io.out(weightsAdvice);
+    return 0;
+  }
+  const question = readQuestion(input);
+  const isJson = input.booleans['json'] === true;
+  const folder = input.strings['control-dir'];
+  const answer = await askController(folder ?? usualFolder, question);
+  if (answer.explanation !== undefined) {
+    const { explanation } = answer;
+    io.out(isJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatExplanation(explanation));
+    return 0;
+  }
+  if (folder !== undefined) {
+    io.err(`lvs-operator weights: ${answer.why}.\n`);
+    return 1;
+  }
+  return explainFromStatuses(question, isJson, input, io);
+}
+
+/** @throws UsageError */
+function readQuestion({ positionals, strings }: CommandInput): Question {
+  const [verb, name, ...addresses] = positionals;
+  if (verb !== 'explain' || name === undefined)
+    throw new UsageError('say which VirtualService: weights explain NAME');
+  return { namespace: strings['namespace'] ?? 'default', name, addresses };
+}
+
+type ControllerAnswer =
+  { readonly explanation: WeightsExplanation } | { readonly explanation?: undefined; readonly why: string };
+
+/** Asks the controller with its control socket in this folder. Never rejects. */
+async function askController(
+  folder: string,
+  { namespace, name, addresses }: Question,
+): Promise<ControllerAnswer> {
+  const file = controlSocketFile(folder);
+  if (!existsSync(file)) return { why: `no controller runs here: there is no ${file}` };
+  const key = `${namespace}/${name}`;
+  const question: WeightsQuestion = { weights: key };
+  let answer: WeightsAnswer | { readonly problem: string };
+  try {
+    answer = JSON.parse(await askControlSocket(file, JSON.stringify(question))) as typeof answer;
+  } catch (error) {
+    const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+    return { why: `no answer at ${file} (${reason})` };
+  }
+  if ('problem' in answer) return { why: `the process at ${file} is no controller of this version` };
+  const { explanation } = answer;
+  if (explanation === undefined)
+    return {
+      why: answer.isLeading
+        ? `the controller computes no weights for ${key}: it does not exist, or its weights are static`
+        : 'this controller does not lead, so it computes no weights',
+    };
+  const servers = explanation.servers.filter(
+    ({ address }) => addresses.length === 0 || addresses.includes(address),
+  );
+  return { explanation: { ...explanation, servers } };
+}
+
+/** What the API server knows, and how to get the rest from the controller that leads. */
+async function explainFromStatuses(
+  question: Question,
+  isJson: boolean,
+  input: CommandInput,
+  io: CommandIo,
+): Promise<number> {
+  const { namespace, name, addresses } = question;
+  const connection = connectAsPerson(
+    input,
+    io,
+    'Without a cluster, weights are those of the manifests: see "lvs-operator status".',
+  );
+  try {
+    const { virtualService, realServers } = await readWeightsSubject(connection.client, { namespace, name });
+    const { spec } = virtualService;
+    if (!isJson && (!hasAdvisedWeights(spec) || refuseDynamicWeights(spec.scheduler) !== undefined)) {
+      io.out(formatStatic(virtualService, realServers));
+      return 0;
+    }
+    const leader = await findLeader(connection.client, {
+      namespace: requireString(input, 'controller-namespace'),
+      name: requireString(input, 'lease-name'),
+    });
+    const rest =
+      'pod' in leader
+        ? `For measurements and steps, ask the controller that leads:\n  ${execLine(leader.pod, question, input)}`
+        : foldText(`Only the controller that leads knows measurements and steps. ${leader.why}`);
+    if (isJson) {
+      io.err(`${rest}\n`);
+      return 1;
+    }
+    io.out(`${formatFromStatuses(virtualService, realServers, addresses)}\n${rest}\n`);
+    return 0;
+  } finally {
+    await connection.close();
+  }
+}
+
+/** For the same cluster as this command, to be copied into a shell. */
+function execLine(pod: string, { namespace, name, addresses }: Question, input: CommandInput): string {
+  const cluster = clusterFlags.flatMap((flag) => {
+    const value = input.strings[flag.name];
+    return value === undefined ? [] : [`--${flag.name}`, value];
+  });
+  const controllers = requireString(input, 'controller-namespace');
+  const kubectl = ['kubectl', ...cluster, '-n', controllers, 'exec', pod, '--'];
+  const command = ['lvs-operator', 'weights', 'explain', name, ...addresses, '--namespace', namespace];
+  const json = input.booleans['json'] === true ? ['--json'] : [];
+  return [...kubectl, ...command, ...json].map(quoteForShell).join(' ');
+}
+
+function quoteForShell(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,101 @@
+import { flushCompileCache } from 'node:module';
+import { cleanUp, runClusterDirector, runDirector } from '../../director/index.ts';
+import type { Logger } from '../../base/index.ts';
+import { isLoopback } from '../../endpoint/index.ts';
+import { systemTimers } from '../../kube/index.ts';
+import type { VipBinding } from '../../link/index.ts';
+import { returnFreedMemory } from '../../netlink/index.ts';
+import type { RestoredTable } from '../../restart/index.ts';
+import { requireString } from '../command.ts';
+import type { CommandInput, CommandIo } from '../command.ts';
+import type { GoalSource } from '../flags/goal-source.ts';
+import { directorPort, readListen } from '../flags/listen-flag.ts';
+import { openLog } from '../process/logger.ts';
+import { openLogLevelSwitch } from '../process/log-level-switch.ts';
+import { netlinkDebugSink } from '../process/netlink-debug.ts';
+import { readConfiguration } from '../flags/read-configuration.ts';
+import { systemClock } from '../system-clock.ts';
+import { version } from '../version.ts';
+
+/** By then the state of the first pass is on the disk, and the process needs less memory than before. */
+const settledMs = 10_000;
+
+/** What the command has done before this code was loaded. */
+export interface BegunDirector {
+  readonly goal: GoalSource;
+  readonly origin: string;
+  readonly restored: RestoredTable;
+  /** Resolves with the signal that ends the process. */
+  readonly stopped: Promise<string>;
+}
+
+/** The command `director` from the moment on when the kernel has its last table. @returns the exit status */
+export async function serveAsDirector(
+  input: CommandInput,
+  io: CommandIo,
+  { goal, origin, restored, stopped }: BegunDirector,
+): Promise<number> {
+  const log = openLog(input, io);
+  const { logger } = log;
+  const listen = readListen(
+    input,
+    goal.kind === 'manifests' ? `127.0.0.1:${directorPort}` : `:${directorPort}`,
+  );
+  if (goal.kind === 'manifests' && listen !== undefined && !isLoopback(listen))
+    logger.warn('the HTTP endpoint has no access control on this address', {
+      listen: input.strings['listen'],
+    });
+  const stateDirectory = requireString(input, 'state-dir');
+  const options = {
+    stateDirectory,
+    configuration: readConfiguration(input.strings['config']),
+    clock: systemClock,
+    timers: systemTimers,
+    logger,
+    version,
+    pid: process.pid,
+    netlinkDebug: netlinkDebugSink(io),
+    listen,
+    origin,
+    restoredVips: await finishRestoring(restored, logger),
+  };
+  const logLevelSwitch = await openLogLevelSwitch(stateDirectory, log, systemTimers);
+  const director =
+    goal.kind === 'manifests'
+      ? await runDirector({ ...options, manifestFolder: goal.folder })
+      : await runClusterDirector({ ...options, ...goal, random: Math.random });
+  // Now and not at the end, which may be a power cut.
+  flushCompileCache();
+  const cancelReturn = systemTimers.after(settledMs, returnFreedMemory);
+  process.on('SIGHUP', () => director.reload());
+  const signal = await stopped;
+  cancelReturn();
+  const onStop = input.strings['on-stop'];
+  logger.info('stopping', { signal, onStop });
+  await director.stop();
+  await logLevelSwitch.close();
+  if (onStop === 'keep') return 0;
+  const isGone = await cleanUp({ ...options, isDryRun: false, report: (step) => logger.info(step) });
+  return isGone ? 0 : 1;
+}
+
+/** @returns the addresses that were bound */
+async function finishRestoring(restored: RestoredTable, logger: Logger): Promise<readonly VipBinding[]> {
+  switch (restored.outcome) {
+    case 'NotNeeded':
+      return [];
+    case 'Unusable':
+      logger.info('the saved table is not used', { reason: restored.reason });
+      return [];
+    case 'Restored': {
+      const { virtualServices, realServers } = restored;
+      const vips = await restored.finish();
+      logger.info('the kernel has the table from before the restart', {
+        virtualServices,
+        realServers,
+        addresses: vips.length,
+      });
+      return vips;
+    }
+  }
+}

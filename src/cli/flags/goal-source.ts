@@ -1,0 +1,66 @@
+import { accessSync, constants } from 'node:fs';
+import { LvsError } from '../../base/index.ts';
+import { UsageError } from '../command.ts';
+import type { CommandInput, CommandIo, Flag } from '../command.ts';
+
+/** Where the objects of a director come from. */
+export type GoalSource =
+  | { readonly kind: 'manifests'; readonly folder: string }
+  | {
+      readonly kind: 'cluster';
+      readonly nodeName: string;
+      readonly credentials: {
+        readonly kubeconfig?: { readonly file: string };
+        readonly service?: { readonly host: string; readonly port: string };
+      };
+    };
+
+export const goalFlags: readonly Flag[] = [
+  {
+    name: 'manifests',
+    type: 'string',
+    placeholder: 'DIR',
+    description: 'Folder with manifests in YAML or JSON, including subfolders.',
+  },
+  {
+    name: 'node-name',
+    type: 'string',
+    placeholder: 'NAME',
+    description: 'Be the director of this Node of a cluster.',
+  },
+  {
+    name: 'kubeconfig',
+    type: 'string',
+    placeholder: 'FILE',
+    description: 'Credentials for the cluster. Default: the service account of the pod.',
+  },
+];
+
+/**
+ * @throws UsageError unless exactly one source is named.
+ * @throws LvsError LVS_KUBE_CONFIG when the kubeconfig cannot be read. Without this check the director would only retry.
+ */
+export function readGoalSource(input: CommandInput, io: Pick<CommandIo, 'env'>): GoalSource {
+  const { manifests = '', 'node-name': nodeName = '', kubeconfig = '' } = input.strings;
+  if ((manifests === '') === (nodeName === '')) {
+    throw new UsageError('use either --manifests (a folder) or --node-name (a cluster)');
+  }
+  if (manifests !== '') {
+    if (kubeconfig !== '') throw new UsageError('--kubeconfig works only with --node-name');
+    return { kind: 'manifests', folder: manifests };
+  }
+  if (kubeconfig !== '') {
+    assertReadable(kubeconfig);
+    return { kind: 'cluster', nodeName, credentials: { kubeconfig: { file: kubeconfig } } };
+  }
+  const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = io.env;
+  return { kind: 'cluster', nodeName, credentials: { service: { host, port } } };
+}
+
+function assertReadable(file: string): void {
+  try {
+    accessSync(file, constants.R_OK);
+  } catch (cause) {
+    throw new LvsError('LVS_KUBE_CONFIG', `The kubeconfig ${file} cannot be read.`, { cause, subject: file });
+  }
+}

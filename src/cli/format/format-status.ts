@@ -1,0 +1,202 @@
+import { formatObjectRef } from '../../api/index.ts';
+import { formatCount } from '../../base/index.ts';
+import { otherFirewall } from '../../director/index.ts';
+import type { DirectorStatus } from '../../director/index.ts';
+
+/** Old: the director has not confirmed its status for so long. */
+export type StatusAge =
+  | { readonly kind: 'current' }
+  | { readonly kind: 'ended' }
+  /** Another process has the state directory now, and has not written a status. */
+  | { readonly kind: 'replaced'; readonly pid: number }
+  | { readonly kind: 'old'; readonly sinceMs: number };
+
+export function describeAge({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge): string {
+  switch (age.kind) {
+    case 'current':
+      return `running (pid ${pid})`;
+    case 'ended':
+      return 'NOT RUNNING, this is its last status';
+    case 'replaced':
+      return (
+        `running (pid ${age.pid}), but it CANNOT WRITE its status. This is the status of the process before: ` +
+        'look whether the disk is full or read-only'
+      );
+    case 'old':
+      return `SILENT for ${formatTime(age.sinceMs)}, so this status may be wrong: it does not run, hangs, or cannot write its state`;
+  }
+}
+
+/**
+ * The status file as text.
+ * @param nowMs by the clock of the status, since 1970
+ */
+export function formatStatus(status: DirectorStatus, age: StatusAge, nowMs: number): string {
+  const ageOf = (instant: string): string => formatTime(nowMs - Date.parse(instant));
+  const sections = [
+    formatHead(status, age, ageOf),
+    formatConditions(status, ageOf),
+    formatVirtualServices(status),
+    formatFailing(status, ageOf),
+    formatDrains(status, nowMs),
+    formatProblems(status),
+  ];
+  return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
+}
+
+function formatHead(
+  {
+    version,
+    pid,
+    updatedAt,
+    kernel,
+    source,
+    counts,
+    counters,
+    virtualServices,
+    sharedConnections,
+  }: DirectorStatus,
+  age: StatusAge,
+  ageOf: (instant: string) => string,
+): string {
+  const read = source.readAt === undefined ? 'not read yet' : `read ${ageOf(source.readAt)} ago`;
+  return [
+    `Director ${version}, ${describeAge({ pid }, age)}, updated ${ageOf(updatedAt)} ago`,
+    ...formatRefusing(virtualServices),
+    `Linux ${kernel.release}, IPVS ${kernel.ipvsVersion} (size=${kernel.connectionTableSize})`,
+    `Source: ${source.description}, ${read}${source.isComplete ? '' : ', INCOMPLETE'}`,
+    `IPVS services: ${counts.services} with ${formatCount(counts.realServers, 'real server')}, and ${counts.foreignServices} of other programs`,
+    ...(sharedConnections === undefined
+      ? []
+      : [
+          `Open connections to shared addresses that are known here: ${sharedConnections}. What the owner has more ends with it`,
+        ]),
+    `Since the start: ${counters.changes} changes, ${counters.driftRepairs} repairs, ${counters.refusedOperations} refused by the kernel`,
+  ].join('\n');
+}
+
+/** What matters most at night. */
+function formatRefusing(virtualServices: DirectorStatus['virtualServices']): readonly string[] {
+  const names = virtualServices
+    .filter(({ ready }) => !ready)
+    .map(({ object, reason }) => `${formatObjectRef(object).replace(/^VirtualService /, '')} (${reason})`);
+  if (names.length === 0) return [];
+  return [`NO CLIENTS ARE SERVED of ${names.slice(0, 10).join(', ')}${names.length > 10 ? ', …' : ''}`];
+}
+
+/** These are False when all is well. */
+const troubles: ReadonlySet<string> = new Set(['ConflictingWriter', 'DirectorIsolated']);
+/** `Drained` exists only during maintenance, and `Owner` only where directors share addresses. */
+const alwaysShown: ReadonlySet<string> = new Set(['Ready', 'Drained', 'Owner']);
+
+/** Without the conditions that are as they should be. */
+function formatConditions({ conditions }: DirectorStatus, ageOf: (instant: string) => string): string {
+  const shown = conditions.filter(
+    ({ type, status, reason }) =>
+      alwaysShown.has(type) || status !== (troubles.has(type) ? 'False' : 'True') || reason === otherFirewall,
+  );
+  return table(
+    ['CONDITION', 'STATUS', 'REASON', 'MESSAGE'],
+    shown.map(({ type, status, reason, message, lastTransitionTime }) => [
+      type,
+      status,
+      reason,
+      type === 'Owner' ? `For ${ageOf(lastTransitionTime)}: ${message}` : message,
+    ]),
+  );
+}
+
+function formatVirtualServices({ virtualServices, counts }: DirectorStatus): string {
+  if (virtualServices.length === 0) return 'No virtual services.';
+  const rows = virtualServices.map((service) => [
+    formatObjectRef(service.object).replace(/^VirtualService /, ''),
+    service.addresses.join(',') || '-',
+    service.ports.join(','),
+    service.scheduler,
+    formatRealServers(service),
+    service.reason,
+  ]);
+  return (
+    table(['VIRTUAL SERVICE', 'ADDRESSES', 'PORTS', 'SCHEDULER', 'REAL SERVERS', 'STATE'], rows) +
+    more(rows.length, counts.virtualServices)
+  );
+}
+
+/** `2/3, 1 failing`: two of three take new connections. */
+function formatRealServers({
+  realServers: { serving, quiesced, failing },
+}: DirectorStatus['virtualServices'][number]): string {
+  return [
+    `${serving}/${serving + quiesced + failing}`,
+    ...(failing > 0 ? [`${failing} failing`] : []),
+    ...(quiesced > 0 ? [`${quiesced} quiesced`] : []),
+  ].join(', ');
+}
+
+function formatFailing({ failing, counts }: DirectorStatus, ageOf: (instant: string) => string): string {
+  if (failing.length === 0) return '';
+  const rows = failing.map(({ service, realServer, object, reason, since }) => [
+    realServer,
+    service,
+    object.replace(/^RealServer /, ''),
+    reason,
+    ageOf(since),
+  ]);
+  return table(['FAILING', 'SERVICE', 'OBJECT', 'REASON', 'AGE'], rows) + more(rows.length, counts.failing);
+}
+
+function formatDrains({ drains, counts }: DirectorStatus, nowMs: number): string {
+  if (drains.length === 0) return '';
+  const rows = drains.map(
+    ({ realServer, service, reason, active, inactive, persistent, since, deadline }) => [
+      realServer,
+      service,
+      reason,
+      String(active),
+      String(inactive),
+      String(persistent ?? 0),
+      formatTime(nowMs - Date.parse(since)),
+      formatTime(Date.parse(deadline) - nowMs),
+    ],
+  );
+  return (
+    table(
+      ['DRAINING', 'SERVICE', 'REASON', 'ACTIVECONN', 'INACTCONN', 'PERSISTCONN', 'AGE', 'TIME LEFT'],
+      rows,
+    ) + more(rows.length, counts.drains)
+  );
+}
+
+function formatProblems({ problems, counts }: DirectorStatus): string {
+  const lines = problems.map(
+    ({ where, severity, message }) => `  ${where}: ${severity === 'warning' ? 'warning: ' : ''}${message}`,
+  );
+  return lines.length === 0 ? '' : `Problems:\n${lines.join('\n')}${more(problems.length, counts.problems)}`;
+}
+
+/** In the largest unit with at least two of it, as kubectl does. */
+export function formatTime(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 120) return `${seconds}s`;
+  if (seconds < 2 * 3600) return `${Math.floor(seconds / 60)}m`;
+  return seconds < 48 * 3600 ? `${Math.floor(seconds / 3600)}h` : `${Math.floor(seconds / 86_400)}d`;
+}
+
+function more(shown: number, total: number): string {
+  return total > shown ? `\n  … and ${total - shown} more` : '';
+}
+
+/** Aligns the columns. */
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const widths = head.map((title, column) =>
+    Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)),
+  );
+  return [head, ...rows]
+    .map((row) =>
+      row
+        .map((cell, column) => (column === row.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))
+        .join('  ')
+        .trimEnd(),
+    )
+    .join('\n');
+}

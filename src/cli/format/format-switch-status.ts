@@ -1,0 +1,96 @@
+import { formatCount } from '../../base/index.ts';
+import type { SwitchReport } from '../../switch/index.ts';
+import { formatTime, table } from './format-status.ts';
+
+/** The process writes its report every 10 seconds. */
+const oldMs = 35_000;
+
+/** Whether the routes of the last report are served and followed. */
+export function isSwitchWell(report: SwitchReport, isRunning: boolean, nowMs: number): boolean {
+  return isRunning && report.isServing && Math.abs(nowMs - Date.parse(report.updatedAt)) <= oldMs;
+}
+
+/** @param isRunning whether the process of the report lives */
+export function formatSwitchStatus(report: SwitchReport, isRunning: boolean, nowMs: number): string {
+  const { pid, updatedAt, isServing, changes, oldWorkers, problems } = report;
+  const sinceMs = nowMs - Date.parse(updatedAt);
+  const process = !isRunning
+    ? 'NOT RUNNING, this is its last status; HAProxy goes on with the last routes'
+    : Math.abs(sinceMs) > oldMs
+      ? `SILENT for ${formatTime(Math.abs(sinceMs))}, so this status may be wrong`
+      : `running (pid ${pid})`;
+  const head = [
+    `Switch, ${process}, updated ${formatTime(sinceMs)} ago`,
+    `HAProxy: ${isServing ? 'serves' : 'DOES NOT SERVE ALL ROUTES'}, ${formatCount(oldWorkers, 'old worker')}`,
+    `Since the start: ${changes.Live} live changes, ${formatCount(changes.Reload, 'reload')}`,
+  ].join('\n');
+  const sections = [
+    head,
+    formatListeners(report),
+    formatBackends(report),
+    formatWeights(report),
+    formatCertificates(report, nowMs),
+    problems.length === 0 ? '' : `Problems:\n${problems.map((text) => `  ${text}`).join('\n')}`,
+  ];
+  return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
+}
+
+function formatListeners({ listeners }: SwitchReport): string {
+  if (listeners.length === 0) return 'No listeners.';
+  return table(
+    ['LISTENER', 'ADDRESSES', 'CONNECTIONS', 'REFUSED', 'ANSWERS', '4XX', '5XX'],
+    listeners.map(({ name, binds, openConnections, refusedConnections, answers }) => [
+      name,
+      binds.join(','),
+      String(openConnections),
+      String(refusedConnections),
+      String(sum(answers)),
+      String(answers['4xx']),
+      String(answers['5xx']),
+    ]),
+  );
+}
+
+function formatBackends({ backends }: SwitchReport): string {
+  if (backends.length === 0) return '';
+  return table(
+    ['BACKEND', 'REAL SERVERS', 'OPEN REQUESTS', 'ANSWERS', '5XX', 'ERRORS', 'RESPONSE'],
+    backends.map(({ name, realServers, openRequests, answers, errors, responseMs }) => [
+      name,
+      realServers === 0 && /^(Service|RealServer) /.test(name) ? 'NONE' : String(realServers),
+      String(openRequests),
+      String(sum(answers)),
+      String(answers['5xx']),
+      String(errors),
+      responseMs === undefined ? '-' : `${Math.round(responseMs)} ms`,
+    ]),
+  );
+}
+
+/** Of backends with servers that get different shares. */
+function formatWeights({ backends }: SwitchReport): string {
+  const rows = backends.flatMap(({ name, weights = {} }) => {
+    const all = Object.values(weights).reduce((total, weight) => total + weight, 0);
+    return Object.entries(weights).map(([server, weight]) => [
+      server,
+      name,
+      weight === 0 ? 'ends, keeps its sessions' : `${Math.round((100 * weight) / all)} %`,
+    ]);
+  });
+  return rows.length === 0 ? '' : table(['REAL SERVER', 'BACKEND', 'SHARE'], rows);
+}
+
+function formatCertificates({ certificates }: SwitchReport, nowMs: number): string {
+  if (certificates.length === 0) return '';
+  return table(
+    ['CERTIFICATE', 'EXPIRES IN'],
+    certificates.map(({ secret, expiresAt }) => {
+      const leftMs = Date.parse(expiresAt) - nowMs;
+      return [secret, leftMs > 0 ? formatTime(leftMs) : 'EXPIRED'];
+    }),
+  );
+}
+
+function sum(answers: Readonly<Record<string, number>>): number {
+  return Object.values(answers).reduce((total, count) => total + count, 0);
+}

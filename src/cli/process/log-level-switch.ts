@@ -1,0 +1,113 @@
+import { formatErrorForPeople } from '../../base/index.ts';
+import type { Timers } from '../../base/index.ts';
+import { openControlSocket } from './control-socket.ts';
+import type { ControlSocket } from './control-socket.ts';
+import { logLevels } from '../flags/log-flags.ts';
+import type { LogLevel } from '../flags/log-flags.ts';
+import type { OpenLog } from './logger.ts';
+
+/** Without a level: asks for the current one. */
+export interface LogLevelQuestion {
+  readonly level?: LogLevel;
+  /** After this time the level of the command line returns. Absent: never. */
+  readonly seconds?: number;
+}
+
+export type LogLevelAnswer =
+  | {
+      readonly level: LogLevel;
+      /** Of the command line. */
+      readonly started: LogLevel;
+    }
+  | { readonly problem: string };
+
+/** A day. For longer times, --log-level is the right place. */
+export const longestSwitchSeconds = 86_400;
+
+/**
+ * Opens a control socket that changes the log level at run time. If that fails, the process logs it and works without.
+ * @param answerOther answers questions about other things; undefined: it does not know the question.
+ */
+export async function openLogLevelSwitch(
+  folder: string,
+  log: OpenLog,
+  timers: Timers,
+  answerOther: (line: string) => string | undefined = () => undefined,
+): Promise<ControlSocket> {
+  const { logger } = log;
+  const levelSwitch = new LogLevelSwitch(log, timers);
+  try {
+    const socket = await openControlSocket(
+      folder,
+      (line) => answerOther(line) ?? JSON.stringify(levelSwitch.answer(line)),
+    );
+    return {
+      close: async () => {
+        levelSwitch.close();
+        await socket.close();
+      },
+    };
+  } catch (error) {
+    logger.warn('no control socket; the log level cannot be changed at run time', {
+      reason: formatErrorForPeople(error),
+    });
+    return { close: () => Promise.resolve() };
+  }
+}
+
+class LogLevelSwitch {
+  readonly #log: OpenLog;
+  readonly #timers: Timers;
+  readonly #started: LogLevel;
+  #cancelReturn = (): void => {};
+
+  constructor(log: OpenLog, timers: Timers) {
+    this.#log = log;
+    this.#timers = timers;
+    this.#started = log.threshold.level;
+  }
+
+  close(): void {
+    this.#cancelReturn();
+  }
+
+  answer(line: string): LogLevelAnswer {
+    const question = parseQuestion(line);
+    if (question === undefined) return { problem: 'this version does not know the question' };
+    const { level, seconds } = question;
+    if (level !== undefined) {
+      this.#cancelReturn();
+      this.#cancelReturn = (): void => {};
+      this.#set(level, seconds);
+      if (seconds !== undefined)
+        this.#cancelReturn = this.#timers.after(seconds * 1000, () => this.#set(this.#started, undefined));
+    }
+    return { level: this.#log.threshold.level, started: this.#started };
+  }
+
+  #set(level: LogLevel, seconds: number | undefined): void {
+    const { threshold, logger } = this.#log;
+    const from = threshold.level;
+    // Logged at the lower of both levels, so that readers of the log always see the change.
+    if (logLevels.indexOf(level) < logLevels.indexOf(from)) threshold.level = level;
+    logger.warn('log level changed', { from, to: level, ...(seconds === undefined ? {} : { seconds }) });
+    threshold.level = level;
+  }
+}
+
+function parseQuestion(line: string): LogLevelQuestion | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+  if (typeof value !== 'object' || value === null) return undefined;
+  const parts = new Map<string, unknown>(Object.entries(value));
+  const level = logLevels.find((known) => known === parts.get('level'));
+  const seconds = parts.get('seconds');
+  if (level === undefined) return parts.size === 0 ? {} : undefined;
+  if (seconds === undefined) return { level };
+  const isTime = typeof seconds === 'number' && seconds > 0 && seconds <= longestSwitchSeconds;
+  return isTime ? { level, seconds } : undefined;
+}

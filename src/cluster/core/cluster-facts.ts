@@ -1,0 +1,81 @@
+import { compareText, formatCidr } from '../../base/index.ts';
+import type { Cidr, IpAddress } from '../../base/index.ts';
+import type { ApiServerSliceRecord } from './api-server-slice.ts';
+import { isDirectorNode } from './node.ts';
+import { nodePaths } from './node-paths.ts';
+import type { NodePathRecord } from './node-paths.ts';
+import type { NodeRecord } from './node.ts';
+import type { ServiceCidrRecord } from './service-cidr.ts';
+
+/** Addresses of the cluster itself that tenants may not claim; `plan` asks for exactly this. */
+export interface ClusterFacts {
+  readonly nodeAddresses: readonly IpAddress[];
+  /** All of the nodes that are directors. */
+  readonly directorAddresses: readonly IpAddress[];
+  /** Each node that is a director, by the address where the others speak to it. */
+  readonly peers: readonly PeerFacts[];
+  /** Where to reach each node, by its name. */
+  readonly nodes: Readonly<
+    Record<string, { readonly addresses: readonly IpAddress[]; readonly path?: NodePathRecord }>
+  >;
+  readonly podCidrs: readonly Cidr[];
+  readonly serviceCidrs: readonly Cidr[];
+  readonly apiServerAddresses: readonly IpAddress[];
+}
+
+export interface PeerFacts {
+  readonly ip: IpAddress;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+export interface ClusterFactsInput {
+  readonly nodes: Iterable<NodeRecord>;
+  readonly serviceCidrs: Iterable<ServiceCidrRecord>;
+  readonly apiServerSlices: Iterable<ApiServerSliceRecord>;
+  /** Addresses under which we speak to the API server ourselves: a load balancer before it is in no EndpointSlice. */
+  readonly apiServerAddresses?: readonly IpAddress[];
+}
+
+/** Sorted and without repetitions, so that equal clusters give equal facts. */
+export function computeClusterFacts(input: ClusterFactsInput): ClusterFacts {
+  const nodes = [...input.nodes];
+  const paths = nodePaths(nodes.filter(isDirectorNode));
+  return {
+    nodeAddresses: sortedAddresses(nodes.flatMap(({ addresses }) => addresses)),
+    directorAddresses: sortedAddresses(nodes.filter(isDirectorNode).flatMap(({ addresses }) => addresses)),
+    peers: listPeers(nodes.filter(isDirectorNode)),
+    nodes: Object.fromEntries(
+      nodes
+        .toSorted((a, b) => compareText(a.name, b.name))
+        .map(({ name, internalAddresses }) => {
+          const path = paths.get(name);
+          return [name, { addresses: internalAddresses, ...(path && { path }) }];
+        }),
+    ),
+    podCidrs: sortedNetworks(nodes.flatMap(({ podCidrs }) => podCidrs)),
+    serviceCidrs: sortedNetworks([...input.serviceCidrs].flatMap(({ cidrs }) => cidrs)),
+    apiServerAddresses: sortedAddresses([
+      ...(input.apiServerAddresses ?? []),
+      ...[...input.apiServerSlices].flatMap(({ addresses }) => addresses),
+    ]),
+  };
+}
+
+/** A node that was made again can be there twice for a moment. */
+function listPeers(directors: readonly NodeRecord[]): readonly PeerFacts[] {
+  const byAddress = new Map(
+    directors.flatMap(({ internalAddresses: [ip], labels }) =>
+      ip === undefined ? [] : [[ip, { ip, labels }]],
+    ),
+  );
+  return [...byAddress.values()].toSorted((a, b) => compareText(a.ip, b.ip));
+}
+
+function sortedAddresses(addresses: readonly IpAddress[]): readonly IpAddress[] {
+  return [...new Set(addresses)].toSorted();
+}
+
+function sortedNetworks(networks: readonly Cidr[]): readonly Cidr[] {
+  const byText = new Map(networks.map((cidr) => [formatCidr(cidr), cidr]));
+  return [...byText].toSorted(([a], [b]) => compareText(a, b)).map(([, cidr]) => cidr);
+}

@@ -1,0 +1,117 @@
+import type { KubeObject, ListOptions } from '../../kube/index.ts';
+import { fieldsOf, listOf, textOf } from '../read-fields.ts';
+
+/** The pod that runs the director of a node. */
+export interface DirectorPodRecord {
+  readonly namespace: string;
+  readonly name: string;
+  /** The node that it runs on, or that it is meant for. */
+  readonly nodeName: string | undefined;
+  /** Whether the process of the director runs now. */
+  readonly isRunning: boolean;
+  /** Whether that process has ended before, and was started again. */
+  readonly hasRestarted: boolean;
+  /** Why it does not run, as far as Kubernetes says. */
+  readonly trouble: DirectorPodTrouble | undefined;
+}
+
+export interface DirectorPodTrouble {
+  readonly kind: 'ImageNotPulled' | 'Crashing' | 'NotStarted' | 'NotScheduled' | 'Withdrawn';
+  /** Stays the same from one attempt of the kubelet to the next. */
+  readonly detail: string;
+}
+
+/**
+ * Selects the pods of directors, with those that failed.
+ * @param namespace of the directors; a tenant can write these labels in other namespaces
+ */
+export function directorPods(namespace: string): ListOptions {
+  return {
+    namespace,
+    labelSelector: 'app.kubernetes.io/name=lvs-operator,app.kubernetes.io/component=director',
+  };
+}
+
+export function parseDirectorPod({ metadata, spec, status }: KubeObject): DirectorPodRecord {
+  const container = directorContainer(listOf(fieldsOf(status)['containerStatuses']));
+  // Before an uninstall the pods of the DaemonSet only clean up.
+  const isWithdrawn = listOf(fieldsOf(spec)['containers']).some(
+    (each) => listOf(fieldsOf(each)['args'])[0] === 'cleanup',
+  );
+  const isRunning =
+    !isWithdrawn && container !== undefined && fieldsOf(container['state'])['running'] !== undefined;
+  const { restartCount } = container ?? {};
+  return {
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    nodeName: textOf(fieldsOf(spec)['nodeName']) ?? intendedNode(fieldsOf(spec)),
+    isRunning,
+    hasRestarted: typeof restartCount === 'number' && restartCount > 0,
+    trouble: isWithdrawn
+      ? { kind: 'Withdrawn', detail: '' }
+      : isRunning
+        ? undefined
+        : readTrouble(fieldsOf(spec), fieldsOf(status), container),
+  };
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Clusters add containers of their own to pods. */
+function directorContainer(containers: readonly unknown[]): Fields | undefined {
+  const all = containers.map(fieldsOf);
+  return all.find(({ name }) => name === 'director') ?? all[0];
+}
+
+/** A DaemonSet binds each pod to its node by this field, also while the scheduler finds no place there. */
+function intendedNode({ affinity }: Fields): string | undefined {
+  const { requiredDuringSchedulingIgnoredDuringExecution: required } = fieldsOf(
+    fieldsOf(affinity)['nodeAffinity'],
+  );
+  const fields = listOf(fieldsOf(required)['nodeSelectorTerms']).flatMap((term) =>
+    listOf(fieldsOf(term)['matchFields']).map(fieldsOf),
+  );
+  return textOf(listOf(fields.find(({ key }) => key === 'metadata.name')?.['values'])[0]);
+}
+
+const imageReasons = new Set([
+  'ErrImagePull',
+  'ImagePullBackOff',
+  'InvalidImageName',
+  'ErrImageNeverPull',
+  'ImageInspectError',
+  'RegistryUnavailable',
+]);
+
+function readTrouble(
+  spec: Fields,
+  { reason, conditions }: Fields,
+  container: Fields | undefined,
+): DirectorPodTrouble | undefined {
+  const state = fieldsOf(container?.['state']);
+  const waiting = textOf(fieldsOf(state['waiting'])['reason']);
+  if (waiting !== undefined && imageReasons.has(waiting)) {
+    const [first] = listOf(spec['containers']).map(fieldsOf);
+    return {
+      kind: 'ImageNotPulled',
+      detail: textOf(container?.['image'] ?? first?.['image']) ?? 'its image',
+    };
+  }
+  const ended = state['terminated'] ?? fieldsOf(container?.['lastState'])['terminated'];
+  if (ended !== undefined) {
+    const { exitCode, reason: why } = fieldsOf(ended);
+    return { kind: 'Crashing', detail: `exit code ${String(exitCode)}, ${textOf(why) ?? 'Error'}` };
+  }
+  const unscheduled = listOf(conditions)
+    .map(fieldsOf)
+    .find(({ type, status }) => type === 'PodScheduled' && status === 'False');
+  if (unscheduled !== undefined)
+    return {
+      kind: 'NotScheduled',
+      detail: textOf(unscheduled['message']) ?? 'the scheduler gives no reason',
+    };
+  const why = waiting ?? textOf(reason);
+  // Every pod passes these on its way to its first start.
+  if (why === undefined || why === 'ContainerCreating' || why === 'PodInitializing') return undefined;
+  return { kind: 'NotStarted', detail: why };
+}

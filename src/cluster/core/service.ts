@@ -1,0 +1,130 @@
+import { apiGroup } from '../../api/index.ts';
+import type { Condition } from '../../api/index.ts';
+import type { IpFamily } from '../../base/index.ts';
+import type { KubeObject, ListOptions } from '../../kube/index.ts';
+import { conditionsOf } from '../read-conditions.ts';
+import { fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
+
+/** What the operator needs to know of a Service of type LoadBalancer. */
+export interface ServiceRecord {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** Undefined: the Service is for the default load balancer of the cluster. */
+  readonly loadBalancerClass: string | undefined;
+  /** A finalizer may keep it for a while. */
+  readonly isDeleting: boolean;
+  /** Only those of our group. */
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly ports: readonly ServicePort[];
+  /** Whether Kubernetes writes its EndpointSlices. Otherwise a person or another program does. */
+  readonly hasSelector: boolean;
+  /** In the order of its cluster IPs. */
+  readonly ipFamilies: readonly IpFamily[];
+  readonly ipFamilyPolicy: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack';
+  readonly externalTrafficPolicy: 'Cluster' | 'Local';
+  /** With Local: where each node says whether it has ready pods. Undefined: nowhere. */
+  readonly healthCheckNodePort: number | undefined;
+  /** How long a client keeps its pod; undefined: no affinity. */
+  readonly affinitySeconds: number | undefined;
+  /** As written. */
+  readonly sourceRanges: readonly string[];
+  /** `spec.loadBalancerIP`, which Kubernetes deprecates. */
+  readonly loadBalancerIP: string | undefined;
+  /** What its status tells clients. */
+  readonly ingress: readonly IngressRecord[];
+  /** What the controller says of it (`acceptedCondition`); conditions of others are not read. */
+  readonly accepted: Condition | undefined;
+}
+
+/** Type of the condition in the status of a Service. Without a prefix it would belong to Kubernetes. */
+export const acceptedCondition = `${apiGroup}/Accepted`;
+
+export interface ServicePort {
+  /** Undefined for the only port of a Service. */
+  readonly name: string | undefined;
+  readonly protocol: string;
+  readonly port: number;
+  /** Of the pods. Undefined: it has a name, and each pod says the number. */
+  readonly targetPort?: number | undefined;
+  /** What its pods speak, such as `kubernetes.io/h2c`. */
+  readonly appProtocol?: string;
+}
+
+/** An entry of `status.loadBalancer.ingress`. */
+export interface IngressRecord {
+  readonly ip?: string;
+  readonly hostname?: string;
+  readonly ipMode?: string;
+}
+
+/** Others are not even sent. One that changes its type leaves the list. */
+export const loadBalancerServices: ListOptions = { fieldSelector: 'spec.type=LoadBalancer' };
+
+/** Sources of the API of before `spec.loadBalancerSourceRanges`, which counts more. */
+const sourceRangesAnnotation = 'service.beta.kubernetes.io/load-balancer-source-ranges';
+
+/** The API server's default of `sessionAffinityConfig.clientIP.timeoutSeconds`. */
+const defaultAffinitySeconds = 10_800;
+
+export function parseService({ metadata, spec, status }: KubeObject): ServiceRecord {
+  const fields = fieldsOf(spec);
+  const annotations = textMapOf(metadata['annotations']);
+  const ranges = textsOf(fields['loadBalancerSourceRanges']);
+  const affinity = fieldsOf(fieldsOf(fields['sessionAffinityConfig'])['clientIP'])['timeoutSeconds'];
+  const policy = fields['ipFamilyPolicy'];
+  const families = textsOf(fields['ipFamilies']).filter((family) => family === 'IPv4' || family === 'IPv6');
+  return {
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    uid: metadata.uid ?? '',
+    loadBalancerClass: textOf(fields['loadBalancerClass']),
+    isDeleting: typeof metadata['deletionTimestamp'] === 'string',
+    annotations: Object.fromEntries(
+      Object.entries(annotations).filter(([key]) => key.startsWith(`${apiGroup}/`)),
+    ),
+    ports: listOf(fields['ports']).map((port) => parseServicePort(fieldsOf(port))),
+    hasSelector: Object.keys(fieldsOf(fields['selector'])).length > 0,
+    ipFamilies: families.length === 0 ? ['IPv4'] : families,
+    ipFamilyPolicy: policy === 'PreferDualStack' || policy === 'RequireDualStack' ? policy : 'SingleStack',
+    externalTrafficPolicy: fields['externalTrafficPolicy'] === 'Local' ? 'Local' : 'Cluster',
+    healthCheckNodePort: Number(fields['healthCheckNodePort']) || undefined,
+    affinitySeconds:
+      fields['sessionAffinity'] === 'ClientIP'
+        ? typeof affinity === 'number'
+          ? affinity
+          : defaultAffinitySeconds
+        : undefined,
+    sourceRanges: (ranges.length > 0 ? ranges : (annotations[sourceRangesAnnotation] ?? '').split(','))
+      .map((range) => range.trim())
+      .filter((range) => range !== ''),
+    loadBalancerIP: textOf(fields['loadBalancerIP']) || undefined,
+    ingress: listOf(fieldsOf(fieldsOf(status)['loadBalancer'])['ingress']).map((entry) =>
+      parseIngress(fieldsOf(entry)),
+    ),
+    accepted: conditionsOf(status).find(({ type }) => type === acceptedCondition),
+  };
+}
+
+export function parseServicePort(fields: Readonly<Record<string, unknown>>): ServicePort {
+  const { name, protocol, port, targetPort = port } = fields;
+  const appProtocol = textOf(fields['appProtocol']);
+  return {
+    name: textOf(name) || undefined,
+    protocol: textOf(protocol) ?? 'TCP',
+    port: typeof port === 'number' ? port : 0,
+    targetPort: typeof targetPort === 'number' ? targetPort : undefined,
+    ...(appProtocol === undefined ? {} : { appProtocol }),
+  };
+}
+
+function parseIngress(entry: Readonly<Record<string, unknown>>): IngressRecord {
+  const ip = textOf(entry['ip']);
+  const hostname = textOf(entry['hostname']);
+  const ipMode = textOf(entry['ipMode']);
+  return {
+    ...(ip === undefined ? {} : { ip }),
+    ...(hostname === undefined ? {} : { hostname }),
+    ...(ipMode === undefined ? {} : { ipMode }),
+  };
+}

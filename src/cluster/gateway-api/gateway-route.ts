@@ -1,0 +1,111 @@
+import type { Condition } from '../../api/index.ts';
+import type { KubeObject } from '../../kube/index.ts';
+import { gatewayObject } from './gateway.ts';
+import type { GatewayObject } from './gateway.ts';
+import { conditionsOf } from '../read-conditions.ts';
+import { fieldsOf, listOf, textOf } from '../read-fields.ts';
+import type { Fields } from '../read-fields.ts';
+import { gatewayType } from '../resource-types.ts';
+
+/** What routes of all kinds have in common: to which Gateways they belong. */
+export interface GatewayRoute extends GatewayObject {
+  readonly kind: string;
+  readonly parentRefs: readonly ParentRef[];
+  /** One entry for each parent and controller. */
+  readonly parents: readonly RouteParent[];
+}
+
+/** A route to pods without a look at what clients send. */
+export interface Layer4Route extends GatewayRoute {
+  readonly kind: 'TCPRoute' | 'UDPRoute';
+  readonly backendRefs: readonly BackendRef[];
+}
+
+export interface ParentRef {
+  readonly group: string;
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Undefined: all listeners. */
+  readonly sectionName: string | undefined;
+  /** Undefined: all ports. */
+  readonly port: number | undefined;
+  /** As the author wrote it. The status repeats it. */
+  readonly written: Fields;
+}
+
+/** What a controller says of a route in one of its parents. */
+export interface RouteParent {
+  readonly parentRef: Fields;
+  readonly controllerName: string;
+  readonly conditions: readonly Condition[];
+}
+
+export interface BackendRef {
+  readonly group: string;
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly port: number | undefined;
+  /** From 0 to 1,000,000, compared with the other backends. */
+  readonly weight: number;
+}
+
+export function layer4RouteParser(kind: Layer4Route['kind']): (object: KubeObject) => Layer4Route {
+  return (object) => {
+    const route = parseGatewayRoute(kind, object);
+    const [rule] = listOf(fieldsOf(object['spec'])['rules']);
+    return {
+      ...route,
+      kind,
+      backendRefs: listOf(fieldsOf(rule)['backendRefs']).map((backend) =>
+        parseBackendRef(fieldsOf(backend), route),
+      ),
+    };
+  };
+}
+
+export function parseGatewayRoute(kind: string, object: KubeObject): GatewayRoute {
+  const route = gatewayObject(object);
+  return {
+    ...route,
+    kind,
+    parentRefs: listOf(fieldsOf(object['spec'])['parentRefs']).map((parent) =>
+      parseParentRef(fieldsOf(parent), route),
+    ),
+    parents: listOf(fieldsOf(object['status'])['parents']).map((entry) => {
+      const parent = fieldsOf(entry);
+      return {
+        parentRef: fieldsOf(parent['parentRef']),
+        controllerName: textOf(parent['controllerName']) ?? '',
+        conditions: conditionsOf(parent),
+      };
+    }),
+  };
+}
+
+/** @param route which has it; its namespace is the default */
+export function parseBackendRef(backend: Fields, { namespace }: Pick<GatewayRoute, 'namespace'>): BackendRef {
+  const { port, weight } = backend;
+  return {
+    group: textOf(backend['group']) ?? '',
+    kind: textOf(backend['kind']) ?? 'Service',
+    namespace: textOf(backend['namespace']) ?? namespace,
+    name: textOf(backend['name']) ?? '',
+    port: typeof port === 'number' ? port : undefined,
+    weight: typeof weight === 'number' ? weight : 1,
+  };
+}
+
+function parseParentRef(written: Fields, { namespace }: Pick<GatewayRoute, 'namespace'>): ParentRef {
+  const { port } = written;
+  return {
+    group: textOf(written['group']) ?? gatewayType.group,
+    kind: textOf(written['kind']) ?? gatewayType.kind,
+    namespace: textOf(written['namespace']) ?? namespace,
+    name: textOf(written['name']) ?? '',
+    sectionName: textOf(written['sectionName']),
+    port: typeof port === 'number' ? port : undefined,
+    written,
+  };
+}

@@ -1,0 +1,241 @@
+import { apiGroup } from '../../api/index.ts';
+import type { Condition, LabelSelector } from '../../api/index.ts';
+import type { KubeObject } from '../../kube/index.ts';
+import { conditionsOf } from '../read-conditions.ts';
+import { fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
+import type { Fields } from '../read-fields.ts';
+import type { ReferredObject } from './reference-grant.ts';
+import { gatewayType, secretType } from '../resource-types.ts';
+
+/** What every object of the Gateway API has that we read. */
+export interface GatewayObject {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** Of the spec. Conditions name it. */
+  readonly generation: number;
+  /** RFC 3339. */
+  readonly createdAt: string;
+}
+
+export interface GatewayClassRecord extends GatewayObject {
+  readonly controllerName: string;
+  readonly parametersRef: ParametersRef | undefined;
+  readonly conditions: readonly Condition[];
+  readonly supportedFeatures: readonly string[];
+}
+
+export interface ParametersRef {
+  readonly group: string;
+  readonly kind: string;
+  /** Undefined for a Gateway, which can only name an object of its own namespace. */
+  readonly namespace: string | undefined;
+  readonly name: string;
+}
+
+export interface GatewayRecord extends GatewayObject {
+  /** A finalizer may keep it for a while. */
+  readonly isDeleting: boolean;
+  /** Only those of our group. */
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly className: string;
+  readonly addresses: readonly GatewayAddress[];
+  readonly listeners: readonly GatewayListener[];
+  readonly parametersRef: ParametersRef | undefined;
+  readonly tls: GatewayTls;
+  readonly status: GatewayStatus;
+}
+
+/** What a Gateway asks for beyond the certificates of its listeners. */
+export interface GatewayTls {
+  /** Whether clients of HTTPS must have a certificate. */
+  readonly checksClients: boolean;
+  /** The same for single ports, which count more. */
+  readonly ports: readonly { readonly port: number; readonly checksClients: boolean }[];
+  /** Whether pods should get a certificate. */
+  readonly hasOwnCertificate: boolean;
+}
+
+export interface GatewayAddress {
+  /** `IPAddress`, `Hostname` or a word of an implementation. */
+  readonly type: string;
+  /** Empty: the implementation chooses one of this type. */
+  readonly value: string;
+}
+
+/** A port of a Gateway, and who may attach routes to it. */
+export interface GatewayListener {
+  readonly name: string;
+  readonly port: number;
+  readonly protocol: string;
+  /** Of the requests that it takes; undefined: all. */
+  readonly hostname: string | undefined;
+  readonly allowedNamespaces: AllowedNamespaces;
+  /** Empty: those that suit the protocol. */
+  readonly allowedKinds: readonly RouteKind[];
+  /** Undefined: its author says nothing about it. */
+  readonly tls: ListenerTls | undefined;
+}
+
+export interface ListenerTls {
+  /** `Terminate` or `Passthrough`. */
+  readonly mode: string;
+  readonly certificateRefs: readonly ReferredObject[];
+  /** Names of settings that each implementation has for itself. */
+  readonly options: readonly string[];
+}
+
+export type AllowedNamespaces =
+  | { readonly from: 'All' | 'Same' | 'None' }
+  | { readonly from: 'Selector'; readonly selector: LabelSelector };
+
+export interface RouteKind {
+  readonly group: string;
+  readonly kind: string;
+}
+
+export interface GatewayStatus {
+  readonly conditions: readonly Condition[];
+  readonly addresses: readonly GatewayAddress[];
+  readonly listeners: readonly ListenerStatus[];
+}
+
+export interface ListenerStatus {
+  readonly name: string;
+  readonly supportedKinds: readonly RouteKind[];
+  readonly attachedRoutes: number;
+  readonly conditions: readonly Condition[];
+}
+
+export function parseGatewayClass(object: KubeObject): GatewayClassRecord {
+  const spec = fieldsOf(object['spec']);
+  return {
+    ...gatewayObject(object),
+    controllerName: textOf(spec['controllerName']) ?? '',
+    parametersRef: parametersRefOf(spec),
+    conditions: conditionsOf(object['status']),
+    supportedFeatures: listOf(fieldsOf(object['status'])['supportedFeatures']).flatMap(
+      (feature) => textOf(fieldsOf(feature)['name']) ?? [],
+    ),
+  };
+}
+
+export function parseGateway(object: KubeObject): GatewayRecord {
+  const { metadata } = object;
+  const spec = fieldsOf(object['spec']);
+  const status = fieldsOf(object['status']);
+  return {
+    ...gatewayObject(object),
+    isDeleting: typeof metadata['deletionTimestamp'] === 'string',
+    annotations: Object.fromEntries(
+      Object.entries(textMapOf(metadata['annotations'])).filter(([key]) => key.startsWith(`${apiGroup}/`)),
+    ),
+    className: textOf(spec['gatewayClassName']) ?? '',
+    addresses: listOf(spec['addresses']).map(parseAddress),
+    listeners: listOf(spec['listeners']).map((listener) =>
+      parseListener(fieldsOf(listener), metadata.namespace ?? ''),
+    ),
+    parametersRef: parametersRefOf(fieldsOf(spec['infrastructure'])),
+    tls: parseGatewayTls(fieldsOf(spec['tls'])),
+    status: {
+      conditions: conditionsOf(status),
+      addresses: listOf(status['addresses']).map(parseAddress),
+      listeners: listOf(status['listeners']).map((listener) => parseListenerStatus(fieldsOf(listener))),
+    },
+  };
+}
+
+export function gatewayObject({ metadata }: KubeObject): GatewayObject {
+  const { generation } = metadata;
+  return {
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    uid: metadata.uid ?? '',
+    generation: typeof generation === 'number' ? generation : 0,
+    createdAt: textOf(metadata['creationTimestamp']) ?? '',
+  };
+}
+
+function parametersRefOf(fields: Fields): ParametersRef | undefined {
+  const { parametersRef } = fields;
+  if (parametersRef === undefined) return undefined;
+  const { group, kind, namespace, name } = fieldsOf(parametersRef);
+  return {
+    group: textOf(group) ?? '',
+    kind: textOf(kind) ?? '',
+    namespace: textOf(namespace),
+    name: textOf(name) ?? '',
+  };
+}
+
+function parseGatewayTls({ frontend, backend }: Fields): GatewayTls {
+  const { default: byDefault, perPort } = fieldsOf(frontend);
+  const checksClients = (tls: unknown) => fieldsOf(tls)['validation'] !== undefined;
+  return {
+    checksClients: checksClients(byDefault),
+    ports: listOf(perPort).map((entry) => {
+      const { port, tls } = fieldsOf(entry);
+      return { port: typeof port === 'number' ? port : 0, checksClients: checksClients(tls) };
+    }),
+    hasOwnCertificate: fieldsOf(backend)['clientCertificateRef'] !== undefined,
+  };
+}
+
+function parseAddress(address: unknown): GatewayAddress {
+  const { type, value } = fieldsOf(address);
+  return { type: textOf(type) ?? 'IPAddress', value: textOf(value) ?? '' };
+}
+
+function parseListener(
+  { name, port, protocol, hostname, allowedRoutes, tls }: Fields,
+  namespace: string,
+): GatewayListener {
+  const { namespaces, kinds } = fieldsOf(allowedRoutes);
+  return {
+    name: textOf(name) ?? '',
+    port: typeof port === 'number' ? port : 0,
+    protocol: textOf(protocol) ?? '',
+    hostname: textOf(hostname) || undefined,
+    allowedNamespaces: parseNamespaces(fieldsOf(namespaces)),
+    allowedKinds: listOf(kinds).map(parseRouteKind),
+    tls: tls === undefined ? undefined : parseTls(fieldsOf(tls), namespace),
+  };
+}
+
+/** @param namespace of the Gateway, which is the default */
+function parseTls({ mode, certificateRefs, options }: Fields, namespace: string): ListenerTls {
+  return {
+    mode: textOf(mode) ?? 'Terminate',
+    options: Object.keys(fieldsOf(options)),
+    certificateRefs: listOf(certificateRefs).map((entry) => {
+      const ref = fieldsOf(entry);
+      return {
+        group: textOf(ref['group']) ?? secretType.group,
+        kind: textOf(ref['kind']) ?? secretType.kind,
+        namespace: textOf(ref['namespace']) ?? namespace,
+        name: textOf(ref['name']) ?? '',
+      };
+    }),
+  };
+}
+
+/** Values of later versions of the API allow no namespace. */
+function parseNamespaces({ from = 'Same', selector }: Fields): AllowedNamespaces {
+  if (from === 'Selector' && selector !== undefined) return { from, selector: fieldsOf(selector) };
+  return { from: from === 'All' || from === 'Same' ? from : 'None' };
+}
+
+function parseRouteKind(value: unknown): RouteKind {
+  const { group, kind } = fieldsOf(value);
+  return { group: textOf(group) ?? gatewayType.group, kind: textOf(kind) ?? '' };
+}
+
+function parseListenerStatus(listener: Fields): ListenerStatus {
+  const { name, supportedKinds, attachedRoutes } = listener;
+  return {
+    name: textOf(name) ?? '',
+    supportedKinds: listOf(supportedKinds).map(parseRouteKind),
+    attachedRoutes: typeof attachedRoutes === 'number' ? attachedRoutes : 0,
+    conditions: conditionsOf(listener),
+  };
+}

@@ -1,0 +1,85 @@
+import { apiGroup, gatewayApiVersion, inWordsOfHttp, parseResource } from '../../api/index.ts';
+import type { HttpRouteRule, Resource } from '../../api/index.ts';
+import type { KubeObject } from '../../kube/index.ts';
+import { parseBackendRef, parseGatewayRoute } from './gateway-route.ts';
+import type { BackendRef, GatewayRoute } from './gateway-route.ts';
+import { fieldsOf, listOf, textsOf } from '../read-fields.ts';
+import type { Fields } from '../read-fields.ts';
+
+/** A route to pods by what a request says. Calls of gRPC methods are in words of HTTP here. */
+export interface HttpRoute extends GatewayRoute {
+  readonly kind: 'HTTPRoute' | 'GRPCRoute';
+  /** Empty: all. */
+  readonly hostnames: readonly string[];
+  readonly rules: readonly HttpRouteRuleRecord[];
+  /** Those of all rules that can be served. */
+  readonly backendRefs: readonly BackendRef[];
+}
+
+export type HttpRouteRuleRecord =
+  | {
+      readonly kind: 'supported';
+      /** Its `backendRefs` have weights and filters. What they refer to is in the list below, in the same order. */
+      readonly rule: HttpRouteRule;
+      readonly backendRefs: readonly BackendRef[];
+    }
+  | { readonly kind: 'unsupported'; readonly message: string };
+
+export function parseHttpRoute(object: KubeObject): HttpRoute {
+  return parseRoute('HTTPRoute', object);
+}
+
+export function parseGrpcRoute(object: KubeObject): HttpRoute {
+  return parseRoute('GRPCRoute', object);
+}
+
+function parseRoute(kind: HttpRoute['kind'], object: KubeObject): HttpRoute {
+  const route = parseGatewayRoute(kind, object);
+  const { hostnames, rules: written } = fieldsOf(object['spec']);
+  const rules = listOf(written).map((rule, index) => parseRule(fieldsOf(rule), index, route));
+  return {
+    ...route,
+    kind,
+    hostnames: textsOf(hostnames),
+    rules,
+    backendRefs: rules.flatMap((rule) => (rule.kind === 'supported' ? rule.backendRefs : [])),
+  };
+}
+
+/** By the rules for files, where backends have another kind. */
+function parseRule(rule: Fields, index: number, route: GatewayRoute): HttpRouteRuleRecord {
+  const backends = listOf(rule['backendRefs']).map(fieldsOf);
+  const inFile = {
+    ...rule,
+    backendRefs: backends.map(({ weight = 1, filters = [] }) => ({
+      group: apiGroup,
+      kind: 'RealServer',
+      name: 'any',
+      weight,
+      filters,
+    })),
+  };
+  const parsed = parseResource({
+    apiVersion: gatewayApiVersion,
+    kind: route.kind,
+    metadata: { name: 'any' },
+    spec: { parentRefs: [{ group: apiGroup, kind: 'VirtualService', name: 'any' }], rules: [inFile] },
+  });
+  const [found] = parsed.ok ? rulesOf(parsed.resource) : [];
+  if (found !== undefined)
+    return {
+      kind: 'supported',
+      rule: found,
+      backendRefs: backends.map((backend) => parseBackendRef(backend, route)),
+    };
+  const messages = parsed.ok ? [] : parsed.problems.map(({ message }) => message);
+  return {
+    kind: 'unsupported',
+    message: messages.join(' ').replaceAll('spec.rules[0]', `spec.rules[${index}]`),
+  };
+}
+
+function rulesOf(resource: Resource): readonly HttpRouteRule[] {
+  if (resource.kind === 'GRPCRoute') return inWordsOfHttp(resource).spec.rules;
+  return resource.kind === 'HTTPRoute' ? resource.spec.rules : [];
+}

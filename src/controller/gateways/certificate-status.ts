@@ -1,0 +1,49 @@
+import { listenerName } from '../../cluster/index.ts';
+import type { CertificateReport, GatewayListener, GatewayRecord } from '../../cluster/index.ts';
+import { endsTls, findCertificateRefs } from '../../gateway/index.ts';
+import type { CertificateRights } from '../../gateway/index.ts';
+import type { Verdict } from './own-conditions.ts';
+
+export interface CertificateWorld extends CertificateRights {
+  /** Only switches read Secrets. */
+  readonly report: CertificateReport;
+}
+
+/** What keeps a listener from presenting all of its certificates. */
+export interface CertificateTrouble extends Pick<Verdict, 'status' | 'reason' | 'message'> {
+  /** Whether it has no certificate at all, so that it takes no clients. */
+  readonly isWithout: boolean;
+}
+
+/** What clients dislike about its certificates, as a text to follow another one. */
+export function remarkOnCertificates(
+  gateway: GatewayRecord,
+  listener: GatewayListener,
+  { report }: Pick<CertificateWorld, 'report'>,
+): string {
+  const remark = report.get(listenerName(`${gateway.namespace}/${gateway.name}`, listener.name));
+  return remark === undefined ? '' : ` ${remark}`;
+}
+
+/** Undefined: it has them all, or needs none. */
+export function judgeCertificates(
+  gateway: GatewayRecord,
+  listener: GatewayListener,
+  { report, ...rights }: CertificateWorld,
+): CertificateTrouble | undefined {
+  if (!endsTls(listener)) return undefined;
+  const refs = findCertificateRefs(gateway, listener, rights);
+  const troubles = refs.flatMap((ref): Omit<CertificateTrouble, 'isWithout'>[] => {
+    if (ref.kind === 'invalid') return [{ status: 'False', reason: ref.reason, message: ref.message }];
+    const problem = report.get(ref.secret);
+    if (problem === undefined) {
+      const message = `No switch has told yet whether it can use Secret ${ref.secret}.`;
+      return [{ status: 'Unknown', reason: 'Pending', message }];
+    }
+    return problem === '' ? [] : [{ status: 'False', reason: 'InvalidCertificateRef', message: problem }];
+  });
+  const worst = troubles.find(({ status }) => status === 'False') ?? troubles[0];
+  if (worst === undefined) return undefined;
+  const message = [...new Set(troubles.map((trouble) => trouble.message))].join(' ');
+  return { ...worst, message, isWithout: troubles.length === refs.length };
+}

@@ -1,0 +1,58 @@
+import type { AttachedListener, Attachment, RouteRefusal, ServedRoute } from '../../gateway/index.ts';
+import { isEqualJson } from '../../base/index.ts';
+import { gatewayKeyOf } from './store-world.ts';
+
+/** For each listener by its name, the refusals of routes by `HTTPRoute shop/web`. */
+type Refusals = ReadonlyMap<string, ReadonlyMap<string, RouteRefusal>>;
+
+/**
+ * Routes that a listener refuses because of others. Only a look at all routes of a Gateway finds them. So each pass of the Gateway
+ * keeps them here, and each of its routes says in its status what is known.
+ */
+export class RefusedRoutes {
+  readonly #known = new Map<string, Refusals>();
+
+  /** @returns the routes that need another status */
+  update(gateway: string, listeners: readonly AttachedListener[]): readonly string[] {
+    const before = this.#known.get(gateway);
+    const now: Refusals = new Map(
+      listeners
+        .filter(({ refused }) => refused.size > 0)
+        .map(({ listener, refused }) => [
+          listener.name,
+          new Map([...refused].map(([route, refusal]) => [keyOf(route), refusal])),
+        ]),
+    );
+    this.#known.set(gateway, now);
+    const routes = new Set([...(before?.values() ?? []), ...now.values()].flatMap((own) => [...own.keys()]));
+    const tell = (refusals: Refusals | undefined, route: string) =>
+      [...(refusals ?? [])].map(([listener, own]) => [listener, own.get(route)]);
+    return [...routes].filter((route) => !isEqualJson(tell(before, route), tell(now, route)));
+  }
+
+  forget(gateway: string): void {
+    this.#known.delete(gateway);
+  }
+
+  isKnown(gateway: string): boolean {
+    return this.#known.has(gateway);
+  }
+
+  /** What is left of an attachment after that. */
+  applyTo(attachment: Attachment, route: ServedRoute, gateway: string): Attachment {
+    const refusals = this.#known.get(gateway);
+    if (attachment.kind === 'refused' || refusals === undefined || refusals.size === 0) return attachment;
+    const found = attachment.listeners.map((judged) => ({
+      judged,
+      refusal: refusals.get(judged.listener.name)?.get(keyOf(route)),
+    }));
+    const listeners = found.filter(({ refusal }) => refusal === undefined).map(({ judged }) => judged);
+    if (listeners.length > 0) return { kind: 'attached', listeners };
+    const [refusal] = found.flatMap((one) => one.refusal ?? []);
+    return refusal === undefined ? attachment : { kind: 'refused', ...refusal };
+  }
+}
+
+function keyOf(route: ServedRoute): string {
+  return `${route.kind} ${gatewayKeyOf(route)}`;
+}

@@ -1,0 +1,74 @@
+import type {
+  BackendTlsPolicyRecord,
+  GatewayRecord,
+  PolicyAncestor,
+  ServicePortsRecord,
+} from '../../cluster/index.ts';
+import { gatewayType } from '../../cluster/index.ts';
+import { isEqualJson } from '../../base/index.ts';
+import { findWinner, gatewayController, judgeTlsPolicy } from '../../gateway/index.ts';
+import type { ProblemOfAuthorities, TlsVerdict } from '../../gateway/index.ts';
+import { withVerdicts } from './own-conditions.ts';
+
+export interface TlsPolicyInput {
+  /** Our Gateways with routes to a Service of the policy. */
+  readonly gateways: readonly Pick<GatewayRecord, 'namespace' | 'name'>[];
+  /** All that may have one of its Services. */
+  readonly policies: readonly BackendTlsPolicyRecord[];
+  readonly problemOf: ProblemOfAuthorities;
+  /** By name, in the namespace of the policy. */
+  readonly service: (name: string) => ServicePortsRecord | undefined;
+  /** RFC 3339 */
+  readonly now: string;
+}
+
+/** The API allows no more in a status. */
+const mostAncestors = 16;
+
+/** `status.ancestors` of a BackendTLSPolicy: an entry for each Gateway of ours, and those of other controllers as they are. */
+export function policyAncestors(
+  policy: BackendTlsPolicyRecord,
+  { gateways, policies, problemOf, service, now }: TlsPolicyInput,
+): readonly PolicyAncestor[] {
+  const { generation, ancestors } = policy;
+  const others = ancestors.filter(({ controllerName }) => controllerName !== gatewayController);
+  const { accepted, resolved } = judgeTlsPolicy(policy, problemOf);
+  const verdicts = [
+    { type: 'Accepted', ...(judgeTargets(policy, policies, service) ?? accepted) },
+    { type: 'ResolvedRefs', ...resolved },
+  ];
+  const own = gateways.map(({ namespace, name }): PolicyAncestor => {
+    const { group, kind } = gatewayType;
+    const ancestorRef = { group, kind, namespace, name };
+    const stored = ancestors.find(
+      ({ controllerName, ancestorRef: known }) =>
+        controllerName === gatewayController && isEqualJson(known, ancestorRef),
+    );
+    return {
+      ancestorRef,
+      controllerName: gatewayController,
+      conditions: withVerdicts(stored?.conditions ?? [], verdicts, { generation, now }),
+    };
+  });
+  return [...others, ...own].slice(0, mostAncestors);
+}
+
+/** Undefined: the policy has what it names. */
+function judgeTargets(
+  policy: BackendTlsPolicyRecord,
+  policies: readonly BackendTlsPolicyRecord[],
+  service: TlsPolicyInput['service'],
+): TlsVerdict | undefined {
+  const winner = findWinner(policy, policies);
+  if (winner !== undefined) {
+    const message = `BackendTLSPolicy ${winner.name} is older and is for the same Service.`;
+    return { status: 'False', reason: 'Conflicted', message };
+  }
+  const missing = policy.targets.find(
+    ({ name, portName }) =>
+      portName !== undefined && service(name)?.ports.every((port) => port.name !== portName) === true,
+  );
+  if (missing === undefined) return undefined;
+  const message = `Service ${missing.name} has no port of the name ${missing.portName}.`;
+  return { status: 'False', reason: 'TargetNotFound', message };
+}

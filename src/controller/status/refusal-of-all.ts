@@ -1,0 +1,19 @@
+import { readRealServerStatus } from '../../api/index.ts';
+import type { RealServerResource } from '../../api/index.ts';
+import { podNotConfirmed } from '../endpoints/resolve-endpoints.ts';
+import { endpointsRefused } from './real-server-status.ts';
+
+/**
+ * Why no endpoint of a RealServer may be used: no AddressPool allows their addresses, for example.
+ * @returns undefined if one may, or if they have not been judged yet
+ */
+export function refusalOfAll(realServer: RealServerResource | undefined): string | undefined {
+  if (realServer === undefined) return undefined;
+  const { conditions, counts, endpoints } = readRealServerStatus(realServer);
+  // The pod may be known a moment later than its EndpointSlice, and clients should not be refused for that.
+  if (endpoints.some(({ reason }) => reason === podNotConfirmed)) return undefined;
+  const resolved = conditions.find(({ type }) => type === 'ResolvedEndpoints');
+  const isJudged =
+    resolved?.reason === endpointsRefused && resolved.observedGeneration === realServer.metadata.generation;
+  return isJudged && counts?.serving === 0 && counts.draining === 0 ? resolved.message : undefined;
+}

@@ -1,0 +1,47 @@
+import { isLvsError } from '../../base/index.ts';
+import type { Logger } from '../../base/index.ts';
+import { coversNodePaths } from '../../link/index.ts';
+import type { NodePaths, ObservedLink } from '../../link/index.ts';
+import type { HostOptions } from './host-state.ts';
+
+/** Keeps the devices by which directors reach each other's pods (`NodePaths`). */
+export class NodePathKeeper {
+  readonly #link: HostOptions['link'];
+  readonly #logger: Logger;
+  /** What was made, and the links of that time. */
+  #made: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
+  /** False after the kernel has refused them. It may accept them when links have changed. */
+  isPossible = true;
+
+  constructor(link: HostOptions['link'], logger: Logger) {
+    this.#link = link;
+    this.#logger = logger;
+  }
+
+  /** Announces the way to the pods of this director. */
+  show(): void {
+    if (this.isPossible && this.#made !== undefined) this.#link.showNodePath(this.#made.paths);
+  }
+
+  /** Makes what is missing. @returns false if the kernel refuses it now */
+  keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
+    if (paths === undefined || (paths === this.#made?.paths && links === this.#made.links)) return true;
+    this.#made = { paths, links };
+    if (coversNodePaths(this.#link.observeNodePaths(), paths)) return true;
+    try {
+      this.#link.makeNodePaths(paths);
+      this.#link.showNodePath(paths);
+      return true;
+    } catch (error) {
+      if (!isLvsError(error)) throw error;
+      this.#logger.warn(
+        'pods on directors get no clients, since the kernel has no devices for the way to them',
+        {
+          error,
+        },
+      );
+      this.isPossible = false;
+      return false;
+    }
+  }
+}

@@ -1,0 +1,49 @@
+import type { IpAddress } from '../../base/index.ts';
+import type { VirtualServiceKey } from '../../ipvs/index.ts';
+import { vipsByMark } from '../../plan/index.ts';
+import type { DesiredState } from '../../plan/index.ts';
+import type { Host } from './host.ts';
+
+/** How often they are counted. */
+const countMs = 30_000;
+/** Smaller differences are no news, and each one is written into the Director object. */
+const newsShare = 0.1;
+
+/** Counts the open connections to shared addresses that this director knows, its own and those that it has heard of. */
+export class SharedConnections {
+  readonly #host: Pick<Host, 'state' | 'countConnections'>;
+  #countedMs = Number.NEGATIVE_INFINITY;
+  #count: number | undefined;
+
+  constructor(host: Pick<Host, 'state' | 'countConnections'>) {
+    this.#host = host;
+  }
+
+  /** @param vips the shared addresses */
+  look(vips: ReadonlySet<IpAddress>, desired: DesiredState, nowMs: number): number | undefined {
+    if (vips.size === 0) {
+      this.#count = undefined;
+      this.#countedMs = Number.NEGATIVE_INFINITY;
+    } else if (nowMs - this.#countedMs >= countMs) {
+      this.#countedMs = nowMs;
+      const names = [...this.#host.state.table].flatMap(([name, { key }]) =>
+        hasOnlyVips(key, desired, (vip) => vips.has(vip)) ? [name] : [],
+      );
+      const { active } = this.#host.countConnections(names);
+      const last = this.#count ?? Number.NaN;
+      if (!(Math.abs(active - last) <= newsShare * Math.max(active, last))) this.#count = active;
+    }
+    return this.#count;
+  }
+}
+
+/** Whether all addresses of a service are such. */
+export function hasOnlyVips(
+  key: VirtualServiceKey,
+  desired: DesiredState | undefined,
+  isSuch: (vip: IpAddress) => boolean,
+): boolean {
+  const vips =
+    key.kind === 'address' ? [key.vip] : (vipsByMark(desired?.allocations.marks ?? {}).get(key.mark) ?? []);
+  return vips.length > 0 && vips.every(isSuch);
+}

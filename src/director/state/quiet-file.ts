@@ -1,0 +1,99 @@
+import { open, rename } from 'node:fs/promises';
+import type { Logger } from '../../base/index.ts';
+import { writeFileAtomically } from './ledger.ts';
+
+/** It is written after a quiet moment, and at the latest after `longestDelayMs`. */
+const quietMs = 1000;
+const longestDelayMs = 5000;
+
+export interface QuietFileOptions<State> {
+  readonly path: string;
+  readonly isSame: (a: State, b: State) => boolean;
+  /** In parts, with turns of the event loop in between. */
+  readonly format: (state: State) => Iterable<string>;
+  readonly logger: Logger;
+  /** Logged when a write fails. */
+  readonly failure: string;
+}
+
+/** A file that only the next process reads. So changes of the kernel never wait for it. */
+export class QuietFile<State> {
+  readonly #options: QuietFileOptions<State>;
+  #pending: State | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #latest: NodeJS.Timeout | undefined;
+  #writing: Promise<void> = Promise.resolve();
+  #saved: State | undefined;
+  #isFailing = false;
+
+  constructor(options: QuietFileOptions<State>) {
+    this.#options = options;
+  }
+
+  /** Saves the state soon, unless it is the last saved one. */
+  saveSoon(state: State): void {
+    const last = this.#pending ?? this.#saved;
+    if (last !== undefined && this.#options.isSame(state, last)) return;
+    this.#pending = state;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => void this.#save(), quietMs);
+    this.#latest ??= setTimeout(() => void this.#save(), longestDelayMs);
+  }
+
+  /** Writes a pending state now. */
+  async flush(): Promise<void> {
+    await this.#writing;
+    const state = this.#takePending();
+    if (state === undefined) return;
+    const { path, format, logger, failure } = this.#options;
+    try {
+      writeFileAtomically(path, [...format(state)].join(''));
+    } catch (error) {
+      logger.warn(failure, { error });
+    }
+  }
+
+  #takePending(): State | undefined {
+    clearTimeout(this.#timer);
+    clearTimeout(this.#latest);
+    this.#timer = undefined;
+    this.#latest = undefined;
+    const state = this.#pending;
+    this.#pending = undefined;
+    return state;
+  }
+
+  /** Writes asynchronously, because a disk may need long for a few megabytes, and changes must not wait. */
+  async #save(): Promise<void> {
+    const state = this.#takePending();
+    if (state === undefined) return;
+    const { path, format, logger, failure } = this.#options;
+    this.#saved = state;
+    const before = this.#writing;
+    this.#writing = before.then(async () => {
+      try {
+        await replaceFile(path, format(state));
+        this.#isFailing = false;
+      } catch (error) {
+        this.#saved = undefined;
+        // Logged once: it is tried again at every pass, and the disk may be full.
+        if (!this.#isFailing) logger.warn(failure, { error });
+        this.#isFailing = true;
+      }
+    });
+    await this.#writing;
+  }
+}
+
+/** As `writeFileAtomically`, but asynchronous. */
+async function replaceFile(path: string, content: Iterable<string>): Promise<void> {
+  const temporary = `${path}.new`;
+  const file = await open(temporary, 'w', 0o600);
+  try {
+    await file.writeFile(content);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await rename(temporary, path);
+}

@@ -1,0 +1,93 @@
+import { join } from 'node:path';
+import type { DirectorConfiguration } from '../../api/index.ts';
+import { isSameMap } from '../../base/index.ts';
+import type { Logger } from '../../base/index.ts';
+import { hasOwnerFlag, isSameRealServers, isSameVirtualServiceConfig } from '../../ipvs/pure.ts';
+import type { ObservedVirtualService } from '../../ipvs/pure.ts';
+import { isSamePacketRules } from '../../link/pure.ts';
+import type { PacketRules, VipBinding } from '../../link/pure.ts';
+import type { ObservedState } from '../../plan/index.ts';
+import { formatSavedTable, savedTableFile } from '../../restart/index.ts';
+import type { SavedTable } from '../../restart/index.ts';
+import { QuietFile } from './quiet-file.ts';
+
+export interface TableStoreOptions {
+  readonly stateDirectory: string;
+  /** Undefined: nothing is saved. */
+  readonly origin?: string | undefined;
+  readonly configuration: DirectorConfiguration;
+  readonly logger: Logger;
+}
+
+type Backend = SavedTable['netfilterBackend'];
+
+/** Saves what this director has in the kernel. After a reboot the next process puts it back (`restart`). */
+export class TableStore {
+  readonly #options: TableStoreOptions;
+  readonly #netfilterBackend: Backend;
+  readonly #file: QuietFile<SavedTable>;
+
+  constructor(options: TableStoreOptions, origin: string, netfilterBackend: Backend) {
+    const { stateDirectory, logger } = options;
+    this.#options = options;
+    this.#netfilterBackend = netfilterBackend;
+    this.#file = new QuietFile({
+      path: join(stateDirectory, savedTableFile),
+      isSame: isSameTable,
+      format: (table) => formatSavedTable(table, origin),
+      logger,
+      failure: 'the table of the kernel was not saved',
+    });
+  }
+
+  /** Saves the state of the kernel soon, unless it is the last saved one. */
+  saveSoon({ table, packetRules, sysctls }: ObservedState, vips: readonly VipBinding[]): void {
+    const { configuration } = this.#options;
+    this.#file.saveSoon({
+      services: [...table.values()].filter(({ config }) => hasOwnerFlag(config)),
+      // keepalived decides who has shared addresses.
+      vips: configuration.failover === undefined ? vips : noVips,
+      packetRules: configuration.netfilter === 'Off' ? undefined : packetRules,
+      sysctls: configuration.sysctls === 'Report' ? noSysctls : sysctls,
+      netfilterBackend: this.#netfilterBackend,
+      sysctlRoot: configuration.sysctlRoot,
+      asksNetwork: configuration.addressCheck === 'Ask',
+    });
+  }
+
+  /** Writes a pending state now. */
+  flush(): Promise<void> {
+    return this.#file.flush();
+  }
+}
+
+export function openTableStore(options: TableStoreOptions, backend: Backend): TableStore | undefined {
+  return options.origin === undefined ? undefined : new TableStore(options, options.origin, backend);
+}
+
+const noVips: readonly VipBinding[] = [];
+const noSysctls: SavedTable['sysctls'] = new Map();
+
+function isSameTable(a: SavedTable, b: SavedTable): boolean {
+  return (
+    a.vips === b.vips &&
+    isSameRules(a.packetRules, b.packetRules) &&
+    isSameMap(a.sysctls, b.sysctls) &&
+    a.services.length === b.services.length &&
+    a.services.every((service, index) => isSameService(service, b.services[index]))
+  );
+}
+
+function isSameRules(a: PacketRules | undefined, b: PacketRules | undefined): boolean {
+  return a === b || (a !== undefined && b !== undefined && isSamePacketRules(a, b));
+}
+
+/** Counting connections makes a new object of a service, too. */
+function isSameService(a: ObservedVirtualService, b: ObservedVirtualService | undefined): boolean {
+  return (
+    a === b ||
+    (b !== undefined &&
+      isSameVirtualServiceConfig(a.config, b.config) &&
+      isSameRealServers(a.realServers, b.realServers))
+  );
+}

@@ -1,0 +1,112 @@
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { ipBits, ipFamily } from '../base/index.ts';
+import type { IpAddress } from '../base/index.ts';
+import { isOwnAddress, routedVipDevice } from '../link/index.ts';
+import type { Link } from '../link/index.ts';
+import type { Keeper } from './keepalived-configuration.ts';
+
+/** How often the lifetimes are renewed. */
+const renewMs = 15_000;
+/**
+ * keepalived may end for a moment, and with a pod it ends a moment before the director. Its last command lets the kernel remove
+ * addresses after a minute, so they have to get another lifetime before that.
+ */
+const patienceMs = 30_000;
+
+/**
+ * The addresses on `lvs0`, which BGP speakers announce on each director. The kernel removes them from a director whose process does
+ * not renew them, so routers lead clients to the others. The keeper has them without a limit. When another director becomes the keeper,
+ * keepalived changes the lifetimes on both hosts, and needs no director process for that.
+ */
+export class RoutedAddresses {
+  readonly #link: Pick<Link, 'observeAddresses' | 'limitVips'>;
+  readonly #commands: Keeper['commands'];
+  readonly #lifetimeSeconds: number;
+  #written: string | undefined;
+  #renewed: string | undefined;
+  #renewedMs = Number.NEGATIVE_INFINITY;
+  #elected: { readonly keeper: 'This' | 'Other'; readonly atMs: number } | undefined;
+
+  constructor(
+    link: Pick<Link, 'observeAddresses' | 'limitVips'>,
+    commands: Keeper['commands'],
+    lifetimeSeconds: number,
+  ) {
+    this.#link = link;
+    this.#lifetimeSeconds = lifetimeSeconds;
+    this.#commands = commands;
+  }
+
+  /**
+   * Once a second.
+   * @param vips that this director wants on `lvs0`
+   * @param elected undefined: none is elected
+   */
+  tend(vips: readonly IpAddress[], elected: 'This' | 'Other' | undefined, nowMs: number): void {
+    if (elected !== undefined) this.#elected = { keeper: elected, atMs: nowMs };
+    else if (this.#elected !== undefined && nowMs - this.#elected.atMs >= patienceMs)
+      this.#elected = undefined;
+    const keeper = this.#elected?.keeper;
+    const wanted = `${keeper} ${vips.join()}`;
+    if (wanted === this.#renewed && (keeper === undefined || nowMs - this.#renewedMs < renewMs)) return;
+    this.#renewed = wanted;
+    this.#renewedMs = nowMs;
+    limitRoutedVips(this.#link, keeper === 'Other' ? this.#lifetimeSeconds : undefined, new Set(vips));
+  }
+
+  /** Before keepalived starts or reads a new configuration, since it uses them at once. */
+  writeCommands(vips: readonly IpAddress[]): void {
+    const { keep, limit } = this.#commands;
+    const names = vips.join();
+    if (names === this.#written && existsSync(keep)) return;
+    try {
+      mkdirSync(dirname(keep), { recursive: true, mode: 0o700 });
+      for (const [file, lifetime] of [
+        [keep, 'forever'],
+        [limit, String(this.#lifetimeSeconds)],
+      ] as const) {
+        // Where the disk is full, keepalived still has the commands of before.
+        writeFileSync(`${file}.next`, vips.map((vip) => formatCommand(vip, lifetime)).join(''), {
+          mode: 0o600,
+        });
+        renameSync(`${file}.next`, file);
+      }
+      this.#written = names;
+    } catch {
+      // The next pass tries again. The director itself needs none of these files.
+    }
+  }
+}
+
+/**
+ * Changes how long the kernel keeps addresses on `lvs0`. Those of other programs are left alone.
+ * @param seconds undefined: for ever
+ * @param vips undefined: all
+ */
+export function limitRoutedVips(
+  link: Pick<Link, 'observeAddresses' | 'limitVips'>,
+  seconds: number | undefined,
+  vips?: ReadonlySet<IpAddress>,
+): void {
+  const own = link
+    .observeAddresses()
+    .filter(
+      (address) =>
+        address.device === routedVipDevice &&
+        vips?.has(address.ip) !== false &&
+        address.prefixLength === ipBits(address.family) &&
+        isOwnAddress(address, true),
+    )
+    .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
+  link.limitVips(own, seconds);
+}
+
+function formatCommand(vip: IpAddress, lifetime: string): string {
+  const family = ipFamily(vip);
+  const preferred = family === 'IPv4' ? lifetime : '0 nodad';
+  return (
+    `address replace ${vip}/${ipBits(family)} dev ${routedVipDevice} valid_lft ${lifetime} preferred_lft ${preferred} ` +
+    'noprefixroute\n'
+  );
+}

@@ -1,0 +1,112 @@
+import { configMapType, serviceType } from '../cluster/index.ts';
+import type { BackendTlsPolicyRecord, ServicePort } from '../cluster/index.ts';
+import { findPolicyOf } from './tls-targets.ts';
+
+/** How a switch speaks TLS with the pods of a Service. */
+export interface BackendTls {
+  /** That it asks for, and that must be in the certificate. */
+  readonly hostname: string;
+  /** ConfigMaps with the authorities that it believes, as `namespace/name`, or those of Mozilla. */
+  readonly authorities: 'System' | readonly string[];
+}
+
+/** What becomes of a BackendTLSPolicy. Without `tls`, no request may reach its pods. */
+export interface JudgedTlsPolicy {
+  readonly accepted: TlsVerdict;
+  readonly resolved: TlsVerdict;
+  readonly tls: BackendTls | undefined;
+}
+
+export interface TlsVerdict {
+  readonly status: 'True' | 'False' | 'Unknown';
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** Why a ConfigMap holds no authorities; empty: it does; undefined: not known yet. @param key `namespace/name` */
+export type ProblemOfAuthorities = (key: string) => string | undefined;
+
+/** The policy for a port of a Service. @param policies at least those that name the Service */
+export function findTlsPolicy(
+  policies: readonly BackendTlsPolicyRecord[],
+  {
+    namespace,
+    name,
+    port,
+  }: { readonly namespace: string; readonly name: string; readonly port: ServicePort },
+): BackendTlsPolicyRecord | undefined {
+  const { group, kind } = serviceType;
+  return findPolicyOf(policies, { group, kind, namespace, name, portName: port.name });
+}
+
+/** Judges a policy by itself. The controller says in its status what it comes to, and switches do it. */
+export function judgeTlsPolicy(
+  policy: BackendTlsPolicyRecord,
+  problemOf: ProblemOfAuthorities,
+): JudgedTlsPolicy {
+  const { namespace, hostname, authorityRefs, wellKnown } = policy;
+  const resolved = resolveAuthorities(policy, problemOf);
+  const refuse = (reason: string, message: string): JudgedTlsPolicy => ({
+    accepted: { status: 'False', reason, message: `${message} Its servers get no requests.` },
+    resolved,
+    tls: undefined,
+  });
+  const unsupported = findUnsupported(policy);
+  if (unsupported !== undefined) return refuse('Invalid', unsupported);
+  const usable = authorityRefs.filter(
+    ({ group, kind, name }) =>
+      group === configMapType.group &&
+      kind === configMapType.kind &&
+      problemOf(`${namespace}/${name}`) === '',
+  );
+  if (wellKnown === undefined && usable.length === 0)
+    return resolved.status === 'Unknown'
+      ? { accepted: resolved, resolved, tls: undefined }
+      : refuse('NoValidCACertificate', 'No authority can be used.');
+  const authorities = wellKnown === undefined ? usable.map(({ name }) => `${namespace}/${name}`) : 'System';
+  return {
+    accepted: { status: 'True', reason: 'Accepted', message: 'Switches speak TLS with its servers.' },
+    resolved,
+    tls: { hostname, authorities },
+  };
+}
+
+/** It becomes a word of a configuration. The API server has checked it, which a switch does not rely on. */
+const hostName = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
+
+function findUnsupported({
+  hostname,
+  wellKnown,
+  subjectAltNames,
+  options,
+}: BackendTlsPolicyRecord): string | undefined {
+  if (!hostName.test(hostname)) return 'validation.hostname is no host name.';
+  // HAProxy compares the name that it has asked for, and no other.
+  if (subjectAltNames.some(({ type, value }) => type !== 'Hostname' || value !== hostname))
+    return 'subjectAltNames has a name other than validation.hostname, which alone a switch compares.';
+  if (wellKnown !== undefined && wellKnown !== 'System')
+    return `wellKnownCACertificates is ${wellKnown}, and a switch knows System.`;
+  return options.length === 0
+    ? undefined
+    : `options has ${options.join(', ')}, which a switch does not know.`;
+}
+
+function resolveAuthorities(
+  { namespace, authorityRefs }: BackendTlsPolicyRecord,
+  problemOf: ProblemOfAuthorities,
+): TlsVerdict {
+  const odd = authorityRefs.find(
+    ({ group, kind }) => group !== configMapType.group || kind !== configMapType.kind,
+  );
+  if (odd !== undefined) {
+    const message = `${odd.kind} ${odd.name} cannot hold authorities; only a ConfigMap can.`;
+    return { status: 'False', reason: 'InvalidKind', message };
+  }
+  const problems = authorityRefs.map(({ name }) => problemOf(`${namespace}/${name}`));
+  const known = problems.filter((problem) => problem !== undefined && problem !== '');
+  if (known.length > 0)
+    return { status: 'False', reason: 'InvalidCACertificateRef', message: known.join(' ') };
+  return problems.includes(undefined)
+    ? { status: 'Unknown', reason: 'Pending', message: 'No switch has read its authorities yet.' }
+    : { status: 'True', reason: 'ResolvedRefs', message: 'Its authorities are found.' };
+}

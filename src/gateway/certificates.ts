@@ -1,0 +1,105 @@
+import { isSameList } from '../base/index.ts';
+import { gatewayType, mayRefer, secretType } from '../cluster/index.ts';
+import type {
+  GatewayListener,
+  GatewayRecord,
+  ReferenceGrantRecord,
+  ReferredObject,
+} from '../cluster/index.ts';
+import { compareAge } from './compare-age.ts';
+
+/** A Secret that a listener names, or why it cannot have it. */
+export type CertificateRef =
+  | { readonly kind: 'named'; /** `namespace/name` */ readonly secret: string }
+  | { readonly kind: 'invalid'; readonly reason: CertificateProblem; readonly message: string };
+
+export type CertificateProblem = 'InvalidCertificateRef' | 'RefNotPermitted';
+
+/** Whether clients see a certificate of the listener. */
+export function endsTls({ protocol, tls }: Pick<GatewayListener, 'protocol' | 'tls'>): boolean {
+  return protocol === 'HTTPS' || (protocol === 'TLS' && tls?.mode !== 'Passthrough');
+}
+
+/** Switches read each Secret again and again, and keep it in memory. So no tenant delays the certificates of others. */
+export const mostCertificates = {
+  gateway: 200,
+  /** Of all Gateways there. The oldest ones come first. */
+  namespace: 1000,
+} as const;
+
+type Certified = Pick<GatewayRecord, 'namespace' | 'name' | 'createdAt' | 'listeners'>;
+
+export interface CertificateRights {
+  readonly grantsOf: (namespace: string) => Iterable<ReferenceGrantRecord>;
+  /** All Gateways of a namespace that switches serve. */
+  readonly gatewaysOf: (namespace: string) => readonly Certified[];
+}
+
+/**
+ * Finds the certificates of a listener that ends TLS. The right to use a Secret of another namespace comes before everything
+ * that could be learned about it.
+ */
+export function findCertificateRefs(
+  gateway: Certified,
+  { tls }: Pick<GatewayListener, 'tls'>,
+  { grantsOf, gatewaysOf }: CertificateRights,
+): readonly CertificateRef[] {
+  const invalid = (reason: CertificateProblem, message: string): CertificateRef => ({
+    kind: 'invalid',
+    reason,
+    message,
+  });
+  const refs = tls?.certificateRefs ?? [];
+  if (refs.length === 0) return [invalid('InvalidCertificateRef', 'tls.certificateRefs names no Secret.')];
+  const { namespace } = gateway;
+  const own = firstCertificates(gateway);
+  const ofNamespace = certificatesOf(gatewaysOf(namespace));
+  return refs.map((ref) => {
+    const secret = keyOf(ref);
+    if (ref.group !== secretType.group || ref.kind !== secretType.kind)
+      return invalid(
+        'InvalidCertificateRef',
+        `${ref.kind} ${secret} cannot be a certificate; only a Secret can.`,
+      );
+    if (!own.has(secret) || !ofNamespace.has(secret)) {
+      const [most, owner] = own.has(secret)
+        ? [mostCertificates.namespace, `namespace ${namespace}`]
+        : [mostCertificates.gateway, 'the Gateway'];
+      const message = `Secret ${secret} comes after the first ${most} certificates of ${owner}, and no more are served.`;
+      return invalid('InvalidCertificateRef', message);
+    }
+    const { group, kind } = gatewayType;
+    if (mayRefer({ group, kind, namespace }, ref, grantsOf(ref.namespace))) return { kind: 'named', secret };
+    return invalid(
+      'RefNotPermitted',
+      `No ReferenceGrant of namespace ${ref.namespace} lets a Gateway of namespace ${namespace} use Secret ${ref.name}.`,
+    );
+  });
+}
+
+/** By the list of Gateways, since each listener asks. */
+const known = new WeakMap<
+  Certified,
+  { readonly gateways: readonly Certified[]; readonly secrets: ReadonlySet<string> }
+>();
+
+function certificatesOf(gateways: readonly Certified[]): ReadonlySet<string> {
+  const [first] = gateways;
+  if (first === undefined) return new Set();
+  const last = known.get(first);
+  if (last !== undefined && isSameList(last.gateways, gateways)) return last.secrets;
+  const ordered = gateways.toSorted(compareAge);
+  const all = new Set(ordered.flatMap((gateway) => [...firstCertificates(gateway)]));
+  const secrets = new Set([...all].slice(0, mostCertificates.namespace));
+  known.set(first, { gateways, secrets });
+  return secrets;
+}
+
+function firstCertificates({ listeners }: Pick<Certified, 'listeners'>): ReadonlySet<string> {
+  const all = new Set(listeners.flatMap(({ tls }) => (tls?.certificateRefs ?? []).map(keyOf)));
+  return new Set([...all].slice(0, mostCertificates.gateway));
+}
+
+function keyOf({ namespace, name }: ReferredObject): string {
+  return `${namespace}/${name}`;
+}

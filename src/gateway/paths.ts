@@ -1,0 +1,17 @@
+/** As HAProxy writes the path of a request: what need not be encoded is not, and the rest is in capitals. */
+export function normalizePath(path: string): string {
+  return path.replace(/%[0-9a-f]{2}/gi, (code) => {
+    const character = String.fromCharCode(Number.parseInt(code.slice(1), 16));
+    return /[-A-Za-z0-9._~]/.test(character) ? character : code.toUpperCase();
+  });
+}
+
+/** `/a/b` → `/a/b`, `/a` and the root, which is empty. */
+export function prefixesOf(path: string): readonly string[] {
+  const found = [path];
+  for (let end = path.lastIndexOf('/'); end >= 0; end = path.lastIndexOf('/', end - 1)) {
+    found.push(path.slice(0, end));
+    if (end === 0) break;
+  }
+  return [...new Set(found)];
+}

@@ -1,0 +1,99 @@
+import { isSameList } from '../base/index.ts';
+import type { GatewayListener } from '../cluster/index.ts';
+import type { RouteRefusal } from './attachment.ts';
+import { measureRoutes } from './route-size.ts';
+import type { RouteSize } from './route-size.ts';
+import { compareAge } from './compare-age.ts';
+import type { ServedRoute } from './served-route.ts';
+
+/**
+ * What routes may need at one Gateway. All Gateways share the switches: an entry takes memory there, and every request passes all
+ * conditions, which takes a quarter of a microsecond for each. So no namespace can take either from others.
+ */
+export const routeLimits = {
+  /** Of one namespace. */
+  namespace: { entries: 20_000, conditions: 250 },
+  /** Of all together. */
+  gateway: { entries: 100_000, conditions: 1000 },
+} as const;
+
+interface ListenerRoutes {
+  readonly listener: Pick<GatewayListener, 'hostname'>;
+  readonly routes: readonly ServedRoute[];
+}
+
+type Excess = ReadonlyMap<ServedRoute, RouteRefusal>;
+
+/** The last answers, since pods come and go more often than routes. */
+const known = new WeakMap<object, { readonly routes: readonly ServedRoute[]; readonly excess: Excess }>();
+
+/**
+ * Finds the routes with which a limit would be exceeded: the youngest of a namespace, and if all together are too many, those of
+ * the namespace that needs most.
+ */
+export function findExcess(gateway: object, listeners: readonly ListenerRoutes[]): Excess {
+  const routes = listeners.flatMap((listener) => listener.routes);
+  const last = known.get(gateway);
+  if (last !== undefined && isSameList(last.routes, routes)) return last.excess;
+  const excess = computeExcess(listeners);
+  known.set(gateway, { routes, excess });
+  return excess;
+}
+
+function computeExcess(listeners: readonly ListenerRoutes[]): Excess {
+  const refused = new Map<ServedRoute, RouteRefusal>();
+  const all = [...new Set(listeners.flatMap(({ routes }) => routes))].toSorted(compareAge);
+  const measure = (routes: readonly ServedRoute[]): RouteSize => {
+    const wanted = new Set(routes);
+    return measureRoutes(
+      listeners.map(({ listener, routes: own }) => ({
+        listener,
+        routes: own.filter((one) => wanted.has(one)),
+      })),
+      routeLimits.gateway,
+    );
+  };
+  /** Leaves out the youngest of these until the limit holds for them and the others. */
+  const cut = (
+    own: readonly ServedRoute[],
+    others: readonly ServedRoute[],
+    { limit, owner }: { readonly limit: RouteSize; readonly owner: string },
+  ): void => {
+    let kept = 0;
+    for (let unknown = own.length; unknown > kept;) {
+      const middle = Math.ceil((kept + unknown) / 2);
+      if (isWithin(measure([...others, ...own.slice(0, middle)]), limit)) kept = middle;
+      else unknown = middle - 1;
+    }
+    const { entries, conditions } = limit;
+    const message = `${owner} would need more than ${entries} entries or ${conditions} conditions in the switches with this route. Use fewer host names, paths, headers and query parameters.`;
+    for (const route of own.slice(kept)) refused.set(route, { reason: 'LimitExceeded', message });
+  };
+  const { namespace: limit, gateway: whole } = routeLimits;
+  if (isWithin(measure(all), limit)) return refused;
+  const sizes = [...Map.groupBy(all, ({ namespace }) => namespace)]
+    .map(([namespace, routes]) => ({ namespace, routes, size: measure(routes) }))
+    .toSorted((a, b) => greed(b.size) - greed(a.size));
+  for (const { namespace, routes, size } of sizes)
+    if (!isWithin(size, limit)) cut(routes, [], { limit, owner: `Namespace ${namespace}` });
+  for (const { routes } of sizes) {
+    const left = all.filter((route) => !refused.has(route));
+    if (isWithin(measure(left), whole)) break;
+    const own = new Set(routes);
+    cut(
+      left.filter((route) => own.has(route)),
+      left.filter((route) => !own.has(route)),
+      { limit: whole, owner: 'This Gateway' },
+    );
+  }
+  return refused;
+}
+
+function isWithin(size: RouteSize, limit: RouteSize): boolean {
+  return size.entries <= limit.entries && size.conditions <= limit.conditions;
+}
+
+function greed({ entries, conditions }: RouteSize): number {
+  const { gateway } = routeLimits;
+  return Math.max(entries / gateway.entries, conditions / gateway.conditions);
+}

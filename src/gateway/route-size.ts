@@ -1,0 +1,106 @@
+import type { HttpRouteMatch } from '../api/index.ts';
+import type { GatewayListener, HttpRoute, TlsRoute } from '../cluster/index.ts';
+import type { ServedRoute } from './served-route.ts';
+import { commonHostnames, hostsAbove } from './hostnames.ts';
+import { normalizePath, prefixesOf } from './paths.ts';
+
+/** What routes need in a switch. */
+export interface RouteSize {
+  /** One for each host and path. A host also has the paths of all wider ones, such as `*.example.org`. */
+  readonly entries: number;
+  /** Of all lists that differ. The list of a path also has the conditions of shorter paths and of wider hosts. */
+  readonly conditions: number;
+}
+
+interface Level {
+  /** In words that are equal for equal conditions. */
+  readonly conditions: string[];
+  /** A match without conditions ends the list. */
+  isFinal: boolean;
+}
+
+/** By path, for one host. A path that must fit exactly begins with `=`. */
+type Levels = Map<string, Level>;
+
+/** @param most what exceeds it need not be counted to the end */
+export function measureRoutes(
+  listeners: readonly {
+    readonly listener: Pick<GatewayListener, 'hostname'>;
+    readonly routes: readonly ServedRoute[];
+  }[],
+  most: RouteSize,
+): RouteSize {
+  let entries = 0;
+  let conditions = 0;
+  const lists = new Set<string>();
+  for (const { listener, routes } of listeners) {
+    const hosts = levelsOf(listener, routes);
+    for (const host of hosts.keys()) {
+      const above = hostsAbove(host).flatMap((name) => hosts.get(name) ?? []);
+      for (const path of new Set(above.flatMap((levels) => [...levels.keys()]))) {
+        entries++;
+        const list = listOf(path, above);
+        const text = list.join('\n');
+        if (list.length > 0 && !lists.has(text)) conditions += list.length;
+        lists.add(text);
+        if (entries > most.entries || conditions > most.conditions) return { entries, conditions };
+      }
+    }
+  }
+  return { entries, conditions };
+}
+
+function levelsOf(
+  { hostname }: Pick<GatewayListener, 'hostname'>,
+  routes: readonly ServedRoute[],
+): ReadonlyMap<string, Levels> {
+  const hosts = new Map<string, Levels>();
+  for (const route of routes) {
+    if (!('hostnames' in route)) continue;
+    const matches = matchesOf(route);
+    for (const host of commonHostnames(hostname, route.hostnames)) {
+      const levels: Levels = hosts.get(host) ?? new Map<string, Level>();
+      hosts.set(host, levels);
+      for (const match of matches) {
+        const path = keyOf(match);
+        const level = levels.get(path) ?? { conditions: [], isFinal: false };
+        levels.set(path, level);
+        const { method, headers, queryParams } = match;
+        if (method === undefined && headers.length + queryParams.length === 0) level.isFinal = true;
+        else level.conditions.push(JSON.stringify([method, headers, queryParams]));
+      }
+    }
+  }
+  return hosts;
+}
+
+/** A TLSRoute takes all connections of its host names. */
+const anyConnection: HttpRouteMatch = {
+  path: { type: 'PathPrefix', value: '/' },
+  headers: [],
+  queryParams: [],
+};
+
+function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
+  if (route.kind === 'TLSRoute') return [anyConnection];
+  return route.rules.flatMap((rule) => (rule.kind === 'supported' ? rule.rule.matches : []));
+}
+
+function keyOf({ path: { type, value } }: HttpRouteMatch): string {
+  const path = normalizePath(value);
+  return type === 'Exact' ? `=${path}` : path.replace(/\/$/, '');
+}
+
+/** The conditions that a request for this path passes, up to the first match without any. */
+function listOf(path: string, above: readonly Levels[]): readonly string[] {
+  const found: string[] = [];
+  const paths = path.startsWith('=') ? [path, ...prefixesOf(path.slice(1))] : prefixesOf(path);
+  for (const levels of above)
+    for (const each of paths) {
+      const level = levels.get(each);
+      if (level === undefined) continue;
+      found.push(...level.conditions);
+      if (level.isFinal) return found;
+    }
+  return found;
+}

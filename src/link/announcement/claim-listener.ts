@@ -1,0 +1,113 @@
+import { ipFromBytes } from '../../base/index.ts';
+import type { IpAddress } from '../../base/index.ts';
+import { isLittleEndianHost } from '../../netlink/index.ts';
+import type { Libc } from '../../netlink/index.ts';
+import { formatHardwareAddress } from '../routes/neighbour-codec.ts';
+import type { ObservedLink } from '../types.ts';
+
+// include/linux/socket.h, include/uapi/linux/in.h, include/uapi/linux/if_ether.h, include/uapi/linux/icmpv6.h
+const AF_INET6 = 10;
+const AF_PACKET = 17;
+const SOCK_DGRAM = 2;
+const SOCK_RAW = 3;
+const SOCK_NONBLOCK = 0o4000;
+const SOCK_CLOEXEC = 0o2000000;
+const ETH_P_ARP = 0x0806;
+const IPPROTO_ICMPV6 = 58;
+const ICMPV6_FILTER = 1;
+const ND_NEIGHBOR_ADVERT = 136;
+const ND_OPT_TARGET_LL_ADDR = 2;
+
+/** Frames read in one look, so that a flood of ARP costs a bounded time. The kernel drops what does not fit its queue. */
+const framesMax = 4096;
+
+/**
+ * Hears which hosts claim addresses: the senders of ARP packets, and the targets of neighbour advertisements. Most
+ * duplicates show themselves this way, because a host announces an address when it takes it (RFC 5227, section 2.4).
+ */
+export class ClaimListener {
+  readonly #libc: Libc;
+  readonly #buffer = new Uint8Array(256);
+  #sockets: readonly { readonly fd: number; readonly read: (frame: Uint8Array) => Claim | undefined }[] = [];
+
+  constructor(libc: Libc) {
+    this.#libc = libc;
+  }
+
+  /**
+   * What was heard since the last call; the first call opens the sockets and hears nothing. Without CAP_NET_RAW it
+   * stays deaf, which the announcer reports.
+   *
+   * @param isOfInterest is asked before anything is kept
+   * @returns hardware addresses by the address that they claim
+   */
+  read(isOfInterest: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
+    if (this.#sockets.length === 0) this.#open();
+    const claims = new Map<IpAddress, string>();
+    for (const { fd, read } of this.#sockets) {
+      for (let frames = 0; frames < framesMax; frames++) {
+        const length = this.#libc.recv(fd, this.#buffer, this.#buffer.length, 0);
+        if (length <= 0) break;
+        const claim = read(this.#buffer.subarray(0, length));
+        if (claim !== undefined && isOfInterest(claim.ip)) claims.set(claim.ip, claim.hardwareAddress);
+      }
+    }
+    return claims;
+  }
+
+  /** Idempotent. */
+  close(): void {
+    for (const { fd } of this.#sockets) this.#libc.close(fd);
+    this.#sockets = [];
+  }
+
+  #open(): void {
+    const protocol = isLittleEndianHost ? ((ETH_P_ARP & 0xff) << 8) | (ETH_P_ARP >> 8) : ETH_P_ARP;
+    const flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
+    const arp = this.#libc.socket(AF_PACKET, SOCK_DGRAM | flags, protocol);
+    const icmp = this.#libc.socket(AF_INET6, SOCK_RAW | flags, IPPROTO_ICMPV6);
+    // struct icmp6_filter: a bit that is set blocks the type of its number.
+    const filter = new Uint32Array(8).fill(0xffffffff);
+    filter[ND_NEIGHBOR_ADVERT >> 5] = ~(1 << (ND_NEIGHBOR_ADVERT & 31)) >>> 0;
+    if (icmp >= 0)
+      this.#libc.setsockopt(icmp, IPPROTO_ICMPV6, ICMPV6_FILTER, new Uint8Array(filter.buffer), 32);
+    this.#sockets = [
+      { fd: arp, read: readArpClaim },
+      { fd: icmp, read: readAdvertisedClaim },
+    ].filter(({ fd }) => fd >= 0);
+  }
+}
+
+/** Without what this host has said itself: two of its interfaces may be in one network, or VRRP has an interface of its own. */
+export function claimsOfOthers(
+  claims: ReadonlyMap<IpAddress, string>,
+  links: readonly Pick<ObservedLink, 'hardwareAddress'>[],
+): ReadonlyMap<IpAddress, string> {
+  const own = new Set(links.map(({ hardwareAddress }) => formatHardwareAddress(hardwareAddress)));
+  return new Map([...claims].filter(([, hardwareAddress]) => !own.has(hardwareAddress)));
+}
+
+export interface Claim {
+  readonly ip: IpAddress;
+  readonly hardwareAddress: string;
+}
+
+/**
+ * The sender of an ARP packet for Ethernet and IPv4 (RFC 826). A probe has no sender address: it asks and claims nothing.
+ * @param packet without the Ethernet header
+ */
+export function readArpClaim(packet: Uint8Array): Claim | undefined {
+  if (packet.length < 28 || packet[4] !== 6 || packet[5] !== 4) return undefined;
+  const ip = ipFromBytes(packet.subarray(14, 18));
+  return ip === '0.0.0.0'
+    ? undefined
+    : { ip, hardwareAddress: formatHardwareAddress(packet.subarray(8, 14)) };
+}
+
+/** The target of a neighbour advertisement (RFC 4861, section 4.4). @param message begins with the ICMPv6 type */
+export function readAdvertisedClaim(message: Uint8Array): Claim | undefined {
+  if (message.length < 24 || message[0] !== ND_NEIGHBOR_ADVERT) return undefined;
+  const ip = ipFromBytes(message.subarray(8, 24));
+  const hasAddress = message.length >= 32 && message[24] === ND_OPT_TARGET_LL_ADDR && message[25] === 1;
+  return { ip, hardwareAddress: hasAddress ? formatHardwareAddress(message.subarray(26, 32)) : 'unknown' };
+}

@@ -1,0 +1,169 @@
+import { LvsError } from '../../base/index.ts';
+import type { IpFamily } from '../../base/index.ts';
+import type { CommandResult, RunCommand, StartCommand } from './run-command.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
+import { findDenyingChains } from '../host-firewall.ts';
+import type { HostChain } from '../host-firewall.ts';
+import { ownChainPattern } from '../rules/rule-tables.ts';
+import type { RuleTables, TableName } from '../rules/rule-tables.ts';
+import { formatRestore, parseSavedRules } from '../rules/saved-rules.ts';
+
+export const ipFamilies = ['IPv4', 'IPv6'] as const;
+
+/** Our part of the tables of both families. */
+export interface FamilyTables extends Readonly<Record<IpFamily, RuleTables>> {
+  /** Where others deny packets; undefined where it was not read. */
+  readonly denyingChains?: readonly HostChain[];
+}
+
+export const noTables: FamilyTables = { IPv4: new Map(), IPv6: new Map() };
+
+/** Seconds that iptables waits for another program that holds the xtables lock. */
+const lockWaitSeconds = '5';
+
+export interface IptablesCommandsOptions {
+  readonly run: RunCommand;
+  readonly start: StartCommand;
+  readonly probe: RuleChangeProbe;
+}
+
+/** The host's iptables commands, by notation and family. Most hosts have those of both notations. */
+export class IptablesCommands {
+  readonly #run: RunCommand;
+  readonly #start: StartCommand;
+  readonly #probe: RuleChangeProbe;
+  #hostBackend: NetfilterBackend | undefined;
+
+  constructor({ run, start, probe }: IptablesCommandsOptions) {
+    this.#run = run;
+    this.#start = start;
+    this.#probe = probe;
+  }
+
+  /** What plain `iptables` is on this host. Versions before 1.8 know legacy alone and say nothing. */
+  get hostBackend(): NetfilterBackend {
+    if (this.#hostBackend === undefined) {
+      const { stdout } = this.#run('iptables', ['--version']);
+      this.#hostBackend = stdout.includes('nf_tables') ? 'nft' : 'legacy';
+    }
+    return this.#hostBackend;
+  }
+
+  /** Whether a notation has any rule, ours or not. */
+  hasRules(backend: NetfilterBackend): boolean {
+    return ipFamilies.some(
+      (family) =>
+        this.#hasTables(backend, family) &&
+        /^-A /m.test(this.#run(this.#command(backend, family, 'save'), []).stdout),
+    );
+  }
+
+  /** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  read(backend: NetfilterBackend): FamilyTables {
+    const readFamily = (family: IpFamily): string => {
+      if (!this.#hasTables(backend, family)) return '';
+      const command = this.#command(backend, family, 'save');
+      return savedText(command, this.#run(command, []));
+    };
+    return this.#parse(readFamily('IPv4'), readFamily('IPv6'));
+  }
+
+  /**
+   * Chains with these names in one table. The others, where Services can have thousands of rules, are not read.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  readChains(backend: NetfilterBackend, table: TableName, names: RegExp): FamilyTables {
+    const readFamily = (family: IpFamily): RuleTables => {
+      if (backend === 'legacy' && !this.#probe.listLegacyTables(family).includes(table)) return new Map();
+      const command = this.#command(backend, family, 'save');
+      return parseSavedRules(savedText(command, this.#run(command, ['-t', table])), names);
+    };
+    return { IPv4: readFamily('IPv4'), IPv6: readFamily('IPv6') };
+  }
+
+  /** The same, while this process goes on. */
+  async fetch(backend: NetfilterBackend): Promise<FamilyTables> {
+    const fetchFamily = async (family: IpFamily): Promise<string> => {
+      if (!this.#hasTables(backend, family)) return '';
+      const command = this.#command(backend, family, 'save');
+      return savedText(command, await this.#start(command, []));
+    };
+    return this.#parse(...(await Promise.all([fetchFamily('IPv4'), fetchFamily('IPv6')])));
+  }
+
+  /**
+   * Turns `observed` into `desired`, each table in one commit. Where they are equal nothing is run.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  replace(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
+    for (const family of ipFamilies) {
+      const input = formatRestore(desired[family], observed[family]);
+      if (input === undefined) continue;
+      const result = this.restore(backend, family, input);
+      if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
+    }
+  }
+
+  /** Only adds to what is there and changes what the input names. */
+  restore(backend: NetfilterBackend, family: IpFamily, input: string): CommandResult {
+    return this.#run(this.#command(backend, family, 'restore'), ['-w', lockWaitSeconds, '--noflush'], input);
+  }
+
+  /** Whether the host has the commands of a notation. */
+  has(backend: NetfilterBackend): boolean {
+    return this.#run(`iptables-${backend}-restore`, ['--version']).status === 0;
+  }
+
+  #parse(ipv4: string, ipv6: string): FamilyTables {
+    const denying = (family: IpFamily, text: string): readonly HostChain[] =>
+      findDenyingChains(text, (chain) => ownChainPattern.test(chain)).map(
+        (name) => `${family} ${name}` as const,
+      );
+    const proxied = this.#probe.listKubeProxyTables().map((family) => `${family} PREROUTING` as const);
+    return {
+      IPv4: parseSavedRules(ipv4),
+      IPv6: parseSavedRules(ipv6),
+      denyingChains: [...new Set([...denying('IPv4', ipv4), ...denying('IPv6', ipv6), ...proxied])],
+    };
+  }
+
+  /** Legacy save prints the tables in use and no others; with none there is nothing to run. */
+  #hasTables(backend: NetfilterBackend, family: IpFamily): boolean {
+    return backend !== 'legacy' || this.#probe.listLegacyTables(family).length > 0;
+  }
+
+  /** `iptables-legacy-save` exists on hosts with both; where there is only one, `iptables-save` is it. */
+  #command(backend: NetfilterBackend, family: IpFamily, verb: 'save' | 'restore'): string {
+    const suffix = backend === this.hostBackend ? '' : `-${backend}`;
+    return `${family === 'IPv4' ? 'iptables' : 'ip6tables'}${suffix}-${verb}`;
+  }
+}
+
+/** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+function savedText(command: string, result: CommandResult): string {
+  // No command, no rules that it could have written.
+  if (result.status === undefined) return '';
+  if (result.status !== 0) throw netfilterError(command, result);
+  return result.stdout;
+}
+
+function netfilterError(command: string, result: CommandResult): LvsError {
+  if (result.status === undefined) {
+    return new LvsError('LVS_NETFILTER_UNAVAILABLE', `The command ${command} does not exist on this host.`, {
+      operation: command,
+      hint: 'Install the package iptables; it guards the VIPs, marks grouped ports and does sourceNAT.',
+    });
+  }
+  const said = result.stderr.trim().split('\n').slice(0, 3).join('; ').slice(0, 400);
+  const isPermission = /permission denied|not permitted/i.test(said);
+  return new LvsError(
+    'LVS_NETFILTER_UNAVAILABLE',
+    `${command} failed with status ${result.status}${said === '' ? '' : `: ${said}`}.`,
+    {
+      operation: command,
+      hint: isPermission
+        ? 'Run as root or with CAP_NET_ADMIN.'
+        : 'Check that the kernel has the netfilter modules that the message names (xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration.',
+    },
+  );
+}

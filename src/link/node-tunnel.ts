@@ -1,0 +1,73 @@
+import type { Cidr } from '../base/index.ts';
+import { loadLibc } from '../netlink/index.ts';
+import type { Libc, NetlinkDebug } from '../netlink/index.ts';
+import { IptablesCommands } from './netfilter/iptables-commands.ts';
+import { RouteClient } from './routes/route-client.ts';
+import { openRuleChangeProbe } from './netfilter/rule-change-probe.ts';
+import { runCommand, startCommand } from './netfilter/run-command.ts';
+import { SysctlFolder } from './sysctl.ts';
+import { isFilterLoose } from './routes/tunnel-ends.ts';
+import { TunnelRules } from './tunnel-rules.ts';
+import { computeUplinks } from './routes/uplinks.ts';
+
+export interface NodeTunnelOptions {
+  /** @default the C library of this process */
+  readonly libc?: Libc;
+  readonly debug?: NetlinkDebug;
+  /** The largest packet that directors can send to this node, in bytes. @default that of the interfaces, 1500 at most */
+  readonly mtu?: number | undefined;
+  /** Where packets in tunnels may come from. @default everywhere */
+  readonly directors?: readonly Cidr[];
+}
+
+/** What a node beyond a router needs to get packets from directors by `forwarding: TUN`. */
+export interface NodeTunnel {
+  /**
+   * Makes what is missing. While nothing changes it costs a few system calls.
+   * @returns what was missing
+   * @throws LvsError LVS_KERNEL_REFUSED, LVS_KERNEL_PERMISSION, LVS_NETFILTER_UNAVAILABLE
+   */
+  keep(): readonly string[];
+  /** Leaves the host as if there had been no tunnel. */
+  remove(): void;
+  /** Idempotent. Leaves the tunnel as it is. */
+  close(): void;
+}
+
+/** Most networks between directors and nodes carry no larger packets, whatever the interface of the node does. */
+const ethernetMtu = 1500;
+
+/** @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
+export function openNodeTunnel({ mtu, directors = [], debug, ...options }: NodeTunnelOptions): NodeTunnel {
+  const socket = { libc: options.libc ?? loadLibc(), ...(debug === undefined ? {} : { debug }) };
+  const routes = RouteClient.open(socket);
+  const probe = openRuleChangeProbe(socket);
+  const rules = new TunnelRules(new IptablesCommands({ run: runCommand, start: startCommand, probe }), probe);
+  const sysctls = new SysctlFolder();
+  const readSysctls = (paths: Iterable<string>) => sysctls.read(paths);
+  let seenMtu = ethernetMtu;
+  let isFirst = true;
+
+  return {
+    keep: () => {
+      const missing: string[] = [];
+      if (routes.pollChanged() || isFirst || !isFilterLoose({ readSysctls })) {
+        missing.push(...routes.keepTunnelEnds(readSysctls));
+        const links = routes.listLinks();
+        const uplinks = computeUplinks(links, routes.listAddresses(links));
+        seenMtu = Math.min(ethernetMtu, ...uplinks.map((uplink) => uplink.mtu));
+      }
+      isFirst = false;
+      if (rules.keep({ mtu: mtu ?? seenMtu, directors })) missing.push('packet rules');
+      return missing;
+    },
+    remove: () => {
+      rules.remove();
+      routes.removeTunnelEnds(readSysctls);
+    },
+    close: () => {
+      routes.close();
+      probe.close();
+    },
+  };
+}

@@ -1,0 +1,180 @@
+import { ipFamily, ipFromBytes, ipToBytes } from '../../base/index.ts';
+import type { IpAddress } from '../../base/index.ts';
+import { NLM_F_CREATE, NLM_F_REPLACE, isLittleEndianHost } from '../../netlink/pure.ts';
+import type { MessageReader, MessageWriter } from '../../netlink/pure.ts';
+import type { RouteRequest } from './rtnetlink-codec.ts';
+import {
+  AF_INET,
+  AF_INET6,
+  AF_UNSPEC,
+  NDA_DST,
+  NDA_LLADDR,
+  NDMSG_LENGTH,
+  NTF_USE,
+  NUD_FAILED,
+  NUD_INCOMPLETE,
+  NUD_NOARP,
+  NUD_PROBE,
+  RTA_GATEWAY,
+  RTA_MULTIPATH,
+  RTMSG_LENGTH,
+  RTM_DELNEIGH,
+  RTM_GETNEIGH,
+  RTM_GETROUTE,
+  RTM_NEWNEIGH,
+  RTM_NEWROUTE,
+  RTNEXTHOP_LENGTH,
+} from './rtnetlink-uapi.ts';
+import type { ObservedLink } from '../types.ts';
+
+/**
+ * The kernel's own address resolution, as rtnetlink messages: it asks by ARP or neighbour solicitation, repeats what is
+ * lost, and keeps the answer in its neighbour table. So a director needs no packets of its own to ask who has an address.
+ */
+
+export interface Neighbour {
+  readonly ip: IpAddress;
+  readonly linkIndex: number;
+  /** `02:00:5e:10:00:01` */
+  readonly hardwareAddress: string;
+}
+
+type NeighbourLink = Pick<ObservedLink, 'index' | 'name'>;
+
+/** Starts a resolution, as the first packet to that address would (`neigh_add` in net/core/neighbour.c). */
+export function resolveNeighbourRequest(ip: IpAddress, link: NeighbourLink): RouteRequest {
+  return {
+    ...neighbourRequest(ip, link, { flags: NTF_USE }),
+    operation: 'RTM_NEWNEIGH',
+    type: RTM_NEWNEIGH,
+    flags: NLM_F_CREATE,
+  };
+}
+
+/** Lets the kernel ask now whether a neighbour that it knows is still there. Until it has failed to answer, packets reach it. */
+export function probeNeighbourRequest(ip: IpAddress, link: NeighbourLink): RouteRequest {
+  return {
+    ...neighbourRequest(ip, link, { flags: 0, state: NUD_PROBE }),
+    operation: 'RTM_NEWNEIGH',
+    type: RTM_NEWNEIGH,
+    flags: NLM_F_REPLACE,
+  };
+}
+
+export function deleteNeighbourRequest(ip: IpAddress, link: NeighbourLink): RouteRequest {
+  return {
+    ...neighbourRequest(ip, link, { flags: 0 }),
+    operation: 'RTM_DELNEIGH',
+    type: RTM_DELNEIGH,
+  };
+}
+
+function neighbourRequest(
+  ip: IpAddress,
+  link: NeighbourLink,
+  header: { readonly flags: number; readonly state?: number },
+): Pick<RouteRequest, 'subject' | 'encode'> {
+  return {
+    subject: `${ip} on ${link.name}`,
+    encode: (writer) => writeNeighbour(writer, ip, { linkIndex: link.index, ...header }),
+  };
+}
+
+export const listNeighboursRequest: RouteRequest = {
+  operation: 'RTM_GETNEIGH',
+  subject: 'all neighbours',
+  type: RTM_GETNEIGH,
+  encode: (writer) => writeNeighbourHeader(writer, { family: AF_UNSPEC, linkIndex: 0, flags: 0 }),
+};
+
+export const listRoutesRequest: RouteRequest = {
+  operation: 'RTM_GETROUTE',
+  subject: 'all routes',
+  type: RTM_GETROUTE,
+  encode: (writer) => writer.zeros(RTMSG_LENGTH),
+};
+
+/** @returns undefined for a neighbour that has not answered */
+export function decodeNeighbour(message: MessageReader): Neighbour | undefined {
+  const family = message.type === RTM_NEWNEIGH ? message.u8(0) : AF_UNSPEC;
+  const state = family === AF_UNSPEC ? NUD_FAILED : message.u16(8);
+  if (family !== AF_INET && family !== AF_INET6) return undefined;
+  if (state === 0 || (state & (NUD_INCOMPLETE | NUD_FAILED | NUD_NOARP)) !== 0) return undefined;
+  let ip: IpAddress | undefined;
+  let hardwareAddress = '';
+  const attributes = message.attributes(NDMSG_LENGTH, 'RTM_NEWNEIGH');
+  while (attributes.next()) {
+    if (attributes.type === NDA_DST) ip = ipFromBytes(attributes.bytes('NDA_DST'));
+    else if (attributes.type === NDA_LLADDR)
+      hardwareAddress = formatHardwareAddress(attributes.bytes('NDA_LLADDR'));
+  }
+  return ip === undefined || hardwareAddress === ''
+    ? undefined
+    : { ip, linkIndex: message.i32(4), hardwareAddress };
+}
+
+/** @returns the next hops of one route that are addresses of its own family; undefined where there is none */
+export function decodeNextHops(message: MessageReader): readonly IpAddress[] | undefined {
+  const family = message.type === RTM_NEWROUTE ? message.u8(0) : AF_UNSPEC;
+  if (family !== AF_INET && family !== AF_INET6) return undefined;
+  const hops: IpAddress[] = [];
+  const attributes = message.attributes(RTMSG_LENGTH, 'RTM_NEWROUTE');
+  while (attributes.next()) {
+    if (attributes.type === RTA_GATEWAY) hops.push(ipFromBytes(attributes.bytes('RTA_GATEWAY')));
+    else if (attributes.type === RTA_MULTIPATH)
+      hops.push(...readMultipath(attributes.bytes('RTA_MULTIPATH')));
+  }
+  return hops.length === 0 ? undefined : hops;
+}
+
+/** `02:00:5e:10:00:01` */
+export function formatHardwareAddress(bytes: Uint8Array): string {
+  return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join(':');
+}
+
+/** A list of struct rtnexthop, each with attributes of its own behind it. */
+function readMultipath(bytes: Uint8Array): IpAddress[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const hops: IpAddress[] = [];
+  for (let start = 0; start + RTNEXTHOP_LENGTH <= bytes.length;) {
+    const length = view.getUint16(start, isLittleEndianHost);
+    if (length < RTNEXTHOP_LENGTH || start + length > bytes.length) break;
+    for (let at = start + RTNEXTHOP_LENGTH; at + 4 <= start + length;) {
+      const size = view.getUint16(at, isLittleEndianHost);
+      if (size < 4 || at + size > start + length) break;
+      if (view.getUint16(at + 2, isLittleEndianHost) === RTA_GATEWAY)
+        hops.push(ipFromBytes(bytes.subarray(at + 4, at + size)));
+      at += (size + 3) & ~3;
+    }
+    start += (length + 3) & ~3;
+  }
+  return hops;
+}
+
+function writeNeighbour(
+  writer: MessageWriter,
+  ip: IpAddress,
+  header: { readonly linkIndex: number; readonly flags: number; readonly state?: number },
+): void {
+  writeNeighbourHeader(writer, { ...header, family: ipFamily(ip) === 'IPv4' ? AF_INET : AF_INET6 });
+  writer.attributeBytes(NDA_DST, ipToBytes(ip));
+}
+
+/** struct ndmsg. */
+function writeNeighbourHeader(
+  writer: MessageWriter,
+  header: {
+    readonly family: number;
+    readonly linkIndex: number;
+    readonly flags: number;
+    readonly state?: number;
+  },
+): void {
+  writer.u8(header.family);
+  writer.u8(0);
+  writer.u16(0);
+  writer.i32(header.linkIndex);
+  writer.u16(header.state ?? 0);
+  writer.u8(header.flags);
+  writer.u8(0);
+}

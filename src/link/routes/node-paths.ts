@@ -1,0 +1,110 @@
+import type { IpAddress } from '../../base/index.ts';
+import { errno } from '../../netlink/index.ts';
+import type { NetlinkConnection } from '../../netlink/index.ts';
+import { deleteLinkRequest, setLinkUpRequest } from './rtnetlink-codec.ts';
+import type { Neighbour } from './neighbour-codec.ts';
+import {
+  addLinkAddressRequest,
+  addMacvlanRequest,
+  setNeighbourRequest,
+  setRouteRequest,
+} from './node-path-codec.ts';
+import { formatHardwareAddress } from './neighbour-codec.ts';
+import { nodePathDevices } from '../types.ts';
+import type { NodePaths, ObservedLink, SysctlProfile } from '../types.ts';
+
+/** With an address, `rp_filter=2` admits packets that would leave by another device. Without one it drops them all. */
+const ownAddress = '169.254.76.86' as IpAddress;
+
+export interface NodePathHost {
+  readonly connection: Pick<NetlinkConnection, 'batch'>;
+  readonly listLinks: () => readonly ObservedLink[];
+  readonly listNeighbours: () => readonly Neighbour[];
+  readonly applySysctls: (profile: SysctlProfile) => unknown;
+}
+
+/** The ways that there are; undefined: none, or a part of their devices is missing. */
+export function readNodePaths({
+  listLinks,
+  listNeighbours,
+}: Pick<NodePathHost, 'listLinks' | 'listNeighbours'>): NodePaths | undefined {
+  const links = listLinks();
+  const [into, out] = Object.values(nodePathDevices).map((name) => links.find((link) => link.name === name));
+  const uplink = links.find(({ index }) => index === into?.parentIndex);
+  if (into === undefined || out?.parentIndex !== uplink?.index || uplink === undefined) return undefined;
+  if (!into.isUp || out?.isUp !== true) return undefined;
+  const nodes = listNeighbours()
+    .filter(({ linkIndex }) => linkIndex === out.index)
+    .map(({ ip, hardwareAddress }) => ({ addresses: [ip], hardwareAddress }));
+  return { uplink: uplink.name, hardwareAddress: formatHardwareAddress(into.hardwareAddress), nodes };
+}
+
+/**
+ * Makes what is missing. Ways to directors that are gone stay, since connections may still end there.
+ * @throws LvsError when the kernel refuses a part
+ */
+export function makeNodePaths(paths: NodePaths, host: NodePathHost): void {
+  const uplink = host.listLinks().find(({ name }) => name === paths.uplink);
+  if (uplink === undefined) return;
+  const request = (...requests: Parameters<NodePathHost['connection']['batch']>[0]): void => {
+    const error = host.connection
+      .batch(requests)
+      .find((each) => each !== undefined && each.errno !== errno.EEXIST);
+    if (error !== undefined) throw error;
+  };
+  for (const [name, hardwareAddress] of [
+    [nodePathDevices.in, paths.hardwareAddress],
+    [nodePathDevices.out, undefined],
+  ] as const) {
+    const link = host.listLinks().find((each) => each.name === name);
+    const isRight =
+      link?.parentIndex === uplink.index &&
+      (hardwareAddress === undefined || formatHardwareAddress(link.hardwareAddress) === hardwareAddress);
+    if (isRight) continue;
+    if (link !== undefined) request(deleteLinkRequest(link));
+    request(addMacvlanRequest(name, uplink, hardwareAddress));
+  }
+  host.applySysctls(
+    new Map([
+      [`net/ipv4/conf/${nodePathDevices.in}/rp_filter`, '2'],
+      ...Object.values(nodePathDevices).flatMap((name): [string, string][] => [
+        [`net/ipv6/conf/${name}/accept_ra`, '0'],
+        [`net/ipv6/conf/${name}/addr_gen_mode`, '1'],
+      ]),
+    ]),
+  );
+  const links = new Map(host.listLinks().map((link) => [link.name, link]));
+  const [into, out] = [links.get(nodePathDevices.in), links.get(nodePathDevices.out)];
+  if (into === undefined || out === undefined) return;
+  request(setLinkUpRequest(into), setLinkUpRequest(out), addLinkAddressRequest(ownAddress, into));
+  request(
+    ...paths.nodes.flatMap(({ addresses, hardwareAddress }) =>
+      addresses.flatMap((ip) => [setRouteRequest(ip, out), setNeighbourRequest(ip, hardwareAddress, out)]),
+    ),
+  );
+}
+
+/** An address of the host's own path, and the interface where it ends. */
+export function ownNodePath(
+  { hardwareAddress, nodes }: NodePaths,
+  links: readonly ObservedLink[],
+): readonly [IpAddress | undefined, ObservedLink | undefined] {
+  return [
+    nodes.find((node) => node.hardwareAddress === hardwareAddress)?.addresses[0],
+    links.find(({ name }) => name === nodePathDevices.in),
+  ];
+}
+
+/** For `cleanup`. Routes and neighbour entries go with the devices. */
+export function removeNodePaths({
+  connection,
+  listLinks,
+}: Pick<NodePathHost, 'connection' | 'listLinks'>): void {
+  const own = listLinks().filter(
+    ({ name, kind }) => kind === 'macvlan' && (name === nodePathDevices.in || name === nodePathDevices.out),
+  );
+  const error = connection
+    .batch(own.map(deleteLinkRequest))
+    .find((each) => each !== undefined && each.errno !== errno.ENODEV);
+  if (error !== undefined) throw error;
+}

@@ -1,0 +1,350 @@
+import { release } from 'node:os';
+import { ipBits } from '../../base/index.ts';
+import type { IpAddress, LvsError } from '../../base/index.ts';
+import { NETLINK_ROUTE, NetlinkConnection, NetlinkMonitor, errno } from '../../netlink/index.ts';
+import type { Libc, NetlinkDebug } from '../../netlink/index.ts';
+import {
+  addDummyLinkRequest,
+  addVipRequest,
+  decodeAddress,
+  decodeLink,
+  deleteLinkRequest,
+  deleteVipRequest,
+  listAddressesRequest,
+  limitVipRequest,
+  listLinksRequest,
+  setLinkUpRequest,
+} from './rtnetlink-codec.ts';
+import type { RouteRequest } from './rtnetlink-codec.ts';
+import {
+  decodeNeighbour,
+  decodeNextHops,
+  deleteNeighbourRequest,
+  listNeighboursRequest,
+  listRoutesRequest,
+  probeNeighbourRequest,
+  resolveNeighbourRequest,
+} from './neighbour-codec.ts';
+import { RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK } from './rtnetlink-uapi.ts';
+import { rtnetlinkNames } from './debug-names.ts';
+import { makeNodePaths, readNodePaths, removeNodePaths } from './node-paths.ts';
+import { keepPassingRoutes } from './passing-routes.ts';
+import { keepTunnelEnds, removeTunnelEnds } from './tunnel-ends.ts';
+import type { TunnelHost } from './tunnel-ends.ts';
+import {
+  isAnnouncedOn,
+  isOwnAddress,
+  routedVipDevice,
+  vipAddressProtocol,
+  withdrawnVipDevice,
+} from '../types.ts';
+import type {
+  NodePaths,
+  ObservedAddress,
+  ObservedLink,
+  PassingRoute,
+  SysctlProfile,
+  VipBinding,
+  VipOutcome,
+} from '../types.ts';
+import { missingLinkError } from './uplinks.ts';
+
+type ReadSysctls = TunnelHost['readSysctls'];
+
+export interface RouteClientOptions {
+  readonly libc: Libc;
+  readonly debug?: NetlinkDebug;
+}
+
+/** Links and addresses of one network namespace. Synchronous; adds and removes nothing but VIPs and `lvs0`. */
+export class RouteClient {
+  readonly #connection: NetlinkConnection;
+  readonly #monitor: NetlinkMonitor;
+
+  private constructor(connection: NetlinkConnection, monitor: NetlinkMonitor) {
+    this.#connection = connection;
+    this.#monitor = monitor;
+  }
+
+  /** @throws LvsError LVS_NETLINK_SOCKET */
+  static open(options: RouteClientOptions): RouteClient {
+    const debug = options.debug === undefined ? {} : { debug: { ...options.debug, names: rtnetlinkNames } };
+    const socket = { libc: options.libc, ...debug, protocol: NETLINK_ROUTE };
+    const connection = NetlinkConnection.open(socket);
+    try {
+      const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR];
+      return new RouteClient(connection, NetlinkMonitor.open({ ...socket, groups }));
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#connection.close();
+    this.#monitor.close();
+  }
+
+  listLinks(): ObservedLink[] {
+    return this.#connection.dump(listLinksRequest, decodeLink);
+  }
+
+  /** Every IPv4 and IPv6 address of every link, ours and others'. */
+  listAddresses(links: readonly ObservedLink[] = this.listLinks()): ObservedAddress[] {
+    const names = new Map(links.map((link) => [link.index, link.name]));
+    const indexed = this.#connection.dump(listAddressesRequest, decodeAddress);
+    const hasMarks = keepsAddressProtocol(indexed);
+    return indexed.flatMap(({ linkIndex, hasVipFlags, ...address }) => {
+      const device = names.get(linkIndex);
+      // A link that appeared between the two dumps: the monitor has told of it, and the next look sees both.
+      if (device === undefined) return [];
+      // ip(8) gives no mark when keepalived adds an address again, and takes it off an IPv6 address whose lifetime it changes.
+      const protocol = hasVipFlags && device === routedVipDevice ? vipAddressProtocol : address.protocol;
+      return [{ ...address, device, protocol: hasMarks ? protocol : undefined }];
+    });
+  }
+
+  /** True when links or addresses may have changed since the last call. Own changes count too. */
+  pollChanged(): boolean {
+    let hasEvents = false;
+    const isComplete = this.#monitor.drainEvents(() => (hasEvents = true));
+    return hasEvents || !isComplete;
+  }
+
+  /** Adds each VIP as a host address, creating `lvs0` when it is wanted. What is there already is a success. */
+  bindVips(bindings: readonly VipBinding[]): VipOutcome[] {
+    if (bindings.length === 0) return [];
+    let linkList = this.listLinks();
+    let routedDeviceError: LvsError | undefined;
+    if (bindings.some((binding) => binding.device === routedVipDevice)) {
+      routedDeviceError = this.#ensureRoutedDevice(linkList);
+      linkList = this.listLinks();
+    }
+    const links = new Map(linkList.map((link) => [link.name, link]));
+    const existing = new Map(this.listAddresses(linkList).map((address) => [addressKey(address), address]));
+    this.#leaveOtherDevice(bindings, links, existing);
+    const outcomes = this.#changeVips(bindings, links, (binding, link) => {
+      const address = existing.get(bindingKey(binding));
+      if (address === undefined) return { request: addVipRequest(binding.vip, link) };
+      return { isForeign: !isOwnAddress(address, true) };
+    });
+    if (routedDeviceError === undefined) return outcomes;
+    // "There is no lvs0" is true but of no help; why it could not be made is.
+    return outcomes.map((outcome) =>
+      outcome.binding.device === routedVipDevice && outcome.error !== undefined
+        ? { ...outcome, error: routedDeviceError }
+        : outcome,
+    );
+  }
+
+  /**
+   * Removes each VIP, unless another program added the address. Kernels before Linux 5.18 do not keep IFA_PROTO;
+   * there the caller decides which VIPs are ours. What is gone already, link included, is a success.
+   */
+  releaseVips(bindings: readonly VipBinding[]): VipOutcome[] {
+    if (bindings.length === 0) return [];
+    const links = new Map(this.listLinks().map((link) => [link.name, link]));
+    const addresses = this.listAddresses([...links.values()]);
+    const existing = new Map(addresses.map((address) => [addressKey(address), address]));
+    const outcomes = this.#changeVips(bindings, links, (binding, link) => {
+      const address = existing.get(bindingKey(binding));
+      if (address === undefined) return { isForeign: false };
+      return isOwnAddress(address, true)
+        ? { request: deleteVipRequest(binding.vip, link) }
+        : { isForeign: true };
+    });
+    return outcomes.map((outcome) =>
+      links.has(outcome.binding.device) ? outcome : unchanged(outcome.binding, false),
+    );
+  }
+
+  /** Lets the kernel remove these addresses after a time; undefined: never. An address that is not there would be added. */
+  limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void {
+    if (bindings.length === 0) return;
+    const links = new Map(this.listLinks().map((link) => [link.name, link]));
+    this.#connection.batch(
+      bindings.flatMap(({ vip, device }) => {
+        const link = links.get(device);
+        return link === undefined ? [] : [limitVipRequest(vip, link, seconds)];
+      }),
+    );
+  }
+
+  /** Lets the kernel ask for these addresses anew on their devices, by ARP or neighbour solicitation. Does not wait. */
+  resolveNeighbours(bindings: readonly VipBinding[]): void {
+    const links = new Map(this.listLinks().map((link) => [link.name, link]));
+    const known = bindings.flatMap(({ vip, device }) => {
+      const link = links.get(device);
+      return link === undefined ? [] : [{ vip, link }];
+    });
+    // An old answer must not count. What cannot be asked has no answer, and the VIP is bound as if it were free.
+    this.#connection.batch(known.map(({ vip, link }) => deleteNeighbourRequest(vip, link)));
+    this.#connection.batch(known.map(({ vip, link }) => resolveNeighbourRequest(vip, link)));
+  }
+
+  /** Lets the kernel ask for hosts that it knows whether they are still there. Meanwhile packets reach them. */
+  probeNeighbours(bindings: readonly VipBinding[]): void {
+    const links = new Map(this.listLinks().map((link) => [link.name, link]));
+    this.#connection.batch(
+      bindings.flatMap(({ vip, device }) => {
+        const link = links.get(device);
+        return link === undefined
+          ? []
+          : [resolveNeighbourRequest(vip, link), probeNeighbourRequest(vip, link)];
+      }),
+    );
+  }
+
+  /** Hardware addresses of the hosts that have answered for these addresses on their devices. */
+  listNeighbours(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
+    if (bindings.length === 0) return new Map();
+    const names = new Map(this.listLinks().map((link) => [link.index, link.name]));
+    const answered = new Map(
+      this.#connection
+        .dump(listNeighboursRequest, decodeNeighbour)
+        .map(({ ip, linkIndex, hardwareAddress }) => [`${ip} ${names.get(linkIndex)}`, hardwareAddress]),
+    );
+    return new Map(
+      bindings.flatMap((binding) => {
+        const hardwareAddress = answered.get(bindingKey(binding));
+        return hardwareAddress === undefined ? [] : [[binding, hardwareAddress] as const];
+      }),
+    );
+  }
+
+  /** The routers that this host sends packets to, sorted. */
+  listNextHops(): readonly IpAddress[] {
+    return [...new Set(this.#connection.dump(listRoutesRequest, decodeNextHops).flat())].toSorted();
+  }
+
+  listNodePaths(): NodePaths | undefined {
+    return readNodePaths(this.#nodePathHost);
+  }
+
+  makeNodePaths(paths: NodePaths, applySysctls: (profile: SysctlProfile) => unknown): void {
+    makeNodePaths(paths, { ...this.#nodePathHost, applySysctls });
+  }
+
+  removeNodePaths(): void {
+    removeNodePaths(this.#nodePathHost);
+  }
+
+  /** Makes the ways of packets that this host passes on to other directors; undefined: removes them. */
+  keepPassingRoutes(route: PassingRoute | undefined): void {
+    keepPassingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
+  }
+
+  /** @returns what was missing */
+  keepTunnelEnds(readSysctls: ReadSysctls): readonly string[] {
+    return keepTunnelEnds({ ...this.#tunnelHost, readSysctls });
+  }
+
+  removeTunnelEnds(readSysctls: ReadSysctls): void {
+    removeTunnelEnds({ ...this.#tunnelHost, readSysctls });
+  }
+
+  get #tunnelHost() {
+    return {
+      connection: this.#connection,
+      listLinks: () => this.listLinks(),
+      listAddresses: (links: readonly ObservedLink[]) => this.listAddresses(links),
+    };
+  }
+
+  get #nodePathHost() {
+    return {
+      connection: this.#connection,
+      listLinks: () => this.listLinks(),
+      listNeighbours: () => this.#connection.dump(listNeighboursRequest, decodeNeighbour),
+    };
+  }
+
+  /** FRR does not notice that an address leaves `lvs0` if it is on two devices for a moment. */
+  #leaveOtherDevice(
+    bindings: readonly VipBinding[],
+    links: ReadonlyMap<string, ObservedLink>,
+    existing: ReadonlyMap<string, ObservedAddress>,
+  ): void {
+    const requests = bindings.flatMap(({ vip, device }) => {
+      if (isAnnouncedOn(device)) return [];
+      const other = device === routedVipDevice ? withdrawnVipDevice : routedVipDevice;
+      const link = links.get(other);
+      const address = existing.get(`${vip} ${other}`);
+      // Without marks (before Linux 5.18), only what is on our own device is known to be ours.
+      return link !== undefined && address !== undefined && isOwnAddress(address, other === routedVipDevice)
+        ? [deleteVipRequest(vip, link)]
+        : [];
+    });
+    if (requests.length > 0) this.#connection.batch(requests);
+  }
+
+  /** Deletes `lvs0` when it is a dummy device that holds no address but link-local ones. For `cleanup`. */
+  removeRoutedDevice(): void {
+    const link = this.listLinks().find(({ name }) => name === routedVipDevice);
+    if (link?.kind !== 'dummy') return;
+    const isUsed = this.listAddresses([link]).some(({ ip }) => !ip.startsWith('fe80:'));
+    if (isUsed) return;
+    const [error] = this.#connection.batch([deleteLinkRequest(link)]);
+    if (error !== undefined && error.errno !== errno.ENODEV) throw error;
+  }
+
+  /** Makes `lvs0`, or sets it up. @returns why that was impossible */
+  #ensureRoutedDevice(links: readonly ObservedLink[]): LvsError | undefined {
+    const routed = links.find(({ name }) => name === routedVipDevice);
+    if (routed?.isUp === true) return undefined;
+    const request = routed === undefined ? addDummyLinkRequest(routedVipDevice) : setLinkUpRequest(routed);
+    const [error] = this.#connection.batch([request]);
+    return error?.errno === errno.EEXIST ? undefined : error;
+  }
+
+  #changeVips(
+    bindings: readonly VipBinding[],
+    links: ReadonlyMap<string, ObservedLink>,
+    decide: (binding: VipBinding, link: ObservedLink) => { request: RouteRequest } | { isForeign: boolean },
+  ): VipOutcome[] {
+    const pending: { index: number; binding: VipBinding; request: RouteRequest }[] = [];
+    const outcomes = bindings.map((binding, index): VipOutcome => {
+      const link = links.get(binding.device);
+      if (link === undefined) return { ...unchanged(binding, false), error: missingLinkError(binding) };
+      const decision = decide(binding, link);
+      if ('isForeign' in decision) return unchanged(binding, decision.isForeign);
+      pending.push({ index, binding, request: decision.request });
+      return unchanged(binding, false);
+    });
+    const errors = this.#connection.batch(pending.map(({ request }) => request));
+    for (const [position, { index, binding }] of pending.entries()) {
+      outcomes[index] = judge(binding, errors[position]);
+    }
+    return outcomes;
+  }
+}
+
+/** Another program may have done it since we looked. */
+function judge(binding: VipBinding, error: LvsError | undefined): VipOutcome {
+  const isDone =
+    error?.errno === errno.EEXIST || error?.errno === errno.EADDRNOTAVAIL || error?.errno === errno.ENODEV;
+  if (isDone) return unchanged(binding, false);
+  return { binding, isChanged: error === undefined, isForeign: false, error, warning: undefined };
+}
+
+function unchanged(binding: VipBinding, isForeign: boolean): VipOutcome {
+  return { binding, isChanged: false, isForeign, error: undefined, warning: undefined };
+}
+
+/** IFA_PROTO came with Linux 5.18; a distribution may have brought it to an older kernel, which then shows it. */
+function keepsAddressProtocol(addresses: readonly Pick<ObservedAddress, 'protocol'>[]): boolean {
+  const [major = 0, minor = 0] = release().split('.').map(Number);
+  const isNewEnough = major > 5 || (major === 5 && minor >= 18);
+  return isNewEnough || addresses.some((address) => address.protocol !== 0);
+}
+
+function bindingKey(binding: VipBinding): string {
+  return `${binding.vip} ${binding.device}`;
+}
+
+/** Only host addresses can be VIPs of ours; the same IP with another prefix length is another address. */
+function addressKey(address: ObservedAddress): string {
+  const suffix = address.prefixLength === ipBits(address.family) ? '' : `/${address.prefixLength}`;
+  return `${address.ip}${suffix} ${address.device}`;
+}

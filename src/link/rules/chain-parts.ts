@@ -1,0 +1,111 @@
+import { formatCidr, ipBits, ipFamily } from '../../base/index.ts';
+import type { Cidr, IpAddress } from '../../base/index.ts';
+import { computeDispatchTree } from './dispatch-tree.ts';
+import type { PortSpan, VipClaim } from '../types.ts';
+
+// What our chains are made of: the way from the address of a packet to the rules of its VIP, and lists of ports.
+
+/** A rule in a chain that is not ours, which sends packets to ours. */
+export interface Jump {
+  /** `INPUT`, `PREROUTING`, … */
+  readonly chain: string;
+  /** Matches and target: `-j LVS-GUARD`. */
+  readonly rule: string;
+  /** It comes after the rules of others, but before one that denies everything. @default false: it comes first */
+  readonly isLast?: true;
+  /** Only when read: others translate addresses before it is reached, so that it is as good as missing. */
+  readonly isHidden?: true;
+}
+
+/** Our part of one table: what others keep there is not in it. */
+export interface RuleTable {
+  /** Rules by chain, without the leading `-A CHAIN`. */
+  readonly chains: ReadonlyMap<string, readonly string[]>;
+  readonly jumps: readonly Jump[];
+  /** Where a rule of others denies everything, as its number by chain. */
+  readonly ends?: ReadonlyMap<string, number>;
+}
+
+/** A match of multiport holds 15 ports, a range counting as two (xt_multiport.h, XT_MULTI_PORTS). */
+const multiportSlots = 15;
+
+/** A match for each list of ports. */
+export function matchPorts(spans: readonly PortSpan[]): string[] {
+  return [...Map.groupBy(spans, ({ protocol }) => protocol)].flatMap(([protocol, group]) =>
+    portLists(group).map((ports) => `-p ${protocol.toLowerCase()} -m multiport --dports ${ports}`),
+  );
+}
+
+export function matchOriginalDestination({ address, prefixLength }: Cidr): string {
+  const suffix = prefixLength === ipBits(ipFamily(address)) ? '' : `/${prefixLength}`;
+  return `-m conntrack --ctorigdst ${address}${suffix}`;
+}
+
+interface Dispatched {
+  readonly root: string;
+  readonly vips: readonly IpAddress[];
+  /** First rules of the root chain. */
+  readonly preamble: readonly string[];
+  readonly matchPrefix: (cidr: Cidr) => string;
+  readonly leaf: (vip: IpAddress) => readonly string[];
+  readonly jumps: readonly Jump[];
+}
+
+export function renderDispatched(options: Dispatched): RuleTable | undefined {
+  if (options.vips.length === 0) return undefined;
+  const leaves = new Map(options.vips.map((vip) => [vip, options.leaf(vip)]));
+  const tree = computeDispatchTree(options.root, options.vips, (vip) => (leaves.get(vip) ?? []).join('\n'));
+  const chains = new Map<string, readonly string[]>();
+  for (const [name, entries] of tree.chains) {
+    // Goto, not jump: RETURN in a VIP's chain then leaves all of ours at once.
+    const rules = entries.map(({ cidr, target }) => `${options.matchPrefix(cidr)} -g ${target}`);
+    chains.set(name, name === options.root ? [...options.preamble, ...rules] : rules);
+  }
+  for (const [vip, name] of tree.leaves) chains.set(name, leaves.get(vip) ?? []);
+  return { chains, jumps: options.jumps };
+}
+
+/** One rule per list of ports and source range; claims that share their source ranges and target share rules. */
+export function renderPortRules(
+  claims: readonly VipClaim[],
+  portOption: '--dports' | '--sports',
+  target: (claim: VipClaim) => string,
+): string[] {
+  const groups = Map.groupBy(
+    claims,
+    (claim) => `${claim.protocol} ${target(claim)} ${claim.sourceRanges.map(formatCidr).join(',')}`,
+  );
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const sources =
+      first.sourceRanges.length === 0 ? [''] : first.sourceRanges.map((range) => `-s ${formatCidr(range)} `);
+    return sources.flatMap((source) =>
+      portLists(group).map(
+        (ports) =>
+          `${source}-p ${first.protocol.toLowerCase()} -m multiport ${portOption} ${ports} ${target(first)}`,
+      ),
+    );
+  });
+}
+
+/** `80,443,8000:8100` and so on, each as long as one multiport match can be. */
+export function portLists(ranges: readonly { readonly port: number; readonly endPort: number }[]): string[] {
+  const lists: string[][] = [];
+  let free = 0;
+  for (const { port, endPort } of ranges) {
+    const slots = port === endPort ? 1 : 2;
+    if (slots > free) {
+      lists.push([]);
+      free = multiportSlots;
+    }
+    lists.at(-1)?.push(port === endPort ? `${port}` : `${port}:${endPort}`);
+    free -= slots;
+  }
+  return lists.map((list) => list.join(','));
+}
+
+export function mergeTables(a: RuleTable | undefined, b: RuleTable | undefined): RuleTable | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return { chains: new Map([...a.chains, ...b.chains]), jumps: [...a.jumps, ...b.jumps] };
+}

@@ -1,0 +1,194 @@
+import { ipBits, ipFamily, parseCidr, tryParseIpAddress } from '../../base/index.ts';
+import type { Cidr, IpAddress, IpFamily } from '../../base/index.ts';
+import type { RuleTable } from './chain-parts.ts';
+import { hostChainNames } from '../host-firewall.ts';
+import type { HostChain, HostChainName } from '../host-firewall.ts';
+import { normalizePacketRules } from './packet-rules.ts';
+import { answersChain, heldAnswersChain, renderRuleTables, strayChain } from './rule-tables.ts';
+import type { RuleTables } from './rule-tables.ts';
+import { isSameRuleTables } from './saved-rules.ts';
+import { enterChain, judgeChain } from './passing-rules.ts';
+import type { MssClamp, NatAnswer, PacketRules, Passing, PortSpan, VipClaim } from '../types.ts';
+
+/**
+ * From our chains back to the packet rules that they mean. Reading is lenient and then proven: the rules that were
+ * understood are rendered again and must give the very same chains, so a rule that was added, changed or removed by
+ * hand makes the answer "unknown" and not a wrong one.
+ */
+
+type Protocol = VipClaim['protocol'];
+
+/** The chains of ours that are there only to accept. */
+const acceptingChains: Readonly<Record<HostChainName, string>> = {
+  PREROUTING: 'LVS-EVADE',
+  INPUT: 'LVS-OPEN',
+  FORWARD: 'LVS-ANSWER',
+  OUTPUT: 'LVS-SENT',
+};
+
+/**
+ * @param holdsAnswers as it was rendered with; undefined: either will do
+ * @returns the rules in normal form, or undefined when the chains are not ones that this version writes
+ */
+export function readRuleTables(
+  tables: Readonly<Record<IpFamily, RuleTables>>,
+  holdsAnswers?: boolean,
+): PacketRules | undefined {
+  const vips: IpAddress[] = [];
+  const sharedVips: IpAddress[] = [];
+  const claims: VipClaim[] = [];
+  const sourceNat: PortSpan[] = [];
+  const mssClamps: MssClamp[] = [];
+  const answers: NatAnswer[] = [];
+  const acceptIn: HostChain[] = [];
+  const uplinks: string[] = [];
+  const tracked: PortSpan[] = [];
+  for (const family of ['IPv4', 'IPv6'] as const) {
+    const filter = tables[family].get('filter');
+    const mangle = tables[family].get('mangle');
+    const nat = tables[family].get('nat');
+    const raw = tables[family].get('raw');
+    for (const name of hostChainNames)
+      if ([filter, raw].some((table) => table?.chains.has(acceptingChains[name]) === true))
+        acceptIn.push(`${family} ${name}`);
+    uplinks.push(
+      ...(raw?.jumps ?? []).flatMap(({ rule }) => /^-i (\S+) -j LVS-EVADE$/.exec(rule)?.[1] ?? []),
+    );
+    for (const [vip, rules] of leafRules(raw, /^-d (\S+) -g (\S+)$/)) {
+      for (const rule of rules) tracked.push(...readClaims(vip, rule));
+    }
+    for (const rule of filter?.chains.get(answersChain) ?? []) answers.push(...readAnswers(rule));
+    for (const [vip, rules] of leafRules(filter, /^-d (\S+) -g (\S+)$/)) {
+      vips.push(vip);
+      const ports = rules.flatMap((rule) => readClaims(vip, rule));
+      claims.push(...ports);
+      if (ports.length > 0 && !rules.some((rule) => rule.includes('-j REJECT'))) sharedVips.push(vip);
+    }
+    for (const [vip, rules] of leafRules(mangle, /^-d (\S+) -g (\S+)$/)) {
+      for (const rule of rules) claims.push(...readClaims(vip, rule));
+    }
+    for (const [vip, rules] of leafRules(mangle, /^-s (\S+) -g (\S+)$/)) {
+      for (const rule of rules) mssClamps.push(...readMssClamps(vip, rule));
+    }
+    for (const [vip, rules] of leafRules(nat, /^-m conntrack --ctorigdst (\S+) -g (\S+)$/)) {
+      for (const rule of rules) sourceNat.push(...readSourceNat(vip, rule));
+    }
+  }
+  const passing = readPassing(tables);
+  const rules = normalizePacketRules({
+    vips,
+    claims,
+    sharedVips,
+    answers,
+    sourceNat,
+    mssClamps,
+    acceptIn,
+    uplinks,
+    tracked,
+    hasNodePaths: [tables.IPv4, tables.IPv6].some(
+      (each) => each.get('filter')?.chains.has(strayChain) === true,
+    ),
+    ...(passing === undefined ? {} : { passing }),
+  });
+  const isProven = (['IPv4', 'IPv6'] as const).every((family) => {
+    const there = tables[family];
+    const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
+    return isSameRuleTables(renderRuleTables(rules, family, hasQueue), there);
+  });
+  return isProven ? rules : undefined;
+}
+
+function readPassing(tables: Readonly<Record<IpFamily, RuleTables>>): Passing | undefined {
+  for (const family of ['IPv4', 'IPv6'] as const) {
+    const mangle = tables[family].get('mangle');
+    const [device, ...clientDevices] = (mangle?.chains.get(enterChain) ?? []).flatMap(
+      (rule) => /^-i (\S+) -p tcp -j LVS-PASS$/.exec(rule)?.[1] ?? [],
+    );
+    const rules = mangle?.chains.get(judgeChain) ?? [];
+    const directors = rules.flatMap((rule) => / --mac-source (\S+) /.exec(rule)?.[1] ?? []);
+    if (device !== undefined) return { device, clientDevices, directors: [...new Set(directors)] };
+  }
+  return undefined;
+}
+
+/** Each VIP with the rules of the chain that its host prefix leads to. */
+function leafRules(table: RuleTable | undefined, entry: RegExp): [IpAddress, readonly string[]][] {
+  const leaves: [IpAddress, readonly string[]][] = [];
+  for (const rule of [...(table?.chains.values() ?? [])].flat()) {
+    const [, prefix, chain] = entry.exec(rule) ?? [];
+    if (prefix === undefined || chain === undefined) continue;
+    const [addressText = '', length] = prefix.split('/');
+    const vip = tryParseIpAddress(addressText);
+    if (vip === undefined || (length !== undefined && Number(length) !== ipBits(ipFamily(vip)))) continue;
+    leaves.push([vip, table?.chains.get(chain) ?? []]);
+  }
+  return leaves;
+}
+
+const claimPattern =
+  /^(?:-s (\S+) )?-p (tcp|udp|sctp) -m multiport --dports (\S+) -j (?:RETURN|MARK --set-xmark 0x([0-9a-f]+)\/0xffffffff)$/;
+
+function readClaims(vip: IpAddress, rule: string): VipClaim[] {
+  const [, source, protocol, ports, mark] = claimPattern.exec(rule) ?? [];
+  if (protocol === undefined || ports === undefined) return [];
+  const range = source === undefined ? undefined : tryParseCidr(source);
+  if (source !== undefined && range === undefined) return [];
+  return readPorts(ports).map((interval) => ({
+    vip,
+    protocol: protocol.toUpperCase() as Protocol,
+    ...interval,
+    sourceRanges: range === undefined ? [] : [range],
+    mark: mark === undefined ? undefined : Number.parseInt(mark, 16),
+  }));
+}
+
+function readAnswers(rule: string): NatAnswer[] {
+  const [, source = '', protocol, ports] =
+    /^-s ([^/ ]+)\/\d+ -p (tcp|udp|sctp) .*--sports (\S+) -j ACCEPT$/.exec(rule) ?? [];
+  const network = tryParseIpAddress(source);
+  if (network === undefined || protocol === undefined || ports === undefined) return [];
+  return readPorts(ports).map((interval) => ({
+    network,
+    protocol: protocol.toUpperCase() as Protocol,
+    ...interval,
+  }));
+}
+
+function readMssClamps(vip: IpAddress, rule: string): MssClamp[] {
+  const [, ports, mss] = / --sports (\S+) -j TCPMSS --set-mss (\d+)$/.exec(rule) ?? [];
+  if (ports === undefined || mss === undefined) return [];
+  return readPorts(ports).map((interval) => ({ vip, ...interval, mss: Number(mss) }));
+}
+
+const protocolNames: Readonly<Record<string, Protocol>> = {
+  6: 'TCP',
+  17: 'UDP',
+  132: 'SCTP',
+  tcp: 'TCP',
+  udp: 'UDP',
+  sctp: 'SCTP',
+};
+
+function readSourceNat(vip: IpAddress, rule: string): PortSpan[] {
+  const single = / --vproto (\d+) .*--vport (\d+) /.exec(rule);
+  const range = /^-p (\w+) .*--ctorigdstport (\S+) /.exec(rule);
+  const [, protocolText = '', ports] = single ?? range ?? [];
+  const protocol = protocolNames[protocolText];
+  if (protocol === undefined || ports === undefined) return [];
+  return readPorts(ports).map((interval) => ({ vip, protocol, ...interval }));
+}
+
+function readPorts(list: string): { port: number; endPort: number }[] {
+  return list.split(',').map((item) => {
+    const [port = '', endPort = port] = item.split(':');
+    return { port: Number(port), endPort: Number(endPort) };
+  });
+}
+
+function tryParseCidr(text: string): Cidr | undefined {
+  try {
+    return parseCidr(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,141 @@
+import { isTranslatedFirst } from '../host-firewall.ts';
+import type { Jump, RuleTable } from './chain-parts.ts';
+import { ownChainPattern, tableNames } from './rule-tables.ts';
+import type { RuleTables, TableName } from './rule-tables.ts';
+
+/**
+ * `iptables-save` in, `iptables-restore --noflush` out, for our chains alone. What others keep in the same tables is
+ * skipped when reading and never named when writing.
+ */
+
+const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
+
+/**
+ * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
+ * @param own names of our chains
+ */
+export function parseSavedRules(text: string, own = ownChainPattern): RuleTables {
+  const tables = new Map<TableName, TableDraft>();
+  let table: TableDraft | undefined;
+  for (const line of text.split('\n')) {
+    if (line.startsWith('*')) {
+      const name = tableNames.find((candidate) => candidate === line.slice(1).trim());
+      table =
+        name === undefined
+          ? undefined
+          : { chains: new Map(), jumps: [], ends: new Map(), lengths: new Map() };
+      if (name !== undefined && table !== undefined) tables.set(name, table);
+    } else if (table !== undefined && line.startsWith(':')) {
+      const chain = line.slice(1, line.indexOf(' '));
+      if (own.test(chain)) table.chains.set(chain, []);
+    } else if (table !== undefined) {
+      parseRule(line, table, own);
+    }
+  }
+  const nat = tables.get('nat');
+  if (nat !== undefined && isTranslatedFirst(text, (chain) => own.test(chain))) {
+    for (const [index, jump] of nat.jumps.entries())
+      if (jump.chain === 'PREROUTING') nat.jumps[index] = { ...jump, isHidden: true };
+  }
+  const ours = new Map<TableName, RuleTable>();
+  for (const [name, { chains, jumps, ends }] of tables) {
+    if (chains.size + jumps.length + ends.size > 0)
+      ours.set(name, { chains, jumps, ...(ends.size === 0 ? {} : { ends }) });
+  }
+  return ours;
+}
+
+interface TableDraft {
+  readonly chains: Map<string, string[]>;
+  readonly jumps: Jump[];
+  readonly ends: Map<string, number>;
+  /** Number of rules so far in chains of others. */
+  readonly lengths: Map<string, number>;
+}
+
+/** `-A CHAIN matches -j TARGET`, with packet counters in front where the save was asked for them. */
+function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
+  const match = /^(?:\[\d+:\d+\] )?-A (\S+) (.*\S)\s*$/.exec(line);
+  const [, chain, rule] = match ?? [];
+  if (chain === undefined || rule === undefined) return;
+  const own = table.chains.get(chain);
+  if (own !== undefined) {
+    // Versions of iptables differ in it.
+    own.push(rule.replace(/ --mac-source \S+/, (match) => match.toLowerCase()));
+    return;
+  }
+  const position = (table.lengths.get(chain) ?? 0) + 1;
+  table.lengths.set(chain, position);
+  if (/^-j (?:DROP|REJECT)\b/.test(rule) && !table.ends.has(chain)) table.ends.set(chain, position);
+  // A comment may hold anything, also the name of a chain of ours.
+  const target = /(?:^| )-[jg] (\S+)/.exec(rule.replaceAll(/"(?:[^"\\]|\\.)*"/g, '""'))?.[1];
+  if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
+}
+
+/**
+ * The input for `iptables-restore --noflush` that turns `observed` into `desired`, or undefined when they are equal.
+ * Each table is committed as a whole. Our chains are rewritten, chains no longer wanted are deleted, and every jump
+ * into our chains is made to exist once; a jump that is missing is inserted first. One that others pushed further
+ * down stays where it is: fighting for the first place with another program never ends. Only one that others have made
+ * useless moves: kube-proxy puts its own first when it starts, and never again.
+ */
+export function formatRestore(desired: RuleTables, observed: RuleTables): string | undefined {
+  const parts = tableNames.flatMap((name) => {
+    const want = desired.get(name) ?? emptyTable;
+    const have = observed.get(name) ?? emptyTable;
+    return isSameTable(want, have) ? [] : [`*${name}`, ...formatTable(want, have), 'COMMIT'];
+  });
+  return parts.length === 0 ? undefined : `${parts.join('\n')}\n`;
+}
+
+export function isSameRuleTables(a: RuleTables, b: RuleTables): boolean {
+  return tableNames.every((name) => isSameTable(a.get(name) ?? emptyTable, b.get(name) ?? emptyTable));
+}
+
+function formatTable(want: RuleTable, have: RuleTable): string[] {
+  const stale = [...have.chains.keys()].filter((chain) => !want.chains.has(chain));
+  const missing = [...want.jumps];
+  const surplus: Jump[] = [];
+  for (const jump of have.jumps) {
+    const index = missing.findIndex((candidate) => isSameJump(candidate, jump));
+    if (index < 0) surplus.push(jump);
+    else missing.splice(index, 1);
+  }
+  const first = missing.filter(({ isLast }) => isLast !== true);
+  const last = missing.filter(({ isLast }) => isLast === true);
+  return [
+    // With --noflush, declaring a chain empties it, or creates it.
+    ...[...want.chains.keys(), ...stale].map((chain) => `:${chain} - [0:0]`),
+    // Before anything that moves the rules of others.
+    ...last.map(({ chain, rule }) => {
+      const end = have.ends?.get(chain);
+      return end === undefined ? `-A ${chain} ${rule}` : `-I ${chain} ${end} ${rule}`;
+    }),
+    ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
+    ...[...want.chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+    ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
+    ...stale.map((chain) => `-X ${chain}`),
+  ];
+}
+
+function isSameTable(a: RuleTable, b: RuleTable): boolean {
+  if (a === b) return true;
+  if (a.chains.size !== b.chains.size || a.jumps.length !== b.jumps.length) return false;
+  for (const [chain, rules] of a.chains) {
+    const others = b.chains.get(chain);
+    if (others?.length !== rules.length || !rules.every((rule, index) => rule === others[index]))
+      return false;
+  }
+  // Two of one jump and none of the other would pass a test of inclusion one way.
+  const left = a.jumps.map(formatJump).toSorted();
+  const right = b.jumps.map(formatJump).toSorted();
+  return left.every((jump, index) => jump === right[index]);
+}
+
+function isSameJump(a: Jump, b: Jump): boolean {
+  return a.chain === b.chain && a.rule === b.rule && a.isHidden === b.isHidden;
+}
+
+function formatJump(jump: Jump): string {
+  return `${jump.chain} ${jump.rule}${jump.isHidden === true ? ' (hidden)' : ''}`;
+}

@@ -1,0 +1,77 @@
+import type { IpAddress } from '../../base/index.ts';
+import { routedVipDevice, withdrawnVipDevice } from '../../link/pure.ts';
+import { vipsByMark } from '../addresses/mark-allocation.ts';
+import type { DesiredState, DesiredVirtualService } from '../types.ts';
+
+const withdrawnGoals = new WeakMap<DesiredState, Map<string, DesiredState>>();
+
+/**
+ * The same goal without these addresses on `lvs0`. BGP speakers announce what is there, so routers lead clients to other directors.
+ * Packets that still come are served. The same goal gives the same answer.
+ * @param lost undefined: all
+ */
+export function withdrawRoutedVips(desired: DesiredState, lost?: ReadonlySet<IpAddress>): DesiredState {
+  if (lost?.size === 0 || !hasRoutedVips(desired)) return desired;
+  const goals = withdrawnGoals.get(desired) ?? new Map<string, DesiredState>();
+  withdrawnGoals.set(desired, goals);
+  const name = lost === undefined ? 'all' : [...lost].join();
+  let goal = goals.get(name);
+  if (goal === undefined) {
+    const vips = desired.vips.map((binding) =>
+      binding.device === routedVipDevice && lost?.has(binding.vip) !== false
+        ? { ...binding, device: withdrawnVipDevice }
+        : binding,
+    );
+    goal = { ...desired, vips };
+    goals.set(name, goal);
+  }
+  return goal;
+}
+
+export function hasRoutedVips({ vips }: Pick<DesiredState, 'vips'>): boolean {
+  return vips.some(({ device }) => device === routedVipDevice);
+}
+
+/** What a director wants on `lvs0`, without what it has withdrawn. Undefined: it has no routed address. */
+export function listRoutedVips({ vips }: Pick<DesiredState, 'vips'>): readonly IpAddress[] | undefined {
+  const routed = vips.filter(({ device }) => device === routedVipDevice || device === withdrawnVipDevice);
+  return routed.length === 0
+    ? undefined
+    : routed.flatMap(({ vip, device }) => (device === routedVipDevice ? [vip] : []));
+}
+
+const noVips: ReadonlySet<IpAddress> = new Set();
+const lostVips = new WeakMap<DesiredState, ReadonlySet<IpAddress>>();
+
+/**
+ * The routed addresses whose real servers all fail here. Another director may reach them.
+ * @param goal as the objects describe it
+ * @param judged the same after health checks
+ */
+export function findLostVips(goal: DesiredState, judged: DesiredState): ReadonlySet<IpAddress> {
+  if (goal === judged || !hasRoutedVips(goal)) return noVips;
+  let lost = lostVips.get(judged);
+  if (lost === undefined) {
+    const isServed = new Map<IpAddress, boolean>();
+    const vipsOfMark = vipsByMark(goal.allocations.marks);
+    for (const [name, service] of judged.services) {
+      const before = goal.services.get(name);
+      if (service.isForProbes === true || before === undefined || !takesClients(before)) continue;
+      const { key } = service;
+      for (const vip of key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []))
+        isServed.set(vip, isServed.get(vip) === true || takesClients(service));
+    }
+    lost = new Set(
+      goal.vips.flatMap(({ vip, device }) =>
+        device === routedVipDevice && isServed.get(vip) === false ? [vip] : [],
+      ),
+    );
+    lostVips.set(judged, lost);
+  }
+  return lost;
+}
+
+function takesClients({ realServers }: DesiredVirtualService): boolean {
+  for (const { config } of realServers.values()) if (config.weight > 0) return true;
+  return false;
+}

@@ -1,0 +1,15 @@
+/**
+ * restart: what a director needs of the one before it.
+ *
+ * Owns the locks that allow one director at a time, and the saved table: what the last director had in the kernel, which
+ * the next one puts back after a reboot before it reads a single object. Promises that only what that director served
+ * comes back, and that a kernel which still has it is left alone. Refuses to know objects: what has changed since is the
+ * business of the first pass. It loads no more than that takes, since clients wait.
+ */
+export { answerMs, repeatMs } from './address-question.ts';
+export { compiledCodeFolder, keepCompiledCode } from './compiled-code.ts';
+export { acquireDirectorLock, ensureDirectory, findDirectorOf } from './lock.ts';
+export { restoreTable } from './restore-table.ts';
+export type { RestoredTable } from './restore-table.ts';
+export { formatSavedTable, savedTableFile } from './saved-table.ts';
+export type { SavedTable } from './saved-table.ts';

@@ -1,0 +1,147 @@
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { createServer } from 'node:net';
+import type { Server } from 'node:net';
+import { dirname } from 'node:path';
+import { LvsError } from '../base/index.ts';
+import type { Logger } from '../base/index.ts';
+import { loadLibc } from '../netlink/index.ts';
+import type { Libc } from '../netlink/index.ts';
+
+export interface DirectorLock {
+  release(): Promise<void>;
+}
+
+export interface DirectorLockOptions {
+  /** Created if it is missing. */
+  readonly stateDirectory: string;
+  readonly logger: Pick<Logger, 'warn'>;
+  /** @default the C library of this process */
+  readonly libc?: Libc | undefined;
+}
+
+const socketName = '\0lvs-operator/director';
+
+// include/linux/socket.h, include/uapi/asm-generic/socket.h, include/uapi/asm-generic/fcntl.h
+const AF_UNIX = 1;
+const SOCK_STREAM = 1;
+const SOCK_CLOEXEC = 0o2000000;
+const SOL_SOCKET = 1;
+const SO_PEERCRED = 17;
+const LOCK_EX = 2;
+const LOCK_NB = 4;
+
+/**
+ * Takes two locks. One allows a single director in each network namespace, because the IPVS table belongs to the namespace.
+ * The other allows a single director for each state directory, because a ledger lists the entries of one table. Both end
+ * with the process, so a crash leaves no lock behind.
+ *
+ * The first is an abstract unix socket (unix(7)). Any local user can take its name, so it counts only if root holds it.
+ * @throws LvsError LVS_LEDGER_LOCKED
+ */
+export async function acquireDirectorLock(options: DirectorLockOptions): Promise<DirectorLock> {
+  const { stateDirectory, logger, libc = loadLibc() } = options;
+  const server = await listen();
+  if (server === undefined) {
+    const holder = holderOfSocket(libc);
+    if (holder === undefined || holder === 0 || holder === process.geteuid?.()) {
+      throw new LvsError(
+        'LVS_LEDGER_LOCKED',
+        'Another lvs-operator director is running in this network namespace.',
+        { hint: 'Stop it first. Only one director can manage an IPVS table.' },
+      );
+    }
+    logger.warn('another user holds the name of the lock, so it is ignored', { uid: holder });
+  }
+  const close = async (): Promise<void> => {
+    if (server !== undefined) await new Promise<void>((resolve) => server.close(() => resolve()));
+  };
+  try {
+    const directory = lockDirectory(stateDirectory, libc);
+    return {
+      release: async () => {
+        if (directory >= 0) libc.close(directory);
+        await close();
+      },
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** @returns undefined when the name is taken */
+async function listen(): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy());
+  const isOurs = await new Promise<boolean>((resolve) => {
+    server.once('error', () => resolve(false));
+    server.listen(socketName, () => resolve(true));
+  });
+  return isOurs ? server.unref() : undefined;
+}
+
+/** @returns the user who listens there; undefined: the socket was closed in the meantime */
+function holderOfSocket(libc: Libc): number | undefined {
+  const fd = libc.socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return undefined;
+  try {
+    const address = new Uint8Array(2 + socketName.length);
+    new Uint16Array(address.buffer, 0, 1)[0] = AF_UNIX;
+    address.set(new TextEncoder().encode(socketName), 2);
+    // Every director listens, so a program that has bound the name without listening is no director.
+    if (libc.connect(fd, address, address.length) < 0) return unknownUser;
+    const credentials = new Int32Array(3);
+    const length = new Uint8Array(Uint32Array.of(12).buffer);
+    const isRead = libc.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, new Uint8Array(credentials.buffer), length);
+    return isRead < 0 ? undefined : credentials[1];
+  } finally {
+    libc.close(fd);
+  }
+}
+
+/** The program does not listen, so the kernel does not report its user. */
+const unknownUser = -1;
+
+/**
+ * @returns the descriptor that holds the lock, or -1 where the directory cannot be opened, which the ledger reports
+ * @throws LvsError LVS_LEDGER_LOCKED
+ */
+function lockDirectory(path: string, libc: Libc): number {
+  try {
+    ensureDirectory(path);
+  } catch {
+    return -1;
+  }
+  const fd = libc.openReadOnly(path);
+  if (fd < 0 || libc.flock(fd, LOCK_EX | LOCK_NB) === 0) return fd;
+  libc.close(fd);
+  throw new LvsError('LVS_LEDGER_LOCKED', `Another lvs-operator director uses the state directory ${path}.`, {
+    hint: 'Give each director its own with --state-dir.',
+  });
+}
+
+/**
+ * `mkdir -p`. Node's own `recursive: true` never returns below /proc, where mkdir(2) answers ENOENT although the
+ * parent exists.
+ */
+export function ensureDirectory(path: string): void {
+  if (existsSync(path)) return;
+  ensureDirectory(dirname(path));
+  mkdirSync(path, { mode: 0o700 });
+}
+
+/**
+ * Finds the director that uses a state directory, without taking a lock that could stop one from starting.
+ * @returns its process id; undefined: none does, or it is in another process namespace
+ */
+export function findDirectorOf(stateDirectory: string): number | undefined {
+  try {
+    const { ino } = statSync(stateDirectory, { bigint: true });
+    // `1: FLOCK  ADVISORY  WRITE 1478 08:01:393219 0 EOF`, see proc_locks(5).
+    const lines = readFileSync('/proc/locks', 'latin1').split('\n');
+    const line = lines.find((text) => / FLOCK .* WRITE /.test(text) && text.includes(`:${ino} `));
+    const pid = Number(/ WRITE +(\d+) /.exec(line ?? '')?.[1]);
+    return pid > 0 ? pid : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,133 @@
+import { isLvsError } from '../base/index.ts';
+import type { Clock } from '../base/index.ts';
+import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient } from '../ipvs/index.ts';
+import type { IpvsOperation } from '../ipvs/index.ts';
+import { computeUplinks, findUplink, openLink, routedVipDevice } from '../link/index.ts';
+import type { Link, VipBinding } from '../link/index.ts';
+import { loadLibc } from '../netlink/index.ts';
+import type { Libc } from '../netlink/index.ts';
+import { AddressQuestion } from './address-question.ts';
+import { acquireDirectorLock } from './lock.ts';
+import type { DirectorLock } from './lock.ts';
+import { readSavedTable } from './saved-table.ts';
+import type { TableOnDisk, TableToRestore } from './saved-table.ts';
+
+export interface RestoreOptions {
+  readonly stateDirectory: string;
+  /** As the table was saved with. */
+  readonly origin: string;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** @default the C library of this process */
+  readonly libc?: Libc | undefined;
+}
+
+export type RestoredTable =
+  /** There is no saved table, or the kernel still has one. */
+  | { readonly outcome: 'NotNeeded' }
+  | { readonly outcome: 'Unusable'; readonly reason: string }
+  | {
+      readonly outcome: 'Restored';
+      readonly virtualServices: number;
+      readonly realServers: number;
+      /**
+       * Binds the addresses that no other host has, and lets the director begin. Other hosts need half a second to answer,
+       * in which the process can load the rest of its code.
+       * @returns all addresses that were bound
+       */
+      finish(): Promise<readonly VipBinding[]>;
+    };
+
+const notNeeded: RestoredTable = { outcome: 'NotNeeded' };
+
+/**
+ * Puts the table of the last director back into a kernel that has none of its services, as after a reboot. Weights are
+ * those that the kernel had, so a real server that was down gets no clients. Whatever fails here is left to the first
+ * pass of the director, which reports it.
+ */
+export async function restoreTable(options: RestoreOptions): Promise<RestoredTable> {
+  const saved = readSavedTable(options.stateDirectory, options.origin);
+  if (saved === undefined) return notNeeded;
+  if (typeof saved === 'string') return { outcome: 'Unusable', reason: saved };
+  let lock: DirectorLock | undefined;
+  try {
+    const libc = options.libc ?? loadLibc();
+    lock = await acquireDirectorLock({ ...options, libc, logger: { warn: () => {} } });
+    const restored = programTable(saved, { ...options, libc, lock });
+    if (restored.outcome !== 'Restored') await lock.release();
+    return restored;
+  } catch (error) {
+    await lock?.release();
+    // A table that another build has written must not end each start of this one.
+    return isLvsError(error) ? notNeeded : { outcome: 'Unusable', reason: String(error) };
+  }
+}
+
+function programTable(
+  onDisk: TableOnDisk,
+  { libc, lock, clock }: Pick<RestoreOptions, 'clock'> & { readonly libc: Libc; readonly lock: DirectorLock },
+): RestoredTable {
+  const client = IpvsClient.open({ libc });
+  try {
+    if (client.hasVirtualService(onDisk.service)) return notNeeded;
+    const there = client.observeServices();
+    const saved = onDisk.parse();
+    // Other programs may have services already. The first pass decides about those that are wanted here, too.
+    const missing = saved.operations.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
+    if (missing.length === 0 || [...there.values()].some(({ config }) => hasOwnerFlag(config)))
+      return notNeeded;
+    const { sysctlRoot, netfilterBackend, packetRules } = saved;
+    const holdsAnswers = packetRules !== undefined;
+    const link = openLink({ libc, sysctlRoot, netfilterBackend, holdsAnswers });
+    try {
+      const finish = programHost(saved, missing, { client, link, clock });
+      return {
+        outcome: 'Restored',
+        ...countEntries(missing),
+        finish: async () => {
+          try {
+            return await finish();
+          } finally {
+            // Answers of the host that waited for a verdict meanwhile are right, since the services are there.
+            link.judgeAnswers(() => true);
+            link.close();
+            await lock.release();
+          }
+        },
+      };
+    } catch (error) {
+      link.close();
+      throw error;
+    }
+  } finally {
+    client.close();
+  }
+}
+
+/** In the order of every pass: no client reaches half a service. @returns what binds the addresses of uplinks */
+function programHost(
+  { sysctls, packetRules, vips, asksNetwork }: TableToRestore,
+  operations: readonly IpvsOperation[],
+  {
+    client,
+    link,
+    clock,
+  }: Pick<RestoreOptions, 'clock'> & { readonly client: IpvsClient; readonly link: Link },
+): () => Promise<readonly VipBinding[]> {
+  const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
+  // While a network is not up yet, its addresses wait for the first pass.
+  const local = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
+  const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
+  link.applySysctls(sysctls);
+  client.apply(operations);
+  if (packetRules !== undefined) link.applyPacketRules(packetRules);
+  const unasked = vips.filter(({ device }) => device === routedVipDevice);
+  const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
+    link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
+  const bound = bind(asksNetwork ? unasked : [...unasked, ...local]);
+  return async () => [...bound, ...bind(await question.awaitFree())];
+}
+
+function countEntries(operations: readonly IpvsOperation[]) {
+  const virtualServices = operations.filter(({ type }) => type === 'addVirtualService').length;
+  return { virtualServices, realServers: operations.length - virtualServices };
+}

@@ -1,0 +1,143 @@
+import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import type {
+  IpvsOperation,
+  ObservedVirtualService,
+  RealServerConfig,
+  RealServerKey,
+  VirtualServiceConfig,
+  VirtualServiceKey,
+} from '../ipvs/pure.ts';
+import type { PacketRules, SysctlProfile, VipBinding } from '../link/pure.ts';
+
+export const savedTableFile = 'table.json';
+/** Raised when a field changes its meaning. */
+const schemaVersion = 1;
+
+/** What a director had in the kernel besides its virtual services, and how it wrote that. */
+interface Surroundings {
+  /** Addresses that it had bound by itself. */
+  readonly vips: readonly VipBinding[];
+  /** Undefined: it writes none. */
+  readonly packetRules?: PacketRules | undefined;
+  readonly netfilterBackend: 'auto' | 'legacy' | 'nft';
+  readonly sysctlRoot: string;
+  /** Whether it asked the network before it bound an address. */
+  readonly asksNetwork: boolean;
+}
+
+/** All that a director had in the kernel after its last pass. */
+export interface SavedTable extends Surroundings {
+  readonly services: readonly ObservedVirtualService[];
+  /** Empty: it may not write them. */
+  readonly sysctls: SysctlProfile;
+}
+
+/** The same as the next director makes it again. */
+export interface TableToRestore extends Surroundings {
+  readonly operations: readonly IpvsOperation[];
+  readonly sysctls: SysctlProfile;
+}
+
+interface Head {
+  readonly surroundings: Surroundings;
+  readonly sysctls: readonly (readonly [path: string, value: string])[];
+}
+
+type SavedService = readonly [
+  service: VirtualServiceKey,
+  config: VirtualServiceConfig,
+  realServers: readonly (readonly [realServer: RealServerKey, config: RealServerConfig])[],
+];
+
+/** A service is a new object after each change, so that each is formatted once. */
+const texts = new WeakMap<ObservedVirtualService, string>();
+/** So many services are formatted at once. */
+const servicesOfPart = 50;
+
+/**
+ * Lines of JSON: whose table it is, what surrounds it, a line for each service, and a checksum of all that. In parts, so
+ * that edits need not wait while thousands of real servers are written.
+ * @param origin what the director was told to serve, and its configuration. One that was told something else does not use
+ *   the table.
+ */
+export function* formatSavedTable(
+  { services, sysctls, ...surroundings }: SavedTable,
+  origin: string,
+): Generator<string> {
+  const head: Head = { surroundings, sysctls: [...sysctls] };
+  let checksum = 0;
+  const sum = (part: string): string => {
+    checksum = crc32(part, checksum);
+    return part;
+  };
+  yield sum(`${formatOwner(origin)}\n${JSON.stringify(head)}\n`);
+  for (let first = 0; first < services.length; first += servicesOfPart)
+    yield sum(
+      services
+        .slice(first, first + servicesOfPart)
+        .map(formatService)
+        .join(''),
+    );
+  yield String(checksum);
+}
+
+function formatService(service: ObservedVirtualService): string {
+  const known = texts.get(service);
+  if (known !== undefined) return known;
+  const realServers = [...service.realServers.values()].map(({ key, config }) => [key, config] as const);
+  const text = `${JSON.stringify([service.key, service.config, realServers] satisfies SavedService)}\n`;
+  texts.set(service, text);
+  return text;
+}
+
+export interface TableOnDisk {
+  /** One of its services. */
+  readonly service: VirtualServiceKey;
+  /** Thousands of real servers take a while, and most processes start with a kernel that has them. */
+  parse(): TableToRestore;
+}
+
+/** @returns why the saved table is of no use; undefined: there is none, or it has no service */
+export function readSavedTable(stateDirectory: string, origin: string): TableOnDisk | string | undefined {
+  let text: string;
+  try {
+    text = readFileSync(join(stateDirectory, savedTableFile), 'utf8');
+  } catch {
+    return undefined;
+  }
+  const end = text.lastIndexOf('\n') + 1;
+  if (text.slice(end) !== String(crc32(text.slice(0, end)))) return 'it is damaged';
+  const [owner, head = '', ...lines] = text.slice(0, end - 1).split('\n');
+  if (owner !== formatOwner(origin)) return 'it is of another host, version or configuration';
+  // The checksum proves that `formatSavedTable` wrote this text, so its shape is trusted.
+  const parseLine = (line: string): SavedService => JSON.parse(line) as SavedService;
+  const [first] = lines;
+  if (first === undefined) return undefined;
+  return {
+    service: parseLine(first)[0],
+    parse: () => {
+      const { surroundings, sysctls } = JSON.parse(head) as Head;
+      const operations = lines.flatMap((line) => listOperations(parseLine(line)));
+      return { ...surroundings, sysctls: new Map(sysctls), operations };
+    },
+  };
+}
+
+function formatOwner(origin: string): string {
+  return JSON.stringify({ schemaVersion, host: hostname(), origin });
+}
+
+function listOperations([service, config, realServers]: SavedService): readonly IpvsOperation[] {
+  return [
+    { type: 'addVirtualService', service, config },
+    ...realServers.map(([realServer, each]) => ({
+      type: 'addRealServer' as const,
+      service,
+      realServer,
+      config: each,
+    })),
+  ];
+}

@@ -1,0 +1,32 @@
+import { parseResource, readAuthorities } from '../../api/index.ts';
+import type { Certificate } from '../../api/index.ts';
+import { configMapType, fieldsOf, secretType } from '../../cluster/index.ts';
+import type { KubeObject } from '../../kube/index.ts';
+import type { CertificateKind } from './certificate-reader.ts';
+
+/** Certificates with their keys, for clients. */
+export const servedCertificates: CertificateKind<Certificate> = {
+  type: secretType,
+  keepsLast: true,
+  parse: (object) => {
+    const secret = { ...object, apiVersion: 'v1', kind: 'Secret' };
+    const parsed = parseResource(secret, { unknownFields: 'ignore' });
+    if (parsed.ok && parsed.resource.kind === 'Secret') return parsed.resource.spec;
+    return (parsed.ok ? [] : parsed.problems.map(({ message }) => message)).join(' ');
+  },
+};
+
+/** By which servers prove who they are. */
+export const authorities: CertificateKind<{ readonly pem: string }> = {
+  type: configMapType,
+  keepsLast: false,
+  parse: parseAuthorities,
+};
+
+const entry = 'ca.crt';
+
+function parseAuthorities({ data }: KubeObject): { readonly pem: string } | string {
+  const text = fieldsOf(data)[entry];
+  const reading = readAuthorities(typeof text === 'string' ? text : '');
+  return reading.ok ? { pem: reading.pem } : `its entry ${entry} ${reading.why}`;
+}

@@ -1,0 +1,165 @@
+import type { ClusterConnection } from '../../cluster/index.ts';
+import { isKubeError, parseObjectKey } from '../../kube/index.ts';
+import type { KubeObject, ResourceType } from '../../kube/index.ts';
+
+/** A kind of object with certificates. */
+export interface CertificateKind<Content> {
+  readonly type: ResourceType;
+  /** Or why there are none in it. */
+  readonly parse: (object: KubeObject) => Content | string;
+  /** Whether the last good content stays in use after a bad edit. */
+  readonly keepsLast: boolean;
+}
+
+export interface CertificateReaderOptions<Content> {
+  readonly kind: CertificateKind<Content>;
+  readonly connection: Pick<ClusterConnection, 'client' | 'timers' | 'random'>;
+  /** A certificate has come, changed or gone, or there is another problem with one. */
+  readonly onChange: () => void;
+}
+
+interface Held<Content> {
+  content: Content | undefined;
+  /** Why the object cannot be used; empty: it can; undefined: nothing is known yet. */
+  problem: string | undefined;
+  /** It was not there at the last reading. */
+  isMissing: boolean;
+  cancel: () => void;
+}
+
+const askTimeoutMs = 5000;
+/** A renewed certificate is in use after at most this time. */
+const refreshMs = 30_000;
+/** After a problem it is read again sooner, so that a new right or a new Secret takes effect soon. */
+const retryMs = 5000;
+/** Of each Secret's part in that, so that thousands of them do not burden the API server. */
+const paceMs = 50;
+
+/**
+ * Reads the Secrets that Gateways name, or the ConfigMaps of BackendTLSPolicies. It gets each by its name and does not list or
+ * watch, because a namespace then has to grant only `get`. Keys stay in the memory of this process and of HAProxy. What is
+ * deleted for a moment stays in use, and what we may not read any more does not.
+ */
+export class CertificateReader<Content extends { readonly pem: string }> {
+  readonly #options: CertificateReaderOptions<Content>;
+  readonly #objects = new Map<string, Held<Content>>();
+  #isClosed = false;
+
+  constructor(options: CertificateReaderOptions<Content>) {
+    this.#options = options;
+  }
+
+  /** @param keys of all objects that are in use, `namespace/name` */
+  want(keys: ReadonlySet<string>): void {
+    for (const [key, { cancel }] of this.#objects)
+      if (!keys.has(key)) {
+        cancel();
+        this.#objects.delete(key);
+      }
+    for (const key of keys) {
+      if (this.#objects.has(key)) continue;
+      const held: Held<Content> = {
+        content: undefined,
+        problem: undefined,
+        isMissing: false,
+        cancel: () => {},
+      };
+      this.#objects.set(key, held);
+      this.#schedule(key, held, 0);
+    }
+  }
+
+  get(key: string): Content | undefined {
+    return this.#objects.get(key)?.content;
+  }
+
+  /** Empty: it can be used; undefined: nothing is known yet. */
+  problemOf(key: string): string | undefined {
+    return this.#objects.get(key)?.problem;
+  }
+
+  /** Why objects cannot be used. The text is empty for those that can. */
+  get problems(): ReadonlyMap<string, string> {
+    return new Map(
+      [...this.#objects].flatMap(([key, { problem }]) => (problem === undefined ? [] : [[key, problem]])),
+    );
+  }
+
+  /** Whether the API server has answered for each of them. */
+  get isComplete(): boolean {
+    return [...this.#objects.values()].every(({ problem }) => problem !== undefined);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.want(new Set());
+  }
+
+  #schedule(key: string, held: Held<Content>, delayMs: number): void {
+    if (this.#isClosed || this.#objects.get(key) !== held) return;
+    const { timers, random } = this.#options.connection;
+    const jitter = 0.9 + random() / 5;
+    held.cancel = timers.after(delayMs * jitter, () => void this.#read(key, held));
+  }
+
+  async #read(key: string, held: Held<Content>): Promise<void> {
+    const { connection, kind, onChange } = this.#options;
+    const before = { ...held };
+    const name = `${kind.type.kind} ${key}`;
+    try {
+      const object = await connection.client.get(kind.type, parseObjectKey(key), { timeoutMs: askTimeoutMs });
+      take(held, kind.parse(object), { name, keepsLast: kind.keepsLast });
+    } catch (error) {
+      miss(held, { name, key }, error);
+    }
+    const isFine = held.problem === '' && !held.isMissing;
+    this.#schedule(key, held, Math.max(isFine ? refreshMs : retryMs, this.#objects.size * paceMs));
+    const hasChanged = held.content?.pem !== before.content?.pem || held.problem !== before.problem;
+    if (hasChanged && this.#objects.get(key) === held) onChange();
+  }
+}
+
+function take<Content>(
+  held: Held<Content>,
+  parsed: Content | string,
+  { name, keepsLast }: { readonly name: string; readonly keepsLast: boolean },
+): void {
+  held.isMissing = false;
+  if (typeof parsed !== 'string') {
+    held.content = parsed;
+    held.problem = '';
+    return;
+  }
+  if (!keepsLast) held.content = undefined;
+  const last = held.content === undefined ? '' : ' Its last good certificate is in use.';
+  held.problem = `${name}: ${parsed}.${last}`;
+}
+
+function miss(
+  held: Held<unknown>,
+  { name, key }: { readonly name: string; readonly key: string },
+  error: unknown,
+): void {
+  if (!isKubeError(error)) throw error;
+  if (error.code === 'LVS_KUBE_DENIED') {
+    held.content = undefined;
+    held.problem = `The switches may not read ${name}. ${adviseRight(key, error.answer)}`;
+  } else if (error.code === 'LVS_KUBE_NOT_FOUND') {
+    // Some tools replace an object by deleting it first.
+    if (held.content === undefined || held.isMissing) {
+      held.content = undefined;
+      held.problem = `There is no ${name}.`;
+    }
+    held.isMissing = true;
+  } else if (error.status !== undefined) held.problem ??= `${name} cannot be read: ${error.answer}`;
+}
+
+/** @param answer of the API server, which says who has asked */
+function adviseRight(key: string, answer: string): string {
+  const account = /system:serviceaccount:([^:"]+:[^:"]+)/.exec(answer)?.[1] ?? 'NAMESPACE:ACCOUNT';
+  const { namespace } = parseObjectKey(key);
+  return (
+    `Let them: kubectl create rolebinding lvs-switch-certificates --namespace ${namespace} ` +
+    `--clusterrole lvs-operator-certificates --serviceaccount ${account}`
+  );
+}

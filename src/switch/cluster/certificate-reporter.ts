@@ -1,0 +1,59 @@
+import type { Logger } from '../../base/index.ts';
+import { certificateReportName, configMapType, formatCertificateReport } from '../../cluster/index.ts';
+import type { CertificateReport, ClusterConnection } from '../../cluster/index.ts';
+import { isKubeError } from '../../kube/index.ts';
+
+export interface CertificateReporterOptions {
+  readonly connection: Pick<ClusterConnection, 'client' | 'clock'>;
+  readonly logger: Logger;
+  /** Of the switches. */
+  readonly namespace: string;
+}
+
+/** A user may have changed the ConfigMap, or another switch may have written what it had read before us. */
+const repeatMs = 60_000;
+const askTimeoutMs = 5000;
+
+/** Tells the controller which certificates cannot be used. All switches see the same, and write one ConfigMap. */
+export class CertificateReporter {
+  readonly #options: CertificateReporterOptions;
+  #wanted = '';
+  #written = '';
+  #writtenMs = Number.NEGATIVE_INFINITY;
+  #isFailing = false;
+  #writing: Promise<void> | undefined;
+
+  constructor(options: CertificateReporterOptions) {
+    this.#options = options;
+  }
+
+  /** Called after each pass. Does not wait for the API server. */
+  tell(report: CertificateReport): void {
+    this.#wanted = JSON.stringify({ data: formatCertificateReport(report) });
+    this.#writing ??= this.#write().finally(() => (this.#writing = undefined));
+  }
+
+  async close(): Promise<void> {
+    await this.#writing;
+  }
+
+  async #write(): Promise<void> {
+    const { connection, namespace, logger } = this.#options;
+    const { client, clock } = connection;
+    while (this.#wanted !== this.#written || clock.monotonicMs() - this.#writtenMs >= repeatMs) {
+      const text = this.#wanted;
+      const name = { namespace, name: certificateReportName };
+      try {
+        await client.mergePatch(configMapType, name, JSON.parse(text), { timeoutMs: askTimeoutMs });
+      } catch (error) {
+        if (!isKubeError(error)) throw error;
+        if (!this.#isFailing) logger.warn('the controller was not told about certificates', { error });
+        this.#isFailing = true;
+        return;
+      }
+      this.#isFailing = false;
+      this.#written = text;
+      this.#writtenMs = clock.monotonicMs();
+    }
+  }
+}

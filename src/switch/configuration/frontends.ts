@@ -1,0 +1,85 @@
+import { certificateListFile } from './certificate-list.ts';
+import type { Listener, ProcessSettings } from './listener.ts';
+import { requestRules } from './request-rules.ts';
+import type { ConditionList } from './route-map.ts';
+import { connectionRules, routingRules } from './routing-rules.ts';
+import { sessionKeysFile } from './session-keys.ts';
+import { streamTimeout } from './timeouts.ts';
+
+export interface FrontendOptions {
+  readonly number: number;
+  readonly conditionLists: readonly ConditionList[];
+  readonly settings: ProcessSettings;
+}
+
+/**
+ * The kernel sets this for sockets of one IPv6 address. HAProxy takes the sockets of its last worker over only if it expects the
+ * same. Otherwise it pauses that worker, and with it all sockets that it has taken over already: no client gets in any more.
+ */
+const onlyIpv6 = ' v6only';
+
+/** The section of a listener. */
+export function formatFrontend(
+  listener: Listener,
+  { number, conditionLists, settings }: FrontendOptions,
+): readonly string[] {
+  const { port, binds, wildcardLabels, tls, by, socket, trustedProxies, hasStreams } = listener;
+  const own = formatTls(listener, number, settings);
+  return [
+    ...(by === 'Name' ? ['mode tcp', `unique-id-format ${settings.handOverKey}`] : []),
+    ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${own}`),
+    ...(hasStreams ? [`timeout client ${streamTimeout}`] : []),
+    ...trustedProxies.map((network) => `acl trusted src ${network}`),
+    ...(socket === undefined
+      ? limits(listener, settings)
+      : [
+          `bind ${socket} mode 600${settings.uid === undefined ? '' : ` uid ${settings.uid}`} accept-proxy${own}`,
+          // Any program of this host could connect there and claim to be any client.
+          `tcp-request session reject if !{ fc_pp_unique_id -m str ${settings.handOverKey} }`,
+        ]),
+    ...(by === 'Name'
+      ? connectionRules({ listener: number, wildcardLabels, endsTls: tls !== undefined })
+      : [
+          ...requestRules({
+            port,
+            scheme: tls === undefined ? 'http' : 'https',
+            trustsProxies: trustedProxies.length > 0,
+          }),
+          ...routingRules({
+            listener: number,
+            wildcardLabels,
+            conditionLists,
+            isShared: tls?.isShared === true,
+          }),
+          'default_backend none',
+        ]),
+  ];
+}
+
+function limits(
+  { maxConnections, trustedProxies }: Listener,
+  { maxConnectionsOfClient }: ProcessSettings,
+): readonly string[] {
+  return [
+    'stick-table type ipv6 size 100k expire 1m store conn_cur',
+    'tcp-request connection track-sc0 src,ipmask(32,64)',
+    // A proxy has the connections of many clients.
+    `tcp-request connection reject if { sc0_conn_cur gt ${maxConnectionsOfClient} }${trustedProxies.length === 0 ? '' : ' !trusted'}`,
+    ...(maxConnections === undefined
+      ? []
+      : [`tcp-request connection reject if { fe_conn gt ${maxConnections} }`]),
+  ];
+}
+
+function formatTls(
+  { tls, by }: Listener,
+  number: number,
+  { hasSessionKeys }: Pick<ProcessSettings, 'hasSessionKeys'>,
+): string {
+  if (tls === undefined) return '';
+  const others = tls.hasDefault ? '' : ' strict-sni';
+  // What the servers of connections speak is between them and their clients.
+  const protocols = by === 'Request' ? ' alpn h2,http/1.1' : '';
+  const sessions = hasSessionKeys ? ` tls-ticket-keys ${sessionKeysFile(number)}` : '';
+  return ` ssl crt-list ${certificateListFile(number)}${protocols}${others}${sessions}`;
+}

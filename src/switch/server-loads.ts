@@ -1,0 +1,135 @@
+import { createWeightController, meanEffectiveWeight } from '../weight/index.ts';
+import type { ConnectionReading, WeightController } from '../weight/index.ts';
+import type { SwitchGoal } from './goal/switch-goal.ts';
+import type { Place } from './goal/places.ts';
+import { mostWeight, usualWeight } from './goal/weighed-pools.ts';
+import type { WeighedPool } from './goal/weighed-pools.ts';
+import type { ServerCounters } from './haproxy/counters.ts';
+
+interface Weighing {
+  readonly pool: WeighedPool;
+  readonly controller: WeightController;
+  /** The numbers of its backends. */
+  readonly backends: readonly number[];
+}
+
+/**
+ * The weights of servers by the requests that this switch sends them. Each switch has its own: it sees how fast a server answers,
+ * also while that has other work.
+ */
+export class ServerLoads {
+  readonly #weights = new Map<string, number>();
+  #weighings = new Map<string, Weighing>();
+  #places: readonly Place[];
+  #version = 0;
+
+  /** @param places of the last process. Their weights go on */
+  constructor(places: readonly Place[]) {
+    this.#places = places;
+    for (const place of places)
+      for (const [server, weight] of Object.entries(place.weights ?? {}))
+        this.#weights.set(nameOf(poolOf(place), server), weight);
+  }
+
+  /** Grows when a weight changes. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Of HAProxy; undefined: not known yet. */
+  weightOf(pool: string, server: string): number | undefined {
+    return this.#weights.get(nameOf(pool, server));
+  }
+
+  /** The numbers of the backends that need their requests counted. */
+  get counted(): readonly number[] {
+    return [...this.#weighings.values()].flatMap(({ pool, backends }) =>
+      pool.policy.type === 'InFlight' ? backends : [],
+    );
+  }
+
+  /** Those of HAProxy, counted or not. */
+  get backendCount(): number {
+    return this.#places.length;
+  }
+
+  /** Sets all servers that have weights. */
+  setPools({ pools, places }: Pick<SwitchGoal, 'pools' | 'places'>): void {
+    this.#places = places;
+    const numbers = Map.groupBy(places.keys(), (index) => poolOf(places[index]));
+    const last = this.#weighings;
+    this.#weighings = new Map(
+      pools.map((pool) => {
+        const known = last.get(pool.key);
+        const isSame =
+          known?.pool.scheduler === pool.scheduler &&
+          JSON.stringify(known.pool.policy) === JSON.stringify(pool.policy);
+        const controller = isSame ? known.controller : createWeightController(pool);
+        const scale = usualWeight / meanEffectiveWeight(pool.scheduler);
+        controller.observeRealServers(
+          [...pool.servers].map(([name, resources]) => {
+            const weight = isSame ? undefined : this.weightOf(pool.key, name);
+            return {
+              name,
+              ...(weight === undefined ? {} : { effectiveWeight: weight / scale }),
+              ...(resources?.cpuLimit === undefined ? {} : { cpuLimitCores: resources.cpuLimit }),
+              ...(resources?.cpuRequest === undefined ? {} : { cpuRequestCores: resources.cpuRequest }),
+            };
+          }),
+        );
+        const backends = (numbers.get(pool.key) ?? []).map((index) => index + 1);
+        return [pool.key, { pool, controller, backends }];
+      }),
+    );
+    const isKnown = (name: string) => this.#weighings.get(name.split('\n')[0] ?? '') !== undefined;
+    for (const name of this.#weights.keys()) if (!isKnown(name)) this.#weights.delete(name);
+  }
+
+  /** @param counters of the backends that are counted, by their numbers */
+  update(counters: ReadonlyMap<number, readonly ServerCounters[]>, nowMs: number): void {
+    for (const { pool, controller, backends } of this.#weighings.values()) {
+      controller.observeConnections(
+        backends.flatMap((number) => this.#readingsOf(number, counters.get(number) ?? [], nowMs)),
+      );
+      const { weights } = controller.tick(nowMs);
+      const most = Math.max(...[...weights.values()].map(({ effectiveWeight }) => effectiveWeight));
+      const scale = Math.min(usualWeight / meanEffectiveWeight(pool.scheduler), mostWeight / most);
+      for (const [server, { effectiveWeight }] of weights) {
+        const name = nameOf(pool.key, server);
+        const weight = Math.max(1, Math.round(effectiveWeight * scale));
+        if (this.#weights.get(name) === weight) continue;
+        this.#weights.set(name, weight);
+        this.#version++;
+      }
+    }
+  }
+
+  #readingsOf(
+    backend: number,
+    servers: readonly ServerCounters[],
+    atMs: number,
+  ): readonly ConnectionReading[] {
+    const slots = this.#places[backend - 1]?.slots ?? [];
+    return servers.flatMap(({ slot, requests, openRequests, responseMs }) => {
+      const realServer = slots[slot - 1];
+      if (realServer === undefined) return [];
+      // Each backend counts for itself, as a director does.
+      const reading = { realServer, director: `b${backend}`, atMs };
+      return {
+        ...reading,
+        totalConnections: requests,
+        activeConnections: openRequests,
+        // HAProxy counts whole milliseconds, so a difference of one says nothing.
+        ...(responseMs === undefined ? {} : { probeMs: responseMs + 5 }),
+      };
+    });
+  }
+}
+
+function poolOf(place: Place | undefined): string {
+  return place?.key?.split('\n')[0] ?? '';
+}
+
+function nameOf(pool: string, server: string): string {
+  return `${pool}\n${server}`;
+}

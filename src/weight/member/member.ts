@@ -1,0 +1,155 @@
+import { CapacityLearner } from './capacity-learner.ts';
+import type { StartShares } from './start-shares.ts';
+import { MetricIntake } from './metric-intake.ts';
+import { ResponseTimes } from './response-times.ts';
+import { ServerConnections } from './server-connections.ts';
+import { CoreUse } from './usable-cores.ts';
+import type {
+  InputRejection,
+  MetricRejection,
+  MetricSample,
+  WeightedRealServer,
+  WeightReason,
+} from '../types.ts';
+
+/**
+ * A real server that serves, and everything that is known about it. Policies change `trace`, `level` and `advised`
+ * only.
+ */
+export class Member {
+  server: WeightedRealServer;
+  readonly connections = new ServerConnections();
+  readonly responses = new ResponseTimes();
+  readonly intake = new MetricIntake();
+  readonly learner = new CapacityLearner();
+  readonly coreUse = new CoreUse();
+  /** Since when its share rises; undefined: it has been there from the start. */
+  readonly rampSinceMs: number | undefined;
+  readonly firstSeenMs: number;
+
+  /** The computed share, relative to the mean, before rounding; undefined: not computed yet. */
+  level: number | undefined;
+  /** The weight that was advised last. */
+  advised: number | undefined;
+  /** The part of its share that the server completed when it last had a backlog. */
+  backoff = 1;
+  /** The part of its share that its answers confirm. */
+  confirmed = 1;
+  /** How far an estimate below its start share is in doubt, 0..1, because it answers as fast as others. */
+  doubt = 0;
+  /** Whether it answered as fast as the others while it was new. */
+  isProven = false;
+  /** The largest share that was claimed for it last, by its metrics or its start share. */
+  claimed: number | undefined;
+  /**
+   * The relative share until there is an estimate: from the weights that the kernels had, or from an estimate in
+   * another unit.
+   */
+  fallback: number | undefined;
+  /** Number of impossible readings. */
+  badReadings = 0;
+  lastSample: MetricSample | undefined;
+  lastSampleEndMs = -Infinity;
+  lastUtilisation: number | undefined;
+  lastRejection: MetricRejection | undefined;
+  /** What was left out since the last count; repeated samples are not included. */
+  uncounted: InputRejection[] = [];
+  readonly trace = emptyTrace();
+
+  constructor(server: WeightedRealServer, nowMs: number, isNew: boolean) {
+    this.server = server;
+    this.firstSeenMs = nowMs;
+    this.rampSinceMs = isNew ? (server.servingSinceMs ?? nowMs) : undefined;
+  }
+}
+
+/** The servers that share the load now, and their start shares. */
+export interface Pool {
+  readonly members: readonly Member[];
+  readonly shares: StartShares;
+}
+
+/** The result of a policy for the whole pool. Results of single servers are in `advised` and `trace` of each member. */
+export interface PolicyOutcome {
+  readonly reason: WeightReason;
+  readonly isFromLoad: boolean;
+  readonly isPanic: boolean;
+  readonly message: string;
+}
+
+/** One way to compute weights. `step` is called every `periodMs` with all members that serve. */
+export interface PolicyEngine {
+  readonly periodMs: number;
+  step(pool: Pool, nowMs: number, elapsedMs: number): PolicyOutcome;
+}
+
+/** The numbers behind the last weight, in the order of the computation. `explain` makes texts of them. */
+export interface Trace {
+  reason: WeightReason;
+  start: number;
+  configured: number;
+  estimate: number | undefined;
+  /** How far the estimate counts, 0..1. The rest is the start share. */
+  trust: number;
+  /** How fast its CPU is, relative to the others: the inverse of the CPU use of a connection. */
+  speed: number;
+  /** The part of its cores that it can use. */
+  usable: number;
+  relative: number;
+  fade: number;
+  isFresh: boolean;
+  metricAgeMs: number | undefined;
+  residenceMs: number | undefined;
+  typicalResidenceMs: number | undefined;
+  active: number;
+  arrivalsPerSecond: number;
+  drain: number;
+  backoff: number;
+  confirmed: number;
+  /** The part of its requests or health checks that fail. */
+  failing: number;
+  factor: number;
+  wanted: number;
+  lower: number;
+  upper: number;
+  ramp: number;
+  level: number;
+  exactWeight: number;
+  aggregateLoad: number | undefined;
+  moved: number | undefined;
+  loads: readonly (readonly [input: string, value: number, share: number])[];
+}
+
+function emptyTrace(): Trace {
+  return {
+    reason: 'StartWeight',
+    start: 1,
+    configured: 1,
+    estimate: undefined,
+    trust: 1,
+    speed: 1,
+    usable: 1,
+    relative: 1,
+    fade: 0,
+    isFresh: false,
+    metricAgeMs: undefined,
+    residenceMs: undefined,
+    typicalResidenceMs: undefined,
+    active: 0,
+    arrivalsPerSecond: 0,
+    drain: 1,
+    backoff: 1,
+    confirmed: 1,
+    failing: 0,
+    factor: 1,
+    wanted: 1,
+    lower: 0,
+    upper: Infinity,
+    ramp: 1,
+    level: 1,
+    exactWeight: 0,
+    aggregateLoad: undefined,
+    moved: undefined,
+    loads: [],
+  };
+}

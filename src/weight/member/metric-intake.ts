@@ -1,0 +1,77 @@
+import type { MetricRejection, MetricSample } from '../types.ts';
+
+export const rejectionTexts: Readonly<Record<MetricRejection, string>> = {
+  NotANumber: 'a value is missing or not a number',
+  Negative: 'a value is negative',
+  Huge: 'more CPU than the server can have',
+  ClockAhead: 'its timestamp is in the future: the clocks differ by more than 5 s',
+  SeenBefore: 'it was seen before, or is older than one that was',
+  TooOld: 'it is older than the history of the connections',
+  WindowOutOfRange: 'its window is not between 5 s and 2 min',
+  NothingToCompareWith: 'it is in cores, and not every server has a CPU limit, request or weight',
+  NotWatched: 'connection counts are missing for a part of its window, or a counter restarted in it',
+  TooYoung: 'the server had just been added',
+};
+
+/**
+ * The newest samples of one server, until a tick takes them. A timestamp is later than the last one that was taken:
+ * metrics-server serves the same sample again until the kubelet has a new one.
+ */
+export class MetricIntake {
+  #waiting: MetricSample[] = [];
+  #takenMs = -Infinity;
+
+  offer(sample: MetricSample): void {
+    const isHere = this.#waiting.some(({ timestampMs }) => timestampMs === sample.timestampMs);
+    if (isHere) return;
+    this.#waiting.push(sample);
+    if (this.#waiting.length > mostWaiting) this.#waiting.shift();
+  }
+
+  /**
+   * Returns the samples with a window for which connections are known by now, and the unusable ones with the reason.
+   */
+  take(
+    nowMs: number,
+    knownUntilMs: number,
+    use: (sample: MetricSample, fault: MetricRejection | undefined) => void,
+  ): void {
+    if (this.#waiting.length === 0) return;
+    const later: MetricSample[] = [];
+    for (const sample of this.#waiting) {
+      const isOld = sample.timestampMs <= this.#takenMs;
+      const fault = isOld ? 'SeenBefore' : judge(sample, nowMs);
+      if (fault === undefined && sample.timestampMs > knownUntilMs) {
+        later.push(sample);
+        continue;
+      }
+      if (fault === undefined) this.#takenMs = sample.timestampMs;
+      use(sample, fault);
+    }
+    this.#waiting = later;
+  }
+}
+
+/** Timestamps have whole seconds, and clocks in a cluster differ a little. A later timestamp cannot be used yet. */
+const clockToleranceMs = 5000;
+/** Time that the history of connections covers, less a reserve. */
+const oldestMs = 180_000;
+const shortestWindowMs = 5000;
+const longestWindowMs = 120_000;
+/** More than any machine has. The capacity of the server is checked later. */
+const mostCores = 10_000;
+const mostWaiting = 8;
+
+function judge(sample: MetricSample, nowMs: number): MetricRejection | undefined {
+  const { timestampMs, windowMs, cpuCores, utilisation, memory, disk, processes, responseMs, failing } =
+    sample;
+  const used = utilisation ?? cpuCores;
+  const values = [used, memory, disk, processes, responseMs, failing].filter((value) => value !== undefined);
+  if (values.length === 0 || !Number.isFinite(timestampMs) || !Number.isFinite(windowMs)) return 'NotANumber';
+  if (!values.every((value) => Number.isFinite(value))) return 'NotANumber';
+  if (values.some((value) => value < 0)) return 'Negative';
+  if (cpuCores !== undefined && utilisation === undefined && cpuCores > mostCores) return 'Huge';
+  if (timestampMs > nowMs + clockToleranceMs) return 'ClockAhead';
+  if (windowMs < shortestWindowMs || windowMs > longestWindowMs) return 'WindowOutOfRange';
+  return nowMs - timestampMs + windowMs > oldestMs ? 'TooOld' : undefined;
+}

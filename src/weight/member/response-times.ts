@@ -1,0 +1,35 @@
+import type { ConnectionReading } from '../types.ts';
+
+/** How fast a server answers health checks, and how many of them fail: means that follow within a minute. */
+export class ResponseTimes {
+  #atMs = -Infinity;
+  #passedMs = -Infinity;
+  #meanMs: number | undefined;
+  #failing = 0;
+
+  add({ atMs, probeMs }: Pick<ConnectionReading, 'atMs' | 'probeMs'>): void {
+    if (!(atMs > this.#atMs)) return;
+    const part = 1 - Math.exp((this.#atMs - atMs) / memoryMs);
+    const hasPassed = probeMs !== undefined && Number.isFinite(probeMs) && probeMs >= 0;
+    // Without any that passed, there are no health checks.
+    if (!hasPassed && atMs - this.#passedMs > forgetAfterMs) return;
+    this.#atMs = atMs;
+    this.#failing += (this.#meanMs === undefined ? 1 : part) * ((hasPassed ? 0 : 1) - this.#failing);
+    if (!hasPassed) return;
+    this.#passedMs = atMs;
+    this.#meanMs = this.#meanMs === undefined ? probeMs : this.#meanMs + part * (probeMs - this.#meanMs);
+  }
+
+  /** Undefined: no health check measures them. */
+  meanMs(nowMs: number): number | undefined {
+    return nowMs - this.#passedMs < memoryMs ? this.#meanMs : undefined;
+  }
+
+  /** The part of the health checks that fail. */
+  failing(nowMs: number): number {
+    return nowMs - this.#passedMs < forgetAfterMs ? this.#failing : 0;
+  }
+}
+
+const memoryMs = 30_000;
+const forgetAfterMs = 300_000;

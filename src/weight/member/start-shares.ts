@@ -1,0 +1,47 @@
+import type { WeightedRealServer } from '../types.ts';
+
+export interface StartShares {
+  /** The configured weights, relative to their mean. */
+  readonly configured: readonly number[];
+  /** The share before the load is known and after metrics were missing for too long, relative to the mean. */
+  readonly start: readonly number[];
+  readonly origin: 'CpuLimits' | 'CpuRequests' | 'ConfiguredWeights' | 'Nothing';
+  /** CPU capacity of each server in cores, by which its CPU use is divided; undefined: not known for all. */
+  readonly capacities: readonly number[] | undefined;
+}
+
+/**
+ * The shares before any load is measured. They follow the configured weights if these differ. If all are equal, or
+ * with `base: Policy`, they follow the CPU limits, or the CPU requests, if every server has one.
+ *
+ * CPU use is divided by the same limits or requests, and without either by the start shares.
+ */
+export function computeStartShares(
+  servers: readonly WeightedRealServer[],
+  base: 'Prior' | 'Policy',
+): StartShares {
+  const configured = toShares(servers.map((server) => server.configuredWeight ?? defaultWeight));
+  const limits = allPositive(servers.map((server) => server.cpuLimitCores));
+  const requests =
+    limits === undefined ? allPositive(servers.map((server) => server.cpuRequestCores)) : undefined;
+  const capacities = limits ?? requests;
+  const areWeightsChosen = base === 'Prior' && configured.some((share) => Math.abs(share - 1) > 1e-9);
+  if (areWeightsChosen || capacities === undefined) {
+    const start = base === 'Prior' ? configured : configured.map(() => 1);
+    return { configured, start, origin: base === 'Prior' ? 'ConfiguredWeights' : 'Nothing', capacities };
+  }
+  const origin = limits === undefined ? 'CpuRequests' : 'CpuLimits';
+  return { configured, start: toShares(capacities), origin, capacities };
+}
+
+export const defaultWeight = 100;
+
+export function toShares(values: readonly number[]): number[] {
+  const mean = values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
+  return values.map((value) => (mean > 0 ? value / mean : 1));
+}
+
+function allPositive(values: readonly (number | undefined)[]): readonly number[] | undefined {
+  const known = values.filter((value) => value !== undefined && Number.isFinite(value) && value > 0);
+  return values.length > 0 && known.length === values.length ? known.map(Number) : undefined;
+}

@@ -1,0 +1,140 @@
+import { measureFreshness } from '../member/freshness.ts';
+import type { Member, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
+import { completeLoadShares, type LoadShares, type LvsDynamicFeedbackPolicy } from '../policy.ts';
+import { defaultWeight } from '../member/start-shares.ts';
+import { takeMetrics } from '../shares/take-metrics.ts';
+import { judgeOutcome } from '../shares/verdict.ts';
+import { wholeWeight } from '../shares/whole-weights.ts';
+
+/**
+ * The formula that the authors of LVS published for their monitor daemon. Each input of a server is scaled so that 1
+ * is full. The inputs are added with the shares R1 to R6. The weight changes by the cube root of the distance to a
+ * target.
+ *
+ * The formula has a known weakness: the target is absolute. If all servers are less busy than the target, every
+ * weight rises to its upper limit, and the ratios are those of the start weights.
+ *
+ * An input that no source reports is left out, and the others share its share.
+ */
+export class LvsDynamicFeedback implements PolicyEngine {
+  readonly periodMs: number;
+  readonly #policy: LvsDynamicFeedbackPolicy;
+  readonly #shares: LoadShares;
+  readonly #fixedMean: number | undefined;
+  #meanWeight = defaultWeight;
+  #firstStepMs: number | undefined;
+  #movedMs = -Infinity;
+
+  /** @param fixedMean of the start weights; undefined: that of the configured weights */
+  constructor(policy: LvsDynamicFeedbackPolicy, fixedMean: number | undefined) {
+    this.#policy = policy;
+    this.#shares = completeLoadShares(policy.shares);
+    this.#fixedMean = fixedMean;
+    this.periodMs = policy.periodMs ?? 10_000;
+  }
+
+  step(pool: Pool, nowMs: number): PolicyOutcome {
+    this.#firstStepMs ??= nowMs;
+    const { members, shares } = pool;
+    const configured = members.map(({ server }) => server.configuredWeight ?? defaultWeight);
+    this.#meanWeight = this.#fixedMean ?? meanOf(configured) ?? defaultWeight;
+    takeMetrics(pool, nowMs, 'Completions');
+    const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
+    const arrivals = members.map((member) => this.#arrivals(member, nowMs));
+    const means: PoolMeans = {
+      arrivals: meanOf(arrivals),
+      responseMs: meanOf(members.map(({ lastSample }) => lastSample?.responseMs)),
+    };
+    // A server that is added or removed must not change the weights of the others early.
+    const isDue = nowMs - this.#movedMs >= this.periodMs;
+    if (isDue) this.#movedMs = nowMs;
+    for (const [index, member] of members.entries()) {
+      const { trace } = member;
+      trace.start = shares.start[index] ?? 1;
+      trace.configured = shares.configured[index] ?? 1;
+      trace.active = member.connections.activeNow(nowMs);
+      trace.arrivalsPerSecond = ((arrivals[index] ?? 0) * 1000) / this.periodMs;
+      trace.loads = this.#loads(member, arrivals[index], means);
+      trace.aggregateLoad = trace.isFresh ? aggregate(trace.loads) : undefined;
+      trace.estimate = trace.aggregateLoad;
+      this.#move(member, isDue);
+    }
+    const heardMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
+    const hasReadings = nowMs - heardMs < 15_000;
+    return judgeOutcome(members, {
+      ...freshness,
+      hasReadings,
+      isIdle: false,
+      isHarmful: false,
+      hasMetrics: true,
+    });
+  }
+
+  #arrivals({ connections }: Member, nowMs: number): number | undefined {
+    const { untilMs } = connections.knownSpan(nowMs, 'VirtualService');
+    return connections.flowBetween(untilMs - this.periodMs, untilMs, 'VirtualService')?.arrivals;
+  }
+
+  #loads(
+    { lastSample, lastUtilisation, trace }: Member,
+    arrivals: number | undefined,
+    means: PoolMeans,
+  ): Trace {
+    const { input, cpu, disk, memory, processes, response } = this.#shares;
+    if (!trace.isFresh || lastSample === undefined) return [];
+    const all: [string, number | undefined, number][] = [
+      ['new connections', ratio(arrivals, means.arrivals), input],
+      ['CPU', lastUtilisation, cpu],
+      ['disk', lastSample.disk, disk],
+      ['memory', lastSample.memory, memory],
+      ['processes', lastSample.processes, processes],
+      ['response time', ratio(lastSample.responseMs, means.responseMs), response],
+    ];
+    return all.flatMap(([name, value, share]) =>
+      value === undefined ? [] : [[name, value, share] as const],
+    );
+  }
+
+  #move(member: Member, isDue: boolean): void {
+    const { trace } = member;
+    const { gain = 5, target = 0.95, scale = 10, floor = 1, threshold = 1 } = this.#policy;
+    const base = trace.start * this.#meanWeight;
+    trace.lower = floor * base;
+    trace.upper = scale * base;
+    const old = member.level ?? member.server.effectiveWeight ?? base;
+    const step =
+      trace.aggregateLoad === undefined || !isDue ? 0 : gain * Math.cbrt(target - trace.aggregateLoad);
+    if (isDue) trace.moved = step;
+    const moved = old + step;
+    const faded = moved + (base - moved) * trace.fade;
+    member.level = Math.min(trace.upper, Math.max(trace.lower, faded));
+    trace.level = member.level / this.#meanWeight;
+    trace.exactWeight = member.level;
+    const known = member.advised ?? member.server.effectiveWeight;
+    const isMoved = known === undefined || known < 1 || Math.abs(member.level - known) > threshold;
+    member.advised = isMoved ? wholeWeight(member.level) : known;
+  }
+}
+
+interface PoolMeans {
+  readonly arrivals: number | undefined;
+  readonly responseMs: number | undefined;
+}
+
+type Trace = Member['trace']['loads'];
+
+/** AGGREGATE_LOAD: the mean of the inputs, weighted by their shares. */
+function aggregate(loads: Trace): number | undefined {
+  const shares = loads.reduce((sum, [, , share]) => sum + share, 0);
+  if (shares <= 0) return undefined;
+  return loads.reduce((sum, [, value, share]) => sum + value * share, 0) / shares;
+}
+
+function meanOf(values: readonly (number | undefined)[]): number | undefined {
+  const known = values.filter((value) => value !== undefined);
+  return known.length === 0 ? undefined : known.reduce((sum, value) => sum + value, 0) / known.length;
+}
+
+function ratio(part: number | undefined, whole: number | undefined): number | undefined {
+  return part === undefined || whole === undefined || whole <= 0 ? undefined : part / whole;
+}

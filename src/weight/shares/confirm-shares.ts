@@ -1,0 +1,155 @@
+import type { Member } from '../member/member.ts';
+
+/** How long a server takes to answer. */
+export interface AnswerTime {
+  /** Undefined: not known. */
+  readonly ms: number | undefined;
+  /** From how many observations; Infinity for a measurement. */
+  readonly seen: number;
+  /** Connections that ended in the same time. */
+  readonly completions?: number;
+}
+
+export interface Answers {
+  /** Undefined: clients keep connections open without work, so only health checks tell. */
+  readonly connections: readonly AnswerTime[] | undefined;
+  readonly probes: readonly AnswerTime[];
+}
+
+/**
+ * Lowers the shares that answers do not confirm.
+ *
+ * A metric and a CPU limit only claim that a server can do much: the metric may miss half of the work, and the node may have
+ * no room. What clients get is the test. A server that gets the mean share or more may answer as slowly as is typical; one
+ * with half of the mean share may take twice as long. So no server collects more requests than usual, unless it has more
+ * cores. A server that answers more slowly loses share until that is true again.
+ *
+ * The other way round, a metric may claim that a server can do little, because a backup uses its CPU. If it answers faster
+ * than such a server could, that is in doubt, and its share returns to the start share.
+ */
+export function confirmShares(
+  members: readonly Member[],
+  { connections, probes }: Answers,
+  { steps, ageMs, isStrict }: Pace,
+): void {
+  const times = connections ?? [];
+  const typicalMs = quantile(times, middle);
+  const shortMs = isStrict ? quantile(times, fastQuarter) : typicalMs;
+  const typicalProbeMs = quantile(probes, middle);
+  const haste = isStrict ? 1 + firstHaste * Math.exp(-ageMs / hasteMs) : 1;
+  for (const [index, member] of members.entries()) {
+    const { level = 1 } = member;
+    const allowed = Math.log(tolerance * Math.max(1, 1 / level));
+    const byProbes = compare(probes[index]?.ms, typicalProbeMs);
+    const probe = byProbes - allowed;
+    const { ms, seen = 0 } = times[index] ?? {};
+    // A single health check meets more or less work by chance, so connections count more, if there are enough.
+    const trust = seen / (seen + halfTrusted);
+    // On a slow CPU each request takes longer, which the estimate knows already.
+    const known = Math.min(0, Math.log(member.trace.speed));
+    const measureMs = level > clearlyLarge ? shortMs : typicalMs;
+    const waiting = compare(ms, measureMs, usualDistanceMs) + known;
+    const excess =
+      connections === undefined
+        ? keptOpenPart * probe
+        : Math.max(
+            // If few connections were seen, fast health checks are enough for a share to return.
+            trust * (waiting - allowed) + (1 - trust) * Math.min(0, probe),
+            Math.min(probe - probeReserve, slowestPossible(times[index], typicalMs) - allowed),
+          );
+    // Without new metrics, weights do not rise any more.
+    const isHeld = member.lastSample !== undefined && !member.trace.isFresh;
+    const most = isHeld ? 1 : mostRise;
+    member.confirmed *= Math.min(most, Math.max(mostFall, Math.exp(-gain * haste * steps * excess)));
+    // Answers of a slow CPU are slower at least in part.
+    const certainty = connections !== undefined ? trust : probes[index]?.ms === undefined ? 0 : 1;
+    const shown = connections === undefined ? byProbes : compare(ms, typicalMs);
+    const surplus = certainty * (shown + leastShown * known);
+    member.doubt = Math.min(1, Math.max(0, member.doubt - doubtGain * steps * surplus));
+  }
+  settle(members, (index) => {
+    const { ms, completions = 0 } = times[index] ?? {};
+    // Directors look once a second. If they could have seen only a few, they see none by chance.
+    return (completions * typicalMs) / 1000 > enoughExpected && compare(ms, typicalMs) < -tooFast;
+  });
+}
+
+export interface Pace {
+  /** The time since the last call, in usual steps. */
+  readonly steps: number;
+  /** For how long the pool is known. In its first minute nothing is confirmed, so shares follow the answers faster. */
+  readonly ageMs: number;
+  /**
+   * Whether the scheduler counts connections. It sends the next one elsewhere before a server gets slow, so a larger server
+   * has to answer like the faster ones.
+   */
+  readonly isStrict: boolean;
+}
+
+/** What a server claims in addition to its start share is not confirmed yet, so it takes effect over minutes. */
+export function noteClaims(members: readonly Member[]): void {
+  for (const member of members) {
+    const { relative, start } = member.trace;
+    const claimed = Math.max(relative, start);
+    // The first claim is the weight in the kernels, or the start share.
+    member.confirmed = Math.min(1, (member.confirmed * (member.claimed ?? claimed)) / claimed);
+    member.claimed = claimed;
+  }
+}
+
+/** The logarithm of a time in multiples of another one; 0 if it is not known, or if the way explains the difference. */
+function compare(ms: number | undefined, otherMs: number, distanceMs = 0): number {
+  if (ms === undefined) return 0;
+  const beyondMs = Math.max(0, Math.abs(ms - otherMs) - distanceMs) * Math.sign(ms - otherMs);
+  return Math.log((otherMs + beyondMs + networkMs) / (otherMs + networkMs));
+}
+
+/**
+ * How slow a server can be, as a logarithm, if no more of its connections were seen open. A health check can be slow for
+ * reasons of its own.
+ */
+function slowestPossible(time: AnswerTime | undefined, typicalMs: number): number {
+  const { seen = 0, completions = 0 } = time ?? {};
+  return Math.log((seen + 2 * Math.sqrt(seen) + 2) / ((completions * typicalMs) / 1000));
+}
+
+function quantile(times: readonly AnswerTime[], part: number): number {
+  const known = times.flatMap(({ ms }) => (ms === undefined ? [] : [ms])).toSorted((a, b) => a - b);
+  return known[Math.floor((known.length - 1) * part)] ?? 0;
+}
+
+/** Only ratios count. Those of the faster half are 1, so that chance alone lowers no share. */
+function settle(members: readonly Member[], isTooFast: (index: number) => boolean): void {
+  const sorted = members.map(({ confirmed }) => Math.min(1, confirmed)).toSorted((a, b) => a - b);
+  const usual = sorted[Math.ceil((sorted.length - 1) * fasterHalf)] ?? 1;
+  for (const [index, member] of members.entries())
+    member.confirmed = Math.min(isTooFast(index) ? ofFailing : 1, member.confirmed / usual);
+}
+
+/** With it, a claim is confirmed if all servers answer alike, as if the way to the clients takes most of the time. */
+const tolerance = 1.15;
+const middle = 0.5;
+const fastQuarter = 0.25;
+const clearlyLarge = 1.1;
+const firstHaste = 3;
+const hasteMs = 40_000;
+const doubtGain = 0.2;
+const leastShown = 0.25;
+const probeReserve = Math.log(2);
+/** Twice as slow as allowed: a share falls by a third in half a minute. With more, weights would follow chance. */
+const gain = 0.1;
+/** Connections that clients keep open follow a weight late, so with the whole gain it would go too far. */
+const keptOpenPart = 0.3;
+const halfTrusted = 10;
+const enoughExpected = 3;
+const mostRise = 1.05;
+const mostFall = 0.8;
+const fasterHalf = 0.6;
+/** A server that answers in a fifth of the usual time probably fails. */
+const tooFast = Math.log(5);
+/** Less than the others, because `sed` sends nearly everything to an idle server with the highest weight. */
+const ofFailing = 0.8;
+/** Differences below this are those of the network. */
+const networkMs = 1;
+/** A connection needs some turns, so one to another zone takes a few milliseconds more, however busy the server is. */
+export const usualDistanceMs = 5;

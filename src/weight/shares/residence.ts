@@ -1,0 +1,97 @@
+import { usualDistanceMs, type AnswerTime } from './confirm-shares.ts';
+import type { Member } from '../member/member.ts';
+
+/** What the connection counts of the last seconds say about a server. */
+export interface Residence {
+  /** Mean time that a connection is open, by Little's law; undefined: too few connections. */
+  readonly residenceMs: number | undefined;
+  readonly completionsPerSecond: number;
+  readonly arrivalsPerSecond: number;
+  /** Connections that are active now. */
+  readonly active: number;
+}
+
+/** What the connections say about how fast each server answers. */
+export function answerTimes(residences: readonly Residence[]): readonly AnswerTime[] {
+  return residences.map(({ residenceMs, completionsPerSecond }) => {
+    const completions = completionsPerSecond * (usualSpanMs / 1000);
+    // Directors look once a second and see those that are open.
+    return { ms: residenceMs, seen: completions * Math.min(1, (residenceMs ?? 0) / 1000), completions };
+  });
+}
+
+/** How far the residence of a server is no chance, 0..1. */
+export function certaintyOf({ completionsPerSecond }: Residence): number {
+  const completions = completionsPerSecond * (usualSpanMs / 1000);
+  return completions / (completions + halfCertain);
+}
+
+export function measureResidence({ connections }: Member, nowMs: number): Residence {
+  const { sinceMs, untilMs } = connections.knownSpan(nowMs, 'VirtualService');
+  const active = connections.activeNow(nowMs);
+  let found: Residence | undefined;
+  for (const spanMs of spansMs) {
+    const fromMs = Math.max(sinceMs, untilMs - spanMs);
+    if (untilMs - fromMs < shortestSpanMs) break;
+    const flow = connections.flowBetween(fromMs, untilMs, 'VirtualService');
+    if (flow === undefined) break;
+    const isEnough = flow.completions >= enoughCompletions;
+    found = {
+      residenceMs: isEnough ? (flow.meanActive * flow.spanMs) / flow.completions : undefined,
+      completionsPerSecond: (flow.completions * 1000) / flow.spanMs,
+      arrivalsPerSecond: (flow.arrivals * 1000) / flow.spanMs,
+      active,
+    };
+    if (isEnough || fromMs === sinceMs) break;
+  }
+  return found ?? { residenceMs: undefined, completionsPerSecond: 0, arrivalsPerSecond: 0, active };
+}
+
+export interface PoolResidence {
+  /** The lower median: of two servers, the faster one. */
+  readonly typicalMs: number;
+  /** The lower quartile: servers with spare capacity. */
+  readonly shortMs: number;
+}
+
+/** How long connections stay in this pool. */
+export function comparePool(residences: readonly Residence[]): PoolResidence | undefined {
+  const sorted = residences
+    .flatMap(({ residenceMs }) => (residenceMs === undefined ? [] : [residenceMs]))
+    .toSorted((a, b) => a - b);
+  const medianMs = sorted[Math.floor((sorted.length - 1) / 2)];
+  const shortMs = sorted[Math.floor((sorted.length - 1) / 4)];
+  return medianMs === undefined || shortMs === undefined ? undefined : { typicalMs: medianMs, shortMs };
+}
+
+/** Whether a server answers nearly as fast as the fastest quarter of the pool. */
+export function hasSpareCapacity({ residenceMs }: Residence, { shortMs }: PoolResidence): boolean {
+  // If a look once a second met no connection, it says nothing.
+  if (residenceMs === undefined || shortMs === 0) return false;
+  return residenceMs < Math.max(1.3 * shortMs, shortMs + usualDistanceMs);
+}
+
+/** Whether a server that is new keeps up with the others; not by chance. */
+export function isAsFastAsOthers(residence: Residence, pool: PoolResidence | undefined): boolean {
+  const { residenceMs = Infinity } = residence;
+  return pool !== undefined && certaintyOf(residence) > certain && residenceMs < 1.3 * pool.typicalMs;
+}
+
+/** Whether connections stay much longer at one server than at the others, by no chance. */
+export function hasSlowServer(residences: readonly Residence[]): boolean {
+  const typicalMs = comparePool(residences)?.typicalMs ?? Infinity;
+  return residences.some(
+    (one) => certaintyOf(one) > certain && (one.residenceMs ?? 0) > muchSlower * (typicalMs + lookMs),
+  );
+}
+
+/** The shortest span that has enough connections. */
+const usualSpanMs = 15_000;
+const spansMs = [usualSpanMs, 30_000, 60_000];
+const shortestSpanMs = 4000;
+const halfCertain = 20;
+const certain = 0.7;
+const muchSlower = 5;
+/** Shorter times are not seen by looks once a second. */
+const lookMs = 10;
+const enoughCompletions = 10;

@@ -1,0 +1,85 @@
+import type { Freshness } from '../member/freshness.ts';
+import type { Member, PolicyOutcome } from '../member/member.ts';
+import { rejectionTexts } from '../member/metric-intake.ts';
+import type { WeightReason } from '../types.ts';
+
+/** The reasons of weights, for people. */
+export const weightReasons: Readonly<Record<WeightReason, string>> = {
+  Configured: 'the configured weight, because the policy is Static',
+  CPULimit: 'in proportion to the CPU limit',
+  NoCPULimit: 'as with a typical CPU limit, because the pod has none',
+  StartWeight: 'the start weight: the load is not known yet',
+  FromLoad: 'computed from completed connections per CPU and the backlog',
+  InFlight: 'computed from open connections',
+  Ramp: 'rising: the server is new or has recovered',
+  StaleMetrics: 'unchanged: this server has no fresh metrics',
+  FewFreshMetrics: 'unchanged: most servers have no fresh metrics',
+  ReturningToStartWeight: 'returning to the start weight: there were no metrics for too long',
+  NoConnectionReadings: 'unchanged: no director reports connections',
+  LittleLoad: 'unchanged: there is too little load to compare the servers',
+  SlowerThanBefore: 'the start weight for some time: with computed weights, clients waited longer',
+  SchedulerIgnoresWeights: 'the configured weight: the scheduler does not read weights as shares',
+};
+
+interface Circumstances extends Freshness {
+  readonly hasReadings: boolean;
+  readonly isIdle: boolean;
+  /** Computed weights made the pool slower. */
+  readonly isHarmful: boolean;
+  readonly hasMetrics: boolean;
+}
+
+/** The reason of each member, and of the pool as a whole. */
+export function judgeOutcome(members: readonly Member[], facts: Circumstances): PolicyOutcome {
+  for (const member of members) member.trace.reason = reasonOf(member, facts);
+  const reason = reasonOfPool(members, facts);
+  return {
+    reason,
+    isFromLoad: reason === 'FromLoad' || reason === 'InFlight' || reason === 'LittleLoad',
+    isPanic: facts.hasMetrics && facts.isPanic,
+    message: describePool(members, reason, facts),
+  };
+}
+
+function reasonOf(
+  member: Member,
+  { hasReadings, isIdle, isHarmful, isPanic, hasMetrics }: Circumstances,
+): WeightReason {
+  const { trace } = member;
+  if (trace.ramp < 1) return 'Ramp';
+  if (hasMetrics && trace.fade > 0) return 'ReturningToStartWeight';
+  if (!hasReadings) return trace.estimate === undefined ? 'StartWeight' : 'NoConnectionReadings';
+  if (isHarmful) return 'SlowerThanBefore';
+  if (isIdle) return 'LittleLoad';
+  if (!hasMetrics) return 'InFlight';
+  if (trace.estimate === undefined) return trace.backoff < 1 || trace.drain < 1 ? 'InFlight' : 'StartWeight';
+  if (trace.isFresh) return 'FromLoad';
+  return isPanic ? 'FewFreshMetrics' : 'StaleMetrics';
+}
+
+function reasonOfPool(members: readonly Member[], facts: Circumstances): WeightReason {
+  const { hasReadings, isIdle, isHarmful, isPanic, hasMetrics } = facts;
+  const isLearnt = members.some(({ trace }) => trace.estimate !== undefined);
+  if (hasMetrics && isPanic && members.every(({ trace }) => trace.fade > 0)) return 'ReturningToStartWeight';
+  if (!hasReadings) return 'NoConnectionReadings';
+  if (isHarmful) return 'SlowerThanBefore';
+  if (!hasMetrics) return 'InFlight';
+  if (!isLearnt) return 'StartWeight';
+  if (isPanic) return 'FewFreshMetrics';
+  return isIdle ? 'LittleLoad' : 'FromLoad';
+}
+
+function describePool(members: readonly Member[], reason: WeightReason, facts: Circumstances): string {
+  const parts = [`Weights: ${weightReasons[reason]}.`];
+  if (facts.hasMetrics) parts.push(`${facts.fresh} of ${members.length} servers have fresh metrics.`);
+  const rejected = members.find(({ lastRejection, trace }) => lastRejection !== undefined && !trace.isFresh);
+  if (rejected?.lastRejection !== undefined)
+    parts.push(
+      `The last sample of ${titleOf(rejected)} was left out: ${rejectionTexts[rejected.lastRejection]}.`,
+    );
+  return parts.join(' ');
+}
+
+function titleOf({ server: { name, title = name } }: Member): string {
+  return title;
+}

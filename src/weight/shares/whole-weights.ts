@@ -1,0 +1,53 @@
+/** Steps from a wanted share to a weight in the kernel. */
+import type { Member } from '../member/member.ts';
+
+/**
+ * A share does not grow faster than this and does not shrink below half in one step: samples are old, and the next
+ * step sees the effect of this one. A backlog is known at once, so a server with one may lose more.
+ */
+export function limitStep(
+  level: number | undefined,
+  wanted: number,
+  { elapsedMs, isSaturated }: StepLimits,
+): number {
+  if (level === undefined || level <= 0) return wanted;
+  const steps = Math.min(mostSteps, elapsedMs / 5000);
+  const least = level / (isSaturated ? 4 : 2) ** steps;
+  return Math.min(Math.max(wanted, least), level * 1.5 ** steps);
+}
+
+export interface StepLimits {
+  readonly elapsedMs: number;
+  readonly isSaturated: boolean;
+}
+
+/** After a pause of the controller, a step is not larger than usual. */
+const mostSteps = 3;
+
+/** Whether a weight changed enough to be written: under wrr, each write makes the kernel begin its round again. */
+function isWorthWriting(exact: number, kernelWeight: number | undefined, least: number): boolean {
+  if (kernelWeight === undefined || kernelWeight < 1) return true;
+  const isMoved = Math.abs(exact - kernelWeight) >= Math.max(0.75, least * kernelWeight);
+  return isMoved && wholeWeight(exact) !== kernelWeight;
+}
+
+/**
+ * Small changes are skipped, because larger ones will follow. A weight that has returned to the start weight does not
+ * change any more, so its last change is written even if it is small.
+ *
+ * @param least the smallest change that is written, as a part of the weight
+ * @returns whether the weight has changed
+ */
+export function chooseWeight(member: Member, least: number): boolean {
+  const { exactWeight, fade, level, start, factor } = member.trace;
+  const known = member.advised ?? member.server.effectiveWeight;
+  const hasReturned = fade === 1 && Math.abs(level - start * factor) < 1e-9;
+  const isWanted = hasReturned || isWorthWriting(exactWeight, known, least);
+  member.advised = isWanted || known === undefined ? wholeWeight(exactWeight) : known;
+  return member.advised !== known;
+}
+
+/** Never 0: that is for drains and failed probes. The kernel takes up to 65535. */
+export function wholeWeight(exact: number): number {
+  return Math.min(65_535, Math.max(1, Math.round(exact)));
+}

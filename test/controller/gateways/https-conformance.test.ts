@@ -1,0 +1,175 @@
+// What the conformance tests of the Gateway API for HTTPS listeners ask of statuses, under their names. The test is the switches.
+import assert from 'node:assert/strict';
+import { after, before, it } from 'node:test';
+import {
+  gatewayType,
+  listenerName,
+  referenceGrantType,
+  virtualServiceType,
+} from '../../../src/cluster/index.ts';
+import { onEveryServer } from '../../apiserver/environment.ts';
+import { until } from '../../kube/own-time.ts';
+import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
+
+const group = gatewayType.group;
+const https = (name: string, ref: object, more = {}) => ({
+  name,
+  port: 443,
+  protocol: 'HTTPS',
+  tls: { certificateRefs: [ref] },
+  ...more,
+});
+
+onEveryServer(
+  'HTTPS listeners',
+  (environment) => {
+    let rig: GatewayRig;
+    let web: string;
+    before(async () => {
+      rig = new GatewayRig(environment);
+      web = await environment.openNamespace('web');
+      await rig.open({ hasSwitches: true });
+      await rig.service('one', ['10.8.1.1']);
+    });
+    after(() => rig.close());
+
+    const own = (name: string) => `${rig.namespace}/${name}`;
+    /** @param wanted `ResolvedRefs` and `Programmed` of the listener `https` */
+    const untilTold = (name: string, ...wanted: readonly string[]) =>
+      until(`${name}: ${wanted.join()}`, async () => {
+        await rig.director('a');
+        const told = await rig.listener(name, 'https');
+        return [told['ResolvedRefs'], told['Programmed']].slice(0, wanted.length).join() === wanted.join();
+      });
+    const messageOf = async (name: string) =>
+      JSON.stringify((await rig.read(gatewayType, name))['listeners']);
+
+    it('wait for the switches, which alone read Secrets', async () => {
+      await rig.gateway('same-namespace-with-https-listener', [https('https', { name: 'certificate' })]);
+      await untilTold('same-namespace-with-https-listener', 'Unknown Pending', 'False Pending');
+      await rig.certificates({ [own('certificate')]: '' });
+      await untilTold('same-namespace-with-https-listener', 'True ResolvedRefs', 'True Programmed');
+      const { supportedKinds } = await rig.listener('same-namespace-with-https-listener', 'https');
+      assert.deepEqual(supportedKinds, [
+        { group, kind: 'HTTPRoute' },
+        { group, kind: 'GRPCRoute' },
+      ]);
+    });
+
+    it('say in words which certificate clients refuse', async () => {
+      const name = 'same-namespace-with-https-listener';
+      const remark = 'The certificate of Secret web/certificate has expired.';
+      await rig.certificates({ [own('certificate')]: '', [listenerName(own(name), 'https')]: remark });
+      await until('the listener says so', async () => (await messageOf(name)).includes(remark));
+      await untilTold(name, 'True ResolvedRefs', 'True Programmed');
+      await rig.certificates({ [own('certificate')]: '' });
+      await until('it is renewed', async () => !(await messageOf(name)).includes(remark));
+    });
+
+    it('HTTPRouteHTTPSListener', async () => {
+      const parent = { name: 'same-namespace-with-https-listener' };
+      const rules = [{ backendRefs: [{ name: 'one', port: 8080 }] }];
+      await rig.httpRoute('https-test', [parent], { hostnames: ['example.org'], rules });
+      await rig.waitForRoute('HTTP', 'https-test', 'Accepted', 'True Accepted');
+      await rig.waitForRoute('HTTP', 'https-test', 'ResolvedRefs', 'True ResolvedRefs');
+    });
+
+    for (const [what, ref, message] of [
+      ['nonexistent-secret', { name: 'nonexistent' }, /There is no Secret/],
+      ['unsupported-group', { group: 'wrong.group.company.io', name: 'certificate' }, /only a Secret can/],
+      [
+        'unsupported-kind',
+        { kind: 'WrongKind', name: 'certificate' },
+        /WrongKind .* cannot be a certificate/,
+      ],
+      ['malformed-secret', { name: 'malformed' }, /holds no certificate/],
+    ] as const)
+      it(`GatewayInvalidTLSConfiguration: ${what}`, async () => {
+        await rig.certificates({
+          [own('certificate')]: '',
+          [own('nonexistent')]: 'There is no Secret.',
+          [own('malformed')]: 'tls.crt holds no certificate.',
+        });
+        await rig.gateway(what, [https('https', ref)]);
+        await untilTold(what, 'False InvalidCertificateRef', 'False Invalid');
+        assert.match(await messageOf(what), message);
+        assert.equal((await rig.listener(what, 'https')).attachedRoutes, 0);
+        // The others are not disturbed.
+        await untilTold('same-namespace-with-https-listener', 'True ResolvedRefs', 'True Programmed');
+      });
+
+    const grant = (name: string, from: object, to: object, namespace = web) =>
+      rig.make(
+        referenceGrantType,
+        name,
+        {
+          from: [{ group, kind: 'Gateway', namespace: rig.namespace, ...from }],
+          to: [{ group: '', kind: 'Secret', name: 'certificate', ...to }],
+        },
+        { namespace },
+      );
+    const far = () => https('https', { name: 'certificate', namespace: web });
+
+    it('GatewaySecretMissingReferenceGrant and GatewaySecretInvalidReferenceGrant', async () => {
+      await rig.certificates({ [own('certificate')]: '', [`${web}/certificate`]: '' });
+      await rig.gateway('far', [far()]);
+      await untilTold('far', 'False RefNotPermitted', 'False Invalid');
+      await grant('wrong-namespace', {}, {}, rig.namespace);
+      await grant('wrong-from-group', { group: 'not-the-group-youre-looking-for' }, {});
+      await grant('wrong-from-kind', { kind: 'HTTPRoute' }, {});
+      await grant('wrong-from-namespace', { namespace: 'not-the-namespace-youre-looking-for' }, {});
+      await grant('wrong-to-group', {}, { group: 'not-the-group-youre-looking-for' });
+      await grant('wrong-to-kind', {}, { kind: 'Service' });
+      await grant('wrong-to-name', {}, { name: 'not-the-certificate-youre-looking-for' });
+      await rig.gateway('far', [
+        far(),
+        https('other', { name: 'certificate' }, { hostname: 'a.example.org' }),
+      ]);
+      await until('the other listener is judged', async () =>
+        /True/.test(String((await rig.listener('far', 'other'))['ResolvedRefs'])),
+      );
+      await untilTold('far', 'False RefNotPermitted');
+    });
+
+    for (const [name, to] of [
+      ['GatewaySecretReferenceGrantSpecific', {}],
+      ['GatewaySecretReferenceGrantAllInNamespace', { name: undefined }],
+    ] as const)
+      it(`${name}, and a grant that ends`, async () => {
+        const right = name.toLowerCase();
+        const { metadata } = await grant(right, {}, to);
+        await untilTold('far', 'True ResolvedRefs', 'True Programmed');
+        const object = { namespace: web, name: right };
+        await rig.client.delete(referenceGrantType, object, metadata.uid ?? '');
+        await untilTold('far', 'False RefNotPermitted', 'False Invalid');
+      });
+
+    it('have one port for all host names, which HTTP cannot share', async () => {
+      const certificate = { name: 'certificate' };
+      await rig.gateway('hosts', [
+        https('https', certificate),
+        https('wildcard', certificate, { hostname: '*.wildcard.org' }),
+        { name: 'http', port: 80, protocol: 'HTTP' },
+      ]);
+      await untilTold('hosts', 'True ResolvedRefs', 'True Programmed');
+      const { spec } = await rig.client.get(virtualServiceType, {
+        namespace: rig.namespace,
+        name: 'hosts.gateway',
+      });
+      const { ports } = spec as { readonly ports: readonly { readonly port: number }[] };
+      assert.deepEqual(
+        ports.map(({ port }) => port),
+        [443, 80],
+      );
+      await rig.gateway('hosts', [
+        https('https', certificate),
+        { name: 'http', port: 443, protocol: 'HTTP' },
+      ]);
+      await until(
+        'both are refused',
+        async () => (await rig.listener('hosts', 'https'))['Conflicted'] === 'True ProtocolConflict',
+      );
+    });
+  },
+  withGatewayApi,
+);

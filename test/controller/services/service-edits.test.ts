@@ -1,0 +1,175 @@
+/** What people change on Services while clients use them. Other load balancers have lost addresses by it. */
+import assert from 'node:assert/strict';
+import { after, before, it } from 'node:test';
+import { endpointSliceType, serviceType } from '../../../src/cluster/index.ts';
+import { onEveryServer } from '../../apiserver/environment.ts';
+import { until } from '../../kube/own-time.ts';
+import { ClusterRig } from '../cluster-rig.ts';
+import type { Raw } from '../cluster-rig.ts';
+
+const key = (name: string) => `networking.lvs-operator.io/${name}`;
+
+onEveryServer('a Service with clients', (environment) => {
+  let rig: ClusterRig;
+  before(async () => {
+    rig = new ClusterRig(environment);
+    await rig.pool('public', {
+      addresses: ['192.0.2.10-192.0.2.99', '2001:db8::10-2001:db8::99'],
+      default: true,
+    });
+    await rig.pool('small', { addresses: ['203.0.113.1'] });
+    await rig.director('a');
+    await rig.start();
+  });
+  after(() => rig.close());
+
+  const apply = (name: string, spec: Raw = {}, annotations: Raw = {}, loadBalancerClass = [key('lvs')]) =>
+    rig.client.apply(
+      serviceType,
+      {
+        apiVersion: 'v1',
+        kind: 'Service',
+        metadata: { name, namespace: rig.namespace, annotations },
+        spec: {
+          type: 'LoadBalancer',
+          // Published as soon as it is there.
+          externalTrafficPolicy: 'Local',
+          ports: [{ port: 80, protocol: 'TCP' }],
+          ...(loadBalancerClass.length === 0 ? {} : { loadBalancerClass: loadBalancerClass[0] }),
+          ...spec,
+        },
+      },
+      { fieldManager: 'people' },
+    );
+  const addressesOf = async (name: string): Promise<readonly string[]> => {
+    const { loadBalancer } = ((await rig.get(serviceType, name))?.['status'] ?? {}) as {
+      loadBalancer?: { ingress?: readonly { ip: string }[] };
+    };
+    return (loadBalancer?.ingress ?? []).map(({ ip }) => ip);
+  };
+  const untilItHas = async (name: string, count = 1): Promise<readonly string[]> => {
+    await until(`${name} has ${count} addresses`, async () => (await addressesOf(name)).length === count);
+    return addressesOf(name);
+  };
+
+  it('has the address that is named now, and no other', async () => {
+    for (const [policy, before, next] of [
+      ['Local', '192.0.2.60', '192.0.2.61'],
+      ['Cluster', '192.0.2.62', '192.0.2.63'],
+    ] as const) {
+      const name = policy.toLowerCase();
+      await apply(name, { externalTrafficPolicy: policy, loadBalancerIP: before });
+      const hasAlone = (ip: string) =>
+        until(`${name} has ${ip} alone`, async () => {
+          await rig.director('a');
+          return (await addressesOf(name)).join() === ip;
+        });
+      await hasAlone(before);
+      await apply(name, { externalTrafficPolicy: policy, loadBalancerIP: next });
+      await hasAlone(next);
+      await rig.remove(serviceType, name);
+    }
+  });
+
+  it('has a new address of one family beside that of the other', async () => {
+    const both = {
+      ipFamilies: ['IPv4', 'IPv6'],
+      ipFamilyPolicy: 'RequireDualStack',
+      externalTrafficPolicy: 'Cluster',
+    };
+    for (const addresses of [
+      '192.0.2.70,2001:db8::70',
+      '192.0.2.71,2001:db8::70',
+      '192.0.2.71,2001:db8::71',
+    ]) {
+      await apply('double', both, { [key('addresses')]: addresses });
+      await until(`it has ${addresses}`, async () => {
+        await rig.director('a');
+        return (await addressesOf('double')).join() === addresses;
+      });
+      await rig.waitFor('double', 'Programmed', 'True Programmed');
+    }
+    await rig.remove(serviceType, 'double');
+  });
+
+  it('says why directors must not use its endpoints outside of the cluster', async () => {
+    await apply('machines');
+    await rig.client.create(endpointSliceType, {
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      metadata: {
+        name: 'machines',
+        namespace: rig.namespace,
+        labels: { 'kubernetes.io/service-name': 'machines' },
+      },
+      addressType: 'IPv4',
+      endpoints: [{ addresses: ['198.51.100.77'] }],
+      ports: [{ name: '', port: 8080, protocol: 'TCP' }],
+    });
+    await until('an event says so', async () =>
+      (await rig.events('machines', 'Service')).includes('EndpointsRefused'),
+    );
+    await rig.remove(endpointSliceType, 'machines');
+    await rig.remove(serviceType, 'machines');
+  });
+
+  it('keeps its address when it gets one of a second family, and when it loses that again', async () => {
+    const single = { ipFamilies: ['IPv4'], ipFamilyPolicy: 'SingleStack' };
+    await apply('site', single);
+    const [first] = await untilItHas('site');
+    await apply('site', { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'PreferDualStack' });
+    const both = await untilItHas('site', 2);
+    assert.equal(both[0], first);
+    assert.match(both[1] ?? '', /^2001:db8::/);
+    await apply('site', single);
+    assert.deepEqual(await untilItHas('site'), [first]);
+    await rig.remove(serviceType, 'site');
+  });
+
+  it('shares its address by a key, with those whose ports leave room, as soon as they do', async () => {
+    const shared = { [key('shared-address')]: 'dns' };
+    const at = (port: number, protocol: string) => ({ ports: [{ port, protocol }] });
+    await apply('dns-tcp', at(53, 'TCP'), shared);
+    const addresses = await untilItHas('dns-tcp');
+    await apply('dns-udp', at(53, 'UDP'), shared);
+    assert.deepEqual(await untilItHas('dns-udp'), addresses);
+    await apply('admin', at(53, 'TCP'), shared);
+    await rig.waitFor('admin', 'Accepted', 'False Conflicted');
+    await apply('admin', at(8053, 'TCP'), shared);
+    assert.deepEqual(await untilItHas('admin'), addresses);
+    await rig.remove(serviceType, 'dns-tcp');
+    await rig.settled();
+    for (const name of ['dns-udp', 'admin']) {
+      assert.deepEqual(await addressesOf(name), addresses);
+      await rig.remove(serviceType, name);
+    }
+  });
+
+  it('keeps its address from one that waits for it, also when the controller starts again', async () => {
+    const fromSmall = { [key('address-pool')]: environment.clusterName('small') };
+    await apply('zzz', {}, fromSmall);
+    assert.deepEqual(await untilItHas('zzz'), ['203.0.113.1']);
+    await apply('aaa', {}, fromSmall);
+    await rig.waitFor('aaa', 'AddressAssigned', 'False PoolExhausted');
+    await rig.restart();
+    await rig.settled();
+    assert.deepEqual([await addressesOf('zzz'), await addressesOf('aaa')], [['203.0.113.1'], []]);
+    for (const name of ['zzz', 'aaa']) await rig.remove(serviceType, name);
+  });
+
+  it('keeps the address that another load balancer has given it', async () => {
+    const { metadata } = await apply('moved', {}, {}, []);
+    const ingress = [{ ip: '192.0.2.77' }];
+    await rig.client.mergePatch(
+      serviceType,
+      metadata,
+      { status: { loadBalancer: { ingress } } },
+      { subresource: 'status' },
+    );
+    await rig.restart({ servesWithoutClass: true });
+    await rig.waitFor('moved', 'AddressAssigned', 'True Assigned');
+    await rig.settled();
+    assert.deepEqual(await addressesOf('moved'), ['192.0.2.77']);
+    await rig.remove(serviceType, 'moved');
+  });
+});

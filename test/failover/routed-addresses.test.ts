@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, it } from 'node:test';
+import { ipBits, ipFamily, parseIpAddress } from '../../src/base/index.ts';
+import { RoutedAddresses } from '../../src/failover/routed-addresses.ts';
+import { vipAddressProtocol } from '../../src/link/index.ts';
+import type { ObservedAddress } from '../../src/link/index.ts';
+
+const vip = parseIpAddress('203.0.113.10');
+const vip6 = parseIpAddress('2001:db8:9::10');
+const address = (ip: typeof vip, protocol: number): ObservedAddress => {
+  const family = ipFamily(ip);
+  return { ip, prefixLength: ipBits(family), device: 'lvs0', family, protocol, isTentative: false };
+};
+let host: ObservedAddress[];
+/** `203.0.113.10 60`, in their order. */
+let lifetimes: string[];
+let commands: { readonly keep: string; readonly limit: string };
+let routed: RoutedAddresses;
+
+beforeEach(() => {
+  host = [address(vip, vipAddressProtocol), address(vip6, vipAddressProtocol)];
+  lifetimes = [];
+  const folder = mkdtempSync(join(tmpdir(), 'routed-'));
+  const link = {
+    observeAddresses: () => host,
+    limitVips: (bindings: readonly { readonly vip: string }[], seconds: number | undefined) =>
+      void lifetimes.push(...bindings.map((one) => `${one.vip} ${seconds}`)),
+  };
+  commands = { keep: join(folder, 'keep'), limit: join(folder, 'limit') };
+  routed = new RoutedAddresses(link, commands, 60);
+});
+
+describe('routed addresses', () => {
+  it('have a lifetime that is renewed, while another director is to keep them', () => {
+    routed.tend([vip], 'Other', 0);
+    routed.tend([vip], 'Other', 14_000);
+    assert.deepEqual(lifetimes, [`${vip} 60`]);
+    routed.tend([vip], 'Other', 15_000);
+    assert.equal(lifetimes.length, 2);
+  });
+
+  it('have none at the director that is to keep them', () => {
+    routed.tend([vip], 'Other', 0);
+    routed.tend([vip], 'This', 1000);
+    routed.tend([vip], 'This', 15_000);
+    assert.deepEqual(lifetimes, [`${vip} 60`, `${vip} undefined`]);
+  });
+
+  it('keep their lifetime while keepalived restarts, and lose it when it does not come back', () => {
+    routed.tend([vip], 'This', 0);
+    routed.tend([vip], 'Other', 1000);
+    routed.tend([vip], undefined, 2000);
+    routed.tend([vip], undefined, 30_999);
+    assert.deepEqual(lifetimes, [`${vip} undefined`, `${vip} 60`, `${vip} 60`]);
+    routed.tend([vip], undefined, 31_000);
+    routed.tend([vip], undefined, 90_000);
+    assert.deepEqual(lifetimes.slice(3), [`${vip} undefined`]);
+  });
+
+  it('of another program are left alone', () => {
+    host = [address(vip, 0), address(vip6, vipAddressProtocol)];
+    routed.tend([vip, vip6], 'Other', 0);
+    assert.deepEqual(lifetimes, [`${vip6} 60`]);
+  });
+
+  it('are known to keepalived, but for those that were withdrawn', () => {
+    const read = () => readFileSync(commands.keep, 'utf8');
+    routed.writeCommands([vip, vip6]);
+    assert.match(read(), /^address replace 203\.0\.113\.10\/32 dev lvs0 valid_lft forever/);
+    assert.match(readFileSync(commands.limit, 'utf8'), /2001:db8:9::10\/128 dev lvs0 valid_lft 60 /);
+    routed.writeCommands([]);
+    assert.equal(read(), '');
+  });
+
+  it('are told to keepalived again after it has ended for good', () => {
+    routed.writeCommands([vip]);
+    rmSync(commands.keep);
+    routed.writeCommands([vip]);
+    assert.match(readFileSync(commands.keep, 'utf8'), /203\.0\.113\.10/);
+  });
+});

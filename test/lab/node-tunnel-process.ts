@@ -1,0 +1,49 @@
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { productFile } from './director-process.ts';
+import type { LabHost } from './host.ts';
+
+/** `lvs-operator node-tunnel` of the bundled product on a lab host. */
+export class LabNodeTunnel {
+  readonly #child: ChildProcess;
+  log = '';
+
+  private constructor(child: ChildProcess) {
+    this.#child = child;
+    for (const stream of [child.stdout, child.stderr])
+      stream?.setEncoding('utf8').on('data', (text: string) => (this.log += text));
+  }
+
+  /**
+   * Returns once the tunnel is there.
+   * @param rights a command that takes some away before it starts the program
+   */
+  static async start(
+    host: LabHost,
+    flags: readonly string[] = [],
+    rights: readonly string[] = [],
+  ): Promise<LabNodeTunnel> {
+    const argv = [...rights, process.execPath, productFile, 'node-tunnel', '--log-format=text', ...flags];
+    const tunnel = new LabNodeTunnel(host.spawn(argv));
+    while (!tunnel.log.includes('node tunnel is ready')) {
+      if (tunnel.#child.exitCode !== null) throw new Error(`the node tunnel has ended:\n${tunnel.log}`);
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+    return tunnel;
+  }
+
+  pause(): void {
+    this.#child.kill('SIGSTOP');
+  }
+
+  resume(): void {
+    this.#child.kill('SIGCONT');
+  }
+
+  /** SIGTERM. @returns the exit status */
+  async stop(): Promise<number | null> {
+    this.#child.kill('SIGTERM');
+    if (this.#child.exitCode === null) await once(this.#child, 'exit');
+    return this.#child.exitCode;
+  }
+}

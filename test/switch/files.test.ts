@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { currentFolder, folderOf, writeFiles } from '../../src/switch/haproxy/files.ts';
+
+it('authorities stay as long as the configuration names them', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'switch-'));
+  mkdirSync(folderOf(folder), { recursive: true });
+  const none = new Map<string, string>();
+  const write = (configuration: string, authorities: ReadonlyMap<string, string>) =>
+    writeFiles(
+      folder,
+      {
+        configuration,
+        authorities,
+        certificateLists: none,
+        sessionKeys: none,
+        certificates: none,
+        entries: [],
+        places: [],
+        description: [],
+      },
+      () => {},
+    );
+  const old = '  default-server ssl ca-file authorities/old.pem\n';
+  write(old, new Map([['authorities/old.pem', 'OLD']]));
+  write(
+    `${old}  default-server ssl ca-file authorities/new.pem\n`,
+    new Map([['authorities/new.pem', 'NEW']]),
+  );
+  const read = (file: string) => readFileSync(join(currentFolder(folder), 'authorities', file), 'utf8');
+  assert.deepEqual([read('old.pem'), read('new.pem')], ['OLD', 'NEW']);
+  write('', none);
+  assert.throws(() => read('old.pem'), /ENOENT/);
+  rmSync(folder, { recursive: true });
+});
