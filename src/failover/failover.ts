@@ -227,7 +227,7 @@ class SharingDirector implements Failover {
     const nowMs = this.#options.clock.monotonicMs();
     const keeper = isElected ? this.#keeper : undefined;
     this.#otherKeeperSinceMs = keeper === 'Other' ? (this.#otherKeeperSinceMs ?? nowMs) : undefined;
-    if (vips !== undefined) this.#routed.tend(vips, keeper, nowMs);
+    this.#routed.tend(vips ?? [], keeper, nowMs);
   }
 
   /** @returns why a keepalived that hung was ended */
@@ -340,6 +340,7 @@ export function endFailover({
   process.stop();
   // Nobody renews their lifetimes any more.
   if (wasInUse) limitRoutedVips(link, undefined);
+  link.keepLocalRoutes([]);
   new ConnectionSync(syncDaemons, stateDirectory).end();
 }
 

@@ -6,6 +6,8 @@ import { isOwnAddress, routedVipDevice } from '../link/index.ts';
 import type { Link } from '../link/index.ts';
 import type { Keeper } from './keepalived-configuration.ts';
 
+type RoutedLink = Pick<Link, 'observeAddresses' | 'limitVips' | 'keepLocalRoutes'>;
+
 /** How often the lifetimes are renewed. */
 const renewMs = 15_000;
 /**
@@ -18,9 +20,11 @@ const patienceMs = 30_000;
  * The addresses on `lvs0`, which BGP speakers announce on each director. The kernel removes them from a director whose process does
  * not renew them, so routers lead clients to the others. The keeper has them without a limit. When another director becomes the keeper,
  * keepalived changes the lifetimes on both hosts, and needs no director process for that.
+ *
+ * Routers need a moment to follow, and static routes never do. So a local route stays, by which the kernel serves what still comes.
  */
 export class RoutedAddresses {
-  readonly #link: Pick<Link, 'observeAddresses' | 'limitVips'>;
+  readonly #link: RoutedLink;
   readonly #commands: Keeper['commands'];
   readonly #lifetimeSeconds: number;
   #written: string | undefined;
@@ -28,11 +32,7 @@ export class RoutedAddresses {
   #renewedMs = Number.NEGATIVE_INFINITY;
   #elected: { readonly keeper: 'This' | 'Other'; readonly atMs: number } | undefined;
 
-  constructor(
-    link: Pick<Link, 'observeAddresses' | 'limitVips'>,
-    commands: Keeper['commands'],
-    lifetimeSeconds: number,
-  ) {
+  constructor(link: RoutedLink, commands: Keeper['commands'], lifetimeSeconds: number) {
     this.#link = link;
     this.#lifetimeSeconds = lifetimeSeconds;
     this.#commands = commands;
@@ -49,10 +49,13 @@ export class RoutedAddresses {
       this.#elected = undefined;
     const keeper = this.#elected?.keeper;
     const wanted = `${keeper} ${vips.join()}`;
-    if (wanted === this.#renewed && (keeper === undefined || nowMs - this.#renewedMs < renewMs)) return;
+    const isDue = keeper !== undefined && vips.length > 0 && nowMs - this.#renewedMs >= renewMs;
+    if (wanted === this.#renewed && !isDue) return;
     this.#renewed = wanted;
     this.#renewedMs = nowMs;
-    limitRoutedVips(this.#link, keeper === 'Other' ? this.#lifetimeSeconds : undefined, new Set(vips));
+    const seconds = keeper === 'Other' ? this.#lifetimeSeconds : undefined;
+    const own = limitRoutedVips(this.#link, seconds, new Set(vips));
+    this.#link.keepLocalRoutes(keeper === undefined ? [] : own);
   }
 
   /** Before keepalived starts or reads a new configuration, since it uses them at once. */
@@ -83,12 +86,13 @@ export class RoutedAddresses {
  * Changes how long the kernel keeps addresses on `lvs0`. Those of other programs are left alone.
  * @param seconds undefined: for ever
  * @param vips undefined: all
+ * @returns the addresses that were changed
  */
 export function limitRoutedVips(
-  link: Pick<Link, 'observeAddresses' | 'limitVips'>,
+  link: RoutedLink,
   seconds: number | undefined,
   vips?: ReadonlySet<IpAddress>,
-): void {
+): readonly IpAddress[] {
   const own = link
     .observeAddresses()
     .filter(
@@ -100,6 +104,7 @@ export function limitRoutedVips(
     )
     .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
   link.limitVips(own, seconds);
+  return own.map(({ vip }) => vip);
 }
 
 function formatCommand(vip: IpAddress, lifetime: string): string {

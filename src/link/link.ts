@@ -56,6 +56,8 @@ export interface Link {
   releaseVips(bindings: readonly VipBinding[]): VipOutcome[];
   /** Lets the kernel remove addresses that are here after this time, unless it is told again. Undefined: never. */
   limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void;
+  /** Lets the host take packets for exactly these addresses also after the kernel has removed them. Idempotent. */
+  keepLocalRoutes(vips: readonly IpAddress[]): void;
   /**
    * Tells the neighbours again, as after a takeover. Bindings without `announce` are skipped.
    * @returns why neighbours could not be told, by binding
@@ -159,6 +161,7 @@ export function openLink(options: LinkOptions = {}): Link {
       return routes.releaseVips(bindings);
     },
     limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
+    keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
     announceVips,
     askForVips: (bindings) => routes.resolveNeighbours(bindings),
     answeredVips: (bindings) => routes.listNeighbours(bindings),

@@ -18,6 +18,7 @@ export const fakeLink = {
   askForVips: () => {},
   answeredVips: () => new Map(),
   probeNeighbours: () => undefined,
+  keepLocalRoutes: () => undefined,
   keepPassingRoutes: () => undefined,
   askForRivals: () => undefined,
   claimedVips: () => new Map(),

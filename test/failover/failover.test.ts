@@ -37,6 +37,8 @@ beforeEach(() => {
   neighbours = new Map();
   const link: Partial<Link> = {
     observeAddresses: () => host,
+    limitVips: () => {},
+    keepLocalRoutes: () => {},
     answeredVips: (bindings) =>
       new Map(
         bindings.flatMap((one) => {

@@ -17,6 +17,7 @@ const address = (ip: typeof vip, protocol: number): ObservedAddress => {
 let host: ObservedAddress[];
 /** `203.0.113.10 60`, in their order. */
 let lifetimes: string[];
+let localRoutes: readonly string[];
 let commands: { readonly keep: string; readonly limit: string };
 let routed: RoutedAddresses;
 
@@ -26,6 +27,7 @@ beforeEach(() => {
   const folder = mkdtempSync(join(tmpdir(), 'routed-'));
   const link = {
     observeAddresses: () => host,
+    keepLocalRoutes: (vips: readonly string[]) => void (localRoutes = vips),
     limitVips: (bindings: readonly { readonly vip: string }[], seconds: number | undefined) =>
       void lifetimes.push(...bindings.map((one) => `${one.vip} ${seconds}`)),
   };
@@ -64,6 +66,7 @@ describe('routed addresses', () => {
     host = [address(vip, 0), address(vip6, vipAddressProtocol)];
     routed.tend([vip, vip6], 'Other', 0);
     assert.deepEqual(lifetimes, [`${vip6} 60`]);
+    assert.deepEqual(localRoutes, [vip6]);
   });
 
   it('are known to keepalived, but for those that were withdrawn', () => {

@@ -56,6 +56,7 @@ export interface BgpHarm {
   readonly kept: HoldCounts;
   readonly control: HoldCounts | undefined;
   readonly failed: number;
+  readonly failures: Readonly<Record<string, number>>;
 }
 
 /** Directors of a cluster that announce their addresses by BGP, as docs/high-availability.md sets it up. The client is the router. */
@@ -130,10 +131,10 @@ export class BgpRig {
     await sleep(2000);
     await happening();
     await sleep(5000);
-    const { failed } = await requests.stop();
+    const { failed, failures } = await requests.stop();
     const [kept = assert.fail(), control] = await Promise.all(held.map((one) => one.stop()));
     assert.equal(kept.opened, connections);
-    return { kept, control, failed };
+    return { kept, control, failed, failures };
   }
 
   async #serve(): Promise<void> {

@@ -23,9 +23,9 @@ after(() => rig.remove());
 
 /** Open connections and new requests notice nothing. */
 async function unnoticed(t: TestContext, happening: () => Promise<void>): Promise<void> {
-  const { kept, failed } = await rig.during(happening);
+  const { kept, failed, failures } = await rig.during(happening);
   t.diagnostic(JSON.stringify({ kept, failed }));
-  assert.deepEqual([kept.broken, failed], [0, 0]);
+  assert.deepEqual([kept.broken, failed], [0, 0], JSON.stringify({ kept, failures }));
 }
 
 suite('addresses that directors announce by BGP', () => {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
+import type { LabDirector } from '../lab/director-process.ts';
+import { sendRequests } from '../lab/traffic.ts';
 import { sleep, until } from './director-eyes.ts';
 import { keepalivedPids } from './director-pair.ts';
 import { RoutedPair } from './routed-pair.ts';
@@ -12,6 +14,9 @@ before(async () => {
   pair = await RoutedPair.start();
 });
 after(() => pair.remove());
+
+const listLocalRoutes = ({ host }: LabDirector): Promise<string> =>
+  host.check(['ip', 'route', 'show', 'table', 'all', 'proto', '76', 'type', 'local']);
 
 suite('routed addresses', () => {
   test('do not come back with keepalived after they were removed', async () => {
@@ -28,8 +33,28 @@ suite('routed addresses', () => {
       for (const pid of keepalivedPids(director)) process.kill(pid, 'SIGTERM');
       await sleep(15_000);
       assert.ok(!isAnywhere());
+      assert.ok(!(await listLocalRoutes(director)).includes(vip));
     }
     for (const director of pair.directors) director.write('web.yaml', text);
+    await pair.untilOn(pair.directors);
+  });
+
+  test('that the kernel has removed are served while a router still leads clients there', async () => {
+    const [keeper, other] = await pair.untilElected();
+    const countFailed = async (host: string): Promise<number> => {
+      const job = { host, port: 80, count: 4, concurrency: 4 };
+      return (await sendRequests(pair.network.client, job)).failed;
+    };
+    await sleep(5000);
+    pair.staticRouteTo = other;
+    await other.kill();
+    await pair.untilOn([keeper]);
+    for (const vip of pair.vips) assert.equal(await countFailed(vip), 0, vip);
+    await other.host.ip(pair.vips.map((vip) => `route del local ${vip} dev lo table local`));
+    for (const vip of pair.vips)
+      assert.ok((await countFailed(vip)) > 0, `the control: ${vip} has no local route`);
+    pair.staticRouteTo = undefined;
+    await other.start();
     await pair.untilOn(pair.directors);
   });
 
@@ -57,5 +82,6 @@ suite('routed addresses', () => {
     assert.equal(code, 0, stderr);
     await sleep(5000);
     assert.doesNotMatch(await keeper.host.check(['ip', '-o', 'link']), /lvs0/);
+    assert.equal(await listLocalRoutes(keeper), '');
   });
 });

@@ -21,6 +21,8 @@ export class RoutedPair {
   readonly directors: readonly LabDirector[];
   readonly vips: readonly string[];
   readonly configurationFile: string;
+  /** While it is set, the router leads all clients to this director, whatever is on `lvs0`. */
+  staticRouteTo: LabDirector | undefined;
   readonly #eyes: ReadonlyMap<LabDirector, Eyes>;
   readonly #unplugged = new Set<LabDirector>();
   readonly #following: Promise<void>;
@@ -124,7 +126,10 @@ export class RoutedPair {
 
   async #follow(): Promise<void> {
     while (!this.#isClosed) {
-      const there = this.directors.filter((one) => !this.#unplugged.has(one) && this.#countOn(one) > 0);
+      const there =
+        this.staticRouteTo !== undefined
+          ? [this.staticRouteTo]
+          : this.directors.filter((one) => !this.#unplugged.has(one) && this.#countOn(one) > 0);
       const ways = there.map((one) => this.#hostOf(one).uplink);
       const led = there.map(({ host }) => host.name).join();
       if (led !== this.#led) {

@@ -161,14 +161,16 @@ function writeRuleHeader(writer: MessageWriter, family: IpFamily, action: number
   writer.u32(0);
 }
 
-/** struct rtmsg of a default route. */
-function writeRouteHeader(
+/** struct rtmsg of a route of ours. @param prefixLength 0: a default route */
+export function writeRouteHeader(
   writer: MessageWriter,
   family: IpFamily,
   { scope, type, flags }: { readonly scope: number; readonly type: number; readonly flags: number },
+  prefixLength = 0,
 ): void {
   writer.u8(familyNumber(family));
-  writer.zeros(3);
+  writer.u8(prefixLength);
+  writer.zeros(2);
   writer.u8(RT_TABLE_UNSPEC);
   writer.u8(vipAddressProtocol);
   writer.u8(scope);

@@ -28,6 +28,7 @@ import {
 import { RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK } from './rtnetlink-uapi.ts';
 import { rtnetlinkNames } from './debug-names.ts';
 import { makeNodePaths, readNodePaths, removeNodePaths } from './node-paths.ts';
+import { keepLocalRoutes } from './local-routes.ts';
 import { keepPassingRoutes } from './passing-routes.ts';
 import { keepTunnelEnds, removeTunnelEnds } from './tunnel-ends.ts';
 import type { TunnelHost } from './tunnel-ends.ts';
@@ -233,6 +234,10 @@ export class RouteClient {
   /** Makes the ways of packets that this host passes on to other directors; undefined: removes them. */
   keepPassingRoutes(route: PassingRoute | undefined): void {
     keepPassingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
+  }
+
+  keepLocalRoutes(vips: readonly IpAddress[]): void {
+    keepLocalRoutes(vips, this.#connection);
   }
 
   /** @returns what was missing */
