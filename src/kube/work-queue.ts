@@ -62,6 +62,10 @@ interface ReadyItem {
   readonly turn: number;
 }
 
+function compareReady(a: ReadyItem, b: ReadyItem): number {
+  return b.item.priority - a.item.priority || a.turn - b.turn || a.item.sequence - b.item.sequence;
+}
+
 /**
  * A queue of keys that need work.
  *
@@ -77,11 +81,9 @@ export class WorkQueue {
   /** The valid item of each key. Other items in the heaps were replaced and are skipped. */
   readonly #items = new Map<string, Item>();
   readonly #waiting = new Heap<Item>((a, b) => a.dueMs - b.dueMs || a.sequence - b.sequence);
-  readonly #ready = new Heap<ReadyItem>(
-    (a, b) => b.item.priority - a.item.priority || a.turn - b.turn || a.item.sequence - b.item.sequence,
-  );
-  /** Ready items of groups that have all the workers they may have. */
-  #held: ReadyItem[] = [];
+  readonly #ready = new Heap<ReadyItem>(compareReady);
+  /** Ready items of groups that have all the workers they may have, by group. */
+  readonly #held = new Map<string, Heap<ReadyItem>>();
   readonly #turns = new FairTurns();
   readonly #running = new Map<string, Promise<void>>();
   readonly #runningOfGroup = new Map<string, number>();
@@ -161,10 +163,15 @@ export class WorkQueue {
       const next = this.#ready.pop();
       if (next === undefined) break;
       const { item, group, turn } = next;
-      if (this.#items.get(item.key) !== item) continue;
+      if (this.#items.get(item.key) !== item) {
+        this.#admitNext(group);
+        continue;
+      }
       const running = this.#runningOfGroup.get(group) ?? 0;
       if (running > 0 && running >= workers - 1) {
-        this.#held.push(next);
+        const held = this.#held.get(group) ?? new Heap(compareReady);
+        held.push(next);
+        this.#held.set(group, held);
         continue;
       }
       this.#turns.begin(turn);
@@ -240,8 +247,15 @@ export class WorkQueue {
     if (running === 0) this.#runningOfGroup.delete(group);
     else this.#runningOfGroup.set(group, running);
     this.#turns.end(group, workedMs);
-    for (const item of this.#held) this.#ready.push(item);
-    this.#held = [];
+    this.#admitNext(group);
+  }
+
+  /** One for each worker that the group no longer needs: a namespace may have thousands that wait. */
+  #admitNext(group: string): void {
+    const held = this.#held.get(group);
+    const next = held?.pop();
+    if (next !== undefined) this.#ready.push(next);
+    if (held?.peek() === undefined) this.#held.delete(group);
   }
 
   #retryLater(key: string, priority: number, error: unknown): void {

@@ -349,6 +349,16 @@ describe('a group with much work', () => {
     assert.deepEqual(keys(), ['large 0', 'large 1', 'small']);
   });
 
+  it('gets all its workers back, also if keys were forgotten while they waited', async () => {
+    const { queue, open, keys } = openQueue({ workers: 3, groupOf });
+    for (let index = 0; index < 8; index++) queue.add(`a${index}`);
+    await settle();
+    for (const key of ['a2', 'a3', 'a5']) queue.forget(key);
+    for (const job of open.toReversed()) job.done();
+    await settle();
+    assert.deepEqual(keys(), ['a0', 'a1', 'a4', 'a6']);
+  });
+
   it('takes turns with others', async () => {
     const { queue, open, keys } = openQueue({ groupOf });
     for (const key of ['a1', 'a2', 'a3', 'a4', 'b1', 'b2', 'c1']) queue.add(key);
