@@ -247,11 +247,11 @@ class SharingDirector implements Failover {
   }
 
   #passConnections(hasTurned: boolean): LvsError | undefined {
-    const { isInUse, place, neighbours, devices } = this.#shared;
+    const { isInUse, place, devices } = this.#shared;
     if (!isInUse) this.#passing.end();
     else if (place !== undefined)
       this.#passing.tend(
-        { neighbours, own: place.ip, devices },
+        { neighbours: this.#shared.neighbours, own: place.ip, devices },
         hasTurned,
         this.#options.clock.monotonicMs(),
       );

@@ -123,7 +123,7 @@ export class SharedAddresses {
   /** Addresses that are to be shared, and that the director has itself, because there is no other one. */
   get ownVips(): readonly IpAddress[] {
     const { isAlone = false, addressPools = [] } = this.#sharing ?? {};
-    if (!isAlone) return [];
+    if (!isAlone || addressPools.every(({ spec }) => spec.announce?.l2 === undefined)) return [];
     return this.#link
       .observeAddresses()
       .filter(({ ip, protocol }) => protocol === vipAddressProtocol && isAnnouncedByL2(ip, addressPools))
@@ -140,7 +140,7 @@ export class SharedAddresses {
   }
 
   get groups(): readonly SharedGroup[] {
-    const there = this.#link.observeAddresses();
+    const there = this.#instances.length === 0 ? [] : this.#link.observeAddresses();
     return this.#instances.map(({ virtualRouterId, addresses }) => ({
       virtualRouterId,
       vips: addresses.map(({ ip }) => ip).filter((ip) => this.#bindings.has(ip)),
