@@ -27,16 +27,24 @@ const refuseOldNode = [
 /**
  * Node's own modules by require. An ES import of one reads each of its exports, wanted or not: those of node:http and
  * node:crypto include fetch, WebSocket and WebCrypto, which are loaded by being read and cost every process 13 MB.
+ *
+ * For our own sources a module is loaded when one of its names is first used. esbuild keeps the prototype of what it imports, so
+ * the names come from there.
  */
 const builtinsByRequire: Plugin = {
   name: 'builtins-by-require',
   setup: (bundling) => {
-    const namespace = 'builtin';
-    bundling.onResolve({ filter: /^[a-z0-9_:/]+$/ }, ({ path: name, kind }) =>
-      kind === 'import-statement' && isBuiltin(name) ? { path: name, namespace } : undefined,
-    );
-    bundling.onLoad({ filter: /.*/, namespace }, ({ path: name }) => ({
+    bundling.onResolve({ filter: /^[a-z0-9_:/]+$/ }, ({ path: name, kind, importer }) => {
+      if (kind !== 'import-statement' || !isBuiltin(name)) return undefined;
+      return { path: name, namespace: importer.startsWith(path.join(root, 'src/')) ? 'lazy' : 'builtin' };
+    });
+    bundling.onLoad({ filter: /.*/, namespace: 'builtin' }, ({ path: name }) => ({
       contents: `module.exports = require(${JSON.stringify(name)});`,
+    }));
+    bundling.onLoad({ filter: /.*/, namespace: 'lazy' }, ({ path: name }) => ({
+      contents: `let loaded;
+        const get = (_, key) => (loaded ??= require(${JSON.stringify(name)}))[key];
+        module.exports = Object.create(new Proxy({}, { get }));`,
     }));
   },
 };

@@ -53,12 +53,15 @@ export class MessageWriter {
   /** struct nlmsghdr. The port id is 0: the kernel knows the sender. */
   begin(type: number, flags: number, sequence: number): void {
     assert(this.#messageStart < 0, 'a netlink message was begun inside another');
-    this.#messageStart = this.#length;
-    this.u32(0);
-    this.u16(type);
-    this.u16(flags);
-    this.u32(sequence);
-    this.u32(0);
+    const start = this.#length;
+    this.#reserve(NLMSG_HDRLEN);
+    const view = this.#view;
+    view.setUint16(start + 4, type, isLittleEndianHost);
+    view.setUint16(start + 6, flags, isLittleEndianHost);
+    view.setUint32(start + 8, sequence, isLittleEndianHost);
+    view.setUint32(start + 12, 0);
+    this.#messageStart = start;
+    this.#length = start + NLMSG_HDRLEN;
   }
 
   end(): void {
@@ -148,36 +151,33 @@ export class MessageWriter {
   }
 
   attributeU8(type: number, value: number): void {
-    this.#header(type, 1);
-    this.u8(value);
-    this.zeros(3);
+    const at = this.#word(type, 1);
+    this.#view.setUint8(at, value);
   }
 
   attributeU16(type: number, value: number): void {
-    this.#header(type, 2);
-    this.u16(value);
-    this.u16(0);
+    const at = this.#word(type, 2);
+    this.#view.setUint16(at, value, isLittleEndianHost);
   }
 
   attributeU16be(type: number, value: number): void {
-    this.#header(type, 2);
-    this.u16be(value);
-    this.u16(0);
+    const at = this.#word(type, 2);
+    this.#view.setUint16(at, value, false);
   }
 
   attributeU32(type: number, value: number): void {
-    this.#header(type, 4);
-    this.u32(value);
+    const at = this.#word(type, 4);
+    this.#view.setUint32(at, value, isLittleEndianHost);
   }
 
   attributeU32be(type: number, value: number): void {
-    this.#header(type, 4);
-    this.u32be(value);
+    const at = this.#word(type, 4);
+    this.#view.setUint32(at, value, false);
   }
 
   attributeI32(type: number, value: number): void {
-    this.#header(type, 4);
-    this.i32(value);
+    const at = this.#word(type, 4);
+    this.#view.setInt32(at, value, isLittleEndianHost);
   }
 
   attributeU64(type: number, value: bigint): void {
@@ -230,6 +230,18 @@ export class MessageWriter {
     this.#subject = subject;
     this.#subjectStart = start;
     this.#subjectEnd = this.#length;
+  }
+
+  /** An attribute of up to four bytes, as most are, in one step. @returns where its value belongs */
+  #word(type: number, payloadLength: number): number {
+    const start = this.#length;
+    this.#reserve(NLA_HDRLEN + 4);
+    const view = this.#view;
+    view.setUint16(start, NLA_HDRLEN + payloadLength, isLittleEndianHost);
+    view.setUint16(start + 2, type, isLittleEndianHost);
+    view.setUint32(start + NLA_HDRLEN, 0);
+    this.#length = start + NLA_HDRLEN + 4;
+    return start + NLA_HDRLEN;
   }
 
   #header(type: number, payloadLength: number): void {

@@ -72,7 +72,10 @@ function programTable(
     const there = client.observeServices();
     const saved = onDisk.parse();
     // Other programs may have services already. The first pass decides about those that are wanted here, too.
-    const missing = saved.operations.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
+    const missing =
+      there.size === 0
+        ? saved.operations
+        : saved.operations.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
     if (missing.length === 0 || [...there.values()].some(({ config }) => hasOwnerFlag(config)))
       return notNeeded;
     const { sysctlRoot, netfilterBackend, packetRules } = saved;

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { isSameRealServerConfig } from '../ipvs/pure.ts';
 import type {
   IpvsOperation,
   ObservedVirtualService,
@@ -14,7 +15,7 @@ import type { PacketRules, SysctlProfile, VipBinding } from '../link/pure.ts';
 
 export const savedTableFile = 'table.json';
 /** Raised when a field changes its meaning. */
-const schemaVersion = 1;
+const schemaVersion = 2;
 
 /** What a director had in the kernel besides its virtual services, and how it wrote that. */
 interface Surroundings {
@@ -49,8 +50,11 @@ interface Head {
 type SavedService = readonly [
   service: VirtualServiceKey,
   config: VirtualServiceConfig,
-  realServers: readonly (readonly [realServer: RealServerKey, config: RealServerConfig])[],
+  realServers: readonly EqualServers[],
 ];
+
+/** Neighbours in the list of a service that have the same configuration. Their order matters to `sh` and `mh`. */
+type EqualServers = readonly [config: RealServerConfig, realServers: RealServerKey[]];
 
 /** A service is a new object after each change, so that each is formatted once. */
 const texts = new WeakMap<ObservedVirtualService, string>();
@@ -87,7 +91,12 @@ export function* formatSavedTable(
 function formatService(service: ObservedVirtualService): string {
   const known = texts.get(service);
   if (known !== undefined) return known;
-  const realServers = [...service.realServers.values()].map(({ key, config }) => [key, config] as const);
+  const realServers: EqualServers[] = [];
+  for (const { key, config } of service.realServers.values()) {
+    const last = realServers.at(-1);
+    if (last !== undefined && isSameRealServerConfig(last[0], config)) last[1].push(key);
+    else realServers.push([config, [key]]);
+  }
   const text = `${JSON.stringify([service.key, service.config, realServers] satisfies SavedService)}\n`;
   texts.set(service, text);
   return text;
@@ -120,7 +129,8 @@ export function readSavedTable(stateDirectory: string, origin: string): TableOnD
     service: parseLine(first)[0],
     parse: () => {
       const { surroundings, sysctls } = JSON.parse(head) as Head;
-      const operations = lines.flatMap((line) => listOperations(parseLine(line)));
+      const operations: IpvsOperation[] = [];
+      for (const line of lines) addOperations(parseLine(line), operations);
       return { ...surroundings, sysctls: new Map(sysctls), operations };
     },
   };
@@ -130,14 +140,10 @@ function formatOwner(origin: string): string {
   return JSON.stringify({ schemaVersion, host: hostname(), origin });
 }
 
-function listOperations([service, config, realServers]: SavedService): readonly IpvsOperation[] {
-  return [
-    { type: 'addVirtualService', service, config },
-    ...realServers.map(([realServer, each]) => ({
-      type: 'addRealServer' as const,
-      service,
-      realServer,
-      config: each,
-    })),
-  ];
+function addOperations([service, config, realServers]: SavedService, operations: IpvsOperation[]): void {
+  operations.push({ type: 'addVirtualService', service, config });
+  for (const [shared, keys] of realServers)
+    keys.forEach((realServer) =>
+      operations.push({ type: 'addRealServer', service, realServer, config: shared }),
+    );
 }

@@ -50,9 +50,9 @@ const table: SavedTable = {
   asksNetwork: true,
 };
 
-function save(folder: string): string {
+function save(folder: string, saved = table): string {
   const file = path.join(folder, savedTableFile);
-  writeFileSync(file, [...formatSavedTable(table, 'manifests/')].join(''));
+  writeFileSync(file, [...formatSavedTable(saved, 'manifests/')].join(''));
   return file;
 }
 
@@ -72,6 +72,29 @@ describe('the saved table', () => {
       { type: 'addVirtualService', service: service.key, config: serviceConfig },
       { type: 'addRealServer', service: service.key, realServer: { rip: '10.0.0.1', port: 80 }, config },
     ]);
+  });
+
+  it('keeps the order of real servers, whichever of them are configured alike', () => {
+    using folder = temporaryFolder();
+    const [server = assert.fail()] = service.realServers.values();
+    const servers = [1, 1, 0, 1].map((weight, port) => ({
+      ...server,
+      key: { ...server.key, port },
+      config: { ...config, weight },
+    }));
+    const realServers = new Map(servers.map((one) => [`10.0.0.1:${one.key.port}`, one]));
+    save(folder.path, { ...table, services: [{ ...service, realServers }] });
+    const read = readSavedTable(folder.path, 'manifests/');
+    assert.ok(typeof read === 'object');
+    assert.deepEqual(
+      read.parse().operations.slice(1),
+      servers.map((one) => ({
+        type: 'addRealServer',
+        service: service.key,
+        realServer: one.key,
+        config: one.config,
+      })),
+    );
   });
 
   it('is of no use to a director that was told something else, and says of which host it is', () => {

@@ -5,6 +5,7 @@ import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { describeOrigin } from '../flags/director-origin.ts';
 import { goalFlags, readGoalSource } from '../flags/goal-source.ts';
 import { logFlags } from '../flags/log-flags.ts';
+import { keepHeapSmall } from '../process/small-heap.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 
@@ -62,6 +63,7 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const origin = describeOrigin(input);
   const stateDirectory = requireString(input, 'state-dir');
   const restored = await restoreTable({ stateDirectory, origin, clock: systemClock });
+  keepHeapSmall();
   keepCompiledCode(stateDirectory);
   const { serveAsDirector } = await import('./serve-as-director.ts');
   return serveAsDirector(input, io, { goal, origin, restored, stopped });

@@ -1,10 +1,15 @@
 import { setFlagsFromString } from 'node:v8';
 
-// Imported first, because V8 hardly returns memory once the heap has grown. Its defaults favour throughput over
-// memory. With 1,000 services of 10 real servers these flags save 67 MB and make the start a few percent slower. V8
-// reads both at each garbage collection, so they take effect in a running process.
-
-/** Keeps the young generation at its initial size of 1 MB. */
-setFlagsFromString('--semi-space-growth-factor=1');
-/** Collects the old generation again after it has grown by this much. */
-setFlagsFromString('--heap-growing-percent=15');
+/**
+ * Must be called before most code is loaded, because V8 hardly returns memory once the heap has grown. Its defaults favour
+ * throughput over memory: with 1,000 services of 10 real servers these flags save 67 MB. V8 reads them at each garbage
+ * collection, so they take effect in a running process.
+ *
+ * From then on Node.js compiles its own modules anew, since their compiled code is for other flags.
+ */
+export function keepHeapSmall(): void {
+  // The young generation keeps its size, which is 1 MB at first.
+  setFlagsFromString('--semi-space-growth-factor=1');
+  // The old generation is collected again after it has grown by this much.
+  setFlagsFromString('--heap-growing-percent=15');
+}

@@ -2,11 +2,10 @@
  * The prober of the product, alone, as a program: `checker-program.mjs JOB` with a job as JSON. Prints what it finds as
  * lines of JSON; a line on its input asks for the totals. Its end is that of its input.
  */
-// As in the product, before everything else.
-import '../../../src/cli/process/small-heap.ts';
 import { createInterface } from 'node:readline';
 import { isMainThread } from 'node:worker_threads';
 import { parseIpAddress } from '../../../src/base/index.ts';
+import { keepHeapSmall } from '../../../src/cli/process/small-heap.ts';
 import { Checker, sharedNowMs, startProbeWorker } from '../../../src/health/index.ts';
 import type { Check, ProbeSpec } from '../../../src/health/index.ts';
 import { targetOf } from './job.ts';
@@ -22,6 +21,7 @@ function say(line: CheckerLine): void {
 }
 
 function run(job: CheckerJob): void {
+  keepHeapSmall();
   const checks: Check[] = Array.from({ length: job.targets }, (_, target) => target).flatMap((target) => {
     const probe = {
       target: { ip: parseIpAddress(targetOf(job.network, target)), port: job.port },
