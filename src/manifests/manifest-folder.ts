@@ -90,7 +90,7 @@ class FolderMemory {
   /**
    * By path, the objects of each file when it had last settled. A removed file stays here until its removal counts.
    */
-  #settledKeys = new Map<string, ReadonlySet<string>>();
+  readonly #settledKeys = new Map<string, ReadonlySet<string>>();
   #vanishedAtMs = new Map<string, number>();
   #unsettledPaths: readonly string[] = [];
   /** The result of the last scan; undefined if it had problems. Then single files are not enough. */
@@ -116,6 +116,7 @@ class FolderMemory {
       readManifestFile(file.path, file, this.#files.get(file.path), nowMs, known),
     );
     if (scan.problems.length === 0) this.#sharedPaths = new Set(scan.sharedPaths);
+    this.#files = byPath(files);
     return this.#accept(folder, { files, unreadable: scan.problems, nowMs });
   }
 
@@ -127,7 +128,8 @@ class FolderMemory {
     const shared = this.#sharedPaths;
     if (shared === undefined || this.#last === undefined) return this.read(folder);
     const nowMs = this.#clock?.wallMs();
-    const files = new Map(this.#files);
+    const files = this.#files;
+    let hasNewName = false;
     for (const path of new Set([...paths, ...shared])) {
       if (!isManifestPath(path)) continue;
       const found = scanFile(path);
@@ -139,13 +141,13 @@ class FolderMemory {
       }
       if (found.isShared) shared.add(path);
       else shared.delete(path);
+      hasNewName ||= !files.has(path);
       files.set(path, readManifestFile(path, found, files.get(path), nowMs));
     }
     if (files.size === 0 || files.size > maxFiles) return this.read(folder);
     const list = [...files.values()];
     // In the order of a scan, by code point. Only new names are out of order.
-    if (files.size !== this.#files.size || list.some(({ path }) => !this.#files.has(path)))
-      list.sort((a, b) => compareText(a.path, b.path));
+    if (hasNewName) this.#files = byPath(list.sort((a, b) => compareText(a.path, b.path)));
     return this.#accept(folder, { files: list, unreadable: [], nowMs });
   }
 
@@ -156,7 +158,6 @@ class FolderMemory {
     const { files, unreadable, nowMs } = found;
     const unsettledPaths = nowMs === undefined ? [] : this.#settle(files, nowMs);
     const input = { files, unreadable, unsettledPaths };
-    this.#files = new Map(files.map((file) => [file.path, file]));
     const last = this.#last;
     const reading =
       last !== undefined && isSameInput(last.input, input) ? last.reading : combineFiles(input, last);
@@ -167,25 +168,24 @@ class FolderMemory {
 
   #settle(files: readonly ManifestFile[], nowMs: number): readonly string[] {
     const unsettled: string[] = [];
-    const settledKeys = new Map<string, ReadonlySet<string>>();
     const vanishedAtMs = new Map<string, number>();
     for (const { path, keys, scanned } of files) {
       const before = this.#settledKeys.get(path);
+      if (before === keys) continue;
       const isFresh = scanned === undefined || Math.abs(nowMs - scanned.mtimeMs) < settleMs;
-      const isUnsettled = isFresh && before !== undefined && before !== keys && !isSubset(before, keys);
-      if (isUnsettled) unsettled.push(path);
-      settledKeys.set(path, isUnsettled ? before : keys);
+      if (isFresh && before !== undefined && !isSubset(before, keys)) unsettled.push(path);
+      else this.#settledKeys.set(path, keys);
     }
-    for (const [path, before] of this.#settledKeys) {
-      if (settledKeys.has(path)) continue;
+    for (const path of this.#settledKeys.size === files.length ? [] : this.#settledKeys.keys()) {
+      if (this.#files.has(path)) continue;
       const sinceMs = this.#vanishedAtMs.get(path) ?? nowMs;
       // The clock may have been set back since.
-      if (Math.abs(nowMs - sinceMs) >= settleMs) continue;
-      unsettled.push(path);
-      vanishedAtMs.set(path, sinceMs);
-      settledKeys.set(path, before);
+      if (Math.abs(nowMs - sinceMs) >= settleMs) this.#settledKeys.delete(path);
+      else {
+        unsettled.push(path);
+        vanishedAtMs.set(path, sinceMs);
+      }
     }
-    this.#settledKeys = settledKeys;
     this.#vanishedAtMs = vanishedAtMs;
     this.#unsettledPaths = unsettled;
     return unsettled;
@@ -215,6 +215,10 @@ export function readManifestPaths(paths: readonly string[]): ManifestReading {
     }
   }
   return combineFiles({ files: [...files.values()], unreadable, unsettledPaths: [] });
+}
+
+function byPath(files: readonly ManifestFile[]): Map<string, ManifestFile> {
+  return new Map(files.map((file) => [file.path, file]));
 }
 
 function isFolder(path: string): boolean {

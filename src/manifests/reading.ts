@@ -188,15 +188,12 @@ function replaceFiles(
   const isFlawless = reading.isComplete && reading.problems.length === 0;
   if (!isFlawless || files.length !== before.files.length) return undefined;
   if (unreadable.length > 0 || unsettledPaths.length > 0) return undefined;
-  const replaced: ManifestFile[] = [];
-  for (const [index, file] of files.entries()) {
-    const old = before.files[index];
-    if (old === file) continue;
-    if (old?.path !== file.path || !holdsSameNames(old, file) || !file.documents.every(isWhole))
-      return undefined;
-    replaced.push(file);
-  }
-  const objects = new Map(reading.objects);
+  const isReplaceable = (file: ManifestFile, old: ManifestFile | undefined): boolean =>
+    old === file || (old?.path === file.path && holdsSameNames(old, file) && file.documents.every(isWhole));
+  if (!files.every((file, index) => isReplaceable(file, before.files[index]))) return undefined;
+  const replaced = files.filter((file, index) => file !== before.files[index]);
+  const objects = new Map<string, ManifestObject>();
+  reading.objects.forEach((object, key) => objects.set(key, object));
   for (const file of replaced) {
     for (const placed of file.documents) {
       for (const entry of placed.document.entries) {

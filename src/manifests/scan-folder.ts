@@ -8,6 +8,8 @@ const maxFolderDepth = 16;
 export const maxFiles = 20_000;
 /** The largest number of names of all kinds. A symbolic link to `/` leads to millions, and each costs a system call. */
 const maxNames = 100_000;
+/** They take a millisecond or two. */
+const namesOfPart = 50;
 
 export interface ScannedFile {
   readonly path: string;
@@ -48,6 +50,18 @@ export interface FolderScan {
  * @throws the error of the file system when `folder` itself cannot be read.
  */
 export function scanFolder(folder: string, mounts = NetworkMounts.ofThisHost()): FolderScan {
+  const parts = scanFolderInParts(folder, mounts);
+  for (;;) {
+    const part = parts.next();
+    if (part.done === true) return part.value;
+  }
+}
+
+/** As `scanFolder`, for a caller that lets other work go on between the parts. */
+export function* scanFolderInParts(
+  folder: string,
+  mounts = NetworkMounts.ofThisHost(),
+): Generator<void, FolderScan> {
   const own = mounts.find(folder);
   const checkPlace = (path: string): void => {
     const mount = mounts.find(path);
@@ -62,7 +76,7 @@ export function scanFolder(folder: string, mounts = NetworkMounts.ofThisHost()):
   const linked: FolderToEnter[] = [];
   for (let next = plain.shift(); next !== undefined; next = plain.shift() ?? linked.shift()) {
     try {
-      enterFolder(next, visited, scan, { plain, linked });
+      yield* enterFolder(next, visited, scan, { plain, linked });
     } catch (error) {
       if (next.depth === 0) throw error;
       if (!isGone(next.path)) scan.problems.push({ path: next.path, message: describeFileError(error) });
@@ -116,12 +130,12 @@ interface FolderToEnter {
   readonly isLinked: boolean;
 }
 
-function enterFolder(
+function* enterFolder(
   { path: folder, depth, isLinked }: FolderToEnter,
   visited: Set<string>,
   scan: Collected,
   found: { readonly plain: FolderToEnter[]; readonly linked: FolderToEnter[] },
-): void {
+): Generator<void> {
   const { dev, ino } = statSync(folder, { bigint: true });
   const identity = `${dev}:${ino}`;
   if (visited.has(identity)) return;
@@ -130,6 +144,7 @@ function enterFolder(
   scan.folders.push({ path: folder, identity });
   for (const entry of entries) {
     if (++scan.names > maxNames || scan.files.length > maxFiles) return;
+    if (scan.names % namesOfPart === 0) yield;
     const { name } = entry;
     if (name.startsWith('.')) continue;
     const path = join(folder, name);

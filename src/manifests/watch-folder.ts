@@ -2,8 +2,8 @@ import { statSync, watch } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Clock } from '../base/index.ts';
-import { isManifestPath, scanFolder } from './scan-folder.ts';
-import type { ScannedFolder } from './scan-folder.ts';
+import { isManifestPath, scanFolderInParts } from './scan-folder.ts';
+import type { FolderScan, ScannedFolder } from './scan-folder.ts';
 
 /**
  * After an event the watch waits this long for further ones, but never longer than the second time. An editor or `git
@@ -18,6 +18,8 @@ const longestBurstMs = 100;
 const shortestPollMs = 2000;
 const longestPollMs = 10_000;
 const pollShare = 1 / 200;
+/** Between two parts of a poll, so that an edit does not wait for thousands of files. */
+const pollPauseMs = 5;
 /** With more changed files than this, comparing everything is cheaper, and events may have been lost. */
 const maxPathsPerBurst = 256;
 
@@ -71,6 +73,8 @@ class FolderWatcher implements FolderWatch {
   #longest: NodeJS.Timeout | undefined;
   #later: NodeJS.Timeout | undefined;
   #lastPoll: Look;
+  /** The poll that is under way. */
+  #scan: { readonly parts: Generator<void, FolderScan>; tookMs: number } | undefined;
   #isClosed = false;
 
   constructor(folder: string, onChange: (changes: FolderChanges) => void, clock: Pick<Clock, 'monotonicMs'>) {
@@ -125,6 +129,8 @@ class FolderWatcher implements FolderWatch {
     // The state for the poll is not updated here, because a change that only the poll can see may have happened
     // before this scan.
     this.#look();
+    // A poll that is under way knows older folders, so it begins again.
+    this.#scan = undefined;
     if (this.#watched() !== watchedBefore) this.#notify('all');
   }
 
@@ -142,14 +148,20 @@ class FolderWatcher implements FolderWatch {
   }
 
   #compare(): void {
-    const before = this.#lastPoll;
+    const scan = (this.#scan ??= { parts: scanFolderInParts(this.#folder), tookMs: 0 });
     const startMs = this.#clock.monotonicMs();
-    const look = this.#look();
-    const tookMs = this.#clock.monotonicMs() - startMs;
+    const look = this.#lookFurther(scan.parts);
+    scan.tookMs += this.#clock.monotonicMs() - startMs;
+    if (look === undefined) {
+      this.#poll = setTimeout(() => this.#compare(), pollPauseMs);
+      return;
+    }
+    const before = this.#lastPoll;
+    this.#scan = undefined;
     this.#lastPoll = look;
     this.#poll = setTimeout(
       () => this.#compare(),
-      Math.min(longestPollMs, Math.max(shortestPollMs, tookMs / pollShare)),
+      Math.min(longestPollMs, Math.max(shortestPollMs, scan.tookMs / pollShare)),
     );
     if (look.frame !== before.frame) this.#notify('all');
     else {
@@ -164,8 +176,18 @@ class FolderWatcher implements FolderWatch {
 
   /** Watches the existing folders, and returns the state of all files. A missing folder is a state too. */
   #look(): Look {
+    const parts = scanFolderInParts(this.#folder);
+    let look: Look | undefined;
+    while (look === undefined) look = this.#lookFurther(parts);
+    return look;
+  }
+
+  /** @returns undefined while parts are left */
+  #lookFurther(parts: Generator<void, FolderScan>): Look | undefined {
     try {
-      const { files, folders, problems } = scanFolder(this.#folder);
+      const part = parts.next();
+      if (part.done !== true) return undefined;
+      const { files, folders, problems } = part.value;
       this.#watchOnly(folders);
       this.#hasProblems = problems.length > 0;
       return {

@@ -108,7 +108,10 @@ describe('a watched folder', { concurrency: true }, () => {
 
   it('finds by its poll what no event tells: a file outside that a link leads to', async () => {
     using outside = temporaryFolder({ 'a.yaml': serviceYaml('a') });
-    using folder = temporaryFolder();
+    // So many names that the poll has several parts.
+    using folder = temporaryFolder(
+      Object.fromEntries(Array.from({ length: 120 }, (_, index) => [`${index}.txt`, ''])),
+    );
     symlinkSync(join(outside.path, 'a.yaml'), join(folder.path, 'a.yaml'));
     using followed = follow(folder.path);
     // Events of the folders being made may still arrive; they must not help.

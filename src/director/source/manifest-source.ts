@@ -233,7 +233,9 @@ export class ManifestSource implements DesiredSource {
 
 function compareNames(known: ReadonlySet<string> | Objects, listed: Objects) {
   const removed = new Set<string>();
-  for (const name of known.keys()) if (!listed.has(name)) removed.add(name);
+  known.forEach((_: unknown, name: string) => {
+    if (!listed.has(name)) removed.add(name);
+  });
   return { removed, knownCount: known.size, listedCount: listed.size };
 }
 
@@ -254,9 +256,9 @@ function judgeReading(problems: readonly ProblemStatus[], isComplete: boolean): 
 }
 
 function holdsSameResources(a: Objects, b: Objects): boolean {
-  if (a.size !== b.size) return false;
-  for (const [key, object] of a) if (b.get(key)?.resource !== object.resource) return false;
-  return true;
+  let isSame = a.size === b.size;
+  a.forEach(({ resource }, key) => (isSame &&= b.get(key)?.resource === resource));
+  return isSame;
 }
 
 export function describeProblem(problem: ManifestProblem): ProblemStatus {
