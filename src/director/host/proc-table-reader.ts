@@ -1,5 +1,13 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readvSync } from 'node:fs';
 import { ipvsTableFingerprint } from '../../ipvs/index.ts';
+
+/**
+ * A read(2) of this file returns at most the lines that fit into a page (seq_read_iter in fs/seq_file.c). readv(2) goes on as long
+ * as each piece is filled, so pieces of less than a page get the whole file by one system call.
+ */
+const pieceBytes = 3072;
+/** IOV_MAX */
+const mostPieces = 1024;
 
 /**
  * Reads /proc/net/ip_vs once a second, for as long as the process lives. The kernel returns the file page by page and
@@ -41,7 +49,7 @@ export class ProcTableReader {
       let length = 0;
       for (;;) {
         if (length === this.#buffer.length) this.#grow();
-        const count = readSync(file, this.#buffer, length, this.#buffer.length - length, null);
+        const count = readvSync(file, listPieces(this.#buffer, length));
         if (count === 0) return this.#buffer.subarray(0, length);
         length += count;
       }
@@ -57,4 +65,11 @@ export class ProcTableReader {
     this.#buffer.copy(larger);
     this.#buffer = larger;
   }
+}
+
+function listPieces(buffer: Buffer, start: number): Buffer[] {
+  const pieces: Buffer[] = [];
+  for (let at = start; at < buffer.length && pieces.length < mostPieces; at += pieceBytes)
+    pieces.push(buffer.subarray(at, at + pieceBytes));
+  return pieces;
 }

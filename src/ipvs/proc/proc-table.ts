@@ -13,21 +13,21 @@
  */
 export function ipvsTableFingerprint(text: Uint8Array): string {
   const sum = new TableSum();
-  let service: LineHash = seed;
+  let ofRealServers = seedOfRealServers(seed);
   let start = skipHeading(text);
   while (start < text.length) {
     const newline = text.indexOf(newlineByte, start);
     const end = newline < 0 ? text.length : newline;
     const isRealServer = text[start] === space;
     const hashedEnd = isRealServer ? endOfWeight(text, start, end) : end;
-    let { a, b } = isRealServer ? seedOfRealServers(service) : seed;
+    let { a, b } = isRealServer ? ofRealServers : seed;
     for (let i = start; i < hashedEnd; i++) {
       const byte = text[i] ?? 0;
       if (byte === space) continue;
       a = mixA(a, byte);
       b = mixB(b, byte);
     }
-    if (!isRealServer) service = { a, b };
+    if (!isRealServer) ofRealServers = seedOfRealServers({ a, b });
     sum.add(a, b);
     start = end + 1;
   }
