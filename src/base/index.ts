@@ -5,6 +5,7 @@
  * two folders need (equality, order, a heap). Promises purity: no timers, no sockets, no process. Refuses what belongs to
  * a domain and what only one folder uses.
  */
+export { append } from './append.ts';
 export { assert, unreachable } from './assert.ts';
 export { formatTime } from './clock.ts';
 export type { Clock, Timers } from './clock.ts';

@@ -5,7 +5,8 @@ export function isSameList<Element>(
 ): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined || a.length !== b.length) return false;
-  return a.every((element, index) => element === b[index]);
+  for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false;
+  return true;
 }
 
 /** Whether two maps have the same keys with the very same values, in any order. */

@@ -194,8 +194,13 @@ function formsOf<R>(list: readonly StoredObject<R>[]): readonly R[] {
   return list.map(({ specOnly }) => specOnly);
 }
 
+/** Most decisions follow a change of endpoints, and have the records of the one before. */
+const assignmentsOfRecords = new WeakMap<Allocations['addresses'], Assignments>();
+
 /** What each VirtualService has by the records. */
 function recordedAssignments({ addresses }: Allocations): Assignments {
+  const known = assignmentsOfRecords.get(addresses);
+  if (known !== undefined) return known;
   const assignments = new Map<ObjectKey, { assignment: Assignment }>();
   for (const [ip, { pool, holders }] of Object.entries(addresses)) {
     for (const holder of holders) {
@@ -207,6 +212,7 @@ function recordedAssignments({ addresses }: Allocations): Assignments {
       assignments.set(key, { assignment: { addresses: [...others, address], ports: holder.ports } });
     }
   }
+  assignmentsOfRecords.set(addresses, assignments);
   return assignments;
 }
 
@@ -215,6 +221,9 @@ function assignmentFrom(
   recorded: Assignment | undefined,
 ): Assignment | undefined {
   if (summary?.resource === undefined || recorded === undefined) return recorded;
+  const isRecorded = ({ ip, pool }: VirtualServiceSummary['vips'][number], index: number): boolean =>
+    recorded.addresses[index]?.ip === ip && recorded.addresses[index].pool === pool;
+  if (summary.vips.length === recorded.addresses.length && summary.vips.every(isRecorded)) return recorded;
   const addresses = summary.vips.flatMap(({ ip, pool }) => {
     const address = recorded.addresses.find((each) => each.ip === ip);
     return address === undefined ? [] : { ...address, ...(pool === undefined ? {} : { pool }) };

@@ -36,16 +36,17 @@ export interface ReleasedRecords {
  */
 export function releaseAddresses(records: AddressRecords, input: ReleaseInput): ReleasedRecords {
   const { view, nowMs, known, hasAddress } = input;
-  const services = claimsOf(view);
+  let services: ReadonlyMap<ObjectKey, Claims> | undefined;
   const now = formatTime(nowMs);
   const dueMs: number[] = [];
   const next = (ip: string, record: VirtualAddressSpec, stored: AddressHolder): AddressHolder | undefined => {
     // The clock was ahead at that time. The address would be kept until the clock gets there again.
     const isOfFuture = stored.releasedAt !== undefined && releasedMs(stored) > nowMs;
     const holder = isOfFuture ? { ...stored, releasedAt: now } : stored;
-    const key = objectKey(holder);
-    const service = services.get(key);
     const has = hasAddress(holder, ip as IpAddress);
+    if (has === true && holder.since !== undefined && holder.served === true) return holder;
+    const key = objectKey(holder);
+    const service = (services ??= claimsOf(view)).get(key);
     const isNamed = service?.addresses.has(ip) === true;
     if (has === true || view.unreadableServices.has(key)) {
       const isFirstServed = holder.served !== true && isNamed && service.isServed;

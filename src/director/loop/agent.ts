@@ -263,8 +263,9 @@ export class DirectorAgent {
   /** A director that others can replace gives its addresses up while it is in maintenance or has lost its real servers. */
   #tendFailover({ view, desired, maintenance, health, isWhole }: PlannedPass): void {
     const { host, clock } = this.#options;
+    if (host.failover === undefined) return;
     // One that starts while no API server answers may know old objects only. If it has the addresses, it keeps them.
-    const isCurrent = this.#hasServedWhole || view.isComplete || host.failover?.isOwner === true;
+    const isCurrent = this.#hasServedWhole || view.isComplete || host.failover.isOwner;
     const isAble = isCurrent && maintenance === undefined && health.memory.isolation === undefined;
     // The status has to tell a change, even if nothing else is new.
     const ability = { isAble, isWhole, routedVips: listRoutedVips(desired) };

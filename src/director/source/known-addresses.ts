@@ -1,4 +1,5 @@
 import type { VirtualServiceResource } from '../../api/index.ts';
+import { isSameList } from '../../base/index.ts';
 
 interface Known {
   readonly uid: string | undefined;
@@ -14,6 +15,7 @@ interface Known {
  */
 export class KnownAddresses {
   #known = new Map<string, Known>();
+  #last: Record<'list' | 'mended', readonly VirtualServiceResource[]> = { list: [], mended: [] };
 
   constructor(remembered: readonly VirtualServiceResource[]) {
     this.take(remembered);
@@ -21,6 +23,7 @@ export class KnownAddresses {
 
   /** Returns the list with the lost statuses restored, and forgets removed objects. */
   take(list: readonly VirtualServiceResource[]): readonly VirtualServiceResource[] {
+    if (isSameList(list, this.#last.list)) return this.#last.mended;
     const next = new Map<string, Known>();
     const mended = list.map((resource) => {
       const { namespace, name, uid } = resource.metadata;
@@ -38,6 +41,7 @@ export class KnownAddresses {
       return known.bare.mended;
     });
     this.#known = next;
+    this.#last = { list, mended };
     return mended;
   }
 }

@@ -80,11 +80,11 @@ function listOwnedServices({ desired }: ChangesInput, leftover: IpvsTable): read
 
 function diffTable(context: DiffContext, leftover: IpvsTable): void {
   const { desired, observed } = context.input;
-  for (const [key, service] of desired.services) {
+  desired.services.forEach((service, key) => {
     const there = observed.table.get(key);
     if (there === undefined) addService(key, service, context);
     else editService(key, service, there, context);
-  }
+  });
   for (const [key, there] of leftover) removeService(key, there, context);
 }
 

@@ -8,11 +8,13 @@ export function hasPersistence({ flags }: Pick<VirtualServiceConfig, 'flags'>): 
 
 /** Whether the kernel has a drained server that keeps its clients. */
 export function isKeepingClients({ desired, observed }: Pick<ChangesInput, 'desired' | 'observed'>): boolean {
-  for (const [key, { config, realServers }] of desired.services) {
-    if (!hasPersistence(config)) continue;
+  let isKeeping = false;
+  desired.services.forEach(({ config, realServers }, key) => {
+    if (isKeeping || !hasPersistence(config)) return;
     const there = observed.table.get(key)?.realServers;
-    for (const [server, { keepsClients }] of realServers)
-      if (keepsClients && there?.has(server) === true) return true;
-  }
-  return false;
+    realServers.forEach(
+      ({ keepsClients }, server) => (isKeeping ||= keepsClients && there?.has(server) === true),
+    );
+  });
+  return isKeeping;
 }

@@ -39,9 +39,10 @@ export interface RulesGoalInput {
 
 function withLeftover(input: RulesGoalInput): PacketRules {
   const { desired, leftover, table, bound, inForce, marks } = input;
-  const guarded = new Set(desired.vips);
-  const stray = bound.map(({ vip }) => vip).filter((vip) => !guarded.has(vip));
-  const foreign = foreignSpans(table, new Set([...guarded, ...stray]));
+  const own = new Set(desired.vips);
+  const stray = bound.filter(({ vip }) => !own.has(vip)).map(({ vip }) => vip);
+  for (const vip of stray) own.add(vip);
+  const foreign = foreignSpans(table, own);
   if (leftover.size === 0 && stray.length === 0 && foreign.length === 0) return desired;
 
   const byAddress = Map.groupBy(desired.claims, ({ vip, protocol }) => `${protocol} ${vip}`);
@@ -60,7 +61,6 @@ function withLeftover(input: RulesGoalInput): PacketRules {
     }
   }
   // An address that another program has put on this host belongs to that program's ports, too.
-  const own = new Set([...guarded, ...stray]);
   const others = claims.map(({ vip }) => vip).filter((vip) => !own.has(vip));
   return {
     ...desired,

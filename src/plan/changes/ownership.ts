@@ -13,9 +13,9 @@ export function leftoverServices({
   observed,
 }: Pick<ChangesInput, 'desired' | 'observed'>): IpvsTable {
   const leftover = new Map<string, ObservedVirtualService>();
-  for (const [key, service] of observed.table) {
+  observed.table.forEach((service, key) => {
     if (!desired.services.has(key) && hasOwnerFlag(service.config)) leftover.set(key, service);
-  }
+  });
   return leftover;
 }
 

@@ -1,3 +1,4 @@
+import { append } from '../../base/index.ts';
 import type { Beginning, Check } from '../../health/pure.ts';
 import type { IpvsTable, ObservedVirtualService } from '../../ipvs/pure.ts';
 import { formatEntry } from '../format-entry.ts';
@@ -41,7 +42,7 @@ function checkedOf(key: string, service: DesiredVirtualService): readonly Checke
 
 export function listCheckedServers(services: DesiredState['services']): readonly CheckedServer[] {
   const list: CheckedServer[] = [];
-  for (const [key, service] of services) for (const checked of checkedOf(key, service)) list.push(checked);
+  services.forEach((service, key) => append(list, checkedOf(key, service)));
   return list;
 }
 

@@ -1,5 +1,5 @@
 import { isSameList } from '../../base/index.ts';
-import { formatObjectRef, objectRefOf } from '../../api/index.ts';
+import { formatObjectRef } from '../../api/index.ts';
 import type { ObjectRef, VirtualPort, VirtualServiceResource } from '../../api/index.ts';
 import type { IpAddress } from '../../base/index.ts';
 import { acceptedServicesOf } from './accepted-services.ts';
@@ -47,18 +47,20 @@ export interface EndpointCounts {
  */
 export function describeDesired(desired: DesiredState): DesiredSummary {
   const refusals = Map.groupBy(desired.refusals, ({ object }) => formatObjectRef(object));
-  const services = Map.groupBy(desired.services.values(), ({ owner }) => nameOf(owner));
+  const refusalsOf: RefusalsOf = (ref) =>
+    (refusals.size === 0 ? undefined : refusals.get(formatObjectRef(ref))) ?? noRefusals;
   const accepted = acceptedServicesOf(desired);
   const virtualServices = new Map<string, VirtualServiceSummary>();
   const realServers = new Map<string, RealServerSummary>();
   for (const [name, draft] of accepted?.drafts ?? []) {
-    const input = { draft, services: services.get(name) ?? [], pools: accepted?.pools };
-    const described = describeCached(input, (ref) => refusals.get(formatObjectRef(ref)) ?? noRefusals);
+    const services = draft.services.map(({ key, service }) => desired.services.get(key) ?? service);
+    const input = { draft, services, pools: accepted?.pools };
+    const described = describeCached(input, refusalsOf);
     virtualServices.set(name, described.virtualService);
     for (const [realServer, summary] of described.realServers) realServers.set(realServer, summary);
   }
   for (const resource of desired.accepted.realServers) {
-    const name = nameOf(objectRefOf(resource));
+    const name = nameOf(resource.metadata);
     if (!realServers.has(name)) realServers.set(name, withoutEndpoints);
   }
   for (const list of refusals.values()) {
@@ -84,7 +86,7 @@ const withoutEndpoints: RealServerSummary = {
   counts: noEndpoints,
 };
 
-function nameOf({ namespace, name }: ObjectRef): string {
+function nameOf({ namespace, name }: Pick<ObjectRef, 'namespace' | 'name'>): string {
   return `${namespace}/${name}`;
 }
 

@@ -1,4 +1,4 @@
-import { ipFamily } from '../../base/index.ts';
+import { append, ipFamily } from '../../base/index.ts';
 import type { RealServerResource } from '../../api/index.ts';
 import { computePacketRulesPart, smallestTunnelMtu } from '../host/desired-rules.ts';
 import type { PacketRulesPart } from '../host/desired-rules.ts';
@@ -14,7 +14,7 @@ import { breakCircles } from '../host/circles.ts';
 import { warnOfOnePacketAnswers } from '../host/one-packet-answers.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import { RefusalList } from '../refusals.ts';
-import type { VirtualServiceDraft } from '../services/service-draft.ts';
+import type { ServiceDraft, VirtualServiceDraft } from '../services/service-draft.ts';
 import { shareWeights } from '../real-servers/share-weights.ts';
 import { enterSorryServers } from '../real-servers/sorry-server.ts';
 import { staticSlices } from '../real-servers/static-slices.ts';
@@ -37,24 +37,28 @@ function computeFrom(input: DesiredStateInput): DesiredState {
   const accepted = acceptServices(input);
   const { facts, realServerSlices } = input;
   const { groups, unmatchedRealServers } = groupRealServers(input, accepted.drafts);
-  const serve = (draft: VirtualServiceDraft, group: RealServerGroup): ServedVirtualService =>
-    cache.get(draft, group, accepted.rules, () => {
-      const whole = realServerSlices === undefined ? withStaticSlices(group) : group;
-      return serveVirtualService(draft, whole, accepted.rules, facts.uplinks);
-    });
-  const served = new Map<VirtualServiceDraft, ServedVirtualService>();
-  // VirtualServices in the order of their first real servers, then those without any. `refusals` and `accepted` have
-  // this order.
-  for (const [draft, group] of groups) served.set(draft, serve(draft, group));
+  const join = (draft: VirtualServiceDraft, group: RealServerGroup): ServedVirtualService => {
+    const whole = realServerSlices === undefined ? withStaticSlices(group) : group;
+    return serveVirtualService(draft, whole, accepted.rules, facts.uplinks);
+  };
+  // `refusals` and `accepted` have the order of the first real server of each VirtualService.
+  const refusals = [...accepted.refusals, ...unmatchedRealServers];
+  const realServers: RealServerResource[] = [];
+  groups.forEach((group, draft) => {
+    const one = cache.get(draft, group, accepted.rules, join);
+    append(refusals, one.refusals);
+    append(realServers, one.served);
+  });
   const list: ServedVirtualService[] = [];
-  for (const draft of accepted.drafts.values()) {
-    list.push(served.get(draft) ?? serve(draft, noRealServers));
-  }
-
   const services = new Map<string, DesiredVirtualService>();
-  for (const { draft } of list) for (const { key, service } of draft.services) services.set(key, service);
+  const enter = ({ key, service }: ServiceDraft): void => void services.set(key, service);
+  accepted.drafts.forEach((draft) => {
+    const one = cache.get(draft, groups.get(draft) ?? noRealServers, accepted.rules, join);
+    list.push(one);
+    append(refusals, one.warnings);
+    one.draft.services.forEach(enter);
+  });
   rememberAcceptedServices(services, accepted);
-  const joined = [...served.values()];
   return {
     services,
     vips: accepted.bindings,
@@ -67,16 +71,11 @@ function computeFrom(input: DesiredStateInput): DesiredState {
       ),
     ),
     nodePaths: accepted.nodePaths,
-    refusals: [
-      ...accepted.refusals,
-      ...unmatchedRealServers,
-      ...joined.flatMap(({ refusals }) => refusals),
-      ...list.flatMap(({ warnings }) => warnings),
-    ],
+    refusals,
     allocations: accepted.allocations,
     accepted: {
       virtualServices: accepted.resources,
-      realServers: joined.flatMap(({ served }) => served),
+      realServers,
       addressPools: input.addressPools,
     },
   };

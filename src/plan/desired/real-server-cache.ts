@@ -48,7 +48,7 @@ export class RealServerCache<Joined> {
     draft: VirtualServiceDraft,
     group: RealServerGroup,
     rules: RealServerRules,
-    join: () => Joined,
+    join: (draft: VirtualServiceDraft, group: RealServerGroup) => Joined,
   ): Joined {
     const memory = this.#memories.get(draft);
     if (
@@ -58,7 +58,7 @@ export class RealServerCache<Joined> {
     ) {
       return memory.joined;
     }
-    const joined = join();
+    const joined = join(draft, group);
     this.#memories.set(draft, { joined, rules, group });
     return joined;
   }

@@ -1,3 +1,4 @@
+import { isSameMap } from '../../base/index.ts';
 import { isSuspect, judgeIsolation } from '../../health/pure.ts';
 import type { ServiceView, Verdict } from '../../health/pure.ts';
 import { formatEntry } from '../format-entry.ts';
@@ -45,29 +46,24 @@ export function applyHealth(input: HealthInput): HealthAnswer {
   const isMoved = isIsolated !== (memory.isolation !== undefined);
   const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
   const services = new Map<string, ServiceHealth>();
-  const goals = new Map<string, DesiredVirtualService>();
   let wakeAtMs = Infinity;
   let isTouched = false;
   let isRemembered = true;
-  for (const [key, service] of desired.services) {
-    if (!needsHealth(service)) {
-      goals.set(key, service);
-      continue;
-    }
+  desired.services.forEach((service, key) => {
+    if (!needsHealth(service)) return;
     const before = memory.services.get(key);
     const health =
       before !== undefined && !isMoved && isUnchanged(before, { key, service, view, nowMs })
         ? before
         : judgeService({ key, service, view, isIsolated, isolatedUntilMs, nowMs, before });
     services.set(key, health);
-    goals.set(key, health.goal);
     isTouched ||= health.goal !== service;
     isRemembered &&= health === before;
     if (health.wakeAtMs !== undefined) wakeAtMs = Math.min(wakeAtMs, health.wakeAtMs);
-  }
+  });
   isRemembered &&= services.size === memory.services.size && isolation === memory.isolation;
   return {
-    desired: isTouched ? withServices(desired, goals) : desired,
+    desired: isTouched ? withServices(desired, services) : desired,
     memory: isRemembered ? memory : { services, isolation, isolatedUntilMs },
     wakeAtMs: wakeAtMs === Infinity ? undefined : wakeAtMs,
   };
@@ -128,13 +124,11 @@ function countFailing({ desired, view, memory }: HealthInput): {
 /** The last goal that was assembled, so that the same parts give the same object. */
 const assembled = new WeakMap<DesiredState, DesiredState>();
 
-function withServices(
-  desired: DesiredState,
-  services: ReadonlyMap<string, DesiredVirtualService>,
-): DesiredState {
+function withServices(desired: DesiredState, judged: ReadonlyMap<string, ServiceHealth>): DesiredState {
+  const services = new Map<string, DesiredVirtualService>();
+  desired.services.forEach((service, key) => services.set(key, judged.get(key)?.goal ?? service));
   const last = assembled.get(desired);
-  if (last !== undefined && [...services].every(([key, service]) => last.services.get(key) === service))
-    return last;
+  if (last !== undefined && isSameMap(services, last.services)) return last;
   const accepted = acceptedServicesOf(desired);
   if (accepted !== undefined) rememberAcceptedServices(services, accepted);
   const goal = { ...desired, services };

@@ -37,7 +37,7 @@ export function listRoutedVips({ vips }: Pick<DesiredState, 'vips'>): readonly I
   const routed = vips.filter(({ device }) => device === routedVipDevice || device === withdrawnVipDevice);
   return routed.length === 0
     ? undefined
-    : routed.flatMap(({ vip, device }) => (device === routedVipDevice ? [vip] : []));
+    : routed.filter(({ device }) => device === routedVipDevice).map(({ vip }) => vip);
 }
 
 const noVips: ReadonlySet<IpAddress> = new Set();

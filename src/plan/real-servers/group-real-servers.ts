@@ -19,6 +19,78 @@ export function groupRealServers(
   input: DesiredStateInput,
   drafts: ReadonlyMap<string, VirtualServiceDraft>,
 ): RealServerGroups {
+  const all = { realServers: input.realServers, slices: input.realServerSlices ?? noSlices };
+  const last = lastGroups.get(drafts);
+  const edited = last && replaceEdited(last, all, drafts);
+  const answer = edited ? { groups: edited, unmatchedRealServers: [] } : groupAll(input, drafts);
+  // Why a RealServer has no VirtualService depends on more than the drafts.
+  const isMatched =
+    answer.unmatchedRealServers.length === 0 && (input.pendingVirtualServices ?? []).length === 0;
+  if (isMatched) lastGroups.set(drafts, { all, groups: answer.groups });
+  return answer;
+}
+
+interface Grouped extends Pick<RealServerGroups, 'groups'> {
+  readonly all: RealServerGroup;
+}
+
+/** With 2,000 RealServers this saves half a megabyte of garbage at each edit. */
+const lastGroups = new WeakMap<ReadonlyMap<string, VirtualServiceDraft>, Grouped>();
+
+/** The fast path for new weights and endpoints. @returns undefined if an object has come, gone or moved to another group */
+function replaceEdited(
+  last: Grouped,
+  all: RealServerGroup,
+  drafts: ReadonlyMap<string, VirtualServiceDraft>,
+): RealServerGroups['groups'] | undefined {
+  const realServers = findEdited(last.all.realServers, all.realServers);
+  const slices = findEdited(last.all.slices, all.slices);
+  if (realServers === undefined || slices === undefined) return undefined;
+  const groups = new Map<VirtualServiceDraft, RealServerGroup>();
+  last.groups.forEach((group, draft) => groups.set(draft, group));
+  for (const name of new Set([...realServers.keys(), ...slices.keys()].map(virtualServiceOf))) {
+    const draft = drafts.get(name);
+    const group = draft && groups.get(draft);
+    if (draft === undefined || group === undefined) continue;
+    groups.set(draft, {
+      realServers: group.realServers.map((one) => realServers.get(one) ?? one),
+      slices: group.slices.map((one) => slices.get(one) ?? one),
+    });
+  }
+  return groups;
+}
+
+type Member = RealServerResource | RealServerSliceResource;
+
+/** @returns the new objects by the old ones; undefined if one is in another place */
+function findEdited<Kind extends Member>(
+  before: readonly Kind[],
+  now: readonly Kind[],
+): ReadonlyMap<Kind, Kind> | undefined {
+  const edited = new Map<Kind, Kind>();
+  const staysInPlace = (one: Kind, index: number): boolean => {
+    const old = before[index];
+    if (old === one) return true;
+    if (old === undefined || placeOf(old) !== placeOf(one)) return false;
+    edited.set(old, one);
+    return true;
+  };
+  return before.length === now.length && now.every(staysInPlace) ? edited : undefined;
+}
+
+/** `namespace/name` */
+function virtualServiceOf({ kind, metadata, spec }: Member): string {
+  return `${metadata.namespace}/${kind === 'RealServer' ? (spec.virtualServiceRef?.name ?? '') : spec.virtualServiceName}`;
+}
+
+function placeOf(member: Member): string {
+  return `${virtualServiceOf(member)}/${member.kind === 'RealServer' ? member.metadata.name : member.spec.realServerName}`;
+}
+
+function groupAll(
+  input: DesiredStateInput,
+  drafts: ReadonlyMap<string, VirtualServiceDraft>,
+): RealServerGroups {
   const refusals = new RefusalList();
   let refuseUnmatched: ReturnType<typeof createUnmatchedCheck> | undefined;
   const groups = new Map<
@@ -27,31 +99,31 @@ export function groupRealServers(
   >();
   const slicesOf = indexSlices(input.realServerSlices ?? []);
   const draftOf = new ByName<VirtualServiceDraft>();
-  for (const draft of drafts.values()) {
+  drafts.forEach((draft) => {
     const { namespace, name } = draft.resource.metadata;
     draftOf.set(namespace, name, draft);
-  }
-  for (const resource of input.realServers) {
+  });
+  input.realServers.forEach((resource) => {
     const { namespace } = resource.metadata;
     const { virtualServiceRef } = resource.spec;
     // It only gets requests from a switch.
-    if (virtualServiceRef === undefined) continue;
+    if (virtualServiceRef === undefined) return;
     const { name } = virtualServiceRef;
     const draft = draftOf.get(namespace, name);
     if (draft === undefined) {
       refuseUnmatched ??= createUnmatchedCheck(input, refusals);
       refuseUnmatched(resource, name);
-      continue;
+      return;
     }
     let group = groups.get(draft);
-    if (group === undefined) groups.set(draft, (group = { realServers: [], slices: [] }));
-    group.realServers.push(resource);
+    if (group === undefined) groups.set(draft, (group = { realServers: [resource], slices: [] }));
+    else group.realServers.push(resource);
     for (const slice of slicesOf(resource)) {
       // Another name is from the time before the RealServer moved to this VirtualService. The controller will write the
       // slice again.
       if (slice.spec.virtualServiceName === draft.resource.metadata.name) group.slices.push(slice);
     }
-  }
+  });
   return { groups, unmatchedRealServers: refusals.list };
 }
 

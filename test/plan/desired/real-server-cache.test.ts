@@ -67,6 +67,34 @@ describe('what is remembered between calls', () => {
     facts: fc.constantFrom(facts, { ...facts, ownAddresses: [], reservedCidrs: [], uplinks: [] }),
   });
 
+  it('changes no answer when objects are edited in their place, or move to another VirtualService', () => {
+    const fixed = {
+      virtualServices: [0, 2].flatMap((index) => services[index] ?? []),
+      addressPools: pools.slice(1, 2),
+    };
+    const owner = fc.constantFrom('a', 'a', 'a', 'b', 'missing');
+    const edit = fc.record({
+      index: fc.nat(2),
+      isSlice: fc.boolean(),
+      of: owner,
+      value: fc.integer({ min: 3, max: 9 }),
+    });
+    fc.assert(
+      fc.property(fc.array(edit, { maxLength: 8 }), (edits) => {
+        let realServers = [0, 1, 2].map((index) => podServer(`pods-${index}`, 'a'));
+        let realServerSlices = realServers.map((pod, index) => slice(pod, [`10.0.${index}.3`]));
+        for (const { index, isSlice, of, value } of edits) {
+          const pod = podServer(`pods-${index}`, of, { weight: value });
+          if (isSlice)
+            realServerSlices = realServerSlices.with(index, slice(pod, [`10.0.${index}.${value}`]));
+          else realServers = realServers.with(index, pod);
+          const input = { ...fixed, realServers, realServerSlices };
+          assert.deepEqual(desire(input), desire(structuredClone(input)));
+        }
+      }),
+    );
+  });
+
   it('changes no answer', () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(call, clusterCall), { minLength: 2, maxLength: 8 }), (calls) => {
