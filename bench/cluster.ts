@@ -13,7 +13,7 @@ import { LabCluster, labApiServerPort } from '../test/lab/cluster.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { createContent, serviceKey } from './content.ts';
 import type { ContentService } from './content.ts';
-import { countTableEntries, onFreshHost } from './fresh-host.ts';
+import { onFreshHost, waitForTable } from './fresh-host.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { ProductProcess } from './product-process.ts';
 import type { Measurement, PartResult } from './report.ts';
@@ -27,7 +27,6 @@ const rolledServices = 100;
 interface Bench {
   readonly options: BenchmarkOptions;
   readonly content: readonly ContentService[];
-  readonly entries: number;
   readonly folder: string;
   readonly host: LabHost;
   readonly cluster: LabCluster;
@@ -44,8 +43,7 @@ export function benchmarkCluster(
     makeServiceAccount(certificate.cert);
     const cluster = await LabCluster.start(host, { tls: certificate });
     const content = createContent(options);
-    const entries = content.length * (options.realServers + 1);
-    const bench = { options, content, entries, folder, host, cluster, progress };
+    const bench = { options, content, folder, host, cluster, progress };
     try {
       return { measurements: await measureAll(bench), comparisons: [] };
     } finally {
@@ -73,7 +71,8 @@ async function measureAll(bench: Bench): Promise<Measurement[]> {
   await first.stop();
 
   const director = startDirector(bench);
-  const directorMs = await waitForTable(bench, director);
+  const directorBegan = performance.now();
+  const directorMs = (await waitForTable(bench.host, content, () => director.checkAlive())) - directorBegan;
   progress(`the director has the whole table after ${directorMs.toFixed(0)} ms`);
   // Cold, onto what the one before had written; and what it has to say is that the director serves now.
   const controller = startController(bench);
@@ -278,20 +277,11 @@ function everyVirtualService({ cluster }: Bench, condition: (status: StatusShown
   return list.length > 0 && list.every(([, { status }]) => condition((status ?? {}) as StatusShown));
 }
 
-async function waitForTable({ host, entries }: Bench, director: ProductProcess): Promise<number> {
-  const start = performance.now();
-  await waitFor('a complete table', () => {
-    director.checkAlive();
-    return countTableEntries(host) >= entries;
-  });
-  return performance.now() - start;
-}
-
 async function waitFor(what: string, condition: () => boolean): Promise<void> {
   const start = performance.now();
   while (!condition()) {
     if (performance.now() - start > patience) throw new Error(`after ${patience} ms still not: ${what}`);
-    await sleep(50);
+    await sleep(250);
   }
 }
 

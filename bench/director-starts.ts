@@ -8,7 +8,7 @@ import { loadLibc } from '../src/netlink/index.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { asKeepalived, serviceKey, serviceManifest } from './content.ts';
 import type { ContentService } from './content.ts';
-import { countTableEntries, onFreshHost } from './fresh-host.ts';
+import { onFreshHost, waitForTable } from './fresh-host.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { ProductProcess } from './product-process.ts';
 import type { PartResult } from './report.ts';
@@ -17,7 +17,6 @@ import { startKeepalived } from './rivals.ts';
 export interface DirectorBench {
   readonly options: BenchmarkOptions;
   readonly content: readonly ContentService[];
-  readonly entries: number;
   /** Its sub-folders hold manifests, state and configurations. */
   readonly folder: string;
   readonly progress: (line: string) => void;
@@ -65,7 +64,7 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
         return startMs;
       }),
     );
-    samples.keepalived.push(await onFreshHost((host) => startKeepalived(host, file, bench.entries)));
+    samples.keepalived.push(await onFreshHost((host) => startKeepalived(host, file, bench.content)));
     bench.progress(
       `start ${round + 1}/${bench.options.rounds}: ${Object.entries(samples)
         .map(([name, values]) => `${name} ${values.at(-1)?.toFixed(0)} ms`)
@@ -88,6 +87,7 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
         title: "keepalived's start / director's start after a reboot",
         of: 'keepalived-start',
         to: 'director-reboot',
+        aim: { statistic: 'median', atLeast: 1 },
       },
       { title: "keepalived's start / director's first start", of: 'keepalived-start', to: 'director-start' },
     ],
@@ -152,11 +152,6 @@ export async function startDirector(
     manifests: path.join(bench.folder, 'manifests'),
     ...options,
   });
-  while (countTableEntries(host) < bench.entries) {
-    director.checkAlive();
-    if (performance.now() - startedMs > patienceMs)
-      throw new Error(`no complete table in ${patienceMs} ms:\n${director.log}`);
-    await sleep(100);
-  }
-  return { director, startMs: performance.now() - startedMs };
+  const completeMs = await waitForTable(host, bench.content, () => director.checkAlive());
+  return { director, startMs: completeMs - startedMs };
 }

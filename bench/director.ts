@@ -23,7 +23,6 @@ export async function benchmarkDirector(
   const bench: DirectorBench = {
     options,
     content,
-    entries: content.length * (options.realServers + 1),
     folder,
     progress,
   };
@@ -41,7 +40,7 @@ export async function benchmarkDirector(
         title: 'director: CPU of a pass with nothing to do',
         unit: 'ms',
         samples: quiet.cpuMs,
-        aim: { statistic: 'median', atMost: 20 },
+        aim: { statistic: 'median', atMost: 5 },
       },
       {
         id: 'full-pass',
@@ -61,7 +60,7 @@ export async function benchmarkDirector(
         title: 'director: resident memory',
         unit: 'MB',
         samples: quiet.residentMb,
-        aim: { statistic: 'max', atMost: 110 },
+        aim: { statistic: 'max', atMost: 100 },
       },
       { id: 'peak', title: 'director: most memory it ever had', unit: 'MB', samples: [quiet.peakMb] },
     ],

@@ -1,7 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { existsSync, readFileSync } from 'node:fs';
+import { IpvsClient } from '../src/ipvs/index.ts';
 import { inNetns, loadLibc } from '../src/netlink/index.ts';
 import { LabHost, runInLab } from '../test/lab/host.ts';
+import { serviceKey } from './content.ts';
+import type { ContentService } from './content.ts';
 
 let hostsSoFar = 0;
 
@@ -36,4 +39,36 @@ export function countTableEntries(host: LabHost): number {
   let entries = -3;
   for (let at = bytes.indexOf(10); at >= 0; at = bytes.indexOf(10, at + 1)) entries++;
   return entries;
+}
+
+const patienceMs = 300_000;
+
+/**
+ * Waits until the kernel of a host has all of this content. A reading of the whole table would take much of the lab's one CPU from
+ * the program that fills it. So this asks only for one service that is missing, and reads the table when that has come.
+ * @param checkAlive throws if that program has ended
+ * @returns `performance.now()` before the reading that found everything
+ */
+export async function waitForTable(
+  host: LabHost,
+  content: readonly ContentService[],
+  checkAlive: () => void,
+): Promise<number> {
+  const client = IpvsClient.open({ libc: loadLibc(), netns: host.netnsPath });
+  const entries = content.reduce((sum, { rips }) => sum + rips.length + 1, 0);
+  const isMissing = ({ vip, rips }: ContentService): boolean =>
+    client.observeRealServers(serviceKey(vip)).size < rips.length;
+  const startMs = performance.now();
+  try {
+    for (let awaited = content.at(-1); performance.now() - startMs < patienceMs; await sleep(20)) {
+      checkAlive();
+      if (awaited !== undefined && isMissing(awaited)) continue;
+      const nowMs = performance.now();
+      if (countTableEntries(host) >= entries) return nowMs;
+      awaited = content.findLast(isMissing);
+    }
+    throw new Error(`no complete table in ${patienceMs} ms`);
+  } finally {
+    client.close();
+  }
 }

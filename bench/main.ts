@@ -5,6 +5,8 @@
  * another benchmark: weights that follow the load, on simulated servers, without the lab; `-- weights --plot FILE` draws it,
  * and `-- weights --aspect loads` (or `hardships`, `troubles`, `steadiness`) runs a part.
  * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
+ * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
+ * only its own work, so that a busy machine matters less.
  */
 import { readFileSync } from 'node:fs';
 import os from 'node:os';
@@ -32,6 +34,8 @@ async function main(argv: readonly string[]): Promise<number> {
       json: { type: 'boolean' },
       part: { type: 'string', multiple: true },
       aspect: { type: 'string', multiple: true },
+      product: { type: 'string' },
+      'own-time': { type: 'boolean' },
       plot: { type: 'string' },
     },
     allowPositionals: true,
@@ -83,7 +87,7 @@ async function main(argv: readonly string[]): Promise<number> {
       ? { services: 50, realServers: 4, rounds: 2, edits: 10, idleSeconds: 3 }
       : { services: 1000, realServers: 10, rounds: 5, edits: 120, idleSeconds: 20 }),
     parts: chosen,
-    product: needsProduct ? (await buildProduct()).file : '',
+    product: needsProduct ? path.resolve(values.product ?? (await buildProduct()).file) : '',
     checkerProgram: chosen.includes('health') ? await buildChecker() : '',
     serverProgram: chosen.includes('health') ? await buildServers() : '',
     healthAspects: chooseAspects(values.aspect, isQuick),
@@ -104,6 +108,7 @@ async function main(argv: readonly string[]): Promise<number> {
       onScratch: (folder) => {
         report = readReport(path.join(folder, resultFile));
       },
+      hasOwnTime: values['own-time'] === true,
       longestSilenceMs: 45 * 60_000,
     },
   );
@@ -114,7 +119,11 @@ async function main(argv: readonly string[]): Promise<number> {
   const found: Report = {
     ...report,
     measurements: [...report.measurements, ...(native?.measurements ?? [])],
-    environment: { ...report.environment, load },
+    environment: {
+      ...report.environment,
+      load,
+      clock: values['own-time'] === true ? "the lab's own" : "the host's",
+    },
   };
   print(found, values.json);
   return 0;

@@ -40,7 +40,7 @@ export async function benchmarkProgramming(
     replay: () => onFreshHost((host) => timeReplay(host, datagrams, operations.length)),
     noop: () => Promise.resolve(timeNoOperations(operations.length)),
     ipvsadm: () => onFreshHost((host) => restoreWithIpvsadm(host, ipvsadmFile)),
-    keepalived: () => onFreshHost((host) => startKeepalived(host, keepalivedFile, operations.length)),
+    keepalived: () => onFreshHost((host) => startKeepalived(host, keepalivedFile, content)),
   };
   const samples: Record<Contender, number[]> = {
     apply: [],
