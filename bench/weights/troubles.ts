@@ -23,6 +23,21 @@ function on(server: number, kind: PoolEvent['kind'], factor: number, span = alwa
   return { server, kind, factor, ...span };
 }
 
+function sized(...limits: number[]): PoolServer[] {
+  return limits.map((cores) => ({ cores, speed: 1 }));
+}
+
+/** Six servers, one after another. */
+function hangs(kind: PoolEvent['kind']): PoolEvent[] {
+  return [0, 5, 4, 3, 2, 1].map((server, at) =>
+    on(server, kind, 0.01, { from: 60 + 90 * at, to: 90 + 90 * at }),
+  );
+}
+
+/** The kernel answers them, however busy the program is. */
+const tcpChecks: Insight = { showServer: (server) => ({ ...server, probeSeconds: 0.0005 }) };
+const withBackups = [...alike(2, { sideCores: 0.5 }), ...alike(4)];
+
 export const troubles: readonly Trouble[] = [
   {
     name: 'short requests, little traffic, then one server 40 times slower',
@@ -294,6 +309,47 @@ export const troubles: readonly Trouble[] = [
   {
     name: 'requests that wait 20 s for news',
     scenario: { pool: createPool(10, 6).map((one) => ({ ...one, waitSeconds: 20 })), load: 0.6 },
+  },
+  {
+    name: 'pods that hang for half a minute',
+    scenario: { pool: alike(8), load: 0.6, events: hangs('Steal') },
+  },
+  {
+    name: 'pods of different size that hang',
+    scenario: { pool: sized(1, 1, 2, 2, 4, 4), load: 0.7, events: hangs('Slow') },
+  },
+  {
+    name: 'pods that hang, and TCP checks',
+    ...tcpChecks,
+    scenario: { pool: sized(1, 1, 2, 2, 4, 4), load: 0.7, events: hangs('Slow') },
+  },
+  {
+    name: 'swapped metrics of pods with 1 and 2 cores',
+    showSample: (sample) => ({ ...sample, index: sample.index ^ 1 }),
+    scenario: { pool: sized(1, 2, 1, 2, 1, 2), load: 0.7 },
+  },
+  {
+    name: 'connections kept open, and a backup in two pods',
+    scenario: { pool: withBackups, load: 0.7, keepAlive: browsers },
+  },
+  {
+    name: 'connections kept open, a backup, and no health check',
+    showServer: (server) => ({ ...server, probeSeconds: NaN }),
+    scenario: { pool: withBackups, load: 0.7, keepAlive: browsers },
+  },
+  {
+    name: 'connections kept open, a small pod that slows down, and TCP checks',
+    ...tcpChecks,
+    scenario: {
+      pool: createPool(1, 8),
+      load: 0.6,
+      keepAlive: browsers,
+      events: [on(2, 'Slow', 0.5, { from: 200, to: 900 })],
+    },
+  },
+  {
+    name: 'half of the metrics count the CPU twice',
+    scenario: { pool: alike(6), load: 0.8, events: [0, 1, 2].map((server) => on(server, 'Hide', 2)) },
   },
   { name: 'a thousand servers', scenario: { pool: alike(1000), load: 0.5, requestSeconds: 4, seconds: 300 } },
   { name: 'one server', scenario: { pool: alike(1), load: 0.5 } },

@@ -68,6 +68,21 @@ describe('weights that follow the load', () => {
     });
   }
 
+  it('end a backlog at half of the servers, if their sizes are not known', () => {
+    const of = scenario('wrr', 0.85);
+    const ours = controlled('ours', 'wrr', { policy: { type: 'CapacityEstimate' }, knowledge: 'Nothing' });
+    const ratio = simulate(of, ours).p99 / simulate(of, oracle('wrr')).p99;
+    assert.ok(ratio <= 2.75, `${ratio}`);
+  });
+
+  it('return within five minutes to a server that was very slow for twenty', () => {
+    const pool = [1, 1, 1].map((cores) => ({ cores, speed: 1 }));
+    const events: PoolEvent[] = [{ kind: 'Steal', server: 0, from: 0, to: 1200, factor: 0.01 }];
+    const { weights } = follow(scenario('sed', 0.7, { pool, events, seconds: 1500 }));
+    const [weight = 0] = weights.at(-1) ?? [];
+    assert.ok(weight >= 70, `${weight}`);
+  });
+
   for (const contender of ['by CPU limit', 'perfect at the start'] as const) {
     it(`are worth it: static weights ${contender} are far behind`, () => {
       const of = scenario('wrr', 0.85);

@@ -5,11 +5,15 @@ import type { ModelledScheduler } from '../../bench/weights/scheduler-model.ts';
 import { simulate } from '../../bench/weights/simulate.ts';
 import { scenarioOf, troubles } from '../../bench/weights/troubles.ts';
 
-/**
- * 1.2 is not reached yet here. Weights begin with the CPU limits, and until the first metrics nothing shows that these say
- * little. Connections of that time stay open for long.
- */
-const missed = new Map([['connections kept open, and one thread', 1.35]]);
+/** 1.2 is not reached here, as docs/weights.md says. These limits keep it from getting worse. */
+const missed = new Map<string, Partial<Record<ModelledScheduler, number>>>([
+  // No answer can contradict the metric.
+  ['connections kept open, a backup, and no health check', { wrr: 1.5, wlc: 1.65, sed: 1.35 }],
+  // No answer shows that the pod is full, and its weight of 2.5 is rounded to 3.
+  ['connections kept open, a small pod that slows down, and TCP checks', { wrr: 1.6 }],
+  // A CPU can be half as fast, so answers refute that only slowly.
+  ['half of the metrics count the CPU twice', { wrr: 1.35 }],
+]);
 /** Larger pools take minutes. */
 const mostServers = 100;
 
@@ -38,7 +42,7 @@ describe('weights that follow the load do no harm', () => {
         const ours = simulate(scenario, controlled('ours', scheduler, { ...trouble, policy }));
         const ratio = ours.p99 / Math.min(...free.map(({ p99 }) => p99));
         assert.ok(
-          ratio <= (missed.get(trouble.name) ?? 1.2),
+          ratio <= (missed.get(trouble.name)?.[scheduler] ?? 1.2),
           `${scheduler}: p99 is ${ratio.toFixed(2)} times that of the best free choice`,
         );
         const failed = free[0]?.failed ?? 0;
@@ -61,6 +65,22 @@ it('weights learn nothing wrong in a quiet night: the next morning is as good as
       const ratio = ours / simulate(scenario, oracle('wrr')).p99;
       assert.ok(ratio <= 1.15, `${ratio.toFixed(2)} times the p99 of an oracle`);
     }
+});
+
+describe('InFlight does no harm', () => {
+  for (const [name, scheduler] of [
+    ['one thread, and limits of 1 to 4 cores', 'sed'],
+    ['a server far from the database that all wait for', 'wrr'],
+    ['pods that hang for half a minute', 'sed'],
+  ] as const)
+    it(name, () => {
+      const trouble = troubles.find((one) => one.name === name);
+      assert.ok(trouble !== undefined);
+      const scenario = { ...scenarioOf(trouble, scheduler, scheduler === 'sed' ? 3 : 1), seconds: 600 };
+      const ours = simulate(scenario, controlled('ours', scheduler, { policy: { type: 'InFlight' } }));
+      const ratio = ours.p99 / simulate(scenario, fixedWeights('Nothing')).p99;
+      assert.ok(ratio <= 1.2, `${ratio.toFixed(2)} times the p99 of equal weights`);
+    });
 });
 
 it('a server in another zone is not taken for a slow one, with and without metrics', () => {

@@ -35,7 +35,7 @@ export class Member {
   backoff = 1;
   /** The part of its share that its answers confirm. */
   confirmed = 1;
-  /** How far an estimate below its start share is in doubt, 0..1, because it answers as fast as others. */
+  /** How far it is in doubt that its CPU is as slow as its metric says, 0..1. */
   doubt = 0;
   /** Whether it answered as fast as the others while it was new. */
   isProven = false;
@@ -93,6 +93,8 @@ export interface Trace {
   trust: number;
   /** How fast its CPU is, relative to the others: the inverse of the CPU use of a connection. */
   speed: number;
+  /** How many times the typical CPU a connection costs, if its metric is true; at least 1. */
+  cost: number;
   /** The part of its cores that it can use. */
   usable: number;
   relative: number;
@@ -128,6 +130,7 @@ function emptyTrace(): Trace {
     estimate: undefined,
     trust: 1,
     speed: 1,
+    cost: 1,
     usable: 1,
     relative: 1,
     fade: 0,

@@ -5,6 +5,8 @@ export class ResponseTimes {
   #atMs = -Infinity;
   #passedMs = -Infinity;
   #meanMs: number | undefined;
+  /** When a health check last took about as long as the mean, or longer. */
+  #slowAtMs = -Infinity;
   #failing = 0;
 
   add({ atMs, probeMs }: Pick<ConnectionReading, 'atMs' | 'probeMs'>): void {
@@ -18,6 +20,9 @@ export class ResponseTimes {
     if (!hasPassed) return;
     this.#passedMs = atMs;
     this.#meanMs = this.#meanMs === undefined ? probeMs : this.#meanMs + part * (probeMs - this.#meanMs);
+    // After a server hung, the mean would tell for minutes that it is slow.
+    if (probeMs * muchFaster >= this.#meanMs) this.#slowAtMs = atMs;
+    else if (atMs - this.#slowAtMs > recoveredAfterMs) this.#meanMs = probeMs;
   }
 
   /** Undefined: no health check measures them. */
@@ -32,4 +37,8 @@ export class ResponseTimes {
 }
 
 const memoryMs = 30_000;
+/** Less can be chance at a busy server. */
+const muchFaster = 8;
+/** Two health checks at the usual interval. */
+const recoveredAfterMs = 6000;
 const forgetAfterMs = 300_000;

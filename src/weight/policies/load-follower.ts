@@ -11,6 +11,7 @@ import {
   hasSpareCapacity,
   isAsFastAsOthers,
   measureResidence,
+  timeWithoutBacklog,
   type Residence,
 } from '../shares/residence.ts';
 import { PoolGuard } from '../shares/pool-guard.ts';
@@ -54,6 +55,7 @@ export class LoadFollower implements PolicyEngine {
   readonly #guard = new PoolGuard();
   #firstStepMs: number | undefined;
   #writtenMs = -Infinity;
+  #hadBacklog = false;
 
   constructor(options: LoadFollowerOptions) {
     this.#options = options;
@@ -67,7 +69,7 @@ export class LoadFollower implements PolicyEngine {
     this.#chooseUnit(members, residences);
     if (hasMetrics) takeMetrics(pool, nowMs, this.#unit);
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
-    setRelatives(pool, nowMs);
+    setRelatives(pool, nowMs, this.#unit);
     noteClaims(members);
     const isHarmful = hasMetrics && this.#guard.judge(members, nowMs);
     const heardMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
@@ -137,10 +139,10 @@ export class LoadFollower implements PolicyEngine {
       trace.arrivalsPerSecond = residence.arrivalsPerSecond;
       // wlc and sed react to a backlog themselves, with the next connection.
       const isSeen = isBlind || this.#options.countsConnections;
-      trace.drain = isSeen ? 1 : drainFactor(residence, pool.typicalMs);
+      trace.drain = isSeen ? 1 : drainFactor(residence, timeWithoutBacklog(pool));
       if (trace.drain < saturatedBelow) saturated.add(index);
       else if (hasTrustedCapacity(member)) member.backoff *= giveBackTrusted ** steps;
-      else if (!isBlind && hasSpareCapacity(residence, pool))
+      else if (!isBlind && hasSpareCapacity(residence.residenceMs, pool))
         member.backoff *= giveBack ** (steps * certaintyOf(residence));
     }
     // While a server is new, the others carry more than their share. Servers without work say nothing about more of it.
@@ -157,7 +159,7 @@ export class LoadFollower implements PolicyEngine {
     }
     for (const member of members) member.trace.confirmed = member.confirmed;
     capAtCompletions(members, residences, saturated);
-    settleBackoffs(members);
+    settleBackoffs(members, pool !== undefined && hasSpareCapacity(pool.typicalMs, pool));
   }
 
   #setLevels(members: readonly Member[], { nowMs, elapsedMs, isIdle, drawnMs }: Circumstances) {
@@ -166,13 +168,18 @@ export class LoadFollower implements PolicyEngine {
     const ramps = members.map((member) => rampOf(member, nowMs));
     const fullest = Math.max(...ramps);
     const kept = ({ trace }: Member): number => trace.backoff * trace.confirmed;
+    // Metrics still tell of the night when the first backlog of the morning is there.
+    const hasBacklog = members.some(({ trace }) => trace.drain < saturatedBelow);
+    // The low weight during a backlog must not be the one that stays.
+    const mayHold = isIdle && !hasBacklog && !this.#hadBacklog;
+    this.#hadBacklog = hasBacklog;
     const meanKept = sum(members.map(kept)) / members.length;
     for (const member of members) {
       const { trace } = member;
       trace.factor = base === 'Policy' ? trace.configured : 1;
       trace.lower = (trace.start * trace.factor * minPercent) / 100;
       trace.upper = (trace.start * trace.factor * maxPercent) / 100;
-      const isHeld = isIdle && member.level !== undefined;
+      const isHeld = mayHold && member.level !== undefined;
       const product = (trace.relative * trace.factor * trace.drain * kept(member)) / meanKept;
       if (!isHeld) trace.wanted = clamp(product, trace.lower, trace.upper);
       const { level = trace.wanted } = member;
@@ -263,9 +270,14 @@ function hasTrustedCapacity({ trace, lastUtilisation }: Member): boolean {
   return trace.isFresh && trace.estimate !== undefined && lastUtilisation !== undefined;
 }
 
-/** Only ratios count: the largest is 1. Servers with trusted metrics never get more than 1. */
-function settleBackoffs(members: readonly Member[]): void {
-  for (const member of members) if (hasTrustedCapacity(member)) member.backoff = Math.min(1, member.backoff);
+/**
+ * Only ratios count: the largest is 1. Servers with trusted metrics never get more than 1.
+ *
+ * @param isEven whether the typical server has spare capacity. Then none gets more than 1, or small differences would add up.
+ */
+function settleBackoffs(members: readonly Member[], isEven: boolean): void {
+  for (const member of members)
+    if (isEven || hasTrustedCapacity(member)) member.backoff = Math.min(1, member.backoff);
   const largest = Math.max(...members.map(({ backoff }) => backoff));
   for (const member of members) {
     member.backoff = clamp(member.backoff / largest, smallestBackoff, 1);

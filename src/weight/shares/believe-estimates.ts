@@ -5,7 +5,8 @@ import type { Pool } from '../member/member.ts';
  *
  * A connection costs about the same CPU on every server of a pool, because all do the same work; CPUs differ by less
  * than half. So a server that needs much less than the others has no better CPU: it fails its requests fast, or its metric
- * does not show all of its CPU. It then gets no more than its size promises. A server that needs more is believed.
+ * does not show all of its CPU. It then gets no more than its size promises. A server that needs more is believed
+ * as far as its answers leave no doubt.
  */
 export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
   const sizes = shares.capacities ?? shares.start;
@@ -19,13 +20,17 @@ export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
   const known = speeds.filter((speed) => speed !== undefined).toSorted((a, b) => a - b);
   // Of two servers, the faster one is the measure, because the other may be slow.
   const typical = known[Math.floor(known.length / 2)] ?? 0;
-  return members.map(({ learner: { estimate } }, index) => {
+  return members.map(({ learner: { estimate }, doubt }, index) => {
     const found = speeds[index];
     if (found === undefined) {
       const assumed = estimate === undefined && typical > 0 ? typical * (sizes[index] ?? 1) : undefined;
       return { estimate, speed: undefined, assumed };
     }
     const speed = Math.min(mostFaster, Math.max(1 / mostFaster, found / typical));
+    if (found < typical) {
+      const hidden = (found / typical) ** doubt;
+      return { estimate: (found / hidden) * (sizes[index] ?? 1), speed, hidden, cost: typical / found };
+    }
     if (found <= mostFaster * typical) return { estimate, speed };
     return {
       estimate: Math.max(typical, 2 * mostFaster * typical - found) * (sizes[index] ?? 1),
@@ -39,7 +44,9 @@ interface Belief {
   readonly estimate: number | undefined;
   /** How many connections its CPU completes in a second, relative to a typical one; undefined if its size is not known. */
   readonly speed: number | undefined;
-  /** How much more CPU it seems to use than its metric shows. Absent: its metric can be true. */
+  /** The CPU that its metric shows for a connection, in multiples of the typical. Absent: no more than that. */
+  readonly cost?: number;
+  /** The CPU that its requests seem to use, in multiples of what its metric shows. Absent: its metric can be true. */
   readonly hidden?: number;
   /** Without an estimate, what it can do if its CPU is a typical one. */
   readonly assumed?: number | undefined;

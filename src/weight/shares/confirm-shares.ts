@@ -34,9 +34,11 @@ export function confirmShares(
 ): void {
   const times = connections ?? [];
   const typicalMs = quantile(times, middle);
-  const shortMs = isStrict ? quantile(times, fastQuarter) : typicalMs;
+  const fastMs = quantile(times, fastQuarter);
+  const shortMs = isStrict ? fastMs : typicalMs;
   const typicalProbeMs = quantile(probes, middle);
   const haste = isStrict ? 1 + firstHaste * Math.exp(-ageMs / hasteMs) : 1;
+  const least = isStrict ? mostStrictFall ** haste : mostFall;
   for (const [index, member] of members.entries()) {
     const { level = 1 } = member;
     const allowed = Math.log(tolerance * Math.max(1, 1 / level));
@@ -60,18 +62,28 @@ export function confirmShares(
     // Without new metrics, weights do not rise any more.
     const isHeld = member.lastSample !== undefined && !member.trace.isFresh;
     const most = isHeld ? 1 : mostRise;
-    member.confirmed *= Math.min(most, Math.max(mostFall, Math.exp(-gain * haste * steps * excess)));
-    // Answers of a slow CPU are slower at least in part.
-    const certainty = connections !== undefined ? trust : probes[index]?.ms === undefined ? 0 : 1;
-    const shown = connections === undefined ? byProbes : compare(ms, typicalMs);
-    const surplus = certainty * (shown + leastShown * known);
-    member.doubt = Math.min(1, Math.max(0, member.doubt - doubtGain * steps * surplus));
+    member.confirmed *= Math.min(most, Math.max(least, Math.exp(-gain * haste * steps * excess)));
+    const { start, relative } = member.trace;
+    member.confirmed = Math.max(member.confirmed, leastConfirmed * Math.min(1, start / relative));
+    if (connections !== undefined) weighDoubt(member, compare(ms, typicalMs), trust * steps);
+    else if (probes[index]?.ms !== undefined) weighDoubt(member, byProbes, steps);
   }
   settle(members, (index) => {
     const { ms, completions = 0 } = times[index] ?? {};
     // Directors look once a second. If they could have seen only a few, they see none by chance.
-    return (completions * typicalMs) / 1000 > enoughExpected && compare(ms, typicalMs) < -tooFast;
+    return (completions * typicalMs) / 1000 > enoughExpected && compare(ms, fastMs) < -tooFast;
   });
+}
+
+/**
+ * Answers of a slow CPU are slower at least in part. So the slower a metric calls it, the sooner usual answers refute that.
+ *
+ * @param shown the logarithm of the time of its answers, in multiples of the typical
+ */
+function weighDoubt(member: Member, shown: number, steps: number): void {
+  const cost = Math.log(member.trace.cost);
+  const missing = leastShown * cost + moreShown * Math.max(0, cost - usualCost) - shown;
+  member.doubt = Math.min(1, Math.max(0, member.doubt + doubtGain * steps * missing));
 }
 
 export interface Pace {
@@ -135,6 +147,9 @@ const firstHaste = 3;
 const hasteMs = 40_000;
 const doubtGain = 0.2;
 const leastShown = 0.25;
+/** CPUs seldom differ by more than twice. Of what a metric claims beyond that, answers must show more. */
+const usualCost = Math.log(2);
+const moreShown = 0.5;
 const probeReserve = Math.log(2);
 /** Twice as slow as allowed: a share falls by a third in half a minute. With more, weights would follow chance. */
 const gain = 0.1;
@@ -144,8 +159,12 @@ const halfTrusted = 10;
 const enoughExpected = 3;
 const mostRise = 1.05;
 const mostFall = 0.8;
+/** A scheduler that counts connections avoids a server that hangs by itself. A low weight would only keep it idle afterwards. */
+const mostStrictFall = 0.93;
+/** Without an end, a server that was slow for an hour would need hours to return. */
+const leastConfirmed = 0.1;
 const fasterHalf = 0.6;
-/** A server that answers in a fifth of the usual time probably fails. */
+/** A server that answers in a fifth of the time of the faster ones probably fails. */
 const tooFast = Math.log(5);
 /** Less than the others, because `sed` sends nearly everything to an idle server with the highest weight. */
 const ofFailing = 0.8;

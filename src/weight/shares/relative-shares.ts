@@ -1,16 +1,23 @@
 import { believeEstimates } from './believe-estimates.ts';
 import type { Pool } from '../member/member.ts';
+import { toShares } from '../member/start-shares.ts';
+import type { WorkUnit } from './take-metrics.ts';
 
 /**
  * What each server can do, relative to the mean of the pool. A server without an estimate keeps its start share, or is taken
  * for a typical one of its size.
  */
-export function setRelatives({ members, shares }: Pool, nowMs: number): void {
+export function setRelatives({ members, shares }: Pool, nowMs: number, unit: WorkUnit): void {
   const believed = believeEstimates({ members, shares });
   const usable = findUsableParts(
     { members, shares },
     believed.map(({ hidden = 1 }) => hidden),
   );
+  // Open connections are a restless measure of work. That is no reason to distrust what health checks say about cores.
+  const priors =
+    unit === 'Completions'
+      ? shares.start
+      : toShares(shares.start.map((start, index) => start * (usable[index] ?? 1)));
   let estimates = 0;
   let expected = 0;
   for (const [index, { trace, fallback }] of members.entries()) {
@@ -25,14 +32,15 @@ export function setRelatives({ members, shares }: Pool, nowMs: number): void {
   const toShare = (estimate: number | undefined): number | undefined =>
     estimate === undefined || estimates === 0 ? undefined : (estimate / estimates) * expected;
   for (const [index, member] of members.entries()) {
-    const { trace, fallback, lastSample, learner, responses, doubt } = member;
-    const { estimate, assumed, speed } = believed[index] ?? {};
+    const { trace, fallback, lastSample, learner, responses } = member;
+    const { estimate, assumed, speed, cost = 1 } = believed[index] ?? {};
     trace.estimate = toShare(estimate === undefined ? undefined : estimate * trace.usable);
     const found = trace.estimate ?? fallback ?? toShare(assumed) ?? trace.start;
     trace.speed = speed ?? 1;
-    trace.trust = trace.estimate === undefined ? 1 : trustIn(Math.log(found / trace.start), learner.unrest);
-    if (speed !== undefined && found < trace.start) trace.trust *= 1 - doubt;
-    const known = found ** trace.trust * trace.start ** (1 - trace.trust);
+    trace.cost = cost;
+    const prior = priors[index] ?? 1;
+    trace.trust = trace.estimate === undefined ? 1 : trustIn(Math.log(found / prior), learner.unrest);
+    const known = found ** trace.trust * prior ** (1 - trace.trust);
     const reported = trace.isFresh ? Math.min(1, lastSample?.failing ?? 0) : 0;
     trace.failing = Math.max(reported, responses.failing(nowMs));
     trace.relative = known ** (1 - trace.fade) * trace.start ** trace.fade * (1 - trace.failing);

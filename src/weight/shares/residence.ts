@@ -64,8 +64,13 @@ export function comparePool(residences: readonly Residence[]): PoolResidence | u
   return medianMs === undefined || shortMs === undefined ? undefined : { typicalMs: medianMs, shortMs };
 }
 
+/** What a connection takes without a backlog. The typical time is no measure if half of the servers have one. */
+export function timeWithoutBacklog({ typicalMs, shortMs }: PoolResidence): number {
+  return Math.min(typicalMs, 1.5 * (shortMs + lookMs));
+}
+
 /** Whether a server answers nearly as fast as the fastest quarter of the pool. */
-export function hasSpareCapacity({ residenceMs }: Residence, { shortMs }: PoolResidence): boolean {
+export function hasSpareCapacity(residenceMs: number | undefined, { shortMs }: PoolResidence): boolean {
   // If a look once a second met no connection, it says nothing.
   if (residenceMs === undefined || shortMs === 0) return false;
   return residenceMs < Math.max(1.3 * shortMs, shortMs + usualDistanceMs);

@@ -12,6 +12,7 @@ export type WorkUnit = 'Completions' | 'ConnectionSeconds';
  */
 export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: WorkUnit): void {
   const slowness = unit === 'Completions' ? undefined : compareProbes(members, nowMs);
+  const openSeconds = measureOpenTime(members);
   for (const [index, member] of members.entries()) {
     const { untilMs } = member.connections.knownSpan(nowMs, 'Pod');
     const cores = (shares.capacities ?? shares.start)[index];
@@ -19,6 +20,7 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
       cores,
       isReal: shares.capacities !== undefined,
       unit,
+      openSeconds,
       slowness: slowness?.[index],
     };
     member.intake.take(nowMs, Math.max(untilMs, nowMs - longestWaitMs), (sample, fault) => {
@@ -37,6 +39,7 @@ interface Comparison {
   /** Whether these are real capacities, or only proportional to them. */
   readonly isReal: boolean;
   readonly unit: WorkUnit;
+  readonly openSeconds: number;
   /** How much longer a health check takes than at an idle server; undefined: connections tell, or nothing. */
   readonly slowness: number | undefined;
 }
@@ -44,7 +47,7 @@ interface Comparison {
 function learnFrom(
   member: Member,
   sample: MetricSample,
-  { cores, isReal, unit, slowness }: Comparison,
+  { cores, isReal, unit, openSeconds, slowness }: Comparison,
 ): MetricRejection | undefined {
   const { windowMs, timestampMs, cpuCores } = sample;
   const fromMs = timestampMs - windowMs;
@@ -59,7 +62,7 @@ function learnFrom(
   if (flow === undefined) return 'NotWatched';
   member.lastUtilisation = isPart ? utilisation : undefined;
   const seconds = windowMs / 1000;
-  const work = unit === 'Completions' ? flow.completions : flow.meanActive * seconds;
+  const work = unit === 'Completions' ? flow.completions : workOfOpen(flow, openSeconds);
   if (isReal && cores !== undefined) {
     const used = utilisation * cores;
     const firstHalf = member.connections.flowBetween(fromMs, fromMs + windowMs / 2, 'Pod');
@@ -86,12 +89,41 @@ function isSteady(firstHalf: Flow | undefined, whole: Flow): boolean {
   return whole.completions >= enoughCompletions && part > 1 / 3 && part < 2 / 3;
 }
 
-/** In multiples of the faster quarter, at the same speed of the CPU. */
+/**
+ * The work of connections that stay open, in connection seconds. Some work when they are new and some all the time, so both
+ * count. Open time alone would take a full server for a strong one, because its connections stay longer.
+ */
+function workOfOpen({ meanActive, spanMs, arrivals }: Flow, openSeconds: number): number {
+  const open = (meanActive * spanMs) / 1000;
+  if (!(openSeconds > 0 && Number.isFinite(openSeconds))) return open;
+  // A few new connections are chance.
+  const part = open / (open + fewArrivals * openSeconds) / 2;
+  return open + part * (arrivals * openSeconds - open);
+}
+
+/** How long connections stay open in the whole pool, in seconds; not finite if none come. */
+function measureOpenTime(members: readonly Member[]): number {
+  const active = members.reduce((sum, { trace }) => sum + trace.active, 0);
+  return active / members.reduce((sum, { trace }) => sum + trace.arrivalsPerSecond, 0);
+}
+
+/**
+ * In multiples of the faster quarter, at the same speed of the CPU. A check that is as fast as the others never counts as
+ * slow, because some checks need no CPU.
+ */
 function compareProbes(members: readonly Member[], nowMs: number): readonly (number | undefined)[] {
-  const times = members.map(({ responses, trace }) => {
-    const ms = responses.meanMs(nowMs);
-    return ms === undefined ? undefined : ms * trace.speed;
-  });
+  const times = members.map(({ responses }) => responses.meanMs(nowMs));
+  const atSameSpeed = toFasterQuarter(
+    times.map((ms, index) => (ms === undefined ? undefined : ms * (members[index]?.trace.speed ?? 1))),
+  );
+  return toFasterQuarter(times).map((plain, index) =>
+    plain === undefined || plain > alikeUpTo
+      ? atSameSpeed[index]
+      : Math.min(plain, atSameSpeed[index] ?? plain),
+  );
+}
+
+function toFasterQuarter(times: readonly (number | undefined)[]): readonly (number | undefined)[] {
   const known = times.filter((ms) => ms !== undefined).toSorted((a, b) => a - b);
   const shortMs = known[Math.floor((known.length - 1) / 4)];
   return times.map((ms) =>
@@ -102,6 +134,8 @@ function compareProbes(members: readonly Member[], nowMs: number): readonly (num
 /** The kernel updates totals every 2 s and directors read them every second, so they are complete after this time. */
 const longestWaitMs = 5000;
 const firstSecondsMs = 10_000;
+const alikeUpTo = 1.1;
+const fewArrivals = 10;
 const enoughCompletions = 20;
 /**
  * Above this, the limit was changed or the sample is wrong. Servers may use much more than their CPU request, but

@@ -83,15 +83,15 @@ export class LoadedPools {
     await new Promise((resolve) => this.#prometheus.close(resolve));
   }
 
-  /** A VirtualService with one RealServer of two pods. */
-  async add(name: string, weightPolicy: object): Promise<void> {
+  /** A VirtualService with one RealServer of two pods, which have so many open connections. */
+  async add(name: string, weightPolicy: object, active = [1, 1]): Promise<void> {
     const { rig } = this;
     const addresses: string[] = [];
     for (const number of [1, 2]) {
       const address = `10.8.1.${this.#nextAddress++}`;
       addresses.push(address);
       await rig.pod(`${name}-${number}`, address, { app: name });
-      this.director.count(`${rig.namespace}/${name}`, address).active = 1;
+      this.director.count(`${rig.namespace}/${name}`, address).active = active[number - 1] ?? 1;
     }
     this.#pools.set(name, addresses);
     await rig.virtualService(name, { scheduler: 'wlc', weightPolicy });

@@ -198,7 +198,9 @@ describe('weights and pod metrics that are bad', () => {
     pools = new LoadedPools(environment);
     pools.onPass = report;
     await pools.open();
-    for (const name of [...Object.keys(items), 'well']) await pools.add(name, { type: 'CapacityEstimate' });
+    // The pod that needs more CPU also answers later, or its answers would refute its metric.
+    for (const name of [...Object.keys(items), 'well'])
+      await pools.add(name, { type: 'CapacityEstimate' }, [5, 6]);
     await pools.run(600);
   });
   after(async () => {
