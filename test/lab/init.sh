@@ -34,7 +34,8 @@ for folder in $visible; do
 done
 mkdir -p "$LAB_DIR" 2>/dev/null
 case $LAB_KERNEL in
-  uml) mount -t hostfs -o "$LAB_DIR" none "$LAB_DIR" ;;
+  # hostfs takes a folder as its option only by mount(2). The mount of Debian 13 would use fsconfig(2).
+  uml) LIBMOUNT_FORCE_MOUNT2=always mount -t hostfs -o "$LAB_DIR" none "$LAB_DIR" ;;
   machine) mount -t virtiofs lab "$LAB_DIR" ;;
 esac
 
