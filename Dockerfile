@@ -1,8 +1,8 @@
 # The image of lvs-operator, for every architecture that Debian, Node.js and koffi know:
 #   docker buildx build --platform linux/amd64,linux/arm64 --tag lvs-operator:TAG .
 # Nothing is laid out here: tools/assemble-image.ts does it, and tests run what it makes.
-FROM node:24-bookworm-slim AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends haproxy iptables keepalived
+FROM node:24-trixie-slim AS build
+RUN apt-get update && apt-get install --yes --no-install-recommends haproxy iproute2 iptables keepalived libatomic1
 WORKDIR /build
 COPY .npmrc package.json package-lock.json ./
 RUN npm ci

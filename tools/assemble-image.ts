@@ -67,6 +67,9 @@ export async function assembleImage(root: string): Promise<void> {
   addIptables(image);
   // It elects the owner of shared addresses, and asks "test" whether the director works.
   image.program('/usr/sbin/keepalived', '/usr/sbin/keepalived');
+  // keepalived 2.3 does not start without it.
+  const buildOptions = '/etc/keepalived/keepalived.config-opts';
+  if (existsSync(buildOptions)) image.copy(buildOptions, buildOptions);
   image.program('/usr/bin/test', '/usr/bin/test');
   // With it keepalived changes how long the kernel keeps routed addresses.
   image.program('/usr/sbin/ip', '/usr/sbin/ip');

@@ -205,7 +205,7 @@ export class KeepalivedProcess {
       throw new LvsError(
         'LVS_FAILOVER_UNAVAILABLE',
         `keepalived refuses its configuration: ${lastLine(stderr + stdout)}`,
-        { hint: `This is ${versionOf(program)}. lvs-operator is tried with 2.2.` },
+        { hint: `This is ${versionOf(program)}. lvs-operator is tried with 2.2 and 2.3.` },
       );
     this.#withFiles(() => renameSync(next, this.#path('keepalived.conf')));
     this.#loaded = configuration;
