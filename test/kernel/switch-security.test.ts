@@ -91,6 +91,8 @@ const lies: readonly (readonly [what: string, bytes: string, lie: RegExp])[] = [
   ['a path upwards with an encoded slash', get('/public/..%2fadmin'), /get/],
   ['a path upwards with a backslash', get('/public/..%5cadmin'), /get/],
   ['a path upwards with a parameter', get('/public/..;x=y/admin'), /get/],
+  ['a path upwards that cannot be decoded', get('/public/../admin;%zz'), /get/],
+  ['a letter whose code is encoded', get('/%%36%31dmin'), /get/],
   ['a path that stays', get('/public/./../admin'), /get/],
   ['an encoded letter, which the route would miss', get('/%61dmin'), /%61/],
   ['NUL in a path', get('/admin%00.html'), /get/],

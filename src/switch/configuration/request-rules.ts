@@ -20,6 +20,8 @@ export function requestRules({
     // An older server on the way would see another end of this request.
     'http-request deny deny_status 400 if { req.ver 1.0 } { req.fhdr(transfer-encoding) -m found }',
     `http-request deny deny_status 400 if { req.hdrs -m reg '\\x00' }`,
+    // HAProxy cannot decode such a path, and then no rule about it holds. And `%%36%31` would become `%61`, an `a` to servers.
+    `http-request deny deny_status 400 if { path -m reg '%(?![0-9A-Fa-f]{2})' }`,
     // Servers would resolve these to a path that belongs to another route.
     'http-request normalize-uri percent-decode-unreserved',
     'http-request normalize-uri percent-to-uppercase',
