@@ -134,6 +134,53 @@ describe('a running HAProxy', () => {
   });
 });
 
+describe('a route of the size that the Gateway API allows stops no other:', () => {
+  const numbers = (length: number) => Array.from({ length }, (_, index) => index);
+
+  it('a match with 16 headers and 16 parameters, more words than a line of HAProxy has', async () => {
+    const names = numbers(16).map((index) => `n${index}`);
+    const all = names.map((name) => ({ name, value: 'v' }));
+    const matches = [{ method: 'GET', headers: all, queryParams: all }];
+    await rig.apply([route('site', [{ ...to(2), matches }, to(1)])]);
+    const without = (lacking: string) =>
+      Object.fromEntries(names.filter((name) => name !== lacking).map((name) => [name, 'v']));
+    const ask = async (header: string, parameter: string) => {
+      const query = new URLSearchParams(without(parameter)).toString();
+      return (await rig.ask({ path: `/?${query}`, headers: without(header) })).echo?.server;
+    };
+    assert.equal(await ask('', ''), 2);
+    for (const name of names) assert.deepEqual([await ask(name, ''), await ask('', name)], [1, 1], name);
+  });
+
+  it('a path with 640 conditions and 16 shares for each, more than a command of HAProxy takes', async () => {
+    const wide = (shift: number) =>
+      numbers(64).map((index) =>
+        route(`r${index}`, [
+          {
+            matches: numbers(10).map((nth) => ({ headers: [{ name: 'n', value: `${index}-${nth}` }] })),
+            backendRefs: numbers(16).map(() => serverRef(((index + shift) % 4) + 1)),
+          },
+        ]),
+      );
+    await rig.apply(wide(1));
+    assert.equal(await rig.apply(wide(0)), 'Live');
+    for (const index of numbers(64)) {
+      const { echo } = await rig.ask({ path: '/', headers: { n: `${index}-${index % 10}` } });
+      assert.equal(echo?.server, (index % 4) + 1);
+    }
+    assert.equal((await rig.ask({ path: '/' })).status, 404);
+  });
+});
+
+it('a ";" in a query begins no other parameter, and of two values the first one counts', async () => {
+  const matches = ['a', 'b;c'].map((value) => ({ queryParams: [{ name: 'q', value }] }));
+  await rig.apply([route('site', [{ ...to(2), matches }, to(1)])]);
+  for (const query of ['q=a', 'x=1&q=b;c', 'xq=1&q=a&q=z'])
+    assert.equal(await serverOf(`/?${query}`), 2, query);
+  for (const query of ['x=1;q=a', 'q=z&q=a', 'q=&a', 'xq=a', 'a', ''])
+    assert.equal(await serverOf(`/?${query}`), 1, query);
+});
+
 describe('a port that another program has', () => {
   it('is found before HAProxy is asked to listen there', async () => {
     await rig.apply([route('site', [to(1)])]);

@@ -1,4 +1,5 @@
 import { sharedHostnames } from '../../gateway/pure.ts';
+import { inParts } from './in-parts.ts';
 
 /** A certificate that HAProxy presents, and to whom. */
 export interface ServedCertificate {
@@ -37,10 +38,9 @@ const mostNames = 200;
 function formatCertificateList(certificates: readonly ServedCertificate[]): string {
   return certificates
     .flatMap(({ file, hostNames }) =>
-      Array.from({ length: Math.max(1, Math.ceil(hostNames.length / mostNames)) }, (_, part) => {
-        const names = hostNames.slice(part * mostNames, (part + 1) * mostNames);
-        return `${file} ${names.length === 0 ? '!*' : names.join(' ')}\n`;
-      }),
+      inParts(hostNames, mostNames).map(
+        (names) => `${file} ${names.length === 0 ? '!*' : names.join(' ')}\n`,
+      ),
     )
     .join('');
 }

@@ -1,13 +1,16 @@
+import { createHash } from 'node:crypto';
 import { divideParts } from '../routes/share.ts';
 import type { Decision, HostTable } from '../routes/route-table.ts';
 import { formatCondition } from './conditions.ts';
+import { inParts } from './in-parts.ts';
 
 /** The backends that share the requests of a match, by number. */
 export type Shares = readonly { readonly backend: number; readonly weight: number }[];
 
 /** A list of conditions as it stands in the configuration; many decisions can share it. */
 export interface ConditionList {
-  readonly conditions: readonly string[];
+  /** The tests of each. */
+  readonly conditions: readonly (readonly string[])[];
   /** Those with a path that has it. Requests of others do not pass it. */
   readonly listeners: ReadonlySet<number>;
 }
@@ -18,6 +21,9 @@ export interface RouteMap {
   readonly conditionLists: readonly ConditionList[];
 }
 
+/** For so many conditions, an entry says what applies. It must fit into one command, and 16 shares take up to 170 bytes. */
+export const outcomesInEntry = 32;
+
 /**
  * Writes the tables as one map of HAProxy, so that all changes take effect at the same moment:
  *
@@ -25,6 +31,7 @@ export interface RouteMap {
  *     l/LISTENER/HOST          the host name of its listener, if there are several on the port
  *     e/LISTENER/HOST/PATH     the decision for exactly this path
  *     p/LISTENER/HOST/PATH/    the decision for all paths below
+ *     m/HASH/NUMBER            more of a decision that is too long for one entry, and so ends with `m/HASH`
  *     w/PARTS/NUMBER           which of several backends a random number means
  *
  * A decision is `b7`, a backend; or `s70-30:b7:b9`, shares of two; or `c2|b7|b9`, a list of conditions with what applies if
@@ -43,10 +50,7 @@ export function writeRouteMap<Outcome>(
     ...[...exact].map(([path, decision]) => [`e/${home}${path}`, decision, number] as const),
     ...[...prefixes].map(([path, decision]) => [`p/${home}${path}/`, decision, number] as const),
   ]);
-  const lists = new Map<
-    string,
-    { readonly conditions: readonly string[]; readonly listeners: Set<number> }
-  >();
+  const lists = new Map<string, ConditionList & { readonly listeners: Set<number> }>();
   for (const [, decision, listener] of decisions) {
     const conditions = listOf(decision);
     if (conditions.length === 0) continue;
@@ -66,16 +70,17 @@ export function writeRouteMap<Outcome>(
     patterns.set(pattern, parts);
     return [`s${pattern}`, ...names].join(':');
   };
-  const format = (decision: Decision<Outcome>): string => {
+  const routes = decisions.flatMap(([key, decision]): RouteMap['entries'] => {
     const { conditional, otherwise } = decision;
-    if (conditional.length === 0) return formatShares(otherwise);
+    if (conditional.length === 0) return [[key, formatShares(otherwise)]];
     const number = numbers.get(JSON.stringify(listOf(decision)));
-    return [
-      `c${number}`,
-      ...[otherwise, ...conditional.map(({ outcome }) => outcome)].map(formatShares),
-    ].join('|');
-  };
-  const routes = decisions.map(([key, decision]) => [key, format(decision)] as const);
+    const head = `c${number}|${formatShares(otherwise)}`;
+    return splitDecision(
+      key,
+      head,
+      conditional.map(({ outcome }) => formatShares(outcome)),
+    );
+  });
   return {
     entries: [
       ...hosts.map(({ home, host }) => [`h/${home}`, host] as const),
@@ -93,6 +98,17 @@ export function writeRouteMap<Outcome>(
   };
 }
 
-function listOf({ conditional }: Decision<unknown>): readonly string[] {
+function splitDecision(key: string, head: string, outcomes: readonly string[]): RouteMap['entries'] {
+  const [first, ...others] = inParts(outcomes, outcomesInEntry).map((part) => part.join('|'));
+  if (others.length === 0) return [[key, `${head}|${first}`]];
+  // It follows from the key alone, because a change of the map may fall between the two lookups.
+  const more = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
+  return [
+    [key, `${head}|${first}|${more}`],
+    ...others.map((part, index) => [`${more}/${index + 1}`, part] as const),
+  ];
+}
+
+function listOf({ conditional }: Decision<unknown>): ConditionList['conditions'] {
   return conditional.map(({ condition }) => formatCondition(condition));
 }

@@ -1,9 +1,13 @@
 import { shareParts } from '../routes/share.ts';
+import { inParts } from './in-parts.ts';
+import { outcomesInEntry } from './route-map.ts';
 import type { ConditionList } from './route-map.ts';
 
 export const mapFile = 'routes.map';
 /** The Gateway API allows a rule no more backends. */
 const mostShares = 16;
+/** HAProxy refuses a line with more than 64 words, and with it all routes. A test has up to six. */
+const mostTests = 8;
 /** What most wildcards have, so that the first one needs no reload. */
 const usualLabels = [3, 2];
 
@@ -35,15 +39,33 @@ export function routingRules(input: RoutingInput): readonly string[] {
     `http-request set-var(txn.to) ${lookUp(`str(e/${listener}/),concat(,txn.host),concat(,txn.path)`)}`,
     `http-request set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host),concat(,txn.path,/)`, 'map_beg')} ${isUnknown('to')}`,
     ...conditionLists.flatMap(({ conditions, listeners }, index) =>
-      (listeners.has(listener) ? conditions : []).map(
-        (condition, nth) =>
-          `http-request set-var(txn.to) var(txn.to),field(${nth + 3},|) if { var(txn.to) -m beg c${index + 1}| } ${condition}`,
+      (listeners.has(listener) ? conditions : []).flatMap((tests, nth) =>
+        conditionRules(tests, index + 1, nth),
       ),
     ),
     'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
     ...chooseShare('http-request'),
     'use_backend %[var(txn.to)] if { var(txn.to) -m beg b }',
   ];
+}
+
+/** One rule, or for many tests several: each notes for the next one that its tests hold. */
+function conditionRules(tests: readonly string[], list: number, nth: number): readonly string[] {
+  return inParts(tests, mostTests).map((part, step, { length }) => {
+    const soFar = step === 0 ? `var(txn.to) -m beg c${list}|` : `var(txn.held) -m str ${list}.${nth}.${step}`;
+    const action =
+      step === length - 1
+        ? `set-var(txn.to) ${outcomeOf(nth)}`
+        : `set-var(txn.held) str(${list}.${nth}.${step + 1})`;
+    return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;
+  });
+}
+
+/** What a decision says for one of its conditions. */
+function outcomeOf(nth: number): string {
+  if (nth < outcomesInEntry) return `var(txn.to),field(${nth + 3},|)`;
+  const more = `var(txn.to),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
+  return `${lookUp(more)},field(${(nth % outcomesInEntry) + 1},|)`;
 }
 
 interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabels'> {
