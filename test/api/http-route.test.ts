@@ -28,6 +28,10 @@ describe('an HTTPRoute', () => {
     assert.deepEqual(backendRefs, []);
   });
 
+  it('with an empty list of matches takes all requests', () => {
+    assert.deepEqual(parse(rule({ matches: [] })), parse(pathOf('/')));
+  });
+
   const refused: readonly (readonly [
     what: string,
     spec: Readonly<Record<string, unknown>>,

@@ -7,8 +7,8 @@ import {
   backendFields,
   headerFilterSchema,
   headerMatches,
+  matchList,
   most,
-  mostMatches,
   routeFields,
   unsupportedFilters,
   unsupportedInRules,
@@ -49,7 +49,7 @@ const filters = () =>
 const ruleSchema = fields(
   {
     name: objectName('a name').optional(),
-    matches: list(matchSchema, 0, mostMatches).prefault([{}]),
+    matches: matchList(matchSchema),
     filters: filters(),
     backendRefs: list(fields({ ...backendFields, filters: filters() }), 0, most).default([]),
   },

@@ -9,7 +9,7 @@ import type { NamespacedMetadata } from '../schema/metadata.ts';
 
 /** The longest list of most fields. */
 export const most = 16;
-export const mostMatches = 64;
+const mostMatches = 64;
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH'] as const;
 
 /** The Gateway API allows more characters, which no program uses and which mean something in configurations. */
@@ -37,6 +37,12 @@ export const exactType = () =>
 
 export const headerMatches = () =>
   list(fields({ type: exactType(), name: fieldName(), value: fieldValue(4096) }), 0, most).default([]);
+
+/** A rule without matches takes all requests. Templates often write that as an empty list. */
+export const matchList = <Match extends z.ZodType>(match: Match) =>
+  list(match, 0, mostMatches)
+    .overwrite((matches) => (matches.length === 0 ? [match.parse({})] : matches))
+    .prefault([]);
 
 const matchSchema = fields({
   path: fields({
@@ -128,7 +134,7 @@ export const unsupportedInRules = {
 const ruleSchema = fields(
   {
     name: objectName('a name').optional(),
-    matches: list(matchSchema, 0, mostMatches).prefault([{}]),
+    matches: matchList(matchSchema),
     filters: list(filterSchema, 0, most).default([]),
     backendRefs: list(backendSchema, 0, most).default([]),
     timeouts: fields({ request: duration().optional(), backendRequest: duration().optional() }).optional(),
