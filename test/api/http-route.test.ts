@@ -18,6 +18,11 @@ function parse(spec: Readonly<Record<string, unknown>>, apiVersion = 'gateway.ne
 const rule = (more: Readonly<Record<string, unknown>>) => ({ rules: [{ backendRefs: [backend], ...more }] });
 const pathOf = (value: string, type = 'PathPrefix') => rule({ matches: [{ path: { type, value } }] });
 const filter = (more: Readonly<Record<string, unknown>>) => ({ rules: [{ filters: [more] }] });
+const setting = (value: string, ...names: readonly string[]) =>
+  filter({
+    type: 'ResponseHeaderModifier',
+    responseHeaderModifier: { set: names.map((name) => ({ name, value })) },
+  });
 
 describe('an HTTPRoute', () => {
   it('has the defaults of the Gateway API', () => {
@@ -54,6 +59,13 @@ describe('an HTTPRoute', () => {
       rule({ matches: [{ headers: [{ name: "a'b", value: 'c' }] }] }),
       /a name of letters, digits/,
     ],
+    [
+      'a header of 4096 characters with three bytes each',
+      setting('€'.repeat(4096), 'a'),
+      /at most 4096 bytes/,
+    ],
+    ['more headers than an answer has room for', setting('x'.repeat(4000), 'a', 'b'), /adds 8002 bytes/],
+    ['a length of its own for answers', setting('1', 'Content-Length'), /where a message ends/],
     ['a host with a port', { hostnames: ['a.org:80'] }, /a host name such as/],
     [
       'a Service',

@@ -30,7 +30,13 @@ let rig: SwitchRig;
 let plainPort: number;
 before(async () => {
   rig = await SwitchRig.start(1, recorder);
-  await rig.apply([route('all', [{ backendRefs: [serverRef(1)] }])]);
+  const backendRefs = [serverRef(1)];
+  const set = ['a', 'b'].map((name) => ({ name, value: 'v'.repeat(3999) }));
+  const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { set } }];
+  await rig.apply([
+    route('all', [{ backendRefs }]),
+    route('long', [{ backendRefs, filters }], ['long.example.org']),
+  ]);
   plainPort = await rig.startPlain();
 });
 after(() => rig.stop());
@@ -177,6 +183,16 @@ describe('a switch', () => {
   it('takes headers of 30 kB, which some applications fill with cookies', async () => {
     const { seen } = await send(rig.port, get('/', `Cookie: ${'a'.repeat(30_000)}`));
     assert.match(seen, /^cookie: a{30000}\r\n/m);
+  });
+
+  it('takes more than 100 headers', async () => {
+    const headers = Array.from({ length: 200 }, (_, index) => `h${index}: v`);
+    assert.match((await send(rig.port, get('/', ...headers))).seen, /^h199: v\r\n/m);
+  });
+
+  it('has room for the headers of a filter beside a long body', async () => {
+    const request = post(['Content-Length: 50000'], 'x'.repeat(50_000)).replace('www.', 'long.');
+    assert.match((await send(rig.port, request)).seen, /^b: v{3999}\r\n/m);
   });
 
   it('ends headers and bodies that come too slowly', async () => {

@@ -1,6 +1,7 @@
 import { gatewayApiGroup } from '../gateway/gateway.ts';
 import { apiGroup } from '../schema/metadata.ts';
 import type { FieldPath, ObjectRule, RuleViolation } from '../schema/problem.ts';
+import { countBytes } from './http-route.ts';
 import type { HttpRouteFilter, HttpRouteSpec } from './http-route.ts';
 
 const fieldOf = {
@@ -10,7 +11,10 @@ const fieldOf = {
   URLRewrite: 'urlRewrite',
 } as const;
 
-/** What the structure of an HTTPRoute cannot say. The API server of a cluster has the same rules from the Gateway API. */
+/** A switch keeps room for so much in each request and answer. */
+const mostAddedBytes = 8000;
+
+/** What the structure of an HTTPRoute cannot say. The API server of a cluster has most of these rules from the Gateway API. */
 export const httpRouteRules: readonly ObjectRule<HttpRouteSpec>[] = [
   {
     name: 'ParentMismatch',
@@ -48,6 +52,22 @@ export const httpRouteRules: readonly ObjectRule<HttpRouteSpec>[] = [
           : [{ path: [...at, index, 'type'], message: `is ${type}, which this list has already` }],
       ),
     ),
+  },
+  {
+    name: 'HeadersTooLong',
+    promise: 'The headers that a rule adds have room in every request and answer.',
+    violations: ({ rules }) =>
+      rules.flatMap(({ filters, backendRefs }, rule) =>
+        (['requestHeaderModifier', 'responseHeaderModifier'] as const).flatMap((field) => {
+          const addedBy = (list: readonly HttpRouteFilter[]) =>
+            list
+              .flatMap((filter) => [...(filter[field]?.set ?? []), ...(filter[field]?.add ?? [])])
+              .reduce((sum, { name, value }) => sum + countBytes(name + value), 0);
+          const bytes = addedBy(filters) + Math.max(0, ...backendRefs.map((ref) => addedBy(ref.filters)));
+          const message = `adds ${bytes} bytes by ${field}, and a switch has room for ${mostAddedBytes}`;
+          return bytes > mostAddedBytes ? [{ path: ['spec', 'rules', rule], message }] : [];
+        }),
+      ),
   },
   {
     name: 'RedirectConflict',

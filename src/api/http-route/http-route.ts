@@ -63,11 +63,24 @@ const matchSchema = fields({
   method: choice(methods).optional(),
 });
 
-const headerChange = () => fields({ name: fieldName(), value: fieldValue(4096) });
+export const countBytes = (written: string) => new TextEncoder().encode(written).length;
+
+/** A connection carries the messages of other routes, too, so no route may say where one ends. */
+const changedName = () =>
+  fieldName().refine(
+    (name) => !/^(content-length|transfer-encoding)$/i.test(name),
+    'must not be Content-Length or Transfer-Encoding: they say where a message ends',
+  );
+const headerChange = () =>
+  fields({
+    name: changedName(),
+    // HAProxy refuses a much longer text, and with it all routes.
+    value: fieldValue(4096).refine((value) => countBytes(value) <= 4096, 'must have at most 4096 bytes'),
+  });
 export const headerFilterSchema = fields({
   set: list(headerChange(), 0, most).default([]),
   add: list(headerChange(), 0, most).default([]),
-  remove: list(fieldName(), 0, most).default([]),
+  remove: list(changedName(), 0, most).default([]),
 });
 
 const pathChangeSchema = z.discriminatedUnion(

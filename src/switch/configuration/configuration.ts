@@ -24,7 +24,10 @@ export interface Configuration {
 /** The line of a backend that gets connections, and not requests. */
 export const forConnections = 'mode tcp';
 
-const bufferBytes = 32_768;
+/** The headers of a request or an answer need room in one buffer. Some applications keep 20 kB in cookies. */
+const headerBytes = 30_720;
+/** A long body fills all but this part of a buffer. It is for 8000 bytes of header filters, a new path, and our own headers. */
+const addedBytes = 10_240;
 
 /** No server listens there, and an empty slot is not used anyway. */
 const nowhere = '0.0.0.0:1';
@@ -48,8 +51,10 @@ export function formatConfiguration(
       'expose-experimental-directives',
       `stats socket ${socket} mode 600 level admin expose-fd listeners`,
       'stats timeout 1m',
-      // The headers of a request or an answer need room in one buffer. Some applications keep 20 kB in cookies.
-      `tune.bufsize ${bufferBytes}`,
+      `tune.bufsize ${headerBytes + addedBytes}`,
+      `tune.maxrewrite ${addedBytes}`,
+      // Each cookie that an answer sets is one.
+      'tune.http.maxhdr 256',
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
       // All listeners would share it: a session of one tenant, resumed at another one, shows the client no certificate. Tickets are
