@@ -19,8 +19,10 @@ function recorder(): net.Server {
       const end = text.indexOf('\r\n\r\n');
       if (end < 0) return;
       received.push(text);
+      const isDeadly = text.includes(' /deadly ');
       text = '';
-      socket.write('HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n');
+      if (isDeadly) socket.end();
+      else socket.write('HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n');
     });
     socket.on('error', () => {});
   });
@@ -183,6 +185,14 @@ describe('a switch', () => {
   it('takes headers of 30 kB, which some applications fill with cookies', async () => {
     const { seen } = await send(rig.port, get('/', `Cookie: ${'a'.repeat(30_000)}`));
     assert.match(seen, /^cookie: a{30000}\r\n/m);
+  });
+
+  it('does not repeat LOCK, or another method that it does not know', async () => {
+    const count = async (method: string) => {
+      await send(rig.port, get('/deadly').replace('GET', method));
+      return received.length;
+    };
+    assert.deepEqual([await count('GET'), await count('LOCK'), await count('MERGE')], [4, 1, 1]);
   });
 
   it('takes more than 100 headers', async () => {

@@ -96,11 +96,11 @@ export function formatConfiguration(
     ]),
     ...backends.map(({ lines, slots, weights }, index) =>
       section(`backend b${index + 1}`, [
-        // It may have done something already.
+        // The server may have done the work already. Only with these methods, twice is as once (RFC 9110, 9.2.2).
         ...(lines.includes(forConnections)
           ? []
           : [
-              'http-request disable-l7-retry if { method POST PATCH }',
+              'http-request disable-l7-retry if !{ method GET HEAD OPTIONS TRACE PUT DELETE }',
               // A body that comes byte by byte would hold a server for hours. Streams of gRPC are such bodies by nature.
               ...(lines.includes(forStreams) ? [] : ['http-request wait-for-body time 10s']),
             ]),
