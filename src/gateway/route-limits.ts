@@ -8,13 +8,14 @@ import type { ServedRoute } from './served-route.ts';
 
 /**
  * What routes may need at one Gateway. All Gateways share the switches: an entry takes memory there, and every request passes all
- * conditions, which takes a quarter of a microsecond for each. So no namespace can take either from others.
+ * conditions, which takes a quarter of a microsecond for each. A byte takes up to eight in the state directory. So no namespace
+ * can take any of these from others.
  */
 export const routeLimits = {
   /** Of one namespace. */
-  namespace: { entries: 20_000, conditions: 250 },
+  namespace: { entries: 20_000, conditions: 250, bytes: 2_000_000 },
   /** Of all together. */
-  gateway: { entries: 100_000, conditions: 1000 },
+  gateway: { entries: 100_000, conditions: 1000, bytes: 8_000_000 },
 } as const;
 
 interface ListenerRoutes {
@@ -65,8 +66,8 @@ function computeExcess(listeners: readonly ListenerRoutes[]): Excess {
       if (isWithin(measure([...others, ...own.slice(0, middle)]), limit)) kept = middle;
       else unknown = middle - 1;
     }
-    const { entries, conditions } = limit;
-    const message = `${owner} would need more than ${entries} entries or ${conditions} conditions in the switches with this route. Use fewer host names, paths, headers and query parameters.`;
+    const { entries, conditions, bytes } = limit;
+    const message = `${owner} would need more than ${entries} entries, ${conditions} conditions or ${bytes / 1e6} MB of text in the switches with this route. Use fewer host names, paths, headers and query parameters.`;
     for (const route of own.slice(kept)) refused.set(route, { reason: 'LimitExceeded', message });
   };
   const { namespace: limit, gateway: whole } = routeLimits;
@@ -90,10 +91,10 @@ function computeExcess(listeners: readonly ListenerRoutes[]): Excess {
 }
 
 function isWithin(size: RouteSize, limit: RouteSize): boolean {
-  return size.entries <= limit.entries && size.conditions <= limit.conditions;
+  return size.entries <= limit.entries && size.conditions <= limit.conditions && size.bytes <= limit.bytes;
 }
 
-function greed({ entries, conditions }: RouteSize): number {
+function greed({ entries, conditions, bytes }: RouteSize): number {
   const { gateway } = routeLimits;
-  return Math.max(entries / gateway.entries, conditions / gateway.conditions);
+  return Math.max(entries / gateway.entries, conditions / gateway.conditions, bytes / gateway.bytes);
 }

@@ -10,6 +10,8 @@ export interface RouteSize {
   readonly entries: number;
   /** Of all lists that differ. The list of a path also has the conditions of shorter paths and of wider hosts. */
   readonly conditions: number;
+  /** The text of these lists and of filters. Each backend of a rule has all filters of the rule. */
+  readonly bytes: number;
 }
 
 interface Level {
@@ -32,8 +34,10 @@ export function measureRoutes(
 ): RouteSize {
   let entries = 0;
   let conditions = 0;
+  let bytes = 0;
   const lists = new Set<string>();
   for (const { listener, routes } of listeners) {
+    for (const route of routes) bytes += measureFilters(route);
     const hosts = levelsOf(listener, routes);
     for (const host of hosts.keys()) {
       const above = hostsAbove(host).flatMap((name) => hosts.get(name) ?? []);
@@ -41,13 +45,30 @@ export function measureRoutes(
         entries++;
         const list = listOf(path, above);
         const text = list.join('\n');
-        if (list.length > 0 && !lists.has(text)) conditions += list.length;
+        if (list.length > 0 && !lists.has(text)) {
+          conditions += list.length;
+          bytes += Buffer.byteLength(text);
+        }
         lists.add(text);
-        if (entries > most.entries || conditions > most.conditions) return { entries, conditions };
+        if (entries > most.entries || conditions > most.conditions) return { entries, conditions, bytes };
       }
     }
   }
-  return { entries, conditions };
+  return { entries, conditions, bytes };
+}
+
+function measureFilters(route: ServedRoute): number {
+  if (!('hostnames' in route) || route.kind === 'TLSRoute') return 0;
+  const sizeOf = (filters: readonly unknown[]) =>
+    filters.length === 0 ? 0 : Buffer.byteLength(JSON.stringify(filters));
+  let bytes = 0;
+  for (const record of route.rules) {
+    if (record.kind !== 'supported') continue;
+    const { filters, backendRefs } = record.rule;
+    bytes += sizeOf(filters) * Math.max(1, backendRefs.length);
+    for (const backend of backendRefs) bytes += sizeOf(backend.filters);
+  }
+  return bytes;
 }
 
 function levelsOf(

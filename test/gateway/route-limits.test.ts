@@ -9,14 +9,16 @@ interface Asked {
   readonly age?: number;
   readonly hostnames?: readonly string[];
   readonly matches: readonly object[];
+  readonly filters?: readonly object[];
+  readonly backendRefs?: readonly object[];
 }
 
-const route = (name: string, { namespace = 'shop', age = 0, hostnames = [], matches }: Asked) =>
+const route = (name: string, { namespace = 'shop', age = 0, hostnames = [], ...rule }: Asked) =>
   parseHttpRoute({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'HTTPRoute',
     metadata: { name, namespace, creationTimestamp: `2026-01-01T00:00:${10 + age}Z` },
-    spec: { parentRefs: [{ name: 'site' }], hostnames, rules: [{ matches }] },
+    spec: { parentRefs: [{ name: 'site' }], hostnames, rules: [rule] },
   });
 const path = (value: string, header?: string) => ({
   path: { value },
@@ -25,8 +27,10 @@ const path = (value: string, header?: string) => ({
 const listener = { hostname: undefined };
 const refusedOf = (...routes: readonly ReturnType<typeof route>[]) =>
   [...findExcess({}, [{ listener, routes }])].map(([{ namespace, name }]) => `${namespace}/${name}`);
-const sizeOf = (...routes: readonly ReturnType<typeof route>[]) =>
-  measureRoutes([{ listener, routes }], routeLimits.gateway);
+const sizeOf = (...routes: readonly ReturnType<typeof route>[]) => {
+  const { entries, conditions } = measureRoutes([{ listener, routes }], routeLimits.gateway);
+  return { entries, conditions };
+};
 
 it('counts what a switch will have', () => {
   // A path has the conditions of shorter ones, up to a match without any.
@@ -88,4 +92,15 @@ it('ten thousand hosts of one namespace have room', () => {
   );
   assert.deepEqual(sizeOf(...routes), { entries: 20_000, conditions: 0 });
   assert.deepEqual(refusedOf(...routes), []);
+});
+
+it('long filters of one namespace do not fill the state directory, although they need a single entry', () => {
+  const backendRefs = Array.from({ length: 16 }, (_, index) => ({ name: `s${index}`, port: 80 }));
+  const loud = Array.from({ length: 32 }, (_, age) => {
+    const set = [{ name: `n${age}`, value: 'v'.repeat(4000) }];
+    const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { set } }];
+    return route(`r${age}`, { namespace: 'loud', age, matches: [path('/')], filters, backendRefs });
+  });
+  const quiet = route('quiet', { age: 40, matches: [path('/quiet')] });
+  assert.deepEqual(refusedOf(quiet, ...loud), ['loud/r30', 'loud/r31']);
 });
