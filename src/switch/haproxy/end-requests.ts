@@ -1,4 +1,4 @@
-import { sendCommand } from './command-socket.ts';
+import { askWorker, listWorkers } from './workers.ts';
 
 /**
  * Ends the requests and connections that some servers still have, also those of workers with an earlier configuration. Clients
@@ -20,17 +20,6 @@ export async function endRequests(master: string, servers: ReadonlySet<string>):
     }
   }
   return count;
-}
-
-/** By their process numbers. @throws LvsError LVS_SWITCH_UNAVAILABLE */
-async function listWorkers(master: string): Promise<readonly string[]> {
-  // The master waits for more commands, unless it is told that there are none.
-  const shown = await sendCommand(master, 'show proc;quit');
-  return [...shown.matchAll(/^(\d+)\s+worker\s/gm)].flatMap(([, pid]) => pid ?? []);
-}
-
-function askWorker(master: string, worker: string, command: string): Promise<string> {
-  return sendCommand(master, `@!${worker} ${command};quit`);
 }
 
 /** A slot may have another server by now, so the address of the connection counts. */

@@ -30,6 +30,7 @@ import {
   replaceMap,
   serversOf,
 } from './run-time-changes.ts';
+import { listWorkers } from './workers.ts';
 
 /**
  * How a goal came into force. `Later`: it needs a reload, and the last one was a moment ago, or HAProxy does not run
@@ -181,8 +182,8 @@ export class HaproxyKeeper {
   }
 
   /** Workers of earlier configurations, which still have clients. */
-  countOldWorkers(): Promise<number> {
-    return this.#haproxy.countOldWorkers();
+  async countOldWorkers(): Promise<number> {
+    return (await listWorkers(this.#haproxy.masterSocket)).filter(({ isOld }) => isOld).length;
   }
 
   /** Ends the requests that some servers still have. @returns how many there were. @throws LvsError LVS_SWITCH_UNAVAILABLE */

@@ -85,14 +85,6 @@ export class HaproxyProcess {
     this.#signal('SIGUSR1');
   }
 
-  /** Workers of earlier configurations, which still have clients. */
-  async countOldWorkers(): Promise<number> {
-    // The master waits for more commands, unless it is told that there are none.
-    const shown = await sendCommand(this.masterSocket, 'show proc;quit');
-    const old = /# old workers\n([^]*?)(?:\n#|$)/.exec(shown)?.[1] ?? '';
-    return old.split('\n').filter((line) => line.includes('worker')).length;
-  }
-
   /** What it wrote last, for messages. */
   get lastWords(): string {
     const lines = readText(join(this.#folder, 'haproxy.log'))?.split('\n') ?? [];

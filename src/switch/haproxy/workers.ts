@@ -1,0 +1,27 @@
+import { sendCommand } from './command-socket.ts';
+
+export interface Worker {
+  readonly pid: number;
+  /** It has an earlier configuration, and still has clients. */
+  readonly isOld: boolean;
+}
+
+/** @param master the socket of the master. @throws LvsError LVS_SWITCH_UNAVAILABLE */
+export async function listWorkers(master: string): Promise<readonly Worker[]> {
+  const shown = await askMaster(master, 'show proc');
+  return shown
+    .split('# old workers')
+    .flatMap((part, index) =>
+      [...part.matchAll(/^(\d+)\s+worker\s/gm)].map(([, pid]) => ({ pid: Number(pid), isOld: index > 0 })),
+    );
+}
+
+/** @throws LvsError LVS_SWITCH_UNAVAILABLE */
+export function askWorker(master: string, { pid }: Worker, command: string): Promise<string> {
+  return askMaster(master, `@!${pid} ${command}`);
+}
+
+/** The master waits for more commands, unless it is told that there are none. */
+function askMaster(master: string, command: string): Promise<string> {
+  return sendCommand(master, `${command};quit`);
+}
