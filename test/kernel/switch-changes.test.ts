@@ -126,6 +126,16 @@ describe('a running HAProxy', () => {
     assert.equal(await serverOf('/'), 3);
   });
 
+  it('gets a server back that another program has drained', async () => {
+    const routes = [route('site', [to(1)])];
+    await rig.apply(routes);
+    const index = rig.goal?.places.findIndex(({ key }) => key !== undefined) ?? 0;
+    await sendCommand(rig.socket, `set server b${index + 1}/s1 state drain`);
+    assert.equal(await serverOf('/'), undefined);
+    assert.equal(await rig.apply(routes), 'Live');
+    assert.equal(await serverOf('/'), 1);
+  });
+
   it('lets no second one have its port', async () => {
     await rig.apply([route('site', [to(1)])]);
     await assert.rejects(rig.startSecond(rig.port), /cannot bind/i);

@@ -108,11 +108,13 @@ export async function readServers(socket: string): Promise<Servers> {
   const found = new Map(
     state.split('\n').flatMap((line) => {
       const columns = line.split(' ');
-      const [, backend, , slot, address = '', operation, , weight] = columns;
+      const [, backend, , slot, address = '', operation, admin, weight] = columns;
       // 0: stopped.
       if (columns.length < 19 || operation === '0') return [];
       const host = address.includes(':') ? `[${address}]` : address;
-      return [[`${backend}/${slot}`, { server: `${host}:${columns[18]}`, weight: Number(weight) }]];
+      // 8: another program has set `state drain`. As with a wrong server, the whole slot is set again.
+      const server = (Number(admin) & 8) === 0 ? `${host}:${columns[18]}` : '';
+      return [[`${backend}/${slot}`, { server, weight: Number(weight) }]];
     }),
   );
   return (backend, slot) => found.get(nameOf(backend, slot));
