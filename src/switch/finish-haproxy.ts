@@ -1,7 +1,6 @@
-import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Timers } from '../base/index.ts';
-import { configurationFile, currentFolder, finishingMark, folderOf } from './haproxy/files.ts';
+import { configurationFile, currentFolder, folderOf } from './haproxy/files.ts';
 import { HaproxyProcess } from './haproxy/haproxy-process.ts';
 
 const lookMs = 200;
@@ -20,9 +19,6 @@ export async function finishHaproxy(
   );
   const sleep = (ms: number) => new Promise<void>((resolve) => timers.after(ms, resolve));
   await sleep(delayMs);
-  const mark = finishingMark(stateDirectory);
-  writeFileSync(mark, '', { mode: 0o600 });
-  haproxy.stop();
+  haproxy.finish();
   while (haproxy.isRunning) await sleep(lookMs);
-  rmSync(mark, { force: true });
 }

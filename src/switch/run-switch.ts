@@ -10,7 +10,7 @@ import type { SwitchGoal } from './goal/switch-goal.ts';
 import { reweigh } from './goal/reweigh.ts';
 import type { WeightOf } from './goal/weighed-pools.ts';
 import { findRefusedCertificates } from './haproxy/certificates.ts';
-import { folderOf, readBinds, readFiles } from './haproxy/files.ts';
+import { folderOf } from './haproxy/files.ts';
 import { HaproxyKeeper } from './haproxy/haproxy-keeper.ts';
 import type { KeeperOptions } from './haproxy/haproxy-keeper.ts';
 import { findHaproxy } from './haproxy/haproxy-process.ts';
@@ -96,7 +96,7 @@ class SwitchAgent implements RunningSwitch {
     this.#source = source;
     this.#keeper = new HaproxyKeeper(options);
     this.#health = new ServerHealth({ ...options, onChange: () => this.#wake() });
-    this.#loads = new ServerLoads(readFiles(options.stateDirectory).places);
+    this.#loads = new ServerLoads(this.#keeper.places);
     this.#drains = new ServerDrains({ ...options, deadlineOf: (server) => source.deadlineOf(server) });
     this.#reporter = new SwitchReporter({ ...options, keeper: this.#keeper });
   }
@@ -160,15 +160,20 @@ class SwitchAgent implements RunningSwitch {
     const last = !isDue && isSameList(inputs, this.#last?.inputs ?? []) ? this.#last : undefined;
     if (last?.weights === weights) return;
     if (isDue) this.#comparedMs = clock.monotonicMs();
-    // With thousands of servers, the weight of one changes nearly every second.
-    const goal = last === undefined ? await this.#compute(ownAddresses) : reweigh(last.goal, this.#weightOf);
-    const outcome = await this.#apply(goal, isDue);
-    const hasEnded = outcome.isDone && (await this.#endRequests());
-    this.#last = hasEnded ? { inputs, weights, goal } : undefined;
-    this.#reporter.notePass(goal, outcome.isDone, [
-      ...this.#source.problems(goal),
-      ...(outcome.failure === undefined ? [] : [outcome.failure]),
-    ]);
+    this.#last = undefined;
+    let goal: SwitchGoal | undefined;
+    try {
+      // With thousands of servers, the weight of one changes nearly every second.
+      goal = last === undefined ? await this.#compute(ownAddresses) : reweigh(last.goal, this.#weightOf);
+      const isDone = await this.#apply(goal, isDue);
+      if (isDone && (await this.#endRequests())) this.#last = { inputs, weights, goal };
+      this.#reporter.notePass(goal, isDone, this.#source.problems(goal));
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
+      const problems = goal === undefined ? [] : this.#source.problems(goal);
+      this.#reporter.notePass(goal, false, [...problems, formatErrorForPeople(error)]);
+      await unlessSilent(() => this.#keeper.startAsBefore());
+    }
   }
 
   async #compute(ownAddresses: readonly string[]): Promise<SwitchGoal> {
@@ -177,7 +182,7 @@ class SwitchAgent implements RunningSwitch {
       isUp: (check: string) => this.#health.isUp(check),
       weightOf: this.#weightOf,
       hasLeft: (server: string) => this.#drains.hasLeft(server),
-      places: readFiles(this.#options.stateDirectory).places,
+      places: this.#keeper.places,
       takenPorts: new Set<string>(),
       refusedCertificates: new Set<string>(),
     };
@@ -219,7 +224,7 @@ class SwitchAgent implements RunningSwitch {
   }
 
   #findTakenPorts({ configuration }: SwitchGoal): Promise<ReadonlySet<string>> {
-    const own = new Set(this.#keeper.isRunning ? readBinds(this.#options.stateDirectory) : []);
+    const own = new Set(this.#keeper.binds);
     return findTakenPorts(
       configuration.listeners.flatMap(({ binds }) => binds).filter((bind) => !own.has(bind)),
     );
@@ -235,26 +240,16 @@ class SwitchAgent implements RunningSwitch {
     return new Set([...this.#tried].filter(([, { isRefused }]) => isRefused).map(([file]) => file));
   }
 
-  /** @returns whether HAProxy has the goal, and why not */
-  async #apply(
-    goal: SwitchGoal,
-    isThorough: boolean,
-  ): Promise<{ readonly isDone: boolean; readonly failure?: string | undefined }> {
-    try {
-      const change = await this.#keeper.ensure(goal, !isThorough);
-      this.#reporter.noteChange(change);
-      if (change === 'Nothing') return { isDone: true };
-      if (change === 'Later') return { isDone: false };
-      const { listeners } = goal.configuration;
-      this.#options.logger.info('HAProxy has the routes', {
-        change,
-        listeners: formatCount(listeners.length, 'listener'),
-        entries: goal.entries.length,
-      });
-      return { isDone: true };
-    } catch (error) {
-      if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
-      return { isDone: false, failure: formatErrorForPeople(error) };
-    }
+  /** @returns whether HAProxy has the goal. @throws LvsError LVS_SWITCH_UNAVAILABLE */
+  async #apply(goal: SwitchGoal, isThorough: boolean): Promise<boolean> {
+    const change = await this.#keeper.ensure(goal, !isThorough);
+    this.#reporter.noteChange(change);
+    if (change === 'Nothing' || change === 'Later') return change === 'Nothing';
+    this.#options.logger.info('HAProxy has the routes', {
+      change,
+      listeners: formatCount(goal.configuration.listeners.length, 'listener'),
+      entries: goal.entries.length,
+    });
+    return true;
   }
 }

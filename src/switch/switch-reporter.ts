@@ -42,9 +42,9 @@ export class SwitchReporter {
     if (change !== 'Nothing' && change !== 'Later') this.#changes[change]++;
   }
 
-  /** @param isDone whether HAProxy has the goal */
-  notePass(goal: SwitchGoal, isDone: boolean, problems: readonly string[]): void {
-    this.#goal = goal;
+  /** @param goal undefined: the pass did not get that far. @param isDone whether HAProxy has it */
+  notePass(goal: SwitchGoal | undefined, isDone: boolean, problems: readonly string[]): void {
+    this.#goal = goal ?? this.#goal;
     this.#hasServed ||= isDone;
     this.#problems = problems;
     this.#writtenMs = Number.NEGATIVE_INFINITY;

@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { sendCommand } from './command-socket.ts';
+import { inStateDirectory, writeFolder } from './files.ts';
 import { findHaproxy } from './haproxy-process.ts';
 import { mostBytes, refused } from './run-time-changes.ts';
 
@@ -30,6 +31,7 @@ export async function exchangeCertificate(socket: string, file: string, pem: str
  * signatures, and they differ from host to host. HAProxy names most of them at once, so that hundreds do not delay the routes
  * of others.
  * @param folder for files that exist for a moment
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE when they cannot be written
  */
 export function findRefusedCertificates(folder: string, certificates: Certificates): readonly string[] {
   const complaint = certificates.size === 0 ? undefined : tryCertificates(folder, certificates);
@@ -56,11 +58,8 @@ function tryCertificates(folder: string, certificates: Certificates): string | u
     ...[...certificates.keys()].map((file) => `  bind 127.0.0.1:1 ssl crt ${file}`),
     '',
   ].join('\n');
+  inStateDirectory(() => writeFolder(trial, [...certificates, ['haproxy.cfg', configuration]]));
   try {
-    for (const [file, text] of [...certificates, ['haproxy.cfg', configuration] as const]) {
-      mkdirSync(dirname(join(trial, file)), { recursive: true, mode: 0o700 });
-      writeFileSync(join(trial, file), text, { mode: 0o600 });
-    }
     const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', join(trial, 'haproxy.cfg')], {
       encoding: 'utf8',
       maxBuffer: Number.POSITIVE_INFINITY,

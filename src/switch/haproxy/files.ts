@@ -9,6 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { LvsError } from '../../base/index.ts';
 import { mapFile } from '../configuration/routing-rules.ts';
 import type { Place } from '../goal/places.ts';
 
@@ -34,11 +35,6 @@ export function folderOf(stateDirectory: string): string {
   return join(stateDirectory, 'switch');
 }
 
-/** It exists while HAProxy answers its last requests. A reload would bring it back. */
-export function finishingMark(stateDirectory: string): string {
-  return join(folderOf(stateDirectory), 'finishing');
-}
-
 /** The folder that HAProxy reads. It is exchanged as a whole, so that no start finds half of a change. */
 export function currentFolder(stateDirectory: string): string {
   return join(folderOf(stateDirectory), 'current');
@@ -50,7 +46,7 @@ export function readHandOverKey(stateDirectory: string): string {
   const known = readText(file);
   if (known !== undefined && /^[0-9a-f]{32}$/.test(known)) return known;
   const made = randomBytes(16).toString('hex');
-  writeFileSync(file, made, { mode: 0o600 });
+  inStateDirectory(() => writeFileSync(file, made, { mode: 0o600 }));
   return made;
 }
 
@@ -74,6 +70,7 @@ export function readFiles(stateDirectory: string): Pick<SwitchFiles, 'places' | 
  * Writes all files, unless they are there already.
  * @param check throws if HAProxy refuses the configuration; then the old files stay
  * @returns whether anything has changed
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
 export function writeFiles(
   stateDirectory: string,
@@ -108,18 +105,45 @@ export function writeFiles(
   if (Object.entries(files).every(([name, text]) => text === readText(join(current, name)))) return false;
   const next = readLink(current) === 'a' ? 'b' : 'a';
   const folder = join(folderOf(stateDirectory), next);
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { mode: 0o700 });
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
-    writeFileSync(join(folder, name), text, { mode: 0o600 });
-  }
-  check(join(folder, configurationFile));
-  const link = join(folderOf(stateDirectory), 'next');
-  rmSync(link, { force: true });
-  symlinkSync(next, link);
-  renameSync(link, current);
+  inStateDirectory(() => {
+    writeFolder(folder, Object.entries(files));
+    check(join(folder, configurationFile));
+    replaceLink(current, next);
+  });
   return true;
+}
+
+/** Makes a folder with these files and no others. A part of them would only take the last room of a disk, so none stay then. */
+export function writeFolder(folder: string, files: readonly (readonly [name: string, text: string])[]): void {
+  rmSync(folder, { recursive: true, force: true });
+  try {
+    for (const [name, text] of files) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
+      writeFileSync(join(folder, name), text, { mode: 0o600 });
+    }
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true });
+    throw error;
+  }
+}
+
+export function replaceLink(path: string, target: string): void {
+  rmSync(`${path}.new`, { force: true });
+  symlinkSync(target, `${path}.new`);
+  renameSync(`${path}.new`, path);
+}
+
+/** @throws LvsError LVS_SWITCH_UNAVAILABLE in place of what a full or broken disk says */
+export function inStateDirectory<Result>(write: () => Result): Result {
+  try {
+    return write();
+  } catch (cause) {
+    if (!(cause instanceof Error && 'syscall' in cause)) throw cause;
+    throw new LvsError('LVS_SWITCH_UNAVAILABLE', `The switch cannot write its files: ${cause.message}.`, {
+      cause,
+      hint: 'HAProxy gets no changes until the state directory has room and can be written.',
+    });
+  }
 }
 
 interface StoredPlace {
@@ -156,7 +180,7 @@ export function readText(path: string): string | undefined {
   }
 }
 
-function readLink(path: string): string | undefined {
+export function readLink(path: string): string | undefined {
   try {
     return readlinkSync(path);
   } catch {

@@ -14,8 +14,10 @@ import type { Counters, ServerCounters } from './counters.ts';
 import {
   configurationFile,
   currentFolder,
-  finishingMark,
   folderOf,
+  inStateDirectory,
+  readBinds,
+  readFiles,
   readHandOverKey,
   writeFiles,
 } from './files.ts';
@@ -71,6 +73,8 @@ export class HaproxyKeeper {
   #live: Pick<SwitchGoal, 'places' | 'entries'> | undefined;
   /** The same for the keys of sessions, by file. */
   #sessionKeys: ReadonlyMap<string, string> | undefined;
+  /** What we wrote last. Another program may remove the files while HAProxy runs. */
+  #written: Pick<SwitchGoal, 'places' | 'configuration'> | undefined;
 
   constructor(options: KeeperOptions) {
     const { stateDirectory, settings } = options;
@@ -91,7 +95,7 @@ export class HaproxyKeeper {
   async ensure(goal: SwitchGoal, trustsItself = false): Promise<SwitchChange> {
     const { configuration, entries, places, certificates } = goal;
     const { settings, stateDirectory, clock, reloadPauseMs = 3000, startsHaproxy = true } = this.#options;
-    if (existsSync(finishingMark(stateDirectory))) return 'Later';
+    if (this.#haproxy.isFinishing) return 'Later';
     const own = {
       ...settings,
       socket: this.#haproxy.socket,
@@ -100,7 +104,7 @@ export class HaproxyKeeper {
       socketFolder: this.#socketFolder,
     };
     if (configuration.listeners.some((listener) => listener.socket !== undefined))
-      mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 });
+      inStateDirectory(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
     const withoutServers = places.map((place) => ({ ...place, slots: place.slots.map(() => undefined) }));
     const sessionKeys = formatSessionKeys(goal.sessionKeys, configuration.listeners);
     const certificateLists = formatCertificateLists(configuration.listeners);
@@ -126,12 +130,14 @@ export class HaproxyKeeper {
       // Only servers differ from a configuration that it has accepted.
       (file) => (running === mark ? undefined : this.#haproxy.check(file)),
     );
+    this.#written = goal;
+    this.#haproxy.restorePidFile();
     if (running !== mark) {
       const isStart = !this.#haproxy.isRunning;
       if (isStart && !startsHaproxy) return 'Later';
       if (isStart) this.#haproxy.start();
       else this.#haproxy.reload();
-      await this.#waitFor(mark);
+      await this.#waitFor((found) => found === mark);
       this.#reloadedMs = clock.monotonicMs();
       this.#certificates = certificates;
       this.#sessionKeys = sessionKeys;
@@ -157,6 +163,31 @@ export class HaproxyKeeper {
     for (const command of removals) await sendCommand(socket, command);
     this.#live = goal;
     return isWritten || !isSame || additions.length + removals.length > 0 ? 'Live' : 'Nothing';
+  }
+
+  /**
+   * Starts an HAProxy that has ended with the files that are there. Old routes are better than none while new ones cannot be written.
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  async startAsBefore(): Promise<void> {
+    if (this.isRunning || !this.isConfigured || this.#options.startsHaproxy === false) return;
+    this.#live = this.#certificates = this.#sessionKeys = undefined;
+    this.#haproxy.start();
+    await this.#waitFor((mark) => mark !== undefined);
+  }
+
+  /** Those of the last goal. */
+  get places(): SwitchGoal['places'] {
+    return (this.#written ?? readFiles(this.#options.stateDirectory)).places;
+  }
+
+  /** Where HAProxy listens for clients. */
+  get binds(): readonly string[] {
+    if (!this.isRunning) return [];
+    return (
+      this.#written?.configuration.listeners.flatMap(({ binds }) => binds) ??
+      readBinds(this.#options.stateDirectory)
+    );
   }
 
   /** Whether there are files that HAProxy can start with. */
@@ -205,10 +236,10 @@ export class HaproxyKeeper {
     this.#certificates = certificates;
   }
 
-  async #waitFor(mark: string): Promise<void> {
+  async #waitFor(isWanted: (mark: string | undefined) => boolean): Promise<void> {
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + patienceMs;
-    while ((await this.#haproxy.runningMark()) !== mark) {
+    while (!isWanted(await this.#haproxy.runningMark())) {
       if (this.#haproxy.hasFailed || clock.monotonicMs() > untilMs)
         throw new LvsError(
           'LVS_SWITCH_UNAVAILABLE',

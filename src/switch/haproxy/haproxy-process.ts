@@ -1,8 +1,8 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { closeSync, existsSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LvsError } from '../../base/index.ts';
-import { readText } from './files.ts';
+import { inStateDirectory, readLink, readText, replaceLink } from './files.ts';
 import { sendCommand } from './command-socket.ts';
 
 /** A check of 10,000 backends takes half a second. */
@@ -14,6 +14,8 @@ export class HaproxyProcess {
   readonly #file: string;
   /** The process that we have started has ended. */
   #hasEnded = false;
+  /** The master that we saw last. Its file can be lost, and on a full disk it stays empty. */
+  #knownPid: number | undefined;
 
   /** @param file its configuration */
   constructor(folder: string, file: string) {
@@ -63,13 +65,17 @@ export class HaproxyProcess {
   /** It outlives this process, so that clients are served without us. */
   start(): void {
     this.#hasEnded = false;
-    const log = openSync(join(this.#folder, 'haproxy.log'), 'w', 0o600);
+    const log = inStateDirectory(() => {
+      rmSync(this.#finishingMark, { force: true });
+      return openSync(join(this.#folder, 'haproxy.log'), 'w', 0o600);
+    });
     const child = spawn(
       findHaproxy(),
       ['-W', '-S', `${this.masterSocket},mode,600`, '-p', this.#pidFile, '-f', this.#file],
       { detached: true, stdio: ['ignore', log, log] },
     );
     closeSync(log);
+    this.#knownPid = child.pid;
     child.on('error', () => (this.#hasEnded = true));
     child.on('exit', () => (this.#hasEnded = true));
     child.unref();
@@ -85,6 +91,27 @@ export class HaproxyProcess {
     this.#signal('SIGUSR1');
   }
 
+  /** The same, and the process that keeps it learns of that. */
+  finish(): void {
+    const pid = this.#pid;
+    if (pid === undefined) return;
+    replaceLink(this.#finishingMark, String(pid));
+    this.stop();
+  }
+
+  /** Whether it answers its last requests. A reload would bring it back. */
+  get isFinishing(): boolean {
+    const marked = readLink(this.#finishingMark);
+    return marked !== undefined && Number(marked) === this.#pid;
+  }
+
+  /** Without that file, the next process would take HAProxy for another program. */
+  restorePidFile(): void {
+    const pid = this.#pid;
+    if (pid !== undefined && pid !== this.#writtenPid)
+      inStateDirectory(() => writeFileSync(this.#pidFile, `${pid}\n`));
+  }
+
   /** What it wrote last, for messages. */
   get lastWords(): string {
     const lines = readText(join(this.#folder, 'haproxy.log'))?.split('\n') ?? [];
@@ -93,18 +120,39 @@ export class HaproxyProcess {
 
   #signal(signal: NodeJS.Signals): void {
     const pid = this.#pid;
-    if (pid !== undefined) process.kill(pid, signal);
+    try {
+      if (pid !== undefined) process.kill(pid, signal);
+    } catch (error) {
+      // It may have ended in this moment.
+      if (this.isRunning) throw error;
+    }
   }
 
   get #pidFile(): string {
     return join(this.#folder, 'haproxy.pid');
   }
 
+  /** It names the master, so that it means nothing for the next one. As a link, it needs no room on the disk. */
+  get #finishingMark(): string {
+    return join(this.#folder, 'finishing');
+  }
+
+  get #writtenPid(): number {
+    return Number(readText(this.#pidFile)?.split('\n')[0]);
+  }
+
   get #pid(): number | undefined {
-    const pid = Number(readText(this.#pidFile)?.split('\n')[0]);
-    // The number may belong to another program by now.
-    const command = pid > 0 ? readText(`/proc/${pid}/cmdline`) : undefined;
-    return command?.includes(this.#pidFile) === true ? pid : undefined;
+    const found = [this.#writtenPid, this.#knownPid].find((pid = 0) => pid > 0 && this.#isMaster(pid));
+    this.#knownPid = found ?? this.#knownPid;
+    return found;
+  }
+
+  /** The number may belong to another program by now. */
+  #isMaster(pid: number): boolean {
+    const command = readText(`/proc/${pid}/cmdline`);
+    // A master begins again at each reload, and has no command line for a moment. One that has ended has none, either.
+    if (command === '') return /^\d+ \(haproxy\) [^ZX]/.test(readText(`/proc/${pid}/stat`) ?? '');
+    return command?.includes(this.#pidFile) === true;
   }
 }
 

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import http from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../src/cli/system-clock.ts';
+import { systemTimers } from '../../src/kube/index.ts';
+import { findRefusedCertificates } from '../../src/switch/haproxy/certificates.ts';
+import { folderOf, readText } from '../../src/switch/haproxy/files.ts';
+import { HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
+import { runSwitch } from '../../src/switch/index.ts';
+import type { RunningSwitch } from '../../src/switch/index.ts';
+import { RecordingLogger } from '../kube/objects.ts';
+import { file, objectText } from './director-objects.ts';
+import { httpRoute, switchedService } from './switch-objects.ts';
+
+/** A whole switch on loopback, with its state on a small disk. Its route is a redirect, which needs no real server. */
+
+const own = '127.0.0.1';
+const port = 18_080;
+const manifestFolder = mkdtempSync(join(tmpdir(), 'manifests-'));
+const stateDirectory = mkdtempSync(join(tmpdir(), 'switch-'));
+const folder = folderOf(stateDirectory);
+const pidFile = join(folder, 'haproxy.pid');
+const options = {
+  from: { manifestFolder },
+  stateDirectory,
+  settings: { uid: undefined, maxConnections: 100, maxConnectionsOfClient: 100 },
+  reloadPauseMs: 0,
+  clock: systemClock,
+  timers: systemTimers,
+  logger: new RecordingLogger(),
+  listAddresses: () => [own],
+};
+
+let running: RunningSwitch;
+before(async () => {
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=400k', 'tmpfs', stateDirectory]);
+  redirectTo('first');
+  running = await runSwitch(options);
+});
+after(async () => {
+  await running.stop(true);
+  execFileSync('umount', ['--lazy', stateDirectory]);
+});
+
+function redirectTo(hostname: string): void {
+  const text = file(
+    objectText('AddressPool', 'all', { addresses: ['192.0.2.0/24'], namespaces: ['*'] }),
+    switchedService('web', ['192.0.2.10'], [own], port),
+    httpRoute('site', 'web', [{ filters: [{ type: 'RequestRedirect', requestRedirect: { hostname } }] }]),
+  );
+  writeFileSync(join(manifestFolder, 'all.yaml'), text);
+}
+
+function leadsTo(hostname: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    http
+      .get({ host: own, port, agent: false }, (answer) =>
+        resolve(answer.resume().headers.location === `http://${hostname}/`),
+      )
+      .on('error', () => resolve(false));
+  });
+}
+
+async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await holds())) await sleep(50);
+}
+
+/** The next process begins with a whole pass, so that none is under way when a test does its damage. */
+async function restart(): Promise<void> {
+  await running.stop(false);
+  running = await runSwitch(options);
+}
+
+const readMaster = () => Number(readFileSync(pidFile, 'utf8'));
+const hasEnded = (pid: number) => readText(`/proc/${pid}/stat`) === undefined;
+
+it('a full disk ends no switch: it says so, starts HAProxy with the old routes, and catches up', async () => {
+  const filler = join(stateDirectory, 'filler');
+  assert.throws(() => writeFileSync(filler, Buffer.alloc(500_000)), /ENOSPC/);
+  assert.throws(() => findRefusedCertificates(folder, new Map([['a/b', 'PEM']])), /cannot write its files/);
+  redirectTo('second');
+  await until(async () => /cannot write its files/.test((await running.report())?.problems.join() ?? ''));
+  assert.ok(await leadsTo('first'));
+  const master = readMaster();
+  // The whole group, so that no worker answers any more.
+  process.kill(-master, 'SIGKILL');
+  await until(() => hasEnded(master));
+  await until(() => leadsTo('first'));
+  rmSync(filler);
+  await until(() => leadsTo('second'));
+});
+
+it('a switch whose files were removed does not take its own HAProxy for another program', async () => {
+  await restart();
+  const master = readMaster();
+  for (const name of ['haproxy.pid', 'current']) rmSync(join(folder, name));
+  redirectTo('third');
+  await until(() => leadsTo('third'));
+  await restart();
+  assert.equal(readMaster(), master);
+});
+
+it('a hook that was killed while HAProxy finished does not keep the next one from serving', async () => {
+  await running.stop(false);
+  const master = readMaster();
+  const haproxy = new HaproxyProcess(folder, '');
+  // A master that begins again after a reload hears no signal for a moment.
+  await until(() => {
+    haproxy.finish();
+    return hasEnded(master);
+  });
+  running = await runSwitch(options);
+  await until(() => leadsTo('third'));
+});
