@@ -10,11 +10,13 @@ export interface SwitchReporterOptions {
   readonly stateDirectory: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly keeper: Pick<HaproxyKeeper, 'isRunning' | 'readCounters' | 'countOldWorkers'>;
+  readonly keeper: Pick<HaproxyKeeper, 'isRunning' | 'isFinishing' | 'readCounters' | 'countOldWorkers'>;
 }
 
 /** `lvs-operator status` shows numbers of at most this age. */
 const writeMs = 10_000;
+/** An HAProxy that is silent for so long hangs. A reload takes much less. */
+const hangMs = 20_000;
 
 /** Knows what a switch does, logs each problem once, and writes the file that `lvs-operator status` reads. */
 export class SwitchReporter {
@@ -29,13 +31,16 @@ export class SwitchReporter {
   #last: SwitchReport | undefined;
   #writtenMs = Number.NEGATIVE_INFINITY;
   #isFailing = false;
+  /** When HAProxy got the first question since its last answer; undefined: it answers. */
+  #silentSinceMs: number | undefined;
+  #hangs = false;
 
   constructor(options: SwitchReporterOptions) {
     this.#options = options;
   }
 
   get isServing(): boolean {
-    return this.#hasServed && this.#options.keeper.isRunning;
+    return this.#hasServed && !this.#hangs && this.#options.keeper.isRunning;
   }
 
   noteChange(change: SwitchChange): void {
@@ -56,7 +61,11 @@ export class SwitchReporter {
     const goal = this.#goal;
     if (goal === undefined) return undefined;
     const { clock, keeper } = this.#options;
+    const askedMs = clock.monotonicMs();
     const counters = await unlessSilent(() => keeper.readCounters());
+    const isSilent = counters === undefined && keeper.isRunning && !keeper.isFinishing;
+    this.#silentSinceMs = isSilent ? (this.#silentSinceMs ?? askedMs) : undefined;
+    this.#hangs = this.#silentSinceMs !== undefined && clock.monotonicMs() - this.#silentSinceMs >= hangMs;
     return {
       pid: process.pid,
       updatedAt: new Date(clock.wallMs()).toISOString(),

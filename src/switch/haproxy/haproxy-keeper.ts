@@ -199,6 +199,11 @@ export class HaproxyKeeper {
     return this.#haproxy.isRunning;
   }
 
+  /** Whether HAProxy answers its last requests, and no commands. */
+  get isFinishing(): boolean {
+    return this.#haproxy.isFinishing;
+  }
+
   /** What HAProxy has counted. @throws LvsError LVS_SWITCH_UNAVAILABLE */
   readCounters(): Promise<Counters> {
     return readCounters(this.#haproxy.socket);

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { LvsError } from '../../src/base/index.ts';
+import { groupResources } from '../../src/manifests/index.ts';
+import { computeSwitchGoal } from '../../src/switch/goal/switch-goal.ts';
+import { parseCounters } from '../../src/switch/haproxy/counters.ts';
+import { SwitchReporter } from '../../src/switch/switch-reporter.ts';
+import { RecordingLogger } from '../kube/objects.ts';
+
+it('a switch whose HAProxy is frozen is not ready, and one that answers its last requests is', async () => {
+  let nowMs = 0;
+  let isSilent = true;
+  const keeper = {
+    isRunning: true,
+    isFinishing: false,
+    countOldWorkers: async () => 0,
+    readCounters: async () => {
+      nowMs += 10_000;
+      if (isSilent) throw new LvsError('LVS_SWITCH_UNAVAILABLE', 'HAProxy does not answer.');
+      return parseCounters('');
+    },
+  };
+  const clock = { monotonicMs: () => nowMs, wallMs: () => nowMs };
+  const reporter = new SwitchReporter({ stateDirectory: '', clock, logger: new RecordingLogger(), keeper });
+  reporter.notePass(computeSwitchGoal({ ...groupResources([]), ownAddresses: [], places: [] }), true, []);
+  const askTwice = async () => [(await reporter.read())?.isServing, (await reporter.read())?.isServing];
+  assert.deepEqual(await askTwice(), [true, false]);
+  isSilent = false;
+  assert.deepEqual(await askTwice(), [true, true]);
+  isSilent = keeper.isFinishing = true;
+  assert.deepEqual(await askTwice(), [true, true]);
+});
