@@ -9,7 +9,8 @@ export const errorCodes = {
   LVS_MANIFEST_FOLDER: 'The manifest folder is missing, unreadable or empty.',
   LVS_CONFIG_INVALID: 'The director configuration file, a flag or an environment variable is not valid.',
   LVS_LEDGER_INVALID: 'The ledger file is damaged or was written by a newer version.',
-  LVS_LEDGER_LOCKED: 'Another director runs in this network namespace or uses this state directory.',
+  LVS_LEDGER_LOCKED:
+    'Another director runs in this network namespace, or another director or switch uses this state directory.',
   LVS_LIBC_UNAVAILABLE: 'The C library could not be called from this process.',
   LVS_NETLINK_SOCKET: 'A netlink socket could not be opened or configured.',
   LVS_NETLINK_TRUNCATED: 'A netlink message was shorter or longer than its header says.',

@@ -8,7 +8,7 @@
  */
 export { answerMs, repeatMs } from './address-question.ts';
 export { compiledCodeFolder, keepCompiledCode } from './compiled-code.ts';
-export { acquireDirectorLock, ensureDirectory, findDirectorOf } from './lock.ts';
+export { acquireDirectorLock, ensureDirectory, findDirectorOf, lockDirectory } from './lock.ts';
 export { restoreTable } from './restore-table.ts';
 export type { RestoredTable } from './restore-table.ts';
 export { formatSavedTable, savedTableFile } from './saved-table.ts';

@@ -56,10 +56,10 @@ export async function acquireDirectorLock(options: DirectorLockOptions): Promise
     if (server !== undefined) await new Promise<void>((resolve) => server.close(() => resolve()));
   };
   try {
-    const directory = lockDirectory(stateDirectory, libc);
+    const unlock = lockDirectory(stateDirectory, 'director', libc);
     return {
       release: async () => {
-        if (directory >= 0) libc.close(directory);
+        unlock();
         await close();
       },
     };
@@ -102,21 +102,31 @@ function holderOfSocket(libc: Libc): number | undefined {
 const unknownUser = -1;
 
 /**
- * @returns the descriptor that holds the lock, or -1 where the directory cannot be opened, which the ledger reports
+ * Allows one process for a directory. One that cannot be opened has no lock: the first write there reports it.
+ * @returns what ends the lock
  * @throws LvsError LVS_LEDGER_LOCKED
  */
-function lockDirectory(path: string, libc: Libc): number {
+export function lockDirectory(
+  path: string,
+  program: 'director' | 'switch',
+  libc: Libc = loadLibc(),
+): () => void {
   try {
     ensureDirectory(path);
   } catch {
-    return -1;
+    return () => {};
   }
   const fd = libc.openReadOnly(path);
-  if (fd < 0 || libc.flock(fd, LOCK_EX | LOCK_NB) === 0) return fd;
+  if (fd < 0) return () => {};
+  if (libc.flock(fd, LOCK_EX | LOCK_NB) === 0) return () => void libc.close(fd);
   libc.close(fd);
-  throw new LvsError('LVS_LEDGER_LOCKED', `Another lvs-operator director uses the state directory ${path}.`, {
-    hint: 'Give each director its own with --state-dir.',
-  });
+  throw new LvsError(
+    'LVS_LEDGER_LOCKED',
+    `Another lvs-operator ${program} uses the state directory ${path}.`,
+    {
+      hint: `Give each ${program} its own with --state-dir.`,
+    },
+  );
 }
 
 /**

@@ -3,6 +3,7 @@ import { formatCount, formatErrorForPeople, isLvsError, isSameList } from '../ba
 import type { Clock, Logger, Timers } from '../base/index.ts';
 import type { ClusterConnection } from '../cluster/index.ts';
 import { openManifestFolder } from '../manifests/index.ts';
+import { lockDirectory } from '../restart/index.ts';
 import { ClusterGoals } from './cluster-goals.ts';
 import { FolderGoals } from './folder-goals.ts';
 import type { GoalSource } from './goal-source.ts';
@@ -10,7 +11,7 @@ import type { SwitchGoal } from './goal/switch-goal.ts';
 import { reweigh } from './goal/reweigh.ts';
 import type { WeightOf } from './goal/weighed-pools.ts';
 import { findRefusedCertificates } from './haproxy/certificates.ts';
-import { folderOf } from './haproxy/files.ts';
+import { checkStateDirectory, folderOf } from './haproxy/files.ts';
 import { HaproxyKeeper } from './haproxy/haproxy-keeper.ts';
 import type { KeeperOptions } from './haproxy/haproxy-keeper.ts';
 import { findHaproxy } from './haproxy/haproxy-process.ts';
@@ -53,11 +54,15 @@ const compareMs = 30_000;
 
 /**
  * Keeps an HAProxy equal to the HTTPRoutes of a folder or a cluster, and returns after the first pass.
- * @throws LvsError LVS_SWITCH_UNAVAILABLE when there is no HAProxy on this host
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE when there is no HAProxy on this host, or it cannot use the state directory
+ * @throws LvsError LVS_LEDGER_LOCKED when another switch does
  */
 export async function runSwitch(options: RunSwitchOptions): Promise<RunningSwitch> {
   findHaproxy();
-  const agent = new SwitchAgent(options, openSource(options));
+  checkStateDirectory(options.stateDirectory);
+  // Two would take turns in giving one HAProxy their routes.
+  const unlock = lockDirectory(folderOf(options.stateDirectory), 'switch');
+  const agent = new SwitchAgent(options, openSource(options), unlock);
   await agent.start();
   return agent;
 }
@@ -79,6 +84,7 @@ class SwitchAgent implements RunningSwitch {
   readonly #health: ServerHealth;
   readonly #loads: ServerLoads;
   readonly #drains: ServerDrains;
+  readonly #unlock: () => void;
   #pass: Promise<void> = Promise.resolve();
   #isAsked = false;
   #isStopped = false;
@@ -91,7 +97,8 @@ class SwitchAgent implements RunningSwitch {
   /** By `NAMESPACE/SECRET`. */
   readonly #tried = new Map<string, { readonly pem: string; readonly isRefused: boolean }>();
 
-  constructor(options: RunSwitchOptions, source: GoalSource) {
+  constructor(options: RunSwitchOptions, source: GoalSource, unlock: () => void) {
+    this.#unlock = unlock;
     this.#options = options;
     this.#source = source;
     this.#keeper = new HaproxyKeeper(options);
@@ -132,6 +139,7 @@ class SwitchAgent implements RunningSwitch {
     await this.#pass;
     await this.#health.close();
     if (withHaproxy) this.#keeper.stop();
+    this.#unlock();
   }
 
   /** One pass after another; several wishes are one pass. */

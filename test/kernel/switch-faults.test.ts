@@ -117,3 +117,7 @@ it('a hook that was killed while HAProxy finished does not keep the next one fro
   running = await runSwitch(options);
   await until(() => leadsTo('third'));
 });
+
+it('a second switch with the same state directory is refused', async () => {
+  await assert.rejects(runSwitch(options), /Another lvs-operator switch uses/);
+});

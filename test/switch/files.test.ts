@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { currentFolder, folderOf, writeFiles } from '../../src/switch/haproxy/files.ts';
+import { checkStateDirectory, currentFolder, folderOf, writeFiles } from '../../src/switch/haproxy/files.ts';
 
 it('authorities stay as long as the configuration names them', () => {
   const folder = mkdtempSync(join(tmpdir(), 'switch-'));
@@ -35,4 +35,11 @@ it('authorities stay as long as the configuration names them', () => {
   write('', none);
   assert.throws(() => read('old.pem'), /ENOENT/);
   rmSync(folder, { recursive: true });
+});
+
+it('a state directory may be relative, and one that HAProxy cannot name is refused in words', () => {
+  assert.equal(folderOf('state'), join(process.cwd(), 'state/switch'));
+  checkStateDirectory('/var/lib/lvs-operator');
+  for (const path of ['/my state', '/a,b', `/${'x'.repeat(72)}`])
+    assert.throws(() => checkStateDirectory(path), /cannot have its sockets/);
 });

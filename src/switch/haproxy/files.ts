@@ -8,7 +8,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { LvsError } from '../../base/index.ts';
 import { mapFile } from '../configuration/routing-rules.ts';
 import type { Place } from '../goal/places.ts';
@@ -30,9 +30,21 @@ export interface SwitchFiles {
   readonly description: readonly string[];
 }
 
-/** The folder of a switch in a state directory. */
+/** The folder of a switch in a state directory. HAProxy takes a relative path for the name of a host. */
 export function folderOf(stateDirectory: string): string {
-  return join(stateDirectory, 'switch');
+  return resolve(stateDirectory, 'switch');
+}
+
+/**
+ * Its sockets are words of HAProxy's configuration and command line, of at most 97 bytes.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+export function checkStateDirectory(stateDirectory: string): void {
+  const path = resolve(stateDirectory);
+  if (Buffer.byteLength(path) <= 72 && !/[\s"'#$,\\]/.test(path)) return;
+  throw new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy cannot have its sockets in ${path}.`, {
+    hint: 'Give --state-dir a path of at most 72 bytes, without spaces, quotes, commas, backslashes, "#" and "$".',
+  });
 }
 
 /** The folder that HAProxy reads. It is exchanged as a whole, so that no start finds half of a change. */
