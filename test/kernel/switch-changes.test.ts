@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
@@ -134,6 +135,14 @@ describe('a running HAProxy', () => {
     assert.equal(await serverOf('/'), undefined);
     assert.equal(await rig.apply(routes), 'Live');
     assert.equal(await serverOf('/'), 1);
+  });
+
+  it('takes commands again when the file of its socket is lost, as after a reload that has failed', async () => {
+    await rig.apply([route('site', [to(1)])]);
+    rmSync(rig.socket);
+    assert.equal(await rig.apply([route('site', [to(1)])]), 'Reload');
+    assert.equal(await rig.apply([route('site', [to(2)])]), 'Live');
+    assert.equal(await serverOf('/'), 2);
   });
 
   it('lets no second one have its port', async () => {

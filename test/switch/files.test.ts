@@ -40,6 +40,6 @@ it('authorities stay as long as the configuration names them', () => {
 it('a state directory may be relative, and one that HAProxy cannot name is refused in words', () => {
   assert.equal(folderOf('state'), join(process.cwd(), 'state/switch'));
   checkStateDirectory('/var/lib/lvs-operator');
-  for (const path of ['/my state', '/a,b', `/${'x'.repeat(72)}`])
+  for (const path of ['/my state', '/a,b', `/${'x'.repeat(69)}`])
     assert.throws(() => checkStateDirectory(path), /cannot have its sockets/);
 });

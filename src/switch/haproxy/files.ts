@@ -41,9 +41,9 @@ export function folderOf(stateDirectory: string): string {
  */
 export function checkStateDirectory(stateDirectory: string): void {
   const path = resolve(stateDirectory);
-  if (Buffer.byteLength(path) <= 72 && !/[\s"'#$,\\]/.test(path)) return;
+  if (Buffer.byteLength(path) <= 69 && !/[\s"'#$,\\]/.test(path)) return;
   throw new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy cannot have its sockets in ${path}.`, {
-    hint: 'Give --state-dir a path of at most 72 bytes, without spaces, quotes, commas, backslashes, "#" and "$".',
+    hint: 'Give --state-dir a path of at most 69 bytes, without spaces, quotes, commas, backslashes, "#" and "$".',
   });
 }
 

@@ -75,6 +75,11 @@ export class HaproxyKeeper {
   #sessionKeys: ReadonlyMap<string, string> | undefined;
   /** What we wrote last. Another program may remove the files while HAProxy runs. */
   #written: Pick<SwitchGoal, 'places' | 'configuration'> | undefined;
+  /**
+   * A reload that fails leaves dead files in place of the sockets. Later workers take the old sockets over by their paths, so no
+   * program could reach them again. With more slashes in front, a path is new to HAProxy, and it makes the file again.
+   */
+  #slashes = '';
 
   constructor(options: KeeperOptions) {
     const { stateDirectory, settings } = options;
@@ -116,6 +121,9 @@ export class HaproxyKeeper {
     const running = this.#haproxy.isRunning ? await this.#haproxy.runningMark() : undefined;
     if (running !== undefined && running !== mark && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs)
       return 'Later';
+    if (running === undefined && this.#haproxy.isRunning)
+      this.#slashes = '/'.repeat((this.#slashes.length + 1) % 4);
+    const paths = { socket: this.#slashes + own.socket, socketFolder: this.#slashes + own.socketFolder };
     const live = trustsItself ? this.#live : undefined;
     // A process that starts from now on has the files that follow.
     this.#live = undefined;
@@ -125,7 +133,7 @@ export class HaproxyKeeper {
         ...goal,
         certificateLists,
         sessionKeys,
-        configuration: formatConfiguration(configuration, own, mark),
+        configuration: formatConfiguration(configuration, { ...own, ...paths }, mark),
       },
       // Only servers differ from a configuration that it has accepted.
       (file) => (running === mark ? undefined : this.#haproxy.check(file)),
