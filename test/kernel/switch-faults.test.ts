@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import { tmpdir } from 'node:os';
@@ -14,6 +14,7 @@ import { HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
 import { runSwitch } from '../../src/switch/index.ts';
 import type { RunningSwitch } from '../../src/switch/index.ts';
 import { RecordingLogger } from '../kube/objects.ts';
+import { productFile } from '../lab/director-process.ts';
 import { file, objectText } from './director-objects.ts';
 import { httpRoute, switchedService } from './switch-objects.ts';
 
@@ -118,6 +119,11 @@ it('a hook that was killed while HAProxy finished does not keep the next one fro
   await until(() => leadsTo('third'));
 });
 
-it('a second switch with the same state directory is refused', async () => {
-  await assert.rejects(runSwitch(options), /Another lvs-operator switch uses/);
+it('a second switch with the same state directory says so and ends', () => {
+  const flags = ['--manifests', manifestFolder, '--state-dir', stateDirectory];
+  const { status, stderr } = spawnSync(process.execPath, [productFile, 'switch', ...flags], {
+    encoding: 'utf8',
+  });
+  assert.match(stderr, /Another lvs-operator switch uses/);
+  assert.equal(status, 1);
 });

@@ -129,6 +129,10 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
       version,
       running: () => running,
     }));
+  const close = async (): Promise<void> => {
+    await endpoint?.close();
+    await connection?.close();
+  };
   running = await runSwitch({
     from:
       connection === undefined
@@ -147,13 +151,16 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     timers: systemTimers,
     logger,
     listAddresses: listHostAddresses,
+  }).catch(async (error: unknown) => {
+    // An open endpoint would keep the process alive.
+    await close();
+    throw error;
   });
   process.on('SIGHUP', () => running?.reload());
   const signal = await stopped;
   logger.info('stopping', { signal, onStop });
   await running.stop(onStop === 'finish');
-  await endpoint?.close();
-  await connection?.close();
+  await close();
   return 0;
 }
 
