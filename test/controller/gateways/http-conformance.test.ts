@@ -111,6 +111,44 @@ onEveryServer(
       await rig.waitForRoute('HTTP', 'unknown-kind', 'Accepted', 'True Accepted');
     });
 
+    it('HTTPRouteInvalidReferenceGrant and HTTPRoutePartiallyInvalidViaInvalidReferenceGrant', async () => {
+      const { namespace } = rig;
+      await rig.grant('wrong-kind', { kind: 'TCPRoute', namespace }, { name: 'far' }, { namespace: web });
+      await rig.grant('wrong-name', { kind: 'HTTPRoute', namespace }, { name: 'other' }, { namespace: web });
+      const foreign = {
+        matches: [{ path: { value: '/far' } }],
+        backendRefs: [to('far', { namespace: web })],
+      };
+      await rig.httpRoute('half', [{ name: 'same-namespace' }], {
+        rules: [foreign, { backendRefs: [to('one')] }],
+      });
+      await rig.waitForRoute('HTTP', 'half', 'ResolvedRefs', 'False RefNotPermitted');
+      await rig.waitForRoute('HTTP', 'half', 'Accepted', 'True Accepted');
+    });
+
+    it('HTTPRouteDisallowedKind', async () => {
+      await rig.httpRoute('disallowed', [{ name: 'ports', sectionName: 'tcp' }], rules(to('one')));
+      await rig.waitForRoute('HTTP', 'disallowed', 'Accepted', 'False NotAllowedByListeners');
+    });
+
+    it('HTTPRouteNoBackendRefs', async () => {
+      await rig.httpRoute('no-backends', [{ name: 'same-namespace' }], rules());
+      await rig.waitForRoute('HTTP', 'no-backends', 'Accepted', 'True Accepted');
+      await rig.waitForRoute('HTTP', 'no-backends', 'ResolvedRefs', 'True ResolvedRefs');
+    });
+
+    it('HTTPRouteMultipleGateways', async () => {
+      await rig.httpRoute('twice', [{ name: 'same-namespace' }, { name: 'ports' }], rules(to('one')));
+      const told = async () => (await rig.routeCondition('HTTP', 'twice', 'Accepted')).join();
+      await until('both accept it', async () => (await told()) === 'True Accepted,True Accepted');
+    });
+
+    it('GatewayNameMaximumLength', async () => {
+      const name = 'g'.repeat(253);
+      await rig.gateway(name, [http('http')]);
+      await rig.waitForGateway(name, 'Programmed', 'True Programmed');
+    });
+
     it('HTTPRouteInvalidCrossNamespaceBackendRef and HTTPRouteReferenceGrant', async () => {
       await rig.httpRoute('cross', [{ name: 'same-namespace' }], rules(to('far', { namespace: web })));
       await rig.waitForRoute('HTTP', 'cross', 'ResolvedRefs', 'False RefNotPermitted');
