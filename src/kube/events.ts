@@ -7,7 +7,6 @@ import { apiVersionOf } from './kube-object.ts';
 import type { ResourceType } from './kube-object.ts';
 import { formatMicroTime } from './lease.ts';
 import { RateLimit } from './rate-limit.ts';
-import { pause } from './timers.ts';
 import { WorkQueue } from './work-queue.ts';
 import type { WorkResult } from './work-queue.ts';
 
@@ -99,14 +98,12 @@ export class EventRecorder {
   readonly #pace = new RateLimit(overall);
   readonly #queue: WorkQueue;
   #dropped = 0;
-  /** All workers wait for the same moment, so that they share what the limit allows then. */
-  #pause: Promise<void> | undefined;
 
   constructor(options: EventRecorderOptions) {
     const { clock, timers, random, logger } = options;
     this.#options = options;
     this.#queue = new WorkQueue({
-      work: (key, signal) => this.#write(key, signal),
+      work: (key) => this.#write(key),
       clock,
       timers,
       random,
@@ -201,15 +198,10 @@ export class EventRecorder {
     this.#queue.forget(key);
   }
 
-  async #write(key: string, signal: AbortSignal): Promise<WorkResult> {
+  async #write(key: string): Promise<WorkResult> {
     const series = this.#series.get(key);
     if (series === undefined || series.count === series.writtenCount) return { kind: 'done' };
-    const { clock, timers } = this.#options;
-    // The worker waits. If the key did, a thousand keys would come back every time for ten writes.
-    while (!this.#pace.take('', clock.monotonicMs())) {
-      await (this.#pause ??= pause(timers, paceMs, signal).finally(() => (this.#pause = undefined)));
-      if (signal.aborted || this.#series.get(key) !== series) return { kind: 'done' };
-    }
+    if (!this.#pace.take('', this.#options.clock.monotonicMs())) return { kind: 'again', afterMs: paceMs };
     const { count } = series;
     try {
       if (series.writtenCount === 0) await this.#create(series);
