@@ -227,7 +227,7 @@ class SharingDirector implements Failover {
     const nowMs = this.#options.clock.monotonicMs();
     const keeper = isElected ? this.#keeper : undefined;
     this.#otherKeeperSinceMs = keeper === 'Other' ? (this.#otherKeeperSinceMs ?? nowMs) : undefined;
-    this.#routed.tend(vips ?? [], keeper, nowMs);
+    this.#routed.tend(vips ?? [], keeper ?? (this.#shared.electsKeeper ? 'Unknown' : undefined), nowMs);
   }
 
   /** @returns why a keepalived that hung was ended */
@@ -279,7 +279,10 @@ class SharingDirector implements Failover {
       observePacketRules: (options) => this.#passing.observePacketRules(options),
       applyPacketRules: (rules) => this.#passing.applyPacketRules(rules),
       bindVips: (bindings) => shared.bind(bindings),
-      releaseVips: (bindings) => shared.release(bindings),
+      releaseVips: (bindings) => {
+        this.#routed.release(bindings);
+        return shared.release(bindings);
+      },
       // To know the hardware addresses of the other directors by the time of the answers.
       askForVips: (bindings) => link.askForVips([...bindings, ...shared.neighbours]),
       answeredVips: (bindings) => {

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { ipBits, ipFamily } from '../base/index.ts';
 import type { IpAddress } from '../base/index.ts';
 import { isOwnAddress, routedVipDevice } from '../link/index.ts';
-import type { Link } from '../link/index.ts';
+import type { Link, VipBinding } from '../link/index.ts';
 import type { Keeper } from './keepalived-configuration.ts';
 
 type RoutedLink = Pick<Link, 'observeAddresses' | 'limitVips' | 'keepLocalRoutes'>;
@@ -29,6 +29,7 @@ export class RoutedAddresses {
   readonly #lifetimeSeconds: number;
   #written: string | undefined;
   #renewed: string | undefined;
+  #routes: readonly IpAddress[] = [];
   #renewedMs = Number.NEGATIVE_INFINITY;
   #elected: { readonly keeper: 'This' | 'Other'; readonly atMs: number } | undefined;
 
@@ -40,22 +41,34 @@ export class RoutedAddresses {
 
   /**
    * Once a second.
-   * @param vips that this director wants on `lvs0`
-   * @param elected undefined: none is elected
+   * @param vips that this director wants on `lvs0`. Those that are still there for a drain are tended as well
+   * @param elected `Unknown`: there is an election, but keepalived does not run. Undefined: there is none
    */
-  tend(vips: readonly IpAddress[], elected: 'This' | 'Other' | undefined, nowMs: number): void {
-    if (elected !== undefined) this.#elected = { keeper: elected, atMs: nowMs };
+  tend(vips: readonly IpAddress[], elected: 'This' | 'Other' | 'Unknown' | undefined, nowMs: number): void {
+    if (elected === 'This' || elected === 'Other') this.#elected = { keeper: elected, atMs: nowMs };
     else if (this.#elected !== undefined && nowMs - this.#elected.atMs >= patienceMs)
       this.#elected = undefined;
     const keeper = this.#elected?.keeper;
-    const wanted = `${keeper} ${vips.join()}`;
-    const isDue = keeper !== undefined && vips.length > 0 && nowMs - this.#renewedMs >= renewMs;
+    const mayExpire = (keeper ?? elected) !== undefined;
+    const wanted = `${keeper} ${mayExpire} ${vips.join()}`;
+    const isDue = keeper !== undefined && nowMs - this.#renewedMs >= renewMs;
     if (wanted === this.#renewed && !isDue) return;
+    const own = limitRoutedVips(this.#link, keeper === 'Other' ? this.#lifetimeSeconds : undefined);
+    this.#keepRoutes(mayExpire ? own : []);
     this.#renewed = wanted;
     this.#renewedMs = nowMs;
-    const seconds = keeper === 'Other' ? this.#lifetimeSeconds : undefined;
-    const own = limitRoutedVips(this.#link, seconds, new Set(vips));
-    this.#link.keepLocalRoutes(keeper === undefined ? [] : own);
+  }
+
+  /** Before addresses are released, because no packet rule guards them afterwards. */
+  release(bindings: readonly VipBinding[]): void {
+    const released = new Set(bindings.map(({ vip }) => vip));
+    const left = this.#routes.filter((vip) => !released.has(vip));
+    if (left.length < this.#routes.length) this.#keepRoutes(left);
+  }
+
+  #keepRoutes(vips: readonly IpAddress[]): void {
+    this.#link.keepLocalRoutes(vips);
+    this.#routes = vips;
   }
 
   /** Before keepalived starts or reads a new configuration, since it uses them at once. */
@@ -85,20 +98,14 @@ export class RoutedAddresses {
 /**
  * Changes how long the kernel keeps addresses on `lvs0`. Those of other programs are left alone.
  * @param seconds undefined: for ever
- * @param vips undefined: all
  * @returns the addresses that were changed
  */
-export function limitRoutedVips(
-  link: RoutedLink,
-  seconds: number | undefined,
-  vips?: ReadonlySet<IpAddress>,
-): readonly IpAddress[] {
+export function limitRoutedVips(link: RoutedLink, seconds: number | undefined): readonly IpAddress[] {
   const own = link
     .observeAddresses()
     .filter(
       (address) =>
         address.device === routedVipDevice &&
-        vips?.has(address.ip) !== false &&
         address.prefixLength === ipBits(address.family) &&
         isOwnAddress(address, true),
     )

@@ -22,7 +22,8 @@ let commands: { readonly keep: string; readonly limit: string };
 let routed: RoutedAddresses;
 
 beforeEach(() => {
-  host = [address(vip, vipAddressProtocol), address(vip6, vipAddressProtocol)];
+  host = [address(vip, vipAddressProtocol)];
+  localRoutes = [];
   lifetimes = [];
   const folder = mkdtempSync(join(tmpdir(), 'routed-'));
   const link = {
@@ -60,6 +61,22 @@ describe('routed addresses', () => {
     routed.tend([vip], undefined, 31_000);
     routed.tend([vip], undefined, 90_000);
     assert.deepEqual(lifetimes.slice(3), [`${vip} undefined`]);
+  });
+
+  it('that drain keep their lifetime and their local route until they are released', () => {
+    routed.tend([vip], 'Other', 0);
+    routed.tend([], 'Other', 1000);
+    routed.tend([], 'Other', 16_000);
+    assert.deepEqual([lifetimes.length, localRoutes], [3, [vip]]);
+    routed.release([{ vip, device: 'lvs0', announce: false }]);
+    assert.deepEqual(localRoutes, []);
+  });
+
+  it('have a local route before keepalived runs, and none without an election', () => {
+    routed.tend([vip], 'Unknown', 0);
+    assert.deepEqual(localRoutes, [vip]);
+    routed.tend([vip], undefined, 1000);
+    assert.deepEqual(localRoutes, []);
   });
 
   it('of another program are left alone', () => {
