@@ -137,6 +137,8 @@ spec:
             - --use-file=/etc/lvs-operator/keepalived.conf
             - --pid=/var/lib/lvs-operator/keepalived.pid
             - --vrrp_pid=/var/lib/lvs-operator/keepalived-vrrp.pid
+            # keepalived 2.3 locks this file although it does no BFD, and /run is read-only.
+            - --bfd_pid=/var/lib/lvs-operator/keepalived-bfd.pid
           securityContext:
             runAsUser: 0
             runAsGroup: 0

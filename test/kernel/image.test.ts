@@ -247,7 +247,12 @@ describe('keepalived from the image', () => {
     utimesSync(`${root}${state}/beat`, inAnHour, inAnHour);
   });
 
-  const files = [`--use-file=${state}/keepalived.conf`, `--pid=${state}/p`, `--vrrp_pid=${state}/v`];
+  const files = [
+    `--use-file=${state}/keepalived.conf`,
+    `--pid=${state}/p`,
+    `--vrrp_pid=${state}/v`,
+    `--bfd_pid=${state}/b`,
+  ];
 
   it('checks a configuration as the director asks it to', async () => {
     const { code, stderr } = await asDirector('/usr/sbin/keepalived', '--vrrp', '--config-test', ...files);
