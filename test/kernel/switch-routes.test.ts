@@ -194,6 +194,7 @@ const scenarios: readonly Scenario[] = [
     ],
     requests: [
       ['/?animal=whale', 1],
+      ['/?%61nimal=wha%6ce', { server: 1, url: '/?%61nimal=wha%6ce' }],
       ['/?animal=dolphin', 2],
       ['/?animal=dolphin&color=blue', 3],
       ['/?color=blue&animal=dolphin', 3],
@@ -318,7 +319,7 @@ const scenarios: readonly Scenario[] = [
       ]),
     ],
     requests: [
-      ['/prefix/one/two?a=b', { server: 1, url: '/one/two?a=b' }],
+      ['/prefix/one/two?a=%7e', { server: 1, url: '/one/two?a=%7e' }],
       ['/prefix/one', { server: 1, url: '/one' }],
       ['/prefix/%6Fne/x', { server: 1, url: '/one/x' }],
       ['/strip/a', { server: 1, url: '/a' }],
@@ -334,7 +335,7 @@ const scenarios: readonly Scenario[] = [
     ],
   },
   {
-    name: 'HTTPRouteRedirect: host, status, path, port and scheme',
+    name: 'HTTPRouteRedirectHostAndStatus, and redirects to a path, port and scheme',
     routes: [
       route('redirect', [
         redirecting('/host', { hostname: 'example.org' }),
@@ -350,7 +351,7 @@ const scenarios: readonly Scenario[] = [
       ]),
     ],
     requests: [
-      ['/host?a=b', { status: 302, headers: { location: 'http://example.org/host?a=b' } }],
+      ['/host?a=%7e', { status: 302, headers: { location: 'http://example.org/host?a=%7e' } }],
       ['/status', { status: 301, headers: { location: 'http://example.org/status' } }],
       ['/scheme', { status: 302, headers: { location: 'https://www.example.org/scheme' } }],
       ['/port', { status: 302, headers: { location: 'http://www.example.org:8083/port' } }],

@@ -188,6 +188,20 @@ describe('a switch', () => {
     assert.match(seen, /^upgrade: websocket\r\n/m);
   });
 
+  it('leaves the query as it is, because it may be signed', async () => {
+    for (const query of [
+      's=%7e%2f%2F%41+~',
+      '',
+      '?%61&&=',
+      '%zz%%36%31%',
+      '%00%0d%0a/../%[src]"\\',
+      '%7e'.repeat(10_000),
+    ]) {
+      await send(rig.port, get(`/%61%2f?${query}`));
+      assert.equal(received[0]?.split('\r\n')[0], `GET /a%2F?${query} HTTP/1.1`);
+    }
+  });
+
   it('takes headers of 30 kB, which some applications fill with cookies', async () => {
     const { seen } = await send(rig.port, get('/', `Cookie: ${'a'.repeat(30_000)}`));
     assert.match(seen, /^cookie: a{30000}\r\n/m);

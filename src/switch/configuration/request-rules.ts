@@ -22,6 +22,8 @@ export function requestRules({
     `http-request deny deny_status 400 if { req.hdrs -m reg '\\x00' }`,
     // HAProxy cannot decode such a path, and then no rule about it holds. And `%%36%31` would become `%61`, an `a` to servers.
     `http-request deny deny_status 400 if { path -m reg '%(?![0-9A-Fa-f]{2})' }`,
+    // For `restoreQuery`: HAProxy cannot normalize the path alone.
+    'http-request set-var(txn.query) query if { query -m sub % }',
     // Servers would resolve these to a path that belongs to another route.
     'http-request normalize-uri percent-decode-unreserved',
     'http-request normalize-uri percent-to-uppercase',
@@ -39,6 +41,9 @@ export function requestRules({
     `http-request set-header x-forwarded-port ${port}${trustsProxies ? unlessTold : ''}`,
   ];
 }
+
+/** Routes compare the normalized query. After that it is as the client has sent it, because a signature may cover its bytes. */
+export const restoreQuery = 'http-request set-query %[var(txn.query)] if { var(txn.query) -m found }';
 
 /** Headers by which servers learn who the client is. Some servers read "_" as "-". */
 const aboutClient = '(x[-_](forwarded([-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)$';

@@ -1,5 +1,6 @@
 import { shareParts } from '../routes/share.ts';
 import { inParts } from './in-parts.ts';
+import { restoreQuery } from './request-rules.ts';
 import { outcomesInEntry } from './route-map.ts';
 import type { ConditionList } from './route-map.ts';
 
@@ -45,6 +46,7 @@ export function routingRules(input: RoutingInput): readonly string[] {
     ),
     'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
     ...chooseShare('http-request'),
+    restoreQuery,
     'use_backend %[var(txn.to)] if { var(txn.to) -m beg b }',
   ];
 }
