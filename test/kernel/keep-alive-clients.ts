@@ -1,3 +1,4 @@
+import type { ClientHttp2Session } from 'node:http2';
 import type net from 'node:net';
 
 export interface ClientCounts {
@@ -82,5 +83,23 @@ function ask(
     };
     socket.on('data', read).on('close', onClose).on('error', onError);
     socket.write(request);
+  });
+}
+
+/** One GET by HTTP/2. The status is 0 if the stream has ended without an answer. */
+export function askByHttp2(
+  session: ClientHttp2Session,
+  path: string,
+): Promise<{ readonly status: number; readonly body: string }> {
+  return new Promise((resolve, reject) => {
+    let status = 0;
+    let body = '';
+    session
+      .request({ ':path': path })
+      .setEncoding('utf8')
+      .on('response', (headers) => (status = Number(headers[':status'])))
+      .on('data', (text: string) => (body += text))
+      .on('error', reject)
+      .on('close', () => resolve({ status, body }));
   });
 }

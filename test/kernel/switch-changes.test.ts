@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
+import http2 from 'node:http2';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
 import { readCounters } from '../../src/switch/haproxy/counters.ts';
 import { findTakenPorts } from '../../src/switch/haproxy/taken-ports.ts';
-import { startClients } from './keep-alive-clients.ts';
+import { askByHttp2, startClients } from './keep-alive-clients.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
+import type { Echo } from './switch-rig.ts';
 
 let rig: SwitchRig;
 before(async () => {
@@ -19,7 +21,7 @@ const to = (server: number, value = '/') => ({ ...path(value), backendRefs: [ser
 const serverOf = async (asked: string) => (await rig.ask({ path: asked })).echo?.server;
 
 describe('a running HAProxy', () => {
-  it('takes new hosts, paths, servers and shares without a reload', async () => {
+  it('takes new hosts, paths, servers and shares without a reload: HTTPRouteWeight', async () => {
     assert.equal(await rig.apply([route('site', [to(1)])]), 'Start');
     assert.equal(await rig.apply([route('site', [to(1), to(2, '/two')])]), 'Live');
     assert.equal(await serverOf('/two'), 2);
@@ -31,16 +33,18 @@ describe('a running HAProxy', () => {
       [await serverOf('/two'), (await rig.ask({ path: '/', host: 'b.org' })).echo?.server],
       [3, 4],
     );
-    const shared = { backendRefs: [serverRef(1, { weight: 70 }), serverRef(2, { weight: 30 })] };
+    const shared = {
+      backendRefs: [serverRef(1, { weight: 70 }), serverRef(2, { weight: 30 }), serverRef(3, { weight: 0 })],
+    };
     assert.equal(await rig.apply([route('site', [shared])]), 'Live');
-    const counts = [0, 0, 0];
+    const counts = [0, 0, 0, 0];
     for (let sent = 0; sent < 500; sent++) {
       const server = (await serverOf('/')) ?? 0;
       counts[server] = (counts[server] ?? 0) + 1;
     }
     // Five standard deviations.
     assert.ok(Math.abs((counts[1] ?? 0) - 350) < 52, `${counts[1]} of 500 at 70 %`);
-    assert.equal(counts[0], 0);
+    assert.equal((counts[1] ?? 0) + (counts[2] ?? 0), 500);
     assert.equal(await rig.apply([route('site', [shared])]), 'Nothing');
   });
 
@@ -230,6 +234,38 @@ describe('clients with open connections', () => {
     console.log(`${answered} requests answered`);
     assert.deepEqual(failures, {});
     assert.ok(answered > 500);
+  });
+
+  it('lose no request by HTTP/1.1 or HTTP/2 in 300 changes of routes', async (test) => {
+    const others = [1, 2, 3, 4].map((server) => to(server, `/${server}`));
+    const apply = (...rules: readonly unknown[]) => rig.apply([route('site', [...rules, ...others])]);
+    await apply(to(1));
+    const session = http2.connect(`http://127.0.0.1:${rig.port}`);
+    const clients = startClients(() => net.connect(rig.port, '127.0.0.1'), { count: 1 });
+    test.after(async () => {
+      session.destroy();
+      await clients.stop();
+    });
+    const ask = async () => {
+      const { status, body } = await askByHttp2(session, '/?s=%7e');
+      assert.equal(status, 200);
+      return JSON.parse(body) as Echo;
+    };
+    for (let change = 1; change <= 300; change++) {
+      const wanted = (change % 4) + 1;
+      let isChanging = true;
+      const keepAsking = async () => {
+        while (isChanging) await ask();
+      };
+      const changing = apply(to(wanted), to(1, `/new-${change}`)).finally(() => (isChanging = false));
+      const [how] = await Promise.all([changing, keepAsking()]);
+      const { server, url } = await ask();
+      assert.deepEqual([how, server, url], ['Live', wanted, '/?s=%7e']);
+    }
+    assert.deepEqual((await clients.stop()).failures, {});
+    // The negative control: a moment without the route would be seen.
+    await apply();
+    await assert.rejects(ask(), { actual: 404 });
   });
 
   it('lose nothing when a real server dies, but for POST, which nobody may repeat', async () => {

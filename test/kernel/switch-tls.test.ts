@@ -315,3 +315,29 @@ it('certificates that HAProxy cannot use are found among others', async () => {
     all.flatMap(([file, pem]) => (pem === 'x\n' ? [file] : [])),
   );
 });
+
+it('HTTPRouteListenerHostnameMatching', async () => {
+  await rig.apply([
+    gateway([
+      { name: 'top', hostname: 'shop.org' },
+      { name: 'cart', hostname: 'cart.shop.org' },
+      { name: 'shops', hostname: '*.shop.org' },
+      { name: 'blogs', hostname: '*.blog.org' },
+    ]),
+    routeTo(1, 'top'),
+    routeTo(2, 'cart'),
+    routeTo(3, 'shops'),
+    routeTo(3, 'blogs'),
+  ]);
+  const servers = {
+    'shop.org': 1,
+    'cart.shop.org': 2,
+    'a.shop.org': 3,
+    'a.b.shop.org': 3,
+    'a.b.blog.org': 3,
+  };
+  for (const [host, server] of Object.entries(servers))
+    assert.equal((await rig.ask({ path: '/', host })).echo?.server, server, host);
+  for (const host of ['blog.org', 'other.org'])
+    assert.equal((await rig.ask({ path: '/', host })).status, 404, host);
+});

@@ -126,6 +126,30 @@ onEveryServer(
       await rig.waitForRoute('HTTP', 'half', 'Accepted', 'True Accepted');
     });
 
+    it('HTTPRouteObservedGenerationBump', async () => {
+      await rig.service('two', ['10.8.2.1']);
+      for (const [index, service] of ['one', 'two'].entries()) {
+        const { metadata } = await rig.httpRoute('bump', [{ name: 'same-namespace' }], rules(to(service)));
+        assert.equal(metadata['generation'], index + 1);
+        // The rig takes no condition of an older generation.
+        await rig.waitForRoute('HTTP', 'bump', 'Accepted', 'True Accepted');
+        await rig.waitForRoute('HTTP', 'bump', 'ResolvedRefs', 'True ResolvedRefs');
+      }
+    });
+
+    it('GatewayListenerUnsupportedProtocol', async () => {
+      const odd = { name: 'odd', port: 7000, protocol: 'GOPHER' };
+      await rig.gateway('odd', [odd]);
+      await rig.gateway('half-odd', [http('http'), odd]);
+      await rig.waitForGateway('odd', 'Accepted', 'False ListenersNotValid');
+      await rig.waitForGateway('half-odd', 'Accepted', 'True ListenersNotValid');
+      for (const gateway of ['odd', 'half-odd']) {
+        const { Accepted, supportedKinds, attachedRoutes } = await rig.listener(gateway, 'odd');
+        assert.deepEqual([Accepted, supportedKinds, attachedRoutes], ['False UnsupportedProtocol', [], 0]);
+      }
+      assert.equal((await rig.listener('half-odd', 'http'))['Accepted'], 'True Accepted');
+    });
+
     it('HTTPRouteDisallowedKind', async () => {
       await rig.httpRoute('disallowed', [{ name: 'ports', sectionName: 'tcp' }], rules(to('one')));
       await rig.waitForRoute('HTTP', 'disallowed', 'Accepted', 'False NotAllowedByListeners');

@@ -74,6 +74,43 @@ onEveryServer(
       await rig.waitForRoute('HTTP', 'https-test', 'ResolvedRefs', 'True ResolvedRefs');
     });
 
+    it('GatewayWithAttachedRoutes', async () => {
+      const selector = { matchLabels: { 'kubernetes.io/metadata.name': rig.namespace } };
+      const allowedRoutes = { kinds: [{ kind: 'HTTPRoute' }], namespaces: { from: 'Selector', selector } };
+      const attach = (name: string, gateway: string, service: string, more = {}) =>
+        rig.httpRoute(name, [{ name: gateway }], {
+          rules: [{ backendRefs: [{ name: service, port: 8080 }] }],
+          ...more,
+        });
+      const untilAttached = (gateway: string, listener: string, count: number) =>
+        until(
+          `${gateway} has ${count} routes`,
+          async () => (await rig.listener(gateway, listener)).attachedRoutes === count,
+        );
+      await rig.gateway('counted', [
+        { name: 'http', port: 80, protocol: 'HTTP', hostname: 'a.org', allowedRoutes },
+      ]);
+      await attach('stray', 'counted', 'one', { hostnames: ['b.org'] });
+      await rig.waitForRoute('HTTP', 'stray', 'Accepted', 'False NoMatchingListenerHostname');
+      await untilAttached('counted', 'http', 0);
+      for (const count of [1, 2]) {
+        await attach(`counted-${count}`, 'counted', 'one');
+        await untilAttached('counted', 'http', count);
+      }
+      const { Accepted, ResolvedRefs, supportedKinds } = await rig.listener('counted', 'http');
+      assert.deepEqual(
+        [Accepted, ResolvedRefs, supportedKinds],
+        ['True Accepted', 'True ResolvedRefs', [{ group, kind: 'HTTPRoute' }]],
+      );
+      // A route counts even if it has no backend and its listener no certificate.
+      await rig.certificates({ [own('certificate')]: '', [own('missing')]: 'There is no Secret.' });
+      await rig.gateway('lacking', [https('https', { name: 'missing' }, { allowedRoutes })]);
+      await attach('lacking', 'lacking', 'missing');
+      await untilTold('lacking', 'False InvalidCertificateRef', 'False Invalid');
+      await rig.waitForRoute('HTTP', 'lacking', 'ResolvedRefs', 'False BackendNotFound');
+      await untilAttached('lacking', 'https', 1);
+    });
+
     for (const [what, ref, message] of [
       ['nonexistent-secret', { name: 'nonexistent' }, /There is no Secret/],
       ['unsupported-group', { group: 'wrong.group.company.io', name: 'certificate' }, /only a Secret can/],
