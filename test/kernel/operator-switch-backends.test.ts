@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import http from 'node:http';
+import http2 from 'node:http2';
 import https from 'node:https';
 import type net from 'node:net';
 import { after, before, it } from 'node:test';
@@ -30,7 +31,7 @@ import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitchPod } from '../lab/switch-pod.ts';
 import { until } from './director-eyes.ts';
 import { GrpcClient, grpcServer } from './grpc.ts';
-import { startClients } from './keep-alive-clients.ts';
+import { askByHttp2, startClients } from './keep-alive-clients.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 /**
@@ -281,4 +282,41 @@ it('a pod gets TLS where a BackendTLSPolicy says so, and no request is lost when
   await objects.patch(configMapType, 'ca', authorities());
   await until('there is no authority', async () => (await ask(host)).status === 500);
   assert.equal(plain, before);
+});
+
+/** A Service with one pod, and a route to it for the host `NAME.example.org`. */
+async function publish(name: string, podOfService: string, spec: object): Promise<string> {
+  const { objects } = rig.cluster;
+  const host = `${name}.example.org`;
+  await objects.create(serviceType, name, { spec });
+  await writeSlice(objects, name, [podOfService], port);
+  const rules = [{ backendRefs: [{ name, port: 80 }] }];
+  await objects.create(httpRouteType, name, {
+    spec: { parentRefs: [{ name: 'plain' }], hostnames: [host], rules },
+  });
+  return host;
+}
+
+it('HTTPRouteServiceTypes', async () => {
+  const ports = [{ port: 80, targetPort: port }];
+  const hosts = [
+    await publish('by-hand', 'pod-2', { ports }),
+    await publish('headless', 'pod-2', { ports, clusterIP: 'None', selector: { app: 'web' } }),
+    await publish('headless-by-hand', 'pod-2', { ports, clusterIP: 'None' }),
+  ];
+  for (const host of hosts) await until(`${host} answers`, async () => (await ask(host)).body === 'server2');
+});
+
+it('HTTPRouteBackendProtocolH2C', async () => {
+  // Pod 4 speaks nothing but HTTP/2.
+  const ports = [{ port: 80, targetPort: port, appProtocol: 'kubernetes.io/h2c' }];
+  const host = await publish('h2c', 'pod-4', { ports, selector: { app: 'calls' } });
+  const createConnection = () => sockets.connect(rig.network.client, rig.network.vip4(1), 81);
+  await until('it answers', async () => {
+    // The reload for this backend may end a connection.
+    const session = http2.connect(`http://${host}`, { createConnection }).on('error', () => {});
+    const answer = await askByHttp2(session, '/').catch(() => undefined);
+    session.destroy();
+    return answer?.status === 200 && answer.body.includes('"server":4');
+  });
 });
