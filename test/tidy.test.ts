@@ -49,6 +49,19 @@ describe('tidy', () => {
     );
   });
 
+  it('paragraphs of documents are wrapped at 120 characters', () => {
+    const long = globSync(['*.md', '{docs,src,test}/**/*.md'], { cwd: projectRoot }).flatMap((file) => {
+      const text = readFileSync(path.join(projectRoot, file), 'utf8');
+      if (text.startsWith('<!-- Generated')) return [];
+      const lines = text.replaceAll(/```[^]*?```/g, '').split('\n');
+      // Rows of tables and pictures cannot be wrapped.
+      return lines
+        .filter((line) => line.length > 120 && !/^ *[|!<]/.test(line))
+        .map((line) => `${file}: ${line}`);
+    });
+    assert.deepEqual(long, []);
+  });
+
   it('every room has a door that says what it owns', () => {
     const files = new Set(sources.map((source) => source.file));
     const rooms = new Set([...files].map((file) => file.split('/')[1] ?? ''));
