@@ -47,7 +47,7 @@ export class ProductProcess {
     throw new Error(`the process ended with status ${this.#child.exitCode}; its log ends:\n${this.#log}`);
   }
 
-  /** Milliseconds of CPU that all of its threads have used, to the nanosecond (unlike /proc/PID/stat). */
+  /** Milliseconds of CPU that all of its threads have used, as the scheduler counts them: in the lab in steps of 10 ms. */
   cpuMs(): number {
     const tasks = `/proc/${this.#child.pid}/task`;
     const nanoseconds = readdirSync(tasks).map((task) =>
