@@ -172,7 +172,7 @@ class SwitchAgent implements RunningSwitch {
     let goal: SwitchGoal | undefined;
     try {
       // With thousands of servers, the weight of one changes nearly every second.
-      goal = last === undefined ? await this.#compute(ownAddresses) : reweigh(last.goal, this.#weightOf);
+      goal = last === undefined ? this.#compute(ownAddresses) : reweigh(last.goal, this.#weightOf);
       const isDone = await this.#apply(goal, isDue);
       if (isDone && (await this.#endRequests())) this.#last = { inputs, weights, goal };
       this.#reporter.notePass(goal, isDone, this.#source.problems(goal));
@@ -184,7 +184,7 @@ class SwitchAgent implements RunningSwitch {
     }
   }
 
-  async #compute(ownAddresses: readonly string[]): Promise<SwitchGoal> {
+  #compute(ownAddresses: readonly string[]): SwitchGoal {
     const facts = {
       ownAddresses,
       isUp: (check: string) => this.#health.isUp(check),
@@ -195,7 +195,7 @@ class SwitchAgent implements RunningSwitch {
       refusedCertificates: new Set<string>(),
     };
     const whole = this.#source.compute(facts);
-    const takenPorts = await this.#findTakenPorts(whole);
+    const takenPorts = this.#findTakenPorts(whole);
     const refusedCertificates = this.#findRefusedCertificates(whole);
     const goal =
       takenPorts.size + refusedCertificates.size === 0
@@ -231,7 +231,7 @@ class SwitchAgent implements RunningSwitch {
     return true;
   }
 
-  #findTakenPorts({ configuration }: SwitchGoal): Promise<ReadonlySet<string>> {
+  #findTakenPorts({ configuration }: SwitchGoal): ReadonlySet<string> {
     const own = new Set(this.#keeper.binds);
     return findTakenPorts(
       configuration.listeners.flatMap(({ binds }) => binds).filter((bind) => !own.has(bind)),

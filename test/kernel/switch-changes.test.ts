@@ -209,7 +209,7 @@ describe('a port that another program has', () => {
     await rig.apply([route('site', [to(1)])]);
     const free = await rig.startPlain();
     const taken = `127.0.0.1:${free}`;
-    assert.deepEqual([...(await findTakenPorts([taken, '127.0.0.1:1', '[::1]:1']))], [taken]);
+    assert.deepEqual([...findTakenPorts([taken, '127.0.0.1:1', '[::1]:1'])], [taken]);
   });
 });
 

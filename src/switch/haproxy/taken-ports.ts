@@ -1,23 +1,42 @@
-import { createServer } from 'node:net';
+import { ipToBytes, parseIpAddress } from '../../base/index.ts';
+import { isLittleEndianHost, loadLibc } from '../../netlink/index.ts';
+
+// include/linux/socket.h, include/uapi/asm-generic/socket.h
+const AF_INET = 2;
+const AF_INET6 = 10;
+const SOCK_STREAM = 1;
+const SOL_SOCKET = 1;
+const SO_REUSEADDR = 2;
 
 /**
  * Which of these addresses and ports HAProxy could not listen on. It would refuse its whole configuration for one of them: the
  * running process would go on without any later change, and the next start would serve no client.
  * @param binds `198.51.100.1:8080`, none of which HAProxy has already
  */
-export async function findTakenPorts(binds: readonly string[]): Promise<ReadonlySet<string>> {
-  const taken = await Promise.all(binds.map(async (bind) => ((await canListen(bind)) ? [] : [bind])));
-  return new Set(taken.flat());
+export function findTakenPorts(binds: readonly string[]): ReadonlySet<string> {
+  return new Set(binds.filter((bind) => !canBind(bind)));
 }
 
-function canListen(bind: string): Promise<boolean> {
+/**
+ * It never listens, as `node:net` would: a health check of a director could pass in that moment, and clients would come before
+ * HAProxy is there.
+ */
+function canBind(bind: string): boolean {
   const split = bind.lastIndexOf(':');
-  const host = bind.slice(0, split).replace(/^\[|\]$/g, '');
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ host, port: Number(bind.slice(split + 1)), exclusive: true }, () =>
-      server.close(() => resolve(true)),
-    );
-  });
+  const ip = ipToBytes(parseIpAddress(bind.slice(0, split).replace(/^\[|\]$/g, '')));
+  const family = ip.length === 4 ? AF_INET : AF_INET6;
+  // struct sockaddr_in6, which has room for a struct sockaddr_in.
+  const address = new Uint8Array(28);
+  const view = new DataView(address.buffer);
+  view.setUint16(0, family, isLittleEndianHost);
+  view.setUint16(2, Number(bind.slice(split + 1)));
+  address.set(ip, family === AF_INET ? 4 : 8);
+  const libc = loadLibc();
+  const fd = libc.socket(family, SOCK_STREAM, 0);
+  if (fd < 0) return false;
+  // As HAProxy does, so that connections of an earlier process do not count.
+  libc.setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, new Uint8Array(Int32Array.of(1).buffer), 4);
+  const isBound = libc.bind(fd, address, address.length) === 0;
+  libc.close(fd);
+  return isBound;
 }
