@@ -21,6 +21,9 @@ import { restoreWithIpvsadm, startKeepalived } from './rivals.ts';
 
 type Contender = 'apply' | 'replay' | 'noop' | 'ipvsadm' | 'keepalived';
 
+/** V8 compiles our client during so many tables, on the one CPU of the lab. A director that runs for weeks is past that. */
+const warmUps = 12;
+
 /** Every round lets each contender program the same table once, each on a host of its own. */
 export async function benchmarkProgramming(
   options: BenchmarkOptions,
@@ -34,6 +37,10 @@ export async function benchmarkProgramming(
   writeFileSync(ipvsadmFile, asIpvsadm(content));
   writeFileSync(keepalivedFile, asKeepalived(content));
 
+  const warmUpMs: number[] = [];
+  for (let round = 0; round < warmUps; round++)
+    warmUpMs.push(await onFreshHost((host) => timeApply(host, operations)));
+  progress(`programming, while V8 compiles: ${warmUpMs.map((ms) => ms.toFixed(0)).join(' ')} ms`);
   const datagrams = await onFreshHost((host) => recordProgramming(host, operations));
   const contenders: Record<Contender, () => Promise<number>> = {
     apply: () => onFreshHost((host) => timeApply(host, operations)),
@@ -49,7 +56,7 @@ export async function benchmarkProgramming(
     ipvsadm: [],
     keepalived: [],
   };
-  // One round before those that count: modules load, code gets hot, as it is in a director that runs for weeks.
+  // One round before those that count: the other programs are read from the disk.
   for (let round = 0; round <= options.rounds; round++) {
     const line: string[] = [];
     for (const [name, run] of Object.entries(contenders) as [Contender, () => Promise<number>][]) {
@@ -64,6 +71,7 @@ export async function benchmarkProgramming(
   return {
     measurements: [
       { id: 'apply', title: `${table} programmed by our client`, unit: 'ms', samples: samples.apply },
+      { id: 'apply-first', title: 'the same, the first time in a process', unit: 'ms', samples: warmUpMs.slice(0, 1) },
       {
         id: 'replay',
         title: `${table}, the same bytes sent ready-made`,

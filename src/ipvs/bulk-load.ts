@@ -10,6 +10,13 @@ export interface ApplyStep {
   readonly isPreparation: boolean;
 }
 
+/** The requests of one apply. */
+export interface ApplyOrder {
+  readonly operations: readonly IpvsOperation[];
+  /** What the requests from `start` up to `end` stand for. Only refusals need that. */
+  steps(start: number, end: number): readonly ApplyStep[];
+}
+
 /** Below this many servers the extra request costs more than it saves. */
 const bulkRealServersMin = 4;
 
@@ -20,13 +27,24 @@ const bulkRealServersMin = 4;
  *
  * Safe when broken off in the middle: the service is then left with the scheduler `none`, which differs from every
  * desired one and is set right by the next pass.
+ * @param refused indexes of operations that are not sent
  */
-export function orderSteps(operations: readonly IpvsOperation[]): ApplyStep[] {
+export function orderRequests(operations: readonly IpvsOperation[], refused: ReadonlySet<number>): ApplyOrder {
   const bulkServices = findBulkServices(operations);
+  if (bulkServices.size === 0 && refused.size === 0)
+    return {
+      operations,
+      steps: (start, end) =>
+        operations.slice(start, end).map((operation, at) => ({ operation, index: start + at, isPreparation: false })),
+    };
+  const steps = listSteps(operations, bulkServices).filter(({ index }) => !refused.has(index));
+  return { operations: steps.map(({ operation }) => operation), steps: (start, end) => steps.slice(start, end) };
+}
+
+function listSteps(operations: readonly IpvsOperation[], bulkServices: ReadonlyMap<string, BulkService>): ApplyStep[] {
   const steps: ApplyStep[] = [];
   operations.forEach((operation, index) => {
-    const bulk =
-      bulkServices.size === 0 ? undefined : bulkServices.get(formatVirtualServiceKey(operation.service));
+    const bulk = bulkServices.get(formatVirtualServiceKey(operation.service));
     if (bulk === undefined) {
       steps.push({ operation, index, isPreparation: false });
       return;

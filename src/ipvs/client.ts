@@ -1,7 +1,7 @@
 import { isLvsError, LvsError } from '../base/index.ts';
 import { defaultBatchSize, errno, NETLINK_GENERIC, NetlinkConnection } from '../netlink/index.ts';
 import type { Libc, NetlinkCounters } from '../netlink/index.ts';
-import { orderSteps } from './bulk-load.ts';
+import { orderRequests } from './bulk-load.ts';
 import { decodeInfo, decodeTimeouts, encodeTimeouts } from './codec/config-codec.ts';
 import { decodeSyncDaemon, encodeSyncDaemon, encodeSyncDaemonKey } from './codec/daemon-codec.ts';
 import { ipvsNames } from './codec/debug-names.ts';
@@ -257,17 +257,12 @@ export class IpvsClient {
     outcomes: OperationOutcome[],
     { batchSize = defaultBatchSize }: ApplyOptions,
   ): Generator<void> {
-    const missing = new Set<string>();
-    const steps = orderSteps(operations).filter(({ index }) =>
-      this.#isSchedulerReady(operations[index], index, outcomes, missing),
-    );
-    for (let first = 0; first < steps.length; first += batchSize) {
-      const batch = steps.slice(first, first + batchSize);
-      const verdicts = this.#family.batch(
-        batch.map((step) => step.operation),
-        batchSize,
-      );
-      retryRefused(this.#family, batch, verdicts, outcomes);
+    const order = orderRequests(operations, this.#refuseMissingSchedulers(operations, outcomes));
+    for (let start = 0; start < order.operations.length; start += batchSize) {
+      const end = start + batchSize;
+      const verdicts = this.#family.batch(order.operations.slice(start, end), batchSize);
+      if (verdicts.some((verdict) => verdict !== undefined))
+        retryRefused(this.#family, order.steps(start, end), verdicts, outcomes);
       yield;
     }
   }
@@ -275,24 +270,25 @@ export class IpvsClient {
   /**
    * Loading a scheduler module takes tens of milliseconds under the locks of IPVS; it happens here, once and alone,
    * and never in the middle of a batch. A scheduler that does not exist is refused before anything is touched.
-   * @param missing schedulers already asked for in this apply: each miss costs a run of modprobe
+   * @returns the indexes of the refused operations
    */
-  #isSchedulerReady(
-    operation: IpvsOperation | undefined,
-    index: number,
-    outcomes: OperationOutcome[],
-    missing: Set<string>,
-  ): boolean {
-    if (operation?.type !== 'addVirtualService' && operation?.type !== 'editVirtualService') return true;
-    const { scheduler } = operation.config;
-    if (!missing.has(scheduler) && this.isSchedulerAvailable(scheduler)) return true;
-    missing.add(scheduler);
-    const { code, what, hint } = explainMissingScheduler(scheduler);
-    outcomes[index] = new LvsError(code, `${what}.`, {
-      subject: formatVirtualServiceKey(operation.service),
-      hint,
+  #refuseMissingSchedulers(operations: readonly IpvsOperation[], outcomes: OperationOutcome[]): Set<number> {
+    // Each miss costs a run of modprobe.
+    const missing = new Set<string>();
+    const refused = new Set<number>();
+    operations.forEach((operation, index) => {
+      if (operation.type !== 'addVirtualService' && operation.type !== 'editVirtualService') return;
+      const { scheduler } = operation.config;
+      if (!missing.has(scheduler) && this.isSchedulerAvailable(scheduler)) return;
+      missing.add(scheduler);
+      refused.add(index);
+      const { code, what, hint } = explainMissingScheduler(scheduler);
+      outcomes[index] = new LvsError(code, `${what}.`, {
+        subject: formatVirtualServiceKey(operation.service),
+        hint,
+      });
     });
-    return false;
+    return refused;
   }
 }
 

@@ -50,14 +50,10 @@ export class IpvsFamily {
 
   /** @returns one outcome per operation, undefined for success. @throws LvsError LVS_IPVS_UNAVAILABLE */
   batch(operations: readonly IpvsOperation[], batchSize: number): (LvsError | undefined)[] {
-    const outcomes = this.#connection.batch(this.#requests(operations), batchSize);
+    const outcomes = this.#connection.batch(OperationRequest.list(this.#id, operations), batchSize);
     // With a stale id every single one was refused, so sending all of them again repeats nothing.
     if (!outcomes.some((outcome) => outcome?.errno === errno.ENOENT) || !this.#isIdRenewed()) return outcomes;
-    return this.#connection.batch(this.#requests(operations), batchSize);
-  }
-
-  #requests(operations: readonly IpvsOperation[]): OperationRequest[] {
-    return operations.map((operation) => new OperationRequest(this.#id, operation));
+    return this.#connection.batch(OperationRequest.list(this.#id, operations), batchSize);
   }
 
   #message(command: IpvsCommand) {

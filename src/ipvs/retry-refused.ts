@@ -30,7 +30,6 @@ export function retryRefused(
   verdicts: readonly (LvsError | undefined)[],
   outcomes: OperationOutcome[],
 ): void {
-  if (verdicts.every((verdict) => verdict === undefined)) return;
   const contested = contestedServices(steps);
   const late = new Set<string>();
   /** Services that were created here: their real servers were refused only because they came first. */

@@ -31,6 +31,9 @@ export interface NetlinkRequest {
   encode(writer: MessageWriter): void;
 }
 
+/** An array, or a list that makes each request when it is asked for. A request is valid until the next one is asked for. */
+export type NetlinkRequests = Pick<readonly NetlinkRequest[], 'length' | 'at'>;
+
 export interface NetlinkConnectionOptions extends NetlinkSocketOptions {
   /** Prints every request and answer. @default nothing is printed */
   readonly debug?: NetlinkDebug;
@@ -166,9 +169,9 @@ export class NetlinkConnection {
    * executed, but whether it succeeded is unknown.
    * @throws LvsError LVS_NETLINK_SOCKET when nothing could be sent
    */
-  batch(requests: readonly NetlinkRequest[], batchSize = defaultBatchSize): BatchOutcome[] {
+  batch(requests: NetlinkRequests, batchSize = defaultBatchSize): BatchOutcome[] {
     assert(batchSize >= 1 && batchSize <= batchSizeMax, `a batch size must be 1..${batchSizeMax}`);
-    const outcomes = requests.map((): BatchOutcome => undefined);
+    const outcomes = new Array<BatchOutcome>(requests.length).fill(undefined);
     for (let first = 0; first < requests.length; first += batchSize) {
       const last = Math.min(first + batchSize, requests.length);
       this.#transact(() => this.#batchOnce(requests, first, last, outcomes));
@@ -177,7 +180,7 @@ export class NetlinkConnection {
   }
 
   #batchOnce(
-    requests: readonly NetlinkRequest[],
+    requests: NetlinkRequests,
     first: number,
     last: number,
     outcomes: BatchOutcome[],
@@ -185,7 +188,7 @@ export class NetlinkConnection {
     this.#writer.reset();
     const firstSequence = this.#sequence + 1;
     for (let i = first; i < last; i++) {
-      const request = requests[i];
+      const request = requests.at(i);
       assert(request !== undefined, 'a batch reached past its requests');
       this.#write(request, 0);
     }
@@ -195,7 +198,7 @@ export class NetlinkConnection {
       fence,
       (message) => {
         const index = first + (message.sequence - firstSequence);
-        const request = requests[index];
+        const request = requests.at(index);
         if (message.type !== NLMSG_ERROR || request === undefined || index >= last) return;
         outcomes[index] = refusalOf(message, request);
         this.#countError(outcomes[index]);
@@ -205,7 +208,7 @@ export class NetlinkConnection {
     if (end === 'ended') return;
     // Some verdicts are gone: what has none may have failed.
     for (let i = first; i < last; i++) {
-      const request = requests[i];
+      const request = requests.at(i);
       if (request === undefined || outcomes[i] !== undefined) continue;
       outcomes[i] = unfinished(end, request);
       this.#countError(outcomes[i]);

@@ -12,6 +12,7 @@ export type {
   NetlinkConnectionOptions,
   NetlinkCounters,
   NetlinkRequest,
+  NetlinkRequests,
 } from './connection.ts';
 export { resolveGenericFamily } from './family.ts';
 export { loadLibc, returnFreedMemory } from './libc.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { schedulerNames } from '../../src/api/index.ts';
 import { formatErrorForPeople, isLvsError } from '../../src/base/index.ts';
-import { orderSteps } from '../../src/ipvs/bulk-load.ts';
+import { orderRequests } from '../../src/ipvs/bulk-load.ts';
 import { IpvsClient, formatVirtualServiceKey } from '../../src/ipvs/index.ts';
 import {
   additions,
@@ -199,7 +199,7 @@ describe('a table that others change between two datagrams', () => {
 
 describe('the order of a bulk load', () => {
   const typesOf = (scheduler: string, count: number) =>
-    orderSteps(additions([entry(web, { scheduler }, servers(count))])).map(({ operation, isPreparation }) =>
+    orderRequests(additions([entry(web, { scheduler }, servers(count))]), new Set()).steps(0, 99).map(({ operation, isPreparation }) =>
       'config' in operation && 'scheduler' in operation.config
         ? `${operation.type} ${operation.config.scheduler}${isPreparation ? ' first' : ''}`
         : operation.type,
@@ -219,7 +219,7 @@ describe('the order of a bulk load', () => {
       { type: 'deleteVirtualService', service: web } as const,
     ];
     assert.deepEqual(
-      orderSteps(operations).map(({ operation }) => operation),
+      orderRequests(operations, new Set()).operations,
       operations,
     );
   });

@@ -1,6 +1,7 @@
 import { unreachable } from '../../base/index.ts';
 import { encodeGenericHeader } from '../../netlink/pure.ts';
 import type { MessageWriter } from '../../netlink/pure.ts';
+import type { NetlinkRequests } from '../../netlink/index.ts';
 import { encodeRealServer, encodeRealServerKey } from './real-server-codec.ts';
 import { formatRealServerKey, formatVirtualServiceKey } from '../types.ts';
 import type { IpvsOperation } from '../types.ts';
@@ -27,11 +28,26 @@ const commands: Readonly<Record<IpvsOperation['type'], readonly [number, string]
 /** An operation as a netlink request. Text for people is made only when it is read. */
 export class OperationRequest {
   readonly type: number;
-  readonly #operation: IpvsOperation;
+  #operation: IpvsOperation;
 
   constructor(familyId: number, operation: IpvsOperation) {
     this.type = familyId;
     this.#operation = operation;
+  }
+
+  /** One object stands for each operation in turn: 10,000 objects cost more time than the kernel needs for them. */
+  static list(familyId: number, operations: readonly IpvsOperation[]): NetlinkRequests {
+    let request: OperationRequest | undefined;
+    return {
+      length: operations.length,
+      at: (index) => {
+        const operation = operations[index];
+        if (operation === undefined) return undefined;
+        request ??= new OperationRequest(familyId, operation);
+        request.#operation = operation;
+        return request;
+      },
+    };
   }
 
   get operation(): string {
