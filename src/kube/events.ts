@@ -79,9 +79,9 @@ const perObject = { burst: 25, refillMs: 5 * 60_000 };
  * one after another.
  */
 const overall = { burst: 200, refillMs: 200 };
-/** When the limit is reached, writing is tried again after this time. */
-const paceMs = 2000;
 const mostSeries = 1000;
+/** Room is made for so many series at once, because it takes a look at all of them. */
+const forgottenAtOnce = 20;
 const longestNote = 1024;
 
 /**
@@ -95,7 +95,6 @@ export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #series = new Map<string, Series>();
   readonly #limit = new RateLimit(perObject);
-  readonly #pace = new RateLimit(overall);
   readonly #queue: WorkQueue;
   #dropped = 0;
 
@@ -108,6 +107,7 @@ export class EventRecorder {
       timers,
       random,
       workers: 2,
+      pace: overall,
       groupOf: (key) => this.#series.get(key)?.namespace ?? '',
       retries: 4,
       firstDelayMs: 1000,
@@ -148,7 +148,8 @@ export class EventRecorder {
       this.#drop();
       return;
     }
-    this.#forgetOldSeries(nowMs);
+    if (last !== undefined) this.#forget(key, last);
+    if (this.#series.size >= mostSeries) this.#forgetOldSeries(nowMs);
     this.#series.set(key, this.#begin(note, nowMs));
     this.#queue.add(key);
   }
@@ -179,8 +180,8 @@ export class EventRecorder {
   }
 
   /**
-   * The map is ordered by the beginning of each series. If it is too large, the namespace with the most series loses its
-   * oldest one.
+   * The map is ordered by the beginning of each series. If none has ended, the namespace with the most series loses its
+   * oldest ones.
    */
   #forgetOldSeries(nowMs: number): void {
     for (const [key, series] of this.#series)
@@ -189,7 +190,7 @@ export class EventRecorder {
     if (this.#series.size < mostSeries) return;
     const byNamespace = Map.groupBy(this.#series, ([, { namespace }]) => namespace);
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
-    for (const [key, series] of largest.slice(0, 1)) this.#forget(key, series);
+    for (const [key, series] of largest.slice(0, Math.min(forgottenAtOnce, Math.ceil(largest.length / 2)))) this.#forget(key, series);
   }
 
   #forget(key: string, series: Series): void {
@@ -201,7 +202,6 @@ export class EventRecorder {
   async #write(key: string): Promise<WorkResult> {
     const series = this.#series.get(key);
     if (series === undefined || series.count === series.writtenCount) return { kind: 'done' };
-    if (!this.#pace.take('', this.#options.clock.monotonicMs())) return { kind: 'again', afterMs: paceMs };
     const { count } = series;
     try {
       if (series.writtenCount === 0) await this.#create(series);

@@ -3,6 +3,8 @@ import type { Clock, Timers } from '../base/index.ts';
 import { backoffStepMs } from './backoff.ts';
 import { FairTurns } from './fair-turns.ts';
 import { KubeError } from './kube-error.ts';
+import { RateLimit } from './rate-limit.ts';
+import type { RateLimitOptions } from './rate-limit.ts';
 
 /** The result of work on a key. */
 export type WorkResult =
@@ -29,6 +31,8 @@ export interface WorkQueueOptions {
   readonly workers?: number;
   /** Keys of one group, such as a namespace, share their working time. @default each key is alone */
   readonly groupOf?: (key: string) => string;
+  /** How often work on a key may begin. Keys that have to wait keep their turns. @default no limit */
+  readonly pace?: RateLimitOptions;
   /** Number of retries before a key is given up. @default 12, with the delays below about half an hour */
   readonly retries?: number;
   /** @default 250 */
@@ -89,6 +93,9 @@ export class WorkQueue {
   readonly #runningOfGroup = new Map<string, number>();
   readonly #failures = new Map<string, number>();
   readonly #stop = new AbortController();
+  readonly #pace: RateLimit | undefined;
+  /** When the pace may allow the next key; undefined: none waits for that. */
+  #resumeMs: number | undefined;
   #sequence = 0;
   #added = 0;
   #isStarted = false;
@@ -96,6 +103,7 @@ export class WorkQueue {
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
+    this.#pace = options.pace && new RateLimit(options.pace);
   }
 
   /** Number of waiting keys. */
@@ -157,9 +165,11 @@ export class WorkQueue {
 
   #dispatch(): void {
     if (!this.#isStarted || this.#stop.signal.aborted) return;
-    this.#promote();
-    const { workers = 5 } = this.#options;
-    while (this.#running.size < workers) {
+    const { workers = 5, pace, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    this.#promote(nowMs);
+    if (this.#resumeMs !== undefined && this.#resumeMs <= nowMs) this.#resumeMs = undefined;
+    while (this.#running.size < workers && this.#resumeMs === undefined) {
       const next = this.#ready.pop();
       if (next === undefined) break;
       const { item, group, turn } = next;
@@ -174,16 +184,20 @@ export class WorkQueue {
         this.#held.set(group, held);
         continue;
       }
+      if (pace !== undefined && this.#pace?.take('', nowMs) === false) {
+        this.#ready.push(next);
+        this.#resumeMs = nowMs + pace.refillMs;
+        break;
+      }
       this.#turns.begin(turn);
       this.#runningOfGroup.set(group, running + 1);
       this.#running.set(item.key, this.#run(item, group));
     }
-    this.#armTimer();
+    this.#armTimer(nowMs);
   }
 
   /** Moves due keys from waiting to ready. */
-  #promote(): void {
-    const nowMs = this.#options.clock.monotonicMs();
+  #promote(nowMs: number): void {
     for (let item = this.#waiting.peek(); item !== undefined; item = this.#waiting.peek()) {
       const isReplaced = this.#items.get(item.key) !== item;
       if (!isReplaced && item.dueMs > nowMs) return;
@@ -194,18 +208,17 @@ export class WorkQueue {
     }
   }
 
-  #armTimer(): void {
-    const next = this.#waiting.peek();
-    if (next?.dueMs === this.#timer?.dueMs) return;
+  #armTimer(nowMs: number): void {
+    const dueMs = this.#resumeMs ?? this.#waiting.peek()?.dueMs;
+    if (dueMs === this.#timer?.dueMs) return;
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (next === undefined) return;
-    const delayMs = Math.max(0, next.dueMs - this.#options.clock.monotonicMs());
-    const cancel = this.#options.timers.after(delayMs, () => {
+    if (dueMs === undefined) return;
+    const cancel = this.#options.timers.after(Math.max(0, dueMs - nowMs), () => {
       this.#timer = undefined;
       this.#dispatch();
     });
-    this.#timer = { dueMs: next.dueMs, cancel };
+    this.#timer = { dueMs, cancel };
   }
 
   async #run({ key, priority, dueMs }: Item, group: string): Promise<void> {
