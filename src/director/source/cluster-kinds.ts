@@ -102,7 +102,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
     realServerSlices: watchOwn(realServerSliceType, parserOf('RealServerSlice'), resources.realServerSlices),
     addressPools: watchOwn(addressPoolType, parserOf('AddressPool'), resources.addressPools),
     virtualAddresses: watch<VirtualAddressResource>(virtualAddressType, (object) =>
-      slim(parserOf('VirtualAddress')(object)),
+      withoutServed(slim(parserOf('VirtualAddress')(object))),
     ),
     namespaces: watch(namespaceType, parseNamespace),
     nodes: watch(nodeType, parseNode),
@@ -145,4 +145,13 @@ function slim<T extends SlimResource>(resource: T): T {
       ? { status: { addresses, ports } }
       : {}),
   };
+}
+
+/**
+ * `served` matters only where addresses are chosen from pools, which the controller does. It sets the field of every address after
+ * the first start of a director, and each changed record would make the director judge all VirtualServices again.
+ */
+function withoutServed(resource: VirtualAddressResource): VirtualAddressResource {
+  const holders = resource.spec.holders.map(({ served: _unused, ...holder }) => holder);
+  return { ...resource, spec: { ...resource.spec, holders } };
 }

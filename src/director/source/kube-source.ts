@@ -91,10 +91,7 @@ export class KubeSource implements DesiredSource {
     const ofFacts = new Set<unknown>([nodes, namespaces, serviceCidrs, apiServerSlices]);
     this.#subscriptions = [
       ...clusterKindList(options.kinds).map((kind) =>
-        kind.store.subscribe((change) => {
-          if (kind === virtualAddresses) this.#addressRecords = undefined;
-          this.#note(change, ofFacts.has(kind), kind === virtualAddresses);
-        }),
+        kind.store.subscribe((change) => this.#note(change, ofFacts.has(kind), kind === virtualAddresses)),
       ),
       options.ownDirector.store.subscribe(() => this.#noteOwn()),
     ];
@@ -162,6 +159,7 @@ export class KubeSource implements DesiredSource {
     if (change.kind === 'listed') {
       this.#readAt = formatTime(this.#options.clock.wallMs());
     }
+    if (isRecord && !isEcho) this.#addressRecords = undefined;
     this.#areFactsStale ||= isOfFacts;
     this.#areResourcesStale ||= !isEcho;
     this.#touch(isEcho || isRecord ? echoMs : burstMs);

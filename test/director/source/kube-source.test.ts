@@ -13,6 +13,7 @@ import {
   nodeType,
   realServerSliceType,
   realServerType,
+  virtualAddressType,
   virtualServiceType,
 } from '../../../src/cluster/index.ts';
 import { startCluster, startWebCluster } from '../cluster-rig.ts';
@@ -143,6 +144,20 @@ describe('the goal from a cluster', () => {
     await rig.objects.setEndpoints('web', [{ address: '10.244.1.4' }]);
     await until(() => changes() > count + 1);
     assert.deepEqual(addressesOf(source.current()), ['10.244.1.4'], 'it is told with the first news');
+  });
+
+  it('judges no VirtualService again because its address is marked as served', async (t) => {
+    const rig = await startWebCluster(t);
+    const holder = { namespace: 'default', name: 'web', ports: [{ name: 'http', port: 80, protocol: 'TCP' }] };
+    const name = '192.0.2.10';
+    await rig.objects.create(virtualAddressType, name, { spec: { holders: [holder] } });
+    const { source } = rig.open();
+    const { resources } = await complete(source);
+    await rig.objects.patch(virtualAddressType, name, { spec: { holders: [{ ...holder, served: true }] } });
+    await sleep(1000);
+    assert.equal(source.current().resources, resources);
+    await rig.objects.patch(virtualAddressType, name, { spec: { holders: [{ ...holder, name: 'other' }] } });
+    await until(() => source.current().resources.addressRecords !== resources.addressRecords);
   });
 
   it('follows deletions at once, and says up to which version', async (t) => {
