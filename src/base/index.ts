@@ -9,6 +9,7 @@ export { append } from './append.ts';
 export { assert, unreachable } from './assert.ts';
 export { formatTime } from './clock.ts';
 export type { Clock, Timers } from './clock.ts';
+export { withEdits } from './edited-map.ts';
 export { LvsError, errorCodes, formatErrorForPeople, isLvsError } from './errors.ts';
 export type { ErrorCode, LvsErrorOptions } from './errors.ts';
 export { Heap } from './heap.ts';

@@ -14,6 +14,7 @@ import type {
   TlsRouteResource,
   VirtualServiceResource,
 } from '../api/index.ts';
+import { withEdits } from '../base/index.ts';
 import { locateInDocument } from './manifest-document.ts';
 import type { ManifestEntry } from './manifest-document.ts';
 import type { ManifestFile, PlacedDocument } from './manifest-file.ts';
@@ -192,17 +193,16 @@ function replaceFiles(
     old === file || (old?.path === file.path && holdsSameNames(old, file) && file.documents.every(isWhole));
   if (!files.every((file, index) => isReplaceable(file, before.files[index]))) return undefined;
   const replaced = files.filter((file, index) => file !== before.files[index]);
-  const objects = new Map<string, ManifestObject>();
-  reading.objects.forEach((object, key) => objects.set(key, object));
+  const edits = new Map<string, ManifestObject>();
   for (const file of replaced) {
     for (const placed of file.documents) {
       for (const entry of placed.document.entries) {
         const object = describeObject(new WrittenObject(file.path, placed, entry));
-        if (entry.key !== undefined && object !== undefined) objects.set(entry.key, object);
+        if (entry.key !== undefined && object !== undefined) edits.set(entry.key, object);
       }
     }
   }
-  return { ...reading, objects };
+  return { ...reading, objects: withEdits(reading.objects, edits) };
 }
 
 function holdsSameNames(a: ManifestFile, b: ManifestFile): boolean {

@@ -1,5 +1,6 @@
 import { objectRefOf } from '../../api/index.ts';
 import type { RealServerResource, RealServerSliceResource, VirtualServiceResource } from '../../api/index.ts';
+import { withEdits } from '../../base/index.ts';
 import type { RealServerGroup } from './enter-real-servers.ts';
 import { RefusalList } from '../refusals.ts';
 import type { VirtualServiceDraft } from '../services/service-draft.ts';
@@ -46,18 +47,17 @@ function replaceEdited(
   const realServers = findEdited(last.all.realServers, all.realServers);
   const slices = findEdited(last.all.slices, all.slices);
   if (realServers === undefined || slices === undefined) return undefined;
-  const groups = new Map<VirtualServiceDraft, RealServerGroup>();
-  last.groups.forEach((group, draft) => groups.set(draft, group));
+  const edits = new Map<VirtualServiceDraft, RealServerGroup>();
   for (const name of new Set([...realServers.keys(), ...slices.keys()].map(virtualServiceOf))) {
     const draft = drafts.get(name);
-    const group = draft && groups.get(draft);
+    const group = draft && last.groups.get(draft);
     if (draft === undefined || group === undefined) continue;
-    groups.set(draft, {
+    edits.set(draft, {
       realServers: group.realServers.map((one) => realServers.get(one) ?? one),
       slices: group.slices.map((one) => slices.get(one) ?? one),
     });
   }
-  return groups;
+  return withEdits(last.groups, edits);
 }
 
 type Member = RealServerResource | RealServerSliceResource;
