@@ -39,6 +39,8 @@ export interface FolderScan {
   readonly problems: readonly ScanProblem[];
   /** Files with several names (hard links). Their content may change without an event for this name. */
   readonly sharedPaths: readonly string[];
+  /** Whether other hosts can change the files, which causes no event here. */
+  readonly isOnNetwork: boolean;
 }
 
 /**
@@ -88,7 +90,7 @@ export function* scanFolderInParts(
   }
   // By code point and not by locale, so that the order is the same on every host.
   scan.files.sort((a, b) => compareText(a.path, b.path));
-  return scan;
+  return { ...scan, isOnNetwork: own !== undefined };
 }
 
 /** Whether a file with this name can be a manifest. */

@@ -16,8 +16,9 @@ const longestBurstMs = 100;
  * folder). It uses at most half a percent of one CPU, so a folder with thousands of files is compared less often.
  */
 const shortestPollMs = 2000;
-const longestPollMs = 10_000;
-const pollShare = 1 / 200;
+const neededPoll = { share: 1 / 200, longestMs: 10_000 };
+/** Where events should tell every change, the poll only finds those that the kernel has dropped. */
+const sparePoll = { share: 1 / 1000, longestMs: 60_000 };
 /** Between two parts of a poll, so that an edit does not wait for thousands of files. */
 const pollPauseMs = 5;
 /** With more changed files than this, comparing everything is cheaper, and events may have been lost. */
@@ -67,6 +68,7 @@ class FolderWatcher implements FolderWatch {
   #folders: ReadonlySet<string> = new Set();
   /** Whether the last scan had problems. Paths behind a problem have no watch. */
   #hasProblems = false;
+  #pace = neededPoll;
   #pending: Set<string> | 'all' = new Set();
   #poll: NodeJS.Timeout;
   #quiet: NodeJS.Timeout | undefined;
@@ -161,7 +163,7 @@ class FolderWatcher implements FolderWatch {
     this.#lastPoll = look;
     this.#poll = setTimeout(
       () => this.#compare(),
-      Math.min(longestPollMs, Math.max(shortestPollMs, scan.tookMs / pollShare)),
+      Math.min(this.#pace.longestMs, Math.max(shortestPollMs, scan.tookMs / this.#pace.share)),
     );
     if (look.frame !== before.frame) this.#notify('all');
     else {
@@ -187,15 +189,19 @@ class FolderWatcher implements FolderWatch {
     try {
       const part = parts.next();
       if (part.done !== true) return undefined;
-      const { files, folders, problems } = part.value;
+      const { files, folders, problems, sharedPaths, isOnNetwork } = part.value;
       this.#watchOnly(folders);
       this.#hasProblems = problems.length > 0;
+      const isWatched = folders.every(({ path }) => this.#watchers.has(path));
+      const hasEvents = isWatched && !this.#hasProblems && !isOnNetwork && sharedPaths.length === 0;
+      this.#pace = hasEvents ? sparePoll : neededPoll;
       return {
         signatures: new Map(files.map(({ path, signature }) => [path, signature])),
         frame: JSON.stringify([folders, problems]),
       };
     } catch (error) {
       this.#watchOnly([]);
+      this.#pace = neededPoll;
       return { signatures: new Map(), frame: `unreadable: ${String(error)}` };
     }
   }
