@@ -71,7 +71,12 @@ export async function benchmarkProgramming(
   return {
     measurements: [
       { id: 'apply', title: `${table} programmed by our client`, unit: 'ms', samples: samples.apply },
-      { id: 'apply-first', title: 'the same, the first time in a process', unit: 'ms', samples: warmUpMs.slice(0, 1) },
+      {
+        id: 'apply-first',
+        title: 'the same, the first time in a process',
+        unit: 'ms',
+        samples: warmUpMs.slice(0, 1),
+      },
       {
         id: 'replay',
         title: `${table}, the same bytes sent ready-made`,

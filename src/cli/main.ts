@@ -1,4 +1,4 @@
-import { keepHeapSmall } from './process/small-heap.ts';
+import { keepHeapSmall } from './process/v8-flags.ts';
 import { runCommandLine } from './run.ts';
 
 /** The only place that uses the global `process`; other code gets what it needs as arguments. */

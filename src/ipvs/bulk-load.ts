@@ -29,19 +29,30 @@ const bulkRealServersMin = 4;
  * desired one and is set right by the next pass.
  * @param refused indexes of operations that are not sent
  */
-export function orderRequests(operations: readonly IpvsOperation[], refused: ReadonlySet<number>): ApplyOrder {
+export function orderRequests(
+  operations: readonly IpvsOperation[],
+  refused: ReadonlySet<number>,
+): ApplyOrder {
   const bulkServices = findBulkServices(operations);
   if (bulkServices.size === 0 && refused.size === 0)
     return {
       operations,
       steps: (start, end) =>
-        operations.slice(start, end).map((operation, at) => ({ operation, index: start + at, isPreparation: false })),
+        operations
+          .slice(start, end)
+          .map((operation, at) => ({ operation, index: start + at, isPreparation: false })),
     };
   const steps = listSteps(operations, bulkServices).filter(({ index }) => !refused.has(index));
-  return { operations: steps.map(({ operation }) => operation), steps: (start, end) => steps.slice(start, end) };
+  return {
+    operations: steps.map(({ operation }) => operation),
+    steps: (start, end) => steps.slice(start, end),
+  };
 }
 
-function listSteps(operations: readonly IpvsOperation[], bulkServices: ReadonlyMap<string, BulkService>): ApplyStep[] {
+function listSteps(
+  operations: readonly IpvsOperation[],
+  bulkServices: ReadonlyMap<string, BulkService>,
+): ApplyStep[] {
   const steps: ApplyStep[] = [];
   operations.forEach((operation, index) => {
     const bulk = bulkServices.get(formatVirtualServiceKey(operation.service));

@@ -190,7 +190,8 @@ export class EventRecorder {
     if (this.#series.size < mostSeries) return;
     const byNamespace = Map.groupBy(this.#series, ([, { namespace }]) => namespace);
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
-    for (const [key, series] of largest.slice(0, Math.min(forgottenAtOnce, Math.ceil(largest.length / 2)))) this.#forget(key, series);
+    for (const [key, series] of largest.slice(0, Math.min(forgottenAtOnce, Math.ceil(largest.length / 2))))
+      this.#forget(key, series);
   }
 
   #forget(key: string, series: Series): void {

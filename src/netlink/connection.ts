@@ -171,7 +171,7 @@ export class NetlinkConnection {
    */
   batch(requests: NetlinkRequests, batchSize = defaultBatchSize): BatchOutcome[] {
     assert(batchSize >= 1 && batchSize <= batchSizeMax, `a batch size must be 1..${batchSizeMax}`);
-    const outcomes = new Array<BatchOutcome>(requests.length).fill(undefined);
+    const outcomes = Array.from<BatchOutcome>({ length: requests.length });
     for (let first = 0; first < requests.length; first += batchSize) {
       const last = Math.min(first + batchSize, requests.length);
       this.#transact(() => this.#batchOnce(requests, first, last, outcomes));
@@ -179,12 +179,7 @@ export class NetlinkConnection {
     return outcomes;
   }
 
-  #batchOnce(
-    requests: NetlinkRequests,
-    first: number,
-    last: number,
-    outcomes: BatchOutcome[],
-  ): void {
+  #batchOnce(requests: NetlinkRequests, first: number, last: number, outcomes: BatchOutcome[]): void {
     this.#writer.reset();
     const firstSequence = this.#sequence + 1;
     for (let i = first; i < last; i++) {

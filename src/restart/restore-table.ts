@@ -1,7 +1,6 @@
 import { isLvsError } from '../base/index.ts';
 import type { Clock } from '../base/index.ts';
 import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient } from '../ipvs/index.ts';
-import type { IpvsOperation } from '../ipvs/index.ts';
 import { computeUplinks, findUplink, openLink, routedVipDevice } from '../link/index.ts';
 import type { Link, VipBinding } from '../link/index.ts';
 import { loadLibc } from '../netlink/index.ts';
@@ -70,22 +69,30 @@ function programTable(
   try {
     if (client.hasVirtualService(onDisk.service)) return notNeeded;
     const there = client.observeServices();
+    if ([...there.values()].some(({ config }) => hasOwnerFlag(config))) return notNeeded;
     const saved = onDisk.parse();
-    // Other programs may have services already. The first pass decides about those that are wanted here, too.
-    const missing =
-      there.size === 0
-        ? saved.operations
-        : saved.operations.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
-    if (missing.length === 0 || [...there.values()].some(({ config }) => hasOwnerFlag(config)))
-      return notNeeded;
+    const counts = { virtualServices: 0, realServers: 0 };
+    const programServices = (): void => {
+      for (const part of saved.parts) {
+        // Other programs may have services already. The first pass decides about those that are wanted here, too.
+        const missing =
+          there.size === 0
+            ? part
+            : part.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
+        client.apply(missing);
+        const services = missing.filter(({ type }) => type === 'addVirtualService').length;
+        counts.virtualServices += services;
+        counts.realServers += missing.length - services;
+      }
+    };
     const { sysctlRoot, netfilterBackend, packetRules } = saved;
     const holdsAnswers = packetRules !== undefined;
     const link = openLink({ libc, sysctlRoot, netfilterBackend, holdsAnswers });
     try {
-      const finish = programHost(saved, missing, { client, link, clock });
+      const finish = programHost(saved, programServices, { link, clock });
       return {
         outcome: 'Restored',
-        ...countEntries(missing),
+        ...counts,
         finish: async () => {
           try {
             return await finish();
@@ -109,28 +116,19 @@ function programTable(
 /** In the order of every pass: no client reaches half a service. @returns what binds the addresses of uplinks */
 function programHost(
   { sysctls, packetRules, vips, asksNetwork }: TableToRestore,
-  operations: readonly IpvsOperation[],
-  {
-    client,
-    link,
-    clock,
-  }: Pick<RestoreOptions, 'clock'> & { readonly client: IpvsClient; readonly link: Link },
+  programServices: () => void,
+  { link, clock }: Pick<RestoreOptions, 'clock'> & { readonly link: Link },
 ): () => Promise<readonly VipBinding[]> {
   const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
   // While a network is not up yet, its addresses wait for the first pass.
   const local = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
   const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
   link.applySysctls(sysctls);
-  client.apply(operations);
+  programServices();
   if (packetRules !== undefined) link.applyPacketRules(packetRules);
   const unasked = vips.filter(({ device }) => device === routedVipDevice);
   const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
     link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
   const bound = bind(asksNetwork ? unasked : [...unasked, ...local]);
   return async () => [...bound, ...bind(await question.awaitFree())];
-}
-
-function countEntries(operations: readonly IpvsOperation[]) {
-  const virtualServices = operations.filter(({ type }) => type === 'addVirtualService').length;
-  return { virtualServices, realServers: operations.length - virtualServices };
 }

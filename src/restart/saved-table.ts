@@ -38,7 +38,8 @@ export interface SavedTable extends Surroundings {
 
 /** The same as the next director makes it again. */
 export interface TableToRestore extends Surroundings {
-  readonly operations: readonly IpvsOperation[];
+  /** A few services at a time, so that thousands of real servers are never in memory together. */
+  readonly parts: Iterable<readonly IpvsOperation[]>;
   readonly sysctls: SysctlProfile;
 }
 
@@ -58,7 +59,7 @@ type EqualServers = readonly [config: RealServerConfig, realServers: RealServerK
 
 /** A service is a new object after each change, so that each is formatted once. */
 const texts = new WeakMap<ObservedVirtualService, string>();
-/** So many services are formatted at once. */
+/** So many services are formatted or parsed at once. */
 const servicesOfPart = 50;
 
 /**
@@ -105,35 +106,44 @@ function formatService(service: ObservedVirtualService): string {
 export interface TableOnDisk {
   /** One of its services. */
   readonly service: VirtualServiceKey;
-  /** Thousands of real servers take a while, and most processes start with a kernel that has them. */
+  /** Most processes start with a kernel that has the table, and do not need this. */
   parse(): TableToRestore;
 }
 
 /** @returns why the saved table is of no use; undefined: there is none, or it has no service */
 export function readSavedTable(stateDirectory: string, origin: string): TableOnDisk | string | undefined {
-  let text: string;
+  let bytes: Buffer;
   try {
-    text = readFileSync(join(stateDirectory, savedTableFile), 'utf8');
+    bytes = readFileSync(join(stateDirectory, savedTableFile));
   } catch {
     return undefined;
   }
-  const end = text.lastIndexOf('\n') + 1;
-  if (text.slice(end) !== String(crc32(text.slice(0, end)))) return 'it is damaged';
-  const [owner, head = '', ...lines] = text.slice(0, end - 1).split('\n');
+  const end = bytes.lastIndexOf('\n') + 1;
+  if (bytes.toString('utf8', end) !== String(crc32(bytes.subarray(0, end)))) return 'it is damaged';
+  const [owner, head = '', ...lines] = bytes.toString('utf8', 0, end - 1).split('\n');
   if (owner !== formatOwner(origin)) return 'it is of another host, version or configuration';
-  // The checksum proves that `formatSavedTable` wrote this text, so its shape is trusted.
-  const parseLine = (line: string): SavedService => JSON.parse(line) as SavedService;
   const [first] = lines;
   if (first === undefined) return undefined;
   return {
     service: parseLine(first)[0],
     parse: () => {
       const { surroundings, sysctls } = JSON.parse(head) as Head;
-      const operations: IpvsOperation[] = [];
-      for (const line of lines) addOperations(parseLine(line), operations);
-      return { ...surroundings, sysctls: new Map(sysctls), operations };
+      return { ...surroundings, sysctls: new Map(sysctls), parts: parseParts(lines) };
     },
   };
+}
+
+function* parseParts(lines: readonly string[]): Generator<readonly IpvsOperation[]> {
+  for (let first = 0; first < lines.length; first += servicesOfPart) {
+    const operations: IpvsOperation[] = [];
+    for (const line of lines.slice(first, first + servicesOfPart)) addOperations(parseLine(line), operations);
+    yield operations;
+  }
+}
+
+/** The checksum proves that `formatSavedTable` wrote this text, so its shape is trusted. */
+function parseLine(line: string): SavedService {
+  return JSON.parse(line) as SavedService;
 }
 
 function formatOwner(origin: string): string {

@@ -7,7 +7,9 @@ describe('a map with edits', () => {
   const keys = Array.from({ length: 100 }, (_, key) => key);
 
   it('reads like a copy, and leaves every earlier map as it was', () => {
-    const history = fc.array(fc.array(fc.tuple(fc.nat(99), fc.record({ weight: fc.nat() }))), { size: 'large' });
+    const history = fc.array(fc.array(fc.tuple(fc.nat(99), fc.record({ weight: fc.nat() }))), {
+      size: 'large',
+    });
     fc.assert(
       fc.property(history, (steps) => {
         let copy = new Map(keys.map((key) => [key, { weight: 0 }]));
@@ -21,7 +23,10 @@ describe('a map with edits', () => {
           const visited: unknown[] = [];
           edited.forEach((value, key) => visited.push([key, value]));
           assert.deepEqual([visited, [...edited]], [[...expected], [...expected]]);
-          assert.deepEqual([...edited.values()], [...edited.keys()].map((key) => edited.get(key)));
+          assert.deepEqual(
+            [...edited.values()],
+            [...edited.keys()].map((key) => edited.get(key)),
+          );
           assert.deepEqual([edited.size, edited.has(99), edited.has(100)], [100, true, false]);
         }
       }),

@@ -199,11 +199,13 @@ describe('a table that others change between two datagrams', () => {
 
 describe('the order of a bulk load', () => {
   const typesOf = (scheduler: string, count: number) =>
-    orderRequests(additions([entry(web, { scheduler }, servers(count))]), new Set()).steps(0, 99).map(({ operation, isPreparation }) =>
-      'config' in operation && 'scheduler' in operation.config
-        ? `${operation.type} ${operation.config.scheduler}${isPreparation ? ' first' : ''}`
-        : operation.type,
-    );
+    orderRequests(additions([entry(web, { scheduler }, servers(count))]), new Set())
+      .steps(0, 99)
+      .map(({ operation, isPreparation }) =>
+        'config' in operation && 'scheduler' in operation.config
+          ? `${operation.type} ${operation.config.scheduler}${isPreparation ? ' first' : ''}`
+          : operation.type,
+      );
 
   it('a table scheduler comes after its servers, when there are enough of them', () => {
     const four = Array.from({ length: 4 }, () => 'addRealServer');
@@ -218,10 +220,7 @@ describe('the order of a bulk load', () => {
       ...additions([entry(web, { scheduler: 'mh' }, servers(9))]),
       { type: 'deleteVirtualService', service: web } as const,
     ];
-    assert.deepEqual(
-      orderRequests(operations, new Set()).operations,
-      operations,
-    );
+    assert.deepEqual(orderRequests(operations, new Set()).operations, operations);
   });
 });
 

@@ -63,12 +63,12 @@ describe('the saved table', () => {
     const read = readSavedTable(folder.path, 'manifests/');
     assert.ok(typeof read === 'object');
     assert.deepEqual(read.service, service.key);
-    const { operations, ...rest } = read.parse();
+    const { parts, ...rest } = read.parse();
     const { services: _, ...surroundings } = table;
     assert.deepEqual(rest, surroundings);
     // A field without a value is absent in JSON.
     const { persistenceEngine: __, ...serviceConfig } = service.config;
-    assert.deepEqual(operations, [
+    assert.deepEqual([...parts].flat(), [
       { type: 'addVirtualService', service: service.key, config: serviceConfig },
       { type: 'addRealServer', service: service.key, realServer: { rip: '10.0.0.1', port: 80 }, config },
     ]);
@@ -87,7 +87,7 @@ describe('the saved table', () => {
     const read = readSavedTable(folder.path, 'manifests/');
     assert.ok(typeof read === 'object');
     assert.deepEqual(
-      read.parse().operations.slice(1),
+      [...read.parse().parts].flat().slice(1),
       servers.map((one) => ({
         type: 'addRealServer',
         service: service.key,

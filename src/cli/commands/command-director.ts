@@ -5,7 +5,7 @@ import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { describeOrigin } from '../flags/director-origin.ts';
 import { goalFlags, readGoalSource } from '../flags/goal-source.ts';
 import { logFlags } from '../flags/log-flags.ts';
-import { keepHeapSmall } from '../process/small-heap.ts';
+import { keepHeapSmall, withoutOptimizing } from '../process/v8-flags.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 
@@ -62,7 +62,9 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const stopped = waitForStop();
   const origin = describeOrigin(input);
   const stateDirectory = requireString(input, 'state-dir');
-  const restored = await restoreTable({ stateDirectory, origin, clock: systemClock });
+  const restored = await withoutOptimizing(() =>
+    restoreTable({ stateDirectory, origin, clock: systemClock }),
+  );
   keepHeapSmall();
   keepCompiledCode(stateDirectory);
   const { serveAsDirector } = await import('./serve-as-director.ts');

@@ -1,6 +1,6 @@
 import type { IpAddress } from '../../base/index.ts';
 import { errno } from '../../netlink/index.ts';
-import type { NetlinkConnection } from '../../netlink/index.ts';
+import type { NetlinkConnection, NetlinkRequest } from '../../netlink/index.ts';
 import { deleteLinkRequest, setLinkUpRequest } from './rtnetlink-codec.ts';
 import type { Neighbour } from './neighbour-codec.ts';
 import {
@@ -46,7 +46,7 @@ export function readNodePaths({
 export function makeNodePaths(paths: NodePaths, host: NodePathHost): void {
   const uplink = host.listLinks().find(({ name }) => name === paths.uplink);
   if (uplink === undefined) return;
-  const request = (...requests: Parameters<NodePathHost['connection']['batch']>[0]): void => {
+  const request = (...requests: readonly NetlinkRequest[]): void => {
     const error = host.connection
       .batch(requests)
       .find((each) => each !== undefined && each.errno !== errno.EEXIST);

@@ -148,7 +148,11 @@ describe('the goal from a cluster', () => {
 
   it('judges no VirtualService again because its address is marked as served', async (t) => {
     const rig = await startWebCluster(t);
-    const holder = { namespace: 'default', name: 'web', ports: [{ name: 'http', port: 80, protocol: 'TCP' }] };
+    const holder = {
+      namespace: 'default',
+      name: 'web',
+      ports: [{ name: 'http', port: 80, protocol: 'TCP' }],
+    };
     const name = '192.0.2.10';
     await rig.objects.create(virtualAddressType, name, { spec: { holders: [holder] } });
     const { source } = rig.open();

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { isMainThread } from 'node:worker_threads';
 import { parseIpAddress } from '../../../src/base/index.ts';
-import { keepHeapSmall } from '../../../src/cli/process/small-heap.ts';
+import { keepHeapSmall } from '../../../src/cli/process/v8-flags.ts';
 import { Checker, sharedNowMs, startProbeWorker } from '../../../src/health/index.ts';
 import type { Check, ProbeSpec } from '../../../src/health/index.ts';
 import { targetOf } from './job.ts';

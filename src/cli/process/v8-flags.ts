@@ -13,3 +13,16 @@ export function keepHeapSmall(): void {
   // The old generation is collected again after it has grown by this much.
   setFlagsFromString('--heap-growing-percent=15');
 }
+
+/**
+ * For work that happens once while clients wait. The optimizing compilers of V8 would finish when the work is over, and on a
+ * host with one processor they double its time.
+ */
+export async function withoutOptimizing<T>(work: () => Promise<T>): Promise<T> {
+  setFlagsFromString('--no-maglev --no-turbofan');
+  try {
+    return await work();
+  } finally {
+    setFlagsFromString('--maglev --turbofan');
+  }
+}
