@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { findArchitectureViolations, packageName } from './source/architecture.ts';
 import { findImports, parseSource, projectRoot, readSources } from './source/source-text.ts';
-import { findSubRoomViolations } from './source/sub-rooms.ts';
+import { findSubFolderViolations } from './source/sub-folders.ts';
 
 describe('architecture', () => {
   const sources = readSources('src');
@@ -13,8 +13,8 @@ describe('architecture', () => {
     assert.deepEqual(findArchitectureViolations(sources), []);
   });
 
-  it('the folders of every room keep their order, and no files import each other in a circle', () => {
-    assert.deepEqual(findSubRoomViolations(sources), []);
+  it('the sub-folders of every folder keep their order, and no files import each other in a circle', () => {
+    assert.deepEqual(findSubFolderViolations(sources), []);
   });
 
   it('there are imports to judge, type-only ones among them', () => {
@@ -33,7 +33,7 @@ describe('architecture', () => {
 });
 
 describe('the rules catch', () => {
-  const doors = {
+  const entries = {
     'src/base/index.ts': '',
     'src/netlink/index.ts': '',
     'src/netlink/libc.ts': '',
@@ -54,15 +54,20 @@ describe('the rules catch', () => {
     ],
     ['neighbours of one rank', 'src/link/a.ts', "export { a } from '../ipvs/pure.ts';", /must not know ipvs/],
     [
-      'a way in beside the door',
+      'a way in beside the entry file',
       'src/director/a.ts',
       "import { a } from '../ipvs/client.ts';",
       /through client.ts/,
     ],
-    ['a room without a rank', 'src/helpers/a.ts', "import { a } from '../base/index.ts';", /has no rank/],
+    ['a folder without a rank', 'src/helpers/a.ts', "import { a } from '../base/index.ts';", /has no rank/],
     ['a file that is not there', 'src/ipvs/a.ts', "import { a } from './missing.ts';", /is no file/],
     ['an import without its ending', 'src/director/a.ts', "import { a } from '../ipvs/index';", /is no file/],
-    ['a room that uses its own door', 'src/ipvs/a.ts', "import { a } from './index.ts';", /its own room/],
+    [
+      'a folder that uses its own entry file',
+      'src/ipvs/a.ts',
+      "import { a } from './index.ts';",
+      /its own folder/,
+    ],
     ['koffi outside of libc.ts', 'src/netlink/a.ts', "import koffi from 'koffi';", /enters through/],
     ['koffi in libc.ts is fine', 'src/netlink/libc.ts', "import koffi from 'koffi';", undefined],
     ['koffi loaded on the sly', 'src/ipvs/a.ts', "createRequire(url)('koffi');", /loads "koffi"/],
@@ -95,13 +100,13 @@ describe('the rules catch', () => {
     ],
     ['a computed import', 'src/director/a.ts', 'await import(name);', /computed/],
     [
-      'a pure room that opens a shell door',
+      'a pure folder that opens a shell entry file',
       'src/plan/a.ts',
       "import { a } from '../ipvs/index.ts';",
-      /no pure door/,
+      /no pure entry file/,
     ],
     [
-      'a pure room that opens a pure door is fine',
+      'a pure folder that opens a pure entry file is fine',
       'src/plan/a.ts',
       "import { a } from '../ipvs/pure.ts';",
       undefined,
@@ -149,7 +154,7 @@ describe('the rules catch', () => {
   ];
   for (const [scenario, file, text, violation] of table) {
     it(scenario, () => {
-      const tree = Object.entries({ ...doors, [file]: text }).map(([name, content]) =>
+      const tree = Object.entries({ ...entries, [file]: text }).map(([name, content]) =>
         parseSource(name, content),
       );
       const [found, ...others] = findArchitectureViolations(tree);
@@ -159,7 +164,7 @@ describe('the rules catch', () => {
     });
   }
 
-  it('a pure door that reaches a shell file', () => {
+  it('a pure entry file that reaches a shell file', () => {
     const tree = [
       parseSource('src/ipvs/pure.ts', "export { a } from './codec.ts';"),
       parseSource('src/ipvs/codec.ts', "import { a } from './client.ts';\nexport { a };"),
@@ -168,7 +173,7 @@ describe('the rules catch', () => {
     assert.deepEqual(findArchitectureViolations(tree), ['src/ipvs/client.ts:1: pure code imports node:fs']);
   });
 
-  it('but not a pure door that names only a type of a shell file', () => {
+  it('but not a pure entry file that names only a type of a shell file', () => {
     const tree = [
       parseSource('src/ipvs/pure.ts', "export type { A } from './client.ts';"),
       parseSource('src/ipvs/client.ts', "import fs from 'node:fs';\nexport type A = typeof fs;"),
@@ -177,7 +182,7 @@ describe('the rules catch', () => {
   });
 });
 
-describe('inside a room, the rules catch', () => {
+describe('inside a folder, the rules catch', () => {
   const state = { 'src/director/state/ledger.ts': '' };
   const table: [scenario: string, files: Readonly<Record<string, string>>, violation: RegExp | undefined][] =
     [
@@ -195,7 +200,7 @@ describe('inside a room, the rules catch', () => {
         /state\/a.ts: must not import src\/director\/loop\/b.ts/,
       ],
       [
-        'a way to a later folder through a file of the room',
+        'a way to a later folder through a file of the folder',
         {
           'src/director/state/a.ts': "import { b } from '../b.ts';",
           'src/director/b.ts': "export { b } from './loop/b.ts';",
@@ -216,7 +221,7 @@ describe('inside a room, the rules catch', () => {
   for (const [scenario, files, violation] of table) {
     it(scenario, () => {
       const tree = Object.entries({ ...state, ...files }).map(([name, text]) => parseSource(name, text));
-      const found = findSubRoomViolations(tree);
+      const found = findSubFolderViolations(tree);
       if (violation === undefined) assert.deepEqual(found, []);
       else assert.match(found.join('\n'), violation);
     });

@@ -6,13 +6,13 @@ import { errorCodes } from '../src/base/index.ts';
 import { computeGeneratedFiles, findStaleFiles } from '../tools/generate.ts';
 import { parseSource, projectRoot, proseOf, readSources } from './source/source-text.ts';
 import {
-  findDoorViolations,
+  findEntryViolations,
   findSourceViolations,
   findTextViolations,
   findVagueActors,
 } from './source/tidy.ts';
 
-const doorless = new Set(['cli']);
+const withoutEntry = new Set(['cli']);
 
 describe('tidy', () => {
   const sources = readSources('src');
@@ -62,13 +62,15 @@ describe('tidy', () => {
     assert.deepEqual(long, []);
   });
 
-  it('every room has a door that says what it owns', () => {
+  it('every folder has an entry file that says what it owns', () => {
     const files = new Set(sources.map((source) => source.file));
-    const rooms = new Set([...files].map((file) => file.split('/')[1] ?? ''));
-    const missing = [...rooms].filter((room) => !doorless.has(room) && !files.has(`src/${room}/index.ts`));
+    const folders = new Set([...files].map((file) => file.split('/')[1] ?? ''));
+    const missing = [...folders].filter(
+      (folder) => !withoutEntry.has(folder) && !files.has(`src/${folder}/index.ts`),
+    );
     assert.deepEqual(missing, []);
-    const doors = sources.filter((source) => /^src\/[^/]+\/(?:index|pure)\.ts$/.test(source.file));
-    assert.deepEqual(doors.flatMap(findDoorViolations), []);
+    const entries = sources.filter((source) => /^src\/[^/]+\/(?:index|pure)\.ts$/.test(source.file));
+    assert.deepEqual(entries.flatMap(findEntryViolations), []);
   });
 
   it('every error code is raised somewhere', () => {
@@ -165,21 +167,25 @@ describe('the tidy rules catch', () => {
   }
 
   const header = '/**\n * link: what it owns.\n * What it promises.\n * What it refuses.\n */\n';
-  const doors: [scenario: string, text: string, violation: RegExp | undefined][] = [
+  const entries: [scenario: string, text: string, violation: RegExp | undefined][] = [
     [
-      'a good door is fine',
+      'a good entry file is fine',
       `${header}export { a } from './a.ts';\nexport type { B } from './b.ts';\n`,
       undefined,
     ],
-    ['a door without a header', "export { a } from './a.ts';\n", /begins with a comment/],
-    ['a door with too little to say', "/**\n * link\n */\nexport { a } from './a.ts';\n", /1 lines/],
-    ['a door that opens that of pure code is fine', `${header}export * from './pure.ts';\n`, undefined],
-    ['a door that is left open', `${header}export * from './a.ts';\n`, /names what it exports/],
-    ['a door with code in it', `${header}export const a = 1;\n`, /only exports/],
+    ['an entry file without a header', "export { a } from './a.ts';\n", /begins with a comment/],
+    ['an entry file with too little to say', "/**\n * link\n */\nexport { a } from './a.ts';\n", /1 lines/],
+    [
+      'an entry file that opens that of pure code is fine',
+      `${header}export * from './pure.ts';\n`,
+      undefined,
+    ],
+    ['an entry file that is left open', `${header}export * from './a.ts';\n`, /names what it exports/],
+    ['an entry file with code in it', `${header}export const a = 1;\n`, /only exports/],
   ];
-  for (const [scenario, text, violation] of doors) {
+  for (const [scenario, text, violation] of entries) {
     it(scenario, () =>
-      expectViolation(findDoorViolations(parseSource('src/link/index.ts', text)), violation),
+      expectViolation(findEntryViolations(parseSource('src/link/index.ts', text)), violation),
     );
   }
 });

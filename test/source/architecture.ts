@@ -5,7 +5,7 @@
 import path from 'node:path';
 import { findComputedImports, findImports, lineAt, type Import, type SourceText } from './source-text.ts';
 
-/** A room imports rooms of a lower rank only. A new room gets a rank here, or the test fails. */
+/** A folder imports folders of a lower rank only. A new folder gets a rank here, or the test fails. */
 const ranks: Readonly<Record<string, number>> = {
   base: 0,
   api: 1,
@@ -30,8 +30,8 @@ const ranks: Readonly<Record<string, number>> = {
   cli: 5,
 };
 
-/** Rooms in which every file is pure. Of other rooms, what `pure.ts` reaches is. */
-const pureRooms = new Set(['base', 'api', 'plan', 'weight']);
+/** Folders in which every file is pure. Of other folders, what `pure.ts` reaches is. */
+const pureTopFolders = new Set(['base', 'api', 'plan', 'weight']);
 
 /** The one file or folder through which each dependency enters. */
 const entrances: Readonly<Record<string, string>> = {
@@ -74,7 +74,7 @@ export function findArchitectureViolations(sources: readonly SourceText[]): stri
     ...findImports(source).flatMap((found) =>
       [
         ...(found.specifier.startsWith('.')
-          ? judgeRoomImport(source, found, tree)
+          ? judgeTopFolderImport(source, found, tree)
           : judgePackageImport(source, found)),
         ...(pure.has(source.file) ? judgePureImport(source, found) : []),
       ].map((text) => `${source.file}:${found.line}: ${text}`),
@@ -88,24 +88,28 @@ export function findArchitectureViolations(sources: readonly SourceText[]): stri
   ]);
 }
 
-function judgeRoomImport(source: SourceText, found: Import, tree: ReadonlyMap<string, SourceText>): string[] {
+function judgeTopFolderImport(
+  source: SourceText,
+  found: Import,
+  tree: ReadonlyMap<string, SourceText>,
+): string[] {
   const target = resolveImport(source, found);
   if (!tree.has(target)) return [`"${found.specifier}" is no file of the tree (is the .ts ending there?)`];
-  const from = roomOf(source.file);
-  const to = roomOf(target);
+  const from = topFolderOf(source.file);
+  const to = topFolderOf(target);
   if (from === to) {
     return path.basename(target) === 'index.ts'
-      ? ['imports the door of its own room; name the file itself']
+      ? ['imports the entry file of its own folder; name the file itself']
       : [];
   }
   const fromRank = ranks[from];
   const toRank = ranks[to];
-  if (fromRank === undefined) return [`room ${from} has no rank`];
-  if (toRank === undefined) return [`room ${to} has no rank`];
+  if (fromRank === undefined) return [`folder ${from} has no rank`];
+  if (toRank === undefined) return [`folder ${to} has no rank`];
   const violations: string[] = [];
   if (toRank >= fromRank) violations.push(`${from} (rank ${fromRank}) must not know ${to} (rank ${toRank})`);
-  if (!isDoor(target))
-    violations.push(`goes into ${to} through ${path.basename(target)} instead of its door`);
+  if (!isEntry(target))
+    violations.push(`goes into ${to} through ${path.basename(target)} instead of its entry file`);
   return violations;
 }
 
@@ -113,7 +117,7 @@ function judgePackageImport(source: SourceText, found: Import): string[] {
   if (found.specifier.startsWith('node:')) return [];
   const name = packageName(found.specifier);
   const entrance = entrances[name];
-  if (entrance === undefined) return [`"${name}" has no entrance: say which file or room may import it`];
+  if (entrance === undefined) return [`"${name}" has no entrance: say which file or folder may import it`];
   return source.file.startsWith(entrance) ? [] : [`"${name}" enters through ${entrance} only`];
 }
 
@@ -125,11 +129,13 @@ function judgePureImport(source: SourceText, found: Import): string[] {
   }
   if (!found.specifier.startsWith('.'))
     return purePackages.has(packageName(found.specifier)) ? [] : ['pure code imports a package'];
-  if (/\bLogger\b/.test(found.clause) && roomOf(source.file) !== 'base') return ['pure code never logs'];
+  if (/\bLogger\b/.test(found.clause) && topFolderOf(source.file) !== 'base') return ['pure code never logs'];
   const target = resolveImport(source, found);
-  const to = roomOf(target);
-  const isPureDoor = pureRooms.has(to) || path.basename(target) === 'pure.ts';
-  return to === roomOf(source.file) || isPureDoor ? [] : [`pure code opens ${target}, which is no pure door`];
+  const to = topFolderOf(target);
+  const isPureEntry = pureTopFolders.has(to) || path.basename(target) === 'pure.ts';
+  return to === topFolderOf(source.file) || isPureEntry
+    ? []
+    : [`pure code opens ${target}, which is no pure entry file`];
 }
 
 function judgePureCode(source: SourceText): string[] {
@@ -149,7 +155,7 @@ function judgeSecretEntrance(source: SourceText): string[] {
 }
 
 function judgeEnvironment(source: SourceText): string[] {
-  if (roomOf(source.file) === 'cli') return [];
+  if (topFolderOf(source.file) === 'cli') return [];
   return [...source.code.matchAll(/\bprocess\s*\.\s*(?:env|argv)\b/g)].map(
     (match) =>
       `${source.file}:${lineAt(source, match.index)}: reads ${match[0]}; only cli does, and passes values on`,
@@ -157,10 +163,10 @@ function judgeEnvironment(source: SourceText): string[] {
 }
 
 function isPureByPlace(source: SourceText): boolean {
-  return pureRooms.has(roomOf(source.file)) || path.basename(source.file) === 'pure.ts';
+  return pureTopFolders.has(topFolderOf(source.file)) || path.basename(source.file) === 'pure.ts';
 }
 
-/** The file and everything it loads inside its own room. Type imports load nothing. */
+/** The file and everything it loads inside its own folder. Type imports load nothing. */
 function reach(start: SourceText, tree: ReadonlyMap<string, SourceText>): Set<string> {
   const seen = new Set<string>();
   const queue = [start];
@@ -180,11 +186,11 @@ function resolveImport(source: SourceText, found: Import): string {
   return path.posix.join(path.posix.dirname(source.file), found.specifier);
 }
 
-function roomOf(file: string): string {
+function topFolderOf(file: string): string {
   return file.split('/')[1] ?? '';
 }
 
-function isDoor(file: string): boolean {
+function isEntry(file: string): boolean {
   const parts = file.split('/');
   return parts.length === 3 && (parts[2] === 'index.ts' || parts[2] === 'pure.ts');
 }

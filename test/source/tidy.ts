@@ -27,8 +27,8 @@ const vagueActor = /\b(?:anybody|everybody|nobody|somebody|whoever|whose)\b/gi;
 /** Admired projects have at most 2 of these words in 10,000. */
 const wordsPerVagueActor = 5000;
 
-/** Time and chance are arguments; only the rooms that compose the process may ask for them. */
-const clockRooms = /^src\/(?:cli|director)\//;
+/** Time and chance are arguments; only the folders that compose the process may ask for them. */
+const clockTopFolders = /^src\/(?:cli|director)\//;
 
 /** Any text file of the project. */
 export function findTextViolations(file: string, text: string): string[] {
@@ -88,7 +88,7 @@ export function findSourceViolations(source: SourceText): string[] {
       'a test that does not run',
     ),
     ...at(/[{,]\s*(?:skip|only|todo)\s*:(?!\s*(?:boolean|string|number)\b)/g, 'a test that does not run'),
-    ...(file.startsWith('src/') && !clockRooms.test(file)
+    ...(file.startsWith('src/') && !clockTopFolders.test(file)
       ? at(
           /\bDate\.now\b|\bMath\.random\b|\bperformance\.now\b|\bnew Date\(\s*\)/g,
           'time and chance are arguments',
@@ -109,26 +109,28 @@ function isWideByText(line: string, code: string): boolean {
   return !/^\s*(?:\/\/|\/?\*)/.test(line) && code.replaceAll(/ {2,}/g, ' ').length <= longestCode;
 }
 
-/** A door is a header and explicit exports from files of its own room. */
-export function findDoorViolations(source: SourceText): string[] {
+/** An entry file is a header and explicit exports from files of its own folder. */
+export function findEntryViolations(source: SourceText): string[] {
   const header = /^\/\*\*\n((?: \*.*\n)+?) \*\/\n/.exec(source.text)?.[1];
   const violations: string[] = [];
   const headerLines = header?.split('\n').filter((line) => line.trim() !== '*' && line !== '').length ?? 0;
   const least = source.file.endsWith('/pure.ts') ? 1 : 3;
   if (header === undefined && !(least === 1 && source.text.startsWith('/** '))) {
     violations.push(
-      `${source.file}: a door begins with a comment on what the room owns, promises and refuses`,
+      `${source.file}: an entry file begins with a comment on what the folder owns, promises and refuses`,
     );
   } else if (header !== undefined && (headerLines < least || headerLines > 15)) {
     violations.push(`${source.file}: the header has ${headerLines} lines; ${least} to 15 say enough`);
   }
-  // The names of pure code stand in its own door.
-  const hasPureDoor = source.text.includes("export * from './pure.ts';");
-  const code = hasPureDoor ? source.code.replace(/\bexport \* from '[^']*';/, '') : source.code;
-  if (/\bexport\s*\*/.test(code)) violations.push(`${source.file}: a door names what it exports`);
+  // The names of pure code stand in its own entry file.
+  const hasPureEntry = source.text.includes("export * from './pure.ts';");
+  const code = hasPureEntry ? source.code.replace(/\bexport \* from '[^']*';/, '') : source.code;
+  if (/\bexport\s*\*/.test(code)) violations.push(`${source.file}: an entry file names what it exports`);
   const rest = code.replaceAll(/\bexport\s+(?:type\s+)?\{[^}]*\}\s*from\s*'[^']*';/g, '').trim();
   if (rest !== '' && !violations.some((text) => text.endsWith('what it exports'))) {
-    violations.push(`${source.file}: a door only exports from files of its room: ${rest.split('\n')[0]}`);
+    violations.push(
+      `${source.file}: an entry file only exports from files of its folder: ${rest.split('\n')[0]}`,
+    );
   }
   return violations;
 }

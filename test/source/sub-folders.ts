@@ -1,23 +1,23 @@
 /**
- * The rules about imports inside a room: its folders have an order, and no files import each other in a circle. So a
+ * The rules about imports inside a folder: its sub-folders have an order, and no files import each other in a circle. So a
  * reader can start with the first folder and never needs a later one to understand it.
  */
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { findImports, projectRoot, type SourceText } from './source-text.ts';
 
-/** The folders of each room, from the table in its README. A file imports only from its own folder and those above. */
+/** The sub-folders of each folder, from the table in its README. A file imports only from its own folder and those above. */
 const foldersInOrder: ReadonlyMap<string, readonly string[]> = new Map(
   globSync('src/*/README.md', { cwd: projectRoot }).map((file) => {
     const text = readFileSync(path.join(projectRoot, file), 'utf8');
-    return [roomOf(file), [...text.matchAll(/^\| `([\w-]+)`/gm)].map(([, folder = '']) => folder)];
+    return [topFolderOf(file), [...text.matchAll(/^\| `([\w-]+)`/gm)].map(([, folder = '']) => folder)];
   }),
 );
 
-/** By file, the files of the same room that it imports. */
+/** By file, the files of the same folder that it imports. */
 type ImportGraph = ReadonlyMap<string, readonly string[]>;
 
-export function findSubRoomViolations(sources: readonly SourceText[]): string[] {
+export function findSubFolderViolations(sources: readonly SourceText[]): string[] {
   const files = new Set(sources.map(({ file }) => file));
   const graph: ImportGraph = new Map(sources.map((source) => [source.file, listNeighbours(source, files)]));
   const circles = findCircles(graph);
@@ -30,7 +30,7 @@ export function findSubRoomViolations(sources: readonly SourceText[]): string[] 
     if (own < 0) return [`${file}: the folder ${folder} is missing in the table of the README beside it`];
     return targets
       .filter((target) => folderOf(target) !== folder && height(target) >= own)
-      .map((target) => `${file}: must not import ${target}, which belongs to a later folder of the room`);
+      .map((target) => `${file}: must not import ${target}, which belongs to a later sub-folder`);
   });
 }
 
@@ -39,11 +39,11 @@ function listNeighbours(source: SourceText, files: ReadonlySet<string>): readonl
     .filter(({ specifier }) => specifier.startsWith('.'))
     .map(({ specifier }) => path.posix.join(path.posix.dirname(source.file), specifier));
   return [...new Set(targets)].filter(
-    (target) => files.has(target) && roomOf(target) === roomOf(source.file),
+    (target) => files.has(target) && topFolderOf(target) === topFolderOf(source.file),
   );
 }
 
-/** A file that lies directly in its room stands as high as the highest folder that it needs. */
+/** A file that lies directly in its folder stands as high as the highest folder that it needs. */
 function measureHeights(graph: ImportGraph): (file: string) => number {
   const known = new Map<string, number>();
   const height = (file: string): number => {
@@ -72,16 +72,16 @@ function findCircles(graph: ImportGraph): string[][] {
   return circles;
 }
 
-function roomOf(file: string): string {
+function topFolderOf(file: string): string {
   return file.split('/')[1] ?? '';
 }
 
-/** Undefined: it lies directly in its room. */
+/** Undefined: it lies directly in its folder. */
 function folderOf(file: string): string | undefined {
   const parts = file.split('/');
   return parts.length > 3 ? parts[2] : undefined;
 }
 
 function placeOf(file: string): number {
-  return (foldersInOrder.get(roomOf(file)) ?? []).indexOf(folderOf(file) ?? '');
+  return (foldersInOrder.get(topFolderOf(file)) ?? []).indexOf(folderOf(file) ?? '');
 }
