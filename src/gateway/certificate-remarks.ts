@@ -1,4 +1,5 @@
 import type { Certificate } from '../api/index.ts';
+import { formatTime } from '../base/index.ts';
 import { sharedHostnames } from './hostnames.ts';
 
 const dayMs = 86_400_000;
@@ -33,8 +34,4 @@ export function remarksOnCertificate(
 function isFor(name: string, hostname: string): boolean {
   if (hostname.startsWith('*.')) return sharedHostnames(name, hostname) !== undefined;
   return name === hostname || (name.startsWith('*.') && name.slice(1) === hostname.replace(/^[^.]+/, ''));
-}
-
-function formatTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+/, '');
 }

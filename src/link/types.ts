@@ -160,7 +160,7 @@ export interface ObservedAddress {
   readonly isTentative: boolean;
 }
 
-/** Our own IFA_PROTO value ("L"), the kernel-side witness that an address is ours. */
+/** Our own IFA_PROTO value ("L"), the mark in the kernel that an address is ours. */
 export const vipAddressProtocol = 0x4c;
 
 /**

@@ -3,7 +3,7 @@ import type { MetricDefinitions } from './definition.ts';
 /** Only for VirtualServices with a dynamic weightPolicy. */
 const perAddress = ['virtual_service', 'address'] as const;
 
-/** The reasons of `src/weight`. This room may not import them, so a test compares the two. */
+/** The reasons of `src/weight`. This folder may not import them, so a test compares the two. */
 const weightReasons = [
   'Configured',
   'CPULimit',

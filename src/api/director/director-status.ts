@@ -22,7 +22,7 @@ export const directorStatusSchema = lenientFields({
     Ready: 'the kernel matches the objects, and the director takes new clients',
     Drained: 'all connections have ended. Only present during maintenance',
     Owner: 'this director has the shared virtual addresses. Only present while it shares some',
-    ConflictingWriter: 'another program changes entries of this director. Only present while true',
+    ConflictingWriter: 'another program changes entries of this director',
     DirectorIsolated:
       'most real servers failed at the same time, so the director has probably lost its network and ignores ' +
       'changes of health',

@@ -23,7 +23,7 @@ export function describeAge({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge
         'look whether the disk is full or read-only'
       );
     case 'old':
-      return `SILENT for ${formatTime(age.sinceMs)}, so this status may be wrong: it does not run, hangs, or cannot write its state`;
+      return `SILENT for ${formatDuration(age.sinceMs)}, so this status may be wrong: it does not run, hangs, or cannot write its state`;
   }
 }
 
@@ -32,7 +32,7 @@ export function describeAge({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge
  * @param nowMs by the clock of the status, since 1970
  */
 export function formatStatus(status: DirectorStatus, age: StatusAge, nowMs: number): string {
-  const ageOf = (instant: string): string => formatTime(nowMs - Date.parse(instant));
+  const ageOf = (instant: string): string => formatDuration(nowMs - Date.parse(instant));
   const sections = [
     formatHead(status, age, ageOf),
     formatConditions(status, ageOf),
@@ -154,9 +154,9 @@ function formatDrains({ drains, counts }: DirectorStatus, nowMs: number): string
       reason,
       String(active),
       String(inactive),
-      String(persistent ?? 0),
-      formatTime(nowMs - Date.parse(since)),
-      formatTime(Date.parse(deadline) - nowMs),
+      String(persistent),
+      formatDuration(nowMs - Date.parse(since)),
+      formatDuration(Date.parse(deadline) - nowMs),
     ],
   );
   return (
@@ -175,7 +175,7 @@ function formatProblems({ problems, counts }: DirectorStatus): string {
 }
 
 /** In the largest unit with at least two of it, as kubectl does. */
-export function formatTime(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 120) return `${seconds}s`;
   if (seconds < 2 * 3600) return `${Math.floor(seconds / 60)}m`;

@@ -1,6 +1,6 @@
 import { formatCount } from '../../base/index.ts';
 import type { SwitchReport } from '../../switch/index.ts';
-import { formatTime, table } from './format-status.ts';
+import { formatDuration, table } from './format-status.ts';
 
 /** The process writes its report every 10 seconds. */
 const oldMs = 35_000;
@@ -17,10 +17,10 @@ export function formatSwitchStatus(report: SwitchReport, isRunning: boolean, now
   const process = !isRunning
     ? 'NOT RUNNING, this is its last status; HAProxy goes on with the last routes'
     : Math.abs(sinceMs) > oldMs
-      ? `SILENT for ${formatTime(Math.abs(sinceMs))}, so this status may be wrong`
+      ? `SILENT for ${formatDuration(Math.abs(sinceMs))}, so this status may be wrong`
       : `running (pid ${pid})`;
   const head = [
-    `Switch, ${process}, updated ${formatTime(sinceMs)} ago`,
+    `Switch, ${process}, updated ${formatDuration(sinceMs)} ago`,
     `HAProxy: ${isServing ? 'serves' : 'DOES NOT SERVE ALL ROUTES'}, ${formatCount(oldWorkers, 'old worker')}`,
     `Since the start: ${changes.Live} live changes, ${formatCount(changes.Reload, 'reload')}`,
   ].join('\n');
@@ -86,7 +86,7 @@ function formatCertificates({ certificates }: SwitchReport, nowMs: number): stri
     ['CERTIFICATE', 'EXPIRES IN'],
     certificates.map(({ secret, expiresAt }) => {
       const leftMs = Date.parse(expiresAt) - nowMs;
-      return [secret, leftMs > 0 ? formatTime(leftMs) : 'EXPIRED'];
+      return [secret, leftMs > 0 ? formatDuration(leftMs) : 'EXPIRED'];
     }),
   );
 }

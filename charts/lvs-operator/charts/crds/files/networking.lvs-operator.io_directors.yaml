@@ -74,10 +74,9 @@ spec:
                   description: "The state of the object, one entry per type. Ready: the kernel matches the objects, and the
                     director takes new clients. Drained: all connections have ended. Only present during
                     maintenance. Owner: this director has the shared virtual addresses. Only present while it
-                    shares some. ConflictingWriter: another program changes entries of this director. Only
-                    present while true. DirectorIsolated: most real servers failed at the same time, so the
-                    director has probably lost its network and ignores changes of health. ChecksRunning:
-                    health checks run on time."
+                    shares some. ConflictingWriter: another program changes entries of this director.
+                    DirectorIsolated: most real servers failed at the same time, so the director has probably
+                    lost its network and ignores changes of health. ChecksRunning: health checks run on time."
                   type: array
                   maxItems: 16
                   items:
