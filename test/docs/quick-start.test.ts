@@ -26,6 +26,7 @@ function commandsBelow(page: string, heading: string, node: string): string[] {
   const section = text.split(/^(?=## )/m).find((part) => part.startsWith(`## ${heading}\n`)) ?? '';
   const [, block = ''] = /```\n([\s\S]*?)```/.exec(section) ?? [];
   return block
+    .replaceAll(/\\\n */g, '')
     .replaceAll('NODE', node)
     .replaceAll('ADDRESS', address)
     .replaceAll('REPOSITORY', 'images.example')
