@@ -8,7 +8,7 @@ import { loadLibc } from '../src/netlink/index.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { asKeepalived, serviceKey, serviceManifest } from './content.ts';
 import type { ContentService } from './content.ts';
-import { onFreshHost, waitForTable } from './fresh-host.ts';
+import { onFreshHost, waitForAddresses, waitForTable } from './fresh-host.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { ProductProcess } from './product-process.ts';
 import type { PartResult } from './report.ts';
@@ -39,9 +39,10 @@ const savedMs = 7000;
 export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
   const file = path.join(bench.folder, 'keepalived.conf');
   writeFileSync(file, asKeepalived(bench.content));
-  const samples: Record<'first' | 'reboot' | 'repair' | 'edit' | 'keepalived', number[]> = {
+  const samples: Record<'first' | 'reboot' | 'served' | 'repair' | 'edit' | 'keepalived', number[]> = {
     first: [],
     reboot: [],
+    served: [],
     repair: [],
     edit: [],
     keepalived: [],
@@ -57,13 +58,15 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
     });
     samples.repair.push(restart.repairMs);
     samples.edit.push(restart.editMs);
-    samples.reboot.push(
-      await onFreshHost(async (host) => {
-        const { director, startMs } = await startDirector(bench, host, { stateDirectory });
-        await director.stop();
-        return startMs;
-      }),
-    );
+    await onFreshHost(async (host) => {
+      const startedMs = performance.now();
+      const { director, startMs } = await startDirector(bench, host, { stateDirectory });
+      samples.reboot.push(startMs);
+      samples.served.push(
+        (await waitForAddresses(host, bench.content, () => director.checkAlive())) - startedMs,
+      );
+      await director.stop();
+    });
     samples.keepalived.push(await onFreshHost((host) => startKeepalived(host, file, bench.content)));
     bench.progress(
       `start ${round + 1}/${bench.options.rounds}: ${Object.entries(samples)
@@ -78,6 +81,11 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
     measurements: [
       measurement('director-start', `director: first start to ${table} programmed`, samples.first),
       measurement('director-reboot', `director: start after a reboot to ${table} programmed`, samples.reboot),
+      measurement(
+        'director-served',
+        'director: the same, until packet rules and addresses are there',
+        samples.served,
+      ),
       measurement('keepalived-start', `keepalived: any start to ${table} programmed`, samples.keepalived),
       measurement('restart-repair', 'director: restart of its process to the first repair', samples.repair),
       measurement('restart-edit', 'director: restart of its process to the first edit', samples.edit),

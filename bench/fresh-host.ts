@@ -72,3 +72,24 @@ export async function waitForTable(
     client.close();
   }
 }
+
+/**
+ * Waits until a host has all virtual addresses of this content. A director binds them last.
+ * @param checkAlive throws if the director has ended
+ * @returns `performance.now()` before the reading that found them
+ */
+export async function waitForAddresses(
+  host: LabHost,
+  content: readonly ContentService[],
+  checkAlive: () => void,
+): Promise<number> {
+  for (const startMs = performance.now(); performance.now() - startMs < patienceMs; await sleep(50)) {
+    checkAlive();
+    const nowMs = performance.now();
+    const routes = inNetns(loadLibc(), host.netnsPath, () =>
+      readFileSync('/proc/thread-self/net/fib_trie', 'latin1'),
+    );
+    if (content.every(({ vip }) => routes.includes(`-- ${vip}\n`))) return nowMs;
+  }
+  throw new Error(`not all addresses in ${patienceMs} ms`);
+}
