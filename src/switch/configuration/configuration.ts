@@ -33,6 +33,18 @@ const addedBytes = 10_240;
 const nowhere = '0.0.0.0:1';
 
 /**
+ * A connection that is busy while its slot gets another server stays in the pool of the slot. HAProxy 2.6 then sends the
+ * requests of the new server there, which may be those of another tenant. It compares addresses only if the port of a server is
+ * written as a distance from the port that the client has asked for (`connect_server` in its backend.c). So that one becomes 0.
+ */
+const fromPortZero = 'tcp-request content set-dst-port int(0)';
+
+/** `198.51.100.11:+8080`, see `fromPortZero`. */
+function asDistance(server: string): string {
+  return server.replace(/\d+$/, '+$&');
+}
+
+/**
  * The file that HAProxy starts with. Two configurations that differ only in the servers of slots need no reload.
  * @param mark HAProxy answers it to `show info`, which tells the configuration that runs
  */
@@ -96,6 +108,7 @@ export function formatConfiguration(
     ]),
     ...backends.map(({ lines, slots, weights }, index) =>
       section(`backend b${index + 1}`, [
+        ...(slots.length === 0 ? [] : [fromPortZero]),
         // The server may have done the work already. Only with these methods, twice is as once (RFC 9110, 9.2.2).
         ...(lines.includes(forConnections)
           ? []
@@ -107,8 +120,8 @@ export function formatConfiguration(
         ...lines,
         ...slots.map((server, slot) =>
           server === undefined
-            ? `server s${slot + 1} ${nowhere} disabled`
-            : `server s${slot + 1} ${server} weight ${weights?.[server] ?? 1}`,
+            ? `server s${slot + 1} ${asDistance(nowhere)} disabled`
+            : `server s${slot + 1} ${asDistance(server)} weight ${weights?.[server] ?? 1}`,
         ),
       ]),
     ),

@@ -76,7 +76,8 @@ export function findServerChanges(backends: readonly BackendSection[], present: 
       const split = server.lastIndexOf(':');
       const address = server.slice(0, split).replace(/^\[|\]$/g, '');
       additions.push(
-        `set server ${name} addr ${address} port ${server.slice(split + 1)}`,
+        // With a plus, as in the configuration.
+        `set server ${name} addr ${address} port +${server.slice(split + 1)}`,
         setWeight,
         `set server ${name} state ready`,
       );
