@@ -322,6 +322,34 @@ it('a policy of a Gateway keeps its sessions, with a key that clients do not kno
   assert.equal(configuration.listeners[0]?.maxConnections, 7);
 });
 
+it('sessions keep their cookie when the policy gets a check, weights or a sorry server', () => {
+  const cookieWith = (spec: object) =>
+    computeWithPolicy({ requests: { persistence: {} }, ...spec }).places[0]?.lines.find((line) =>
+      line.startsWith('cookie '),
+    );
+  const first = cookieWith({});
+  assert.notEqual(first, undefined);
+  for (const spec of [
+    { healthCheck: { tcp: {} } },
+    { weightPolicy: { type: 'InFlight' } },
+    { sorryServer: { addresses: ['198.51.100.9'] } },
+  ])
+    assert.equal(cookieWith(spec), first);
+});
+
+it('sessions of a canary that has no pods any more go to the other backends', () => {
+  const backendRefs = [to('one'), to('canary', { weight: 0 })];
+  const routesWith = (...canaries: readonly object[]) =>
+    computeWithPolicy({ requests: { persistence: {} } }, undefined, {
+      routesOf: () => [route('site', { rules: [{ backendRefs }] })],
+      slicesOf: (name) => [name === 'shop/one' ? slice('one', [pod('10.8.0.1')]) : slice('canary', canaries)],
+    });
+  const [before, after] = [routesWith(pod('10.8.0.2')), routesWith()];
+  assert.match(before.description.join('\n'), /shop\/canary/);
+  assert.doesNotMatch(after.description.join('\n'), /shop\/canary/);
+  assert.deepEqual(after.configuration.conditionLists, before.configuration.conditionLists, 'no reload');
+});
+
 it('a pod that is ending keeps the clients with its cookie, and gets no others', () => {
   const leaving = pod('10.8.0.3', { ready: false, serving: true, terminating: true });
   const world = { slicesOf: () => [slice('one', [pod('10.8.0.1'), leaving])] };

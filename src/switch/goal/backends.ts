@@ -127,7 +127,8 @@ export function weighBackends(
       return { backend: answer(missing, servers), weight, isDrained: false, isKept: false };
     const { policy, scheme } = place;
     const isHttp2 = isGrpc || servers.isHttp2 === true;
-    const balancing = policy && formatBalancing(policy, { backend: servers.key, scheme });
+    // Not by the key: that changes with the policy, and all sessions would end.
+    const balancing = policy && formatBalancing(policy, { backend: servers.name, scheme });
     const lines = [
       ...own,
       ...formatFilters(ref.filters, place),

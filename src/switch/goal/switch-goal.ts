@@ -213,8 +213,8 @@ function keepSessions(
 }
 
 /** Its sessions go to the others then. The condition stays, because HAProxy would need a reload without it. */
-function hasGone({ servers, leaving = [] }: Backend): boolean {
-  return servers.length === 0 && leaving.length > 0;
+function hasGone({ servers }: Backend): boolean {
+  return servers.length === 0;
 }
 
 function describeListener(
