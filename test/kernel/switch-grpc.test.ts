@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import http2 from 'node:http2';
+import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
 import { GrpcClient, createUnframer, frame, grpcServer } from './grpc.ts';
@@ -191,6 +193,24 @@ describe('a GRPCRoute', () => {
     const [trailers] = (await ended) as [Record<string, string>];
     assert.equal(trailers['grpc-status'], '0');
   });
+
+  it(
+    'ends a call at its server when the connection of the client is gone',
+    { timeout: 20_000 },
+    async (test) => {
+      const silent = http2.createServer();
+      const own = await SwitchRig.start(1, () => silent);
+      test.after(() => own.stop());
+      await own.apply([grpcRoute('silent', [to(1)])]);
+      const connection = net.connect(own.port, '127.0.0.1');
+      const stream = new GrpcClient(connection).open({ method: `${service}/Watch` });
+      stream.on('error', () => {}).end(frame('hello'));
+      const [call] = (await once(silent, 'stream')) as [http2.ServerHttp2Stream];
+      await once(call.resume(), 'end');
+      connection.end();
+      await new Promise((resolve) => call.on('error', () => {}).on('close', resolve));
+    },
+  );
 
   it('calls for a backend that does not exist are UNAVAILABLE, in its share only', async () => {
     await apply(grpcRoute('missing', [to(1, called('Echo')), to(99, called('Nobody'))]));

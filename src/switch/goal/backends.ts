@@ -136,7 +136,8 @@ export function weighBackends(
       ...(balancing?.lines ?? []),
       ...(isHttp2 ? ['default-server proto h2'] : []),
       ...(servers.tls === undefined ? [] : [isHttp2 ? `${servers.tls} alpn h2` : servers.tls]),
-      ...(isGrpc ? [forStreams] : []),
+      // Without the option, a server would work on for an hour after the connection of its client has ended.
+      ...(isGrpc ? [forStreams, 'option abortonclose'] : []),
     ];
     const key = [servers.key, ...lines].join('\n');
     const { isDrained } = servers;
