@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import https from 'node:https';
+import { join } from 'node:path';
 import tls from 'node:tls';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
@@ -89,12 +92,12 @@ interface Answer {
 }
 
 /** @param name what the client asks for in TLS; empty: nothing */
-function ask(host: string, name = host): Promise<Answer> {
+function ask(host: string, name = host, port = rig.tlsPort): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const request = https.request(
       {
         host: '127.0.0.1',
-        port: rig.tlsPort,
+        port,
         servername: name,
         rejectUnauthorized: false,
         agent: false,
@@ -147,6 +150,25 @@ describe('listeners with TLS', () => {
     assert.equal(headers['x-forwarded-port'], '443');
     await assert.rejects(ask('example.com'), /handshake|alert|ECONNRESET|socket/i);
     await assert.rejects(ask('shop.example.org', ''), /handshake|alert|ECONNRESET|socket/i);
+  });
+
+  it('present their own certificate with RSA, although a wider one has ECDSA, which HAProxy likes more', async (test) => {
+    const request = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=shop.example.org'];
+    using folder = temporaryFolder({});
+    const keyFile = join(folder.path, 'key');
+    const cert = execFileSync('openssl', [...request, '-keyout', keyFile], { stdio: 'pipe' }).toString();
+    const own = await SwitchRig.start(1);
+    test.after(() => own.stop());
+    await own.apply([
+      secret('shop', { cert, key: readFileSync(keyFile, 'utf8') }),
+      secret('bar', 'bar.example.org'),
+      gateway([
+        { name: 'shop', hostname: 'shop.example.org', secrets: ['shop'] },
+        { name: 'rest', hostname: '*.example.org', secrets: ['bar'] },
+      ]),
+    ]);
+    for (const host of ['shop.example.org', 'bar.example.org'])
+      assert.equal((await ask(host, host, own.tlsPort)).certificate, host);
   });
 
   it('answer 421 to a host of another one, and 404 to a host of none', async () => {

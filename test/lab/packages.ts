@@ -16,6 +16,7 @@ export const labPackages: Readonly<Record<string, string>> = {
   keepalived: 'elects the owner of shared addresses; rival in benchmarks',
   bird2: 'announces addresses to a router by BGP',
   haproxy: 'reads the requests of a switch',
+  openssl: 'a certificate with RSA, which Node.js cannot sign',
   tcpdump: 'announcements on the wire',
   'iputils-ping': 'reachability of a VIP',
 };

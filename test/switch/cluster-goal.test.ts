@@ -225,8 +225,8 @@ describe('HTTPS listeners of a cluster', () => {
   it('present the certificates that they name', () => {
     const goal = computeWith(world, { listeners: [https('a.example.org', a), https(undefined, a)] });
     assert.deepEqual(tlsOf(goal)?.certificates, [
-      { file: 'shop/a.example.org', hostNames: [] },
-      { file: 'shop/a.example.org', hostNames: ['a.example.org'] },
+      { file: 'shop/a.example.org', hostNames: [], except: [] },
+      { file: 'shop/a.example.org', hostNames: ['a.example.org'], except: [] },
     ]);
     assert.deepEqual([...goal.certificates], [['shop/a.example.org', 'PEM of a.example.org']]);
     assert.ok(tlsOf(goal)?.isShared);

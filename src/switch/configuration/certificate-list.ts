@@ -7,6 +7,11 @@ export interface ServedCertificate {
   readonly file: string;
   /** The names that clients ask for; empty: only for those who ask for no other. */
   readonly hostNames: readonly string[];
+  /**
+   * Names below its wildcards that are those of other listeners. HAProxy would prefer a wildcard with ECDSA to their own
+   * certificate with RSA. @default none
+   */
+  readonly except?: readonly string[];
 }
 
 /**
@@ -31,16 +36,20 @@ export function certificateListFile(listener: number): string {
   return `certificates-${listener}.list`;
 }
 
-/** HAProxy refuses a line with more than 2048 words or 64 KiB, and with it all routes. A name has up to 253 characters. */
-const mostNames = 200;
+/**
+ * HAProxy refuses a line with more than 2048 words or 64 KiB, and with it all routes. A name has up to 253 characters, and each
+ * line also has those of up to 63 other listeners.
+ */
+const mostNames = 150;
 
 /** @param certificates the first one is for clients who name no host, if there is a listener for all hosts */
 function formatCertificateList(certificates: readonly ServedCertificate[]): string {
   return certificates
-    .flatMap(({ file, hostNames }) =>
-      inParts(hostNames, mostNames).map(
-        (names) => `${file} ${names.length === 0 ? '!*' : names.join(' ')}\n`,
-      ),
+    .flatMap(({ file, hostNames, except = [] }) =>
+      inParts(hostNames, mostNames).map((names) => {
+        const filters = names.length === 0 ? ['!*'] : [...names, ...except.map((name) => `!${name}`)];
+        return `${file} ${filters.join(' ')}\n`;
+      }),
     )
     .join('');
 }

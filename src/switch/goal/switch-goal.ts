@@ -245,11 +245,15 @@ function describeTls(certificates: NonNullable<RoutedPort['certificates']>): Lis
   const ordered = [...certificates].toSorted(
     ([a], [b]) => Number(b === '*') - Number(a === '*') || compareText(a, b),
   );
+  const withOwn = ordered.flatMap(([name, own]) => (own.length === 0 || name.startsWith('*') ? [] : [name]));
   return {
     certificates: ordered.flatMap(([listener, own]) =>
       own.map(({ file, hostNames }) => ({
         file,
         hostNames: hostNames.filter((name) => listenerOf(name, names) === listener),
+        except: withOwn.filter(
+          (name) => name !== listener && hostNames.includes(name.replace(/^[^.]+/, '*')),
+        ),
       })),
     ),
     hasDefault: (certificates.get('*') ?? []).length > 0,
