@@ -157,6 +157,34 @@ const scenarios: readonly Scenario[] = [
     ],
   },
   {
+    name: 'a match for the headers of a WebSocket, as clients spell them',
+    routes: [
+      route('sockets', [
+        to(2, {
+          headers: [
+            { name: 'Connection', value: 'Upgrade' },
+            { name: 'Upgrade', value: 'websocket' },
+          ],
+        }),
+        to(1),
+      ]),
+    ],
+    requests: [
+      [
+        {
+          path: '/',
+          headers: {
+            connection: 'Upgrade',
+            upgrade: 'websocket',
+            'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
+          },
+        },
+        2,
+      ],
+      ['/', 1],
+    ],
+  },
+  {
     name: 'HTTPRouteMethodMatching',
     routes: [
       route('methods', [

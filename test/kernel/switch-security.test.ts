@@ -104,6 +104,8 @@ const lies: readonly (readonly [what: string, bytes: string, lie: RegExp])[] = [
   ['a letter whose code is encoded', get('/%%36%31dmin'), /get/],
   ['a path that stays', get('/public/./../admin'), /get/],
   ['an encoded letter, which the route would miss', get('/%61dmin'), /%61/],
+  ['a path whose first part looks like the host', get('www.example.org/public'), /get/],
+  ['a URL that is not of HTTP', get('file://www.example.org/public'), /get/],
   ['NUL in a path', get('/admin%00.html'), /get/],
   ['NUL in a value', get('/', 'X-Value: a\0b'), /get/],
   ['a user in Host', 'GET / HTTP/1.1\r\nHost: a@b\r\n\r\n', /get/],
@@ -120,7 +122,12 @@ const stoppedByHaproxy = execFileSync('/usr/sbin/haproxy', ['-v'], { encoding: '
   'version 2.',
 )
   ? []
-  : ['NUL in a value', 'a user in Host', 'a tunnel by h2c beside a WebSocket'];
+  : [
+      'NUL in a value',
+      'a user in Host',
+      'a tunnel by h2c beside a WebSocket',
+      'a path whose first part looks like the host',
+    ];
 
 describe('a server behind a switch does not get', () => {
   for (const [what, bytes, lie] of lies) {

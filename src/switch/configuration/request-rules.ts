@@ -17,6 +17,8 @@ export function requestRules({
     'http-request deny deny_status 400 if !{ req.fhdr_cnt(host) 1 }',
     `http-request deny deny_status 400 if !{ req.fhdr(host) -m reg '^([A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$' }`,
     'http-request deny deny_status 405 if { method CONNECT }',
+    // Of `a/b`, HAProxy takes `/b` for the path, and servers all of it.
+    'http-request deny deny_status 400 if !{ url -m beg / } !{ url -i -m beg http:// https:// } !{ url -m str * }',
     // An older server on the way would see another end of this request.
     'http-request deny deny_status 400 if { req.ver 1.0 } { req.fhdr(transfer-encoding) -m found }',
     `http-request deny deny_status 400 if { req.hdrs -m reg '\\x00' }`,
@@ -34,7 +36,7 @@ export function requestRules({
     'http-request del-header connection',
     'http-request del-header upgrade',
     'http-request del-header http2-settings',
-    'http-request set-header connection upgrade if { var(txn.websocket) -m bool }',
+    'http-request set-header connection Upgrade if { var(txn.websocket) -m bool }',
     'http-request set-header upgrade websocket if { var(txn.websocket) -m bool }',
     ...(trustsProxies ? keepClient : forgetClient),
     `http-request set-header x-forwarded-proto ${scheme}${trustsProxies ? unlessTold : ''}`,
