@@ -104,7 +104,7 @@ const anyConnection: HttpRouteMatch = {
 
 function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
   if (route.kind === 'TLSRoute') return [anyConnection];
-  return route.rules.flatMap((rule) => (rule.kind === 'supported' ? rule.rule.matches : []));
+  return route.rules.flatMap((rule) => (rule.kind === 'supported' ? rule.rule : rule.closed)?.matches ?? []);
 }
 
 function keyOf({ path: { type, value } }: HttpRouteMatch): string {

@@ -17,6 +17,7 @@ import {
   httpRouteType,
   parseSwitchService,
   podType,
+  referenceGrantType,
   serviceType,
   switchPodLabels,
 } from '../../src/cluster/index.ts';
@@ -32,7 +33,7 @@ import { LabSwitchPod } from '../lab/switch-pod.ts';
 import { until } from './director-eyes.ts';
 import { GrpcClient, grpcServer } from './grpc.ts';
 import { askByHttp2, startClients } from './keep-alive-clients.ts';
-import { OperatorRig } from './operator-rig.ts';
+import { OperatorRig, neighbour } from './operator-rig.ts';
 
 /**
  * What pods behind a switch speak, and how it finds those that fail: a client, a director, a switch on host 1, and pods on the
@@ -177,12 +178,12 @@ async function writeSlice(
   });
 }
 
-const ask = async (host: string, gateway = 81) =>
+const ask = async (host: string, gateway = 81, path = '/') =>
   askRaw(
     sockets,
     rig.network.client,
     { vip: rig.network.vip4(gateway - 80), port: gateway },
-    request('/', host),
+    request(path, host),
   );
 
 async function untilAnswered(what: string, ...servers: readonly number[]): Promise<void> {
@@ -319,4 +320,40 @@ it('HTTPRouteBackendProtocolH2C', async () => {
     session.destroy();
     return answer?.status === 200 && answer.body.includes('"server":4');
   });
+});
+
+it('HTTPRouteReferenceGrant, HTTPRouteInvalidBackendRefUnknownKind and a filter of another program, with requests', async () => {
+  const { objects } = rig.cluster;
+  const far = rig.cluster.objectsIn(neighbour);
+  await far.create(serviceType, 'far', { spec: { selector: { app: 'far' }, ports: [{ port: 80 }] } });
+  await far.createPod('far-1', rig.rip(6), { app: 'far' });
+  await writeSlice(far, 'far', ['far-1'], port);
+  const host = 'grants.example.org';
+  const to = (value: string, ref: object, ...filters: readonly object[]) => ({
+    matches: [{ path: { value } }],
+    filters,
+    backendRefs: [{ name: 'by-hand', port: 80, ...ref }],
+  });
+  const extensionRef = { group: 'example.org', kind: 'Login', name: 'staff' };
+  const rules = [
+    to('/far', { name: 'far', namespace: neighbour }),
+    to('/odd', { group: 'example.org', kind: 'Bucket' }),
+    to('/admin', {}, { type: 'ExtensionRef', extensionRef }),
+    to('/', {}),
+  ];
+  const { metadata } = await objects.create(httpRouteType, 'grants', {
+    spec: { parentRefs: [{ name: 'plain' }], hostnames: [host], rules },
+  });
+  const untilAnswers = (...wanted: readonly (string | number)[]) =>
+    until(`the answers are ${wanted.join()}`, async () => {
+      const answers = [];
+      for (const path of ['/far', '/odd', '/admin', '/']) answers.push(await ask(host, 81, path));
+      return answers.map(({ status, body }) => (status === 200 ? body : status)).join() === wanted.join();
+    });
+  await untilAnswers(500, 500, 500, 'server2');
+  const from = [{ group: httpRouteType.group, kind: 'HTTPRoute', namespace: metadata.namespace }];
+  await far.create(referenceGrantType, 'far', { spec: { from, to: [{ group: '', kind: 'Service' }] } });
+  await untilAnswers('server6', 500, 500, 'server2');
+  await far.remove(referenceGrantType, 'far');
+  await untilAnswers(500, 500, 500, 'server2');
 });

@@ -189,6 +189,27 @@ describe('what a switch has in a cluster', () => {
     assert.deepEqual(serversOf(goal, 'one'), ['10.8.0.9:8080']);
   });
 
+  it('lets no request pass a filter that it does not have, by way of a wider rule', () => {
+    const guarded = (value: string, rule: object) => ({ matches: [{ path: { value } }], ...rule });
+    const custom = { type: 'ExtensionRef', extensionRef: { group: 'example.org', kind: 'Login', name: 'a' } };
+    const asking = { type: 'ExternalAuth', externalAuth: {} };
+    const rules = [
+      guarded('/admin', { filters: [custom], backendRefs: [to('one')] }),
+      guarded('/staff', { backendRefs: [to('one', { filters: [asking] })] }),
+      { backendRefs: [to('one')] },
+    ];
+    const alone = route('alone', { rules: [guarded('/vault', { filters: [asking] })] });
+    assert.deepEqual(
+      computeWith({ routesOf: () => [route('site', { rules }), alone] }).description.toSorted(),
+      [
+        'port 80 */admin/…: status 500',
+        'port 80 */staff/…: status 500',
+        'port 80 */vault/…: status 500',
+        'port 80 */…: Service shop/one:80',
+      ],
+    );
+  });
+
   it('gives a port that two Services claim to the older one', () => {
     const switchServices = [switchService('site', 12_345, 80, 'b'), switchService('old', 12_345, 80, 'a')];
     const old = parseGateway(object('old', { listeners }));

@@ -23,7 +23,15 @@ export type HttpRouteRuleRecord =
       readonly rule: HttpRouteRule;
       readonly backendRefs: readonly BackendRef[];
     }
-  | { readonly kind: 'unsupported'; readonly message: string };
+  | {
+      readonly kind: 'unsupported';
+      readonly message: string;
+      /** Its matches without a backend, if its requests must get an error. Undefined: they go by the other rules. */
+      readonly closed: HttpRouteRule | undefined;
+    };
+
+/** The Gateway API lets no request go past these filters, which may ask who the client is. */
+const guards: ReadonlySet<unknown> = new Set(['ExtensionRef', 'ExternalAuth']);
 
 export function parseHttpRoute(object: KubeObject): HttpRoute {
   return parseRoute('HTTPRoute', object);
@@ -59,12 +67,7 @@ function parseRule(rule: Fields, index: number, route: GatewayRoute): HttpRouteR
       filters,
     })),
   };
-  const parsed = parseResource({
-    apiVersion: gatewayApiVersion,
-    kind: route.kind,
-    metadata: { name: 'any' },
-    spec: { parentRefs: [{ group: apiGroup, kind: 'VirtualService', name: 'any' }], rules: [inFile] },
-  });
+  const parsed = parseAlone(inFile, route);
   const [found] = parsed.ok ? rulesOf(parsed.resource) : [];
   if (found !== undefined)
     return {
@@ -73,10 +76,23 @@ function parseRule(rule: Fields, index: number, route: GatewayRoute): HttpRouteR
       backendRefs: backends.map((backend) => parseBackendRef(backend, route)),
     };
   const messages = parsed.ok ? [] : parsed.problems.map(({ message }) => message);
+  const filters = [rule, ...backends].flatMap((owner) => listOf(owner['filters']));
+  const isGuarded = filters.some((filter) => guards.has(fieldsOf(filter)['type']));
+  const bare = isGuarded ? parseAlone({ matches: listOf(rule['matches']) }, route) : undefined;
   return {
     kind: 'unsupported',
+    closed: bare?.ok === true ? rulesOf(bare.resource)[0] : undefined,
     message: messages.join(' ').replaceAll('spec.rules[0]', `spec.rules[${index}]`),
   };
+}
+
+function parseAlone(rule: Fields, { kind }: GatewayRoute): ReturnType<typeof parseResource> {
+  return parseResource({
+    apiVersion: gatewayApiVersion,
+    kind,
+    metadata: { name: 'any' },
+    spec: { parentRefs: [{ group: apiGroup, kind: 'VirtualService', name: 'any' }], rules: [rule] },
+  });
 }
 
 function rulesOf(resource: Resource): readonly HttpRouteRule[] {

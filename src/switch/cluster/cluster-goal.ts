@@ -220,8 +220,9 @@ function matchesOf(
       return hosts.map((host) => ({ ...anyConnection, host, route: written, outcome }));
     }
     return route.rules.flatMap((record, ruleIndex) => {
-      if (record.kind === 'unsupported') return [];
-      const { rule, backendRefs } = record;
+      const { rule, backendRefs } =
+        record.kind === 'supported' ? record : { rule: record.closed, backendRefs: [] };
+      if (rule === undefined) return [];
       const backends = findBackends({ kind: route.kind, namespace, backendRefs }, world);
       return rule.matches.flatMap((match, matchIndex) => {
         const prefix = match.path.type === 'PathPrefix' ? prefixOf(match) : '';
