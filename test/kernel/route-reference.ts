@@ -13,7 +13,7 @@ interface Found {
 /** @returns the name of the RealServer that must get the request; undefined: 404 */
 export function expectedBackend(
   routes: readonly HttpRouteResource[],
-  request: Required<RigRequest>,
+  request: Required<Omit<RigRequest, 'port'>>,
 ): string | undefined {
   const fitting: Found[] = [];
   for (const route of routes)
@@ -31,7 +31,10 @@ function fitsHost(hostname: string, host: string): boolean {
   return hostname === '' || (hostname.startsWith('*') ? host.endsWith(hostname.slice(1)) : host === hostname);
 }
 
-function fits(match: HttpRouteMatch, { path: url, method, headers }: Required<RigRequest>): boolean {
+function fits(
+  match: HttpRouteMatch,
+  { path: url, method, headers }: Required<Omit<RigRequest, 'port'>>,
+): boolean {
   const [path = '', query = ''] = url.split('?');
   const parameters = new URLSearchParams(query);
   return (

@@ -49,7 +49,7 @@ type RequestSeed = typeof request extends fc.Arbitrary<infer Seed> ? Seed : neve
 function requestFor(
   routes: readonly HttpRouteResource[],
   { from, host: anyHost, below, method: anyMethod, headers, query }: RequestSeed,
-): Required<RigRequest> {
+): Required<Omit<RigRequest, 'port'>> {
   const matches = routes.flatMap(({ spec }) =>
     spec.rules.flatMap((rule) => rule.matches.map((one) => ({ ...one, hostnames: spec.hostnames }))),
   );

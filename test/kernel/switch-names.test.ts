@@ -129,7 +129,7 @@ const errors = () => rig.goal?.refusals.filter(({ severity }) => severity === 'e
 const isEnded = /ended|ECONNRESET|disconnected|socket|alert/;
 
 describe('a listener that passes TLS through', () => {
-  it('sends each connection to the server of the name, which has the certificate', async () => {
+  it('sends each connection to the server of the name, which has the certificate: TLSRouteSimpleSameNamespace', async () => {
     await rig.apply([
       ...gateway({ all: { protocol: 'TLS', mode: 'Passthrough' } }),
       tlsRoute('one.example.org', serverRef(1)),
@@ -139,6 +139,20 @@ describe('a listener that passes TLS through', () => {
     assert.equal(await connect('one.example.org'), 'server-1: 1 by TLS for one.example.org');
     assert.equal(await connect('ONE.example.org'), 'server-1: 1 by TLS for ONE.example.org');
     assert.equal(await connect('a.b.example.org'), 'server-2: 2 by TLS for a.b.example.org');
+  });
+
+  it('TLSRouteHostnameIntersection', async () => {
+    await rig.apply([
+      ...gateway({
+        exact: { protocol: 'TLS', mode: 'Passthrough', hostname: 'www.shop.org' },
+        wide: { protocol: 'TLS', mode: 'Passthrough', hostname: '*.blog.org' },
+      }),
+      tlsRoute('*.org', serverRef(2)),
+      tlsRoute('one.blog.org', serverRef(1)),
+    ]);
+    for (const [name, server] of Object.entries({ 'www.shop.org': 2, 'one.blog.org': 1, 'two.blog.org': 2 }))
+      assert.equal(await connect(name), `server-${server}: ${server} by TLS for ${name}`);
+    await assert.rejects(connect('other.shop.org'), isEnded);
   });
 
   it('ends connections for other names, without a name, and without TLS', async () => {
@@ -183,7 +197,7 @@ describe('HTTPS, and connections that end here or not, on one port', () => {
     tlsRoute('a.own.example.org', serverRef(1)),
   ];
 
-  it('are told apart by the name', async () => {
+  it('are told apart by the name: TLSRouteMixedTerminationSameNamespace', async () => {
     await rig.apply([...all, ...routes]);
     assert.deepEqual(errors(), []);
     assert.equal(await connect('a.own.example.org'), 'server-1: 1 by TLS for a.own.example.org');

@@ -50,6 +50,8 @@ export interface RigAnswer {
 export interface RigRequest {
   readonly path: string;
   readonly host?: string;
+  /** @default that of HTTP */
+  readonly port?: number;
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -281,10 +283,16 @@ export class SwitchRig {
     return change;
   }
 
-  ask({ path, host = 'www.example.org', method = 'GET', headers = {} }: RigRequest): Promise<RigAnswer> {
+  ask({
+    path,
+    host = 'www.example.org',
+    port = this.port,
+    method = 'GET',
+    headers = {},
+  }: RigRequest): Promise<RigAnswer> {
     return new Promise((resolve, reject) => {
       const request = http.request(
-        { host: own, port: this.port, path, method, agent: this.#agent, headers: { host, ...headers } },
+        { host: own, port, path, method, agent: this.#agent, headers: { host, ...headers } },
         (answer) => {
           let body = '';
           answer.setEncoding('utf8').on('data', (text: string) => (body += text));

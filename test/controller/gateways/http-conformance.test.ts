@@ -150,6 +150,19 @@ onEveryServer(
       assert.equal((await rig.listener('half-odd', 'http'))['Accepted'], 'True Accepted');
     });
 
+    it('GatewayWithAttachedRoutesWithPort8080', async () => {
+      await rig.gateway('two-ports', [http('usual'), http('other', 8080)]);
+      await rig.httpRoute('at-8080', [{ name: 'two-ports', sectionName: 'other' }], rules(to('one')));
+      await until('it counts', async () => (await rig.listener('two-ports', 'other')).attachedRoutes === 1);
+      assert.equal((await rig.listener('two-ports', 'usual')).attachedRoutes, 0);
+    });
+
+    it('GatewayOptionalAddressValue', async () => {
+      await rig.gateway('any-address', [http('http')], { addresses: [{ type: 'IPAddress' }] });
+      await rig.waitForGateway('any-address', 'Programmed', 'True Programmed');
+      assert.match(JSON.stringify((await rig.read(gatewayType, 'any-address'))['addresses']), /192\.0\.2\./);
+    });
+
     it('HTTPRouteDisallowedKind', async () => {
       await rig.httpRoute('disallowed', [{ name: 'ports', sectionName: 'tcp' }], rules(to('one')));
       await rig.waitForRoute('HTTP', 'disallowed', 'Accepted', 'False NotAllowedByListeners');

@@ -138,10 +138,12 @@ onEveryServer(
       assert.equal(await told('beside'), 'True ProtocolConflict');
     });
 
+    // TLSRouteListenerTerminateNotSupported and TLSRouteListenerMixedTerminationNotSupported ask nothing of such a class.
     it('the class says so', async () => {
       const features = async () =>
         JSON.stringify((await rig.read(gatewayClassType, rig.className))['supportedFeatures'] ?? []);
       await until('it names TLSRoute', async () => (await features()).includes('"TLSRouteModeMixed"'));
+      assert.match(await features(), /"TLSRouteModeTerminate"/);
     });
   },
   withGatewayApi,
