@@ -7,7 +7,7 @@ import { compareAge } from './compare-age.ts';
 import type { ServedRoute } from './served-route.ts';
 
 /**
- * What routes may need at one Gateway. All Gateways share the switches: an entry takes memory there, and every request passes all
+ * What routes may need at one Gateway. All Gateways share the switches: an entry takes memory there, and many requests pass all
  * conditions, which takes a quarter of a microsecond for each. A byte takes up to eight in the state directory. So no namespace
  * can take any of these from others.
  */

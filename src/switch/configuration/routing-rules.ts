@@ -20,6 +20,7 @@ interface RoutingInput {
   readonly isShared: boolean;
 }
 
+const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
 
 /** Finds the backend of a request in the map that `writeRouteMap` describes. */
@@ -39,6 +40,9 @@ export function routingRules(input: RoutingInput): readonly string[] {
     'http-request set-var(txn.path) path',
     `http-request set-var(txn.to) ${lookUp(`str(e/${listener}/),concat(,txn.host),concat(,txn.path)`)}`,
     `http-request set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host),concat(,txn.path,/)`, 'map_beg')} ${isUnknown('to')}`,
+    // Most requests have their backend by now, and need not pass the conditions and shares of others.
+    `${restoreQuery} ${hasBackend}`,
+    `http-request allow if ${hasBackend}`,
     ...conditionLists.flatMap(({ conditions, listeners }, index) =>
       (listeners.has(listener) ? conditions : []).flatMap((tests, nth) =>
         conditionRules(tests, index + 1, nth),
@@ -47,7 +51,7 @@ export function routingRules(input: RoutingInput): readonly string[] {
     'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
     ...chooseShare('http-request'),
     restoreQuery,
-    'use_backend %[var(txn.to)] if { var(txn.to) -m beg b }',
+    `use_backend %[var(txn.to)] if ${hasBackend}`,
   ];
 }
 
