@@ -82,6 +82,20 @@ it('a Service with Cluster shares the addresses of one with Local, with TCP and 
   await rig.untilServing(...pods());
 });
 
+it('source ranges of one family close the address of the other one', async () => {
+  const { client } = rig.operator.network;
+  for (const [range, open, closed] of [
+    [`${client.ip4}/32`, rig.vip, rig.vip6],
+    [`${client.ip6}/128`, rig.vip6, rig.vip],
+  ] as const) {
+    await objects().patch(serviceType, 'site', { spec: { loadBalancerSourceRanges: [range] } });
+    await until(`${closed} refuses`, async () => (await ask(closed)).outcome === 'ECONNREFUSED', 20_000);
+    await until(`${open} serves`, async () => (await ask(open)).outcome === 'answered');
+  }
+  await objects().patch(serviceType, 'site', { spec: { loadBalancerSourceRanges: null } });
+  await until('all are served again', async () => (await ask(rig.vip)).outcome === 'answered');
+});
+
 it('datagrams arrive that are larger than a packet, and so do their answers', async () => {
   const { client } = rig.operator.network;
   for (const vip of [rig.vip, rig.vip6])

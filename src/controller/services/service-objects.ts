@@ -1,7 +1,8 @@
 import { apiGroup, apiVersion, formatFieldPath, parseResource } from '../../api/index.ts';
 import type { FieldPath, ResourceProblem } from '../../api/index.ts';
-import { formatCidr, ipFamily, tryParseIpAddress } from '../../base/index.ts';
-import { readNetworks, realServerType, virtualServiceType } from '../../cluster/index.ts';
+import { ipFamily, tryParseIpAddress } from '../../base/index.ts';
+import type { IpFamily } from '../../base/index.ts';
+import { realServerType, virtualServiceType } from '../../cluster/index.ts';
 import type { ServiceRecord } from '../../cluster/index.ts';
 import {
   addressRequests,
@@ -16,6 +17,7 @@ import { nodeCheck } from './node-check.ts';
 import type { WantedObject } from './owned-objects.ts';
 import { fieldOfPolicy, noPolicy } from './policies.ts';
 import type { AppliedPolicy } from './policies.ts';
+import { canonicalRanges } from './source-ranges.ts';
 
 /** Services with this class are ours. */
 export const loadBalancerClass = `${apiGroup}/lvs`;
@@ -65,7 +67,9 @@ function virtualServiceSpec(service: ServiceRecord): Readonly<Record<string, unk
     })),
     ...(scheduler === undefined ? {} : { scheduler }),
     ...(affinitySeconds === undefined ? {} : { persistence: { timeoutSeconds: affinitySeconds } }),
-    ...(sourceRanges.length === 0 ? {} : { sourceRanges: canonicalRanges(service) }),
+    ...(sourceRanges.length === 0
+      ? {}
+      : { sourceRanges: canonicalRanges(sourceRanges, servedFamilies(service)) }),
     ...(weightPolicy === undefined ? {} : { weightPolicy: { type: weightPolicy } }),
     ...deliveryFields(service, annotations),
     // A node chooses the pod anew for each connection, so there is nothing to gain from one node for all of a client.
@@ -103,19 +107,10 @@ function wantedAddresses(service: ServiceRecord): readonly string[] {
   return service.loadBalancerIP === undefined ? [] : [service.loadBalancerIP];
 }
 
-/**
- * Kubernetes takes networks with host bits, the same one twice, and those of a family that the Service does not have. What is
- * no network stays, and is refused. So do all of them if none would be left, since that would admit all clients.
- */
-function canonicalRanges({ sourceRanges, ipFamilies }: ServiceRecord): readonly string[] {
-  const ranges = sourceRanges.map((range) => {
-    const [network] = readNetworks([range]);
-    return network === undefined
-      ? { text: range, isUsed: true }
-      : { text: formatCidr(network), isUsed: ipFamilies.includes(ipFamily(network.address)) };
-  });
-  const used = ranges.filter(({ isUsed }) => isUsed);
-  return [...new Set((used.length === 0 ? ranges : used).map(({ text }) => text))];
+/** Of the addresses that the Service gets: those that are named, or one of each family. */
+function servedFamilies(service: ServiceRecord): readonly IpFamily[] {
+  const named = wantedAddresses(service).flatMap((text) => tryParseIpAddress(text) ?? []);
+  return named.length === 0 ? service.ipFamilies : named.map(ipFamily);
 }
 
 function forwardingProblems(service: ServiceRecord): ObjectProblem[] {

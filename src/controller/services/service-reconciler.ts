@@ -32,6 +32,7 @@ import { loadBalancerClass, objectsOf } from './service-objects.ts';
 import type { ServiceGoal } from './service-objects.ts';
 import { serviceStatus } from './service-status.ts';
 import type { ServiceStatus } from './service-status.ts';
+import { closedAddresses } from './source-ranges.ts';
 
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
   readonly kinds: Pick<
@@ -157,7 +158,8 @@ export class ServiceReconciler {
     const { ingress, accepted } = service;
     const stored = { loadBalancer: { ingress }, conditions: accepted === undefined ? [] : [accepted] };
     if (!isEqualJson(status, stored)) await this.#write(entry, status, signal);
-    return this.#tell(service, [...problems, ...this.#refusedEndpoints(key)], status.conditions[0]);
+    const warnings = [...this.#refusedEndpoints(key), ...closedAddresses(service)];
+    return this.#tell(service, [...problems, ...warnings], status.conditions[0]);
   }
 
   /**

@@ -126,6 +126,16 @@ onEveryServer('a Service with clients', (environment) => {
     await rig.remove(serviceType, 'site');
   });
 
+  it('is served with source ranges of one family, and hears that the other address is closed', async () => {
+    const both = { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'PreferDualStack' };
+    await apply('narrow', { ...both, loadBalancerSourceRanges: ['10.0.0.0/8'] });
+    await untilItHas('narrow', 2);
+    await until('an event says so', async () =>
+      (await rig.events('narrow', 'Service')).includes('AddressClosed'),
+    );
+    await rig.remove(serviceType, 'narrow');
+  });
+
   it('shares its address by a key, with those whose ports leave room, as soon as they do', async () => {
     const shared = { [key('shared-address')]: 'dns' };
     const at = (port: number, protocol: string) => ({ ports: [{ port, protocol }] });

@@ -108,10 +108,27 @@ describe('the VirtualService of a Service', () => {
       { ...plain, sourceRanges: ['0.0.0.0/0'] },
     ],
     [
-      'keeps ranges of another family if there are no others, since an empty list admits all clients',
+      'admits no client if all ranges are of another family, since an empty list admits all',
       { loadBalancerSourceRanges: ['2001:db8::/32'] },
       {},
-      { ...plain, sourceRanges: ['2001:db8::/32'] },
+      { ...plain, sourceRanges: ['0.0.0.0/32'] },
+    ],
+    [
+      'admits no client of a family without a range',
+      { ipFamilies: ['IPv4', 'IPv6'], loadBalancerSourceRanges: ['10.0.0.0/8'] },
+      {},
+      { ...plain, addressFamilies: ['IPv4', 'IPv6'], sourceRanges: ['10.0.0.0/8', '::/128'] },
+    ],
+    [
+      'has no ranges of a family of which no address is named',
+      {
+        ipFamilies: ['IPv4', 'IPv6'],
+        ipFamilyPolicy: 'PreferDualStack',
+        loadBalancerIP: '192.0.2.10',
+        loadBalancerSourceRanges: ['0.0.0.0/0', '::/0'],
+      },
+      {},
+      { addresses: [{ ip: '192.0.2.10' }], ports, sourceRanges: ['0.0.0.0/0'] },
     ],
     [
       'has those of the old annotation',
