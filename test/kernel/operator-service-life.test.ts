@@ -82,6 +82,19 @@ it('a Service with Cluster shares the addresses of one with Local, with TCP and 
   await rig.untilServing(...pods());
 });
 
+it('a Service with Local that names the port of another Service takes no clients of that one on the nodes', async () => {
+  const { spec } = await objects().get(serviceType, 'web');
+  const { ports } = spec as { ports: readonly object[] };
+  const [client = assert.fail()] = pods();
+  await rig.change({ ports: [...ports, { name: 'taken', protocol: 'TCP', port, targetPort: 9 }] });
+  // The nodes have written their rules by then.
+  await sleep(5000);
+  for (const vip of [rig.vip, rig.vip6])
+    assert.equal((await rig.sockets.ask(client, vip, port)).outcome, 'answered', vip);
+  await rig.change({ ports });
+  await rig.untilServing(...pods());
+});
+
 it('source ranges of one family close the address of the other one', async () => {
   const { client } = rig.operator.network;
   for (const [range, open, closed] of [

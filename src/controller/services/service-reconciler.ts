@@ -1,4 +1,4 @@
-import { readDirectorStatus } from '../../api/index.ts';
+import { addressOfName, readDirectorStatus } from '../../api/index.ts';
 import type { Condition, DirectorResource } from '../../api/index.ts';
 import { formatTime, isEqualJson } from '../../base/index.ts';
 import type { Clock } from '../../base/index.ts';
@@ -28,6 +28,7 @@ import type { ObjectProblem } from './annotations.ts';
 import { OwnedObjects } from './owned-objects.ts';
 import type { OwnedObjectsOptions } from './owned-objects.ts';
 import { joinPolicies } from './policies.ts';
+import { addressesOffNodes, hasPortRival } from './port-rivals.ts';
 import { loadBalancerClass, objectsOf } from './service-objects.ts';
 import type { ServiceGoal } from './service-objects.ts';
 import { serviceStatus } from './service-status.ts';
@@ -37,7 +38,13 @@ import { closedAddresses } from './source-ranges.ts';
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
   readonly kinds: Pick<
     ControllerKinds,
-    'services' | 'virtualServices' | 'realServers' | 'endpointSlices' | 'directors' | 'balancingPolicies'
+    | 'services'
+    | 'virtualServices'
+    | 'realServers'
+    | 'endpointSlices'
+    | 'directors'
+    | 'balancingPolicies'
+    | 'virtualAddresses'
   >;
   readonly recorder: Pick<EventRecorder, 'record'>;
   /** Whether Services without a class are ours, too. */
@@ -93,6 +100,11 @@ export class ServiceReconciler {
       }),
       services.store.subscribe((change) => {
         if (change.kind !== 'listed') enqueue(change.key);
+      }),
+      kinds.virtualAddresses.store.subscribe((change) => {
+        if (change.kind === 'listed') return;
+        for (const service of services.store.byIndex('address', addressOfName(change.key) ?? ''))
+          enqueue(objectKey(service));
       }),
       kinds.balancingPolicies.store.subscribe((change) => {
         if (change.kind === 'listed') return;
@@ -150,15 +162,21 @@ export class ServiceReconciler {
     if (goal.kind === 'served' && !isEarly)
       for (const object of goal.objects) await this.#objects.write(service, object, signal);
     const problems = goal.kind === 'refused' ? goal.problems : [];
+    const records = kinds.virtualAddresses.store;
     const status = serviceStatus(service, {
       problems,
       virtualService,
+      hasRival: (ip) => hasPortRival(service, ip, records),
       now: formatTime(clock.wallMs()),
     });
     const { ingress, accepted } = service;
     const stored = { loadBalancer: { ingress }, conditions: accepted === undefined ? [] : [accepted] };
     if (!isEqualJson(status, stored)) await this.#write(entry, status, signal);
-    const warnings = [...this.#refusedEndpoints(key), ...closedAddresses(service)];
+    const warnings = [
+      ...this.#refusedEndpoints(key),
+      ...closedAddresses(service),
+      ...addressesOffNodes(service, records),
+    ];
     return this.#tell(service, [...problems, ...warnings], status.conditions[0]);
   }
 

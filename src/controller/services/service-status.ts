@@ -16,6 +16,8 @@ export interface ServiceStatus {
 /**
  * What the status of a Service says. A VirtualService that has no status yet changes nothing in it.
  * @param problems why the Service is not served as it asks
+ * @param hasRival whether another VirtualService has a port of the Service at this address. With `ipMode: VIP` the nodes would
+ * give the clients of that one to the pods of this Service, whatever directors refuse
  * @param now RFC 3339, for a condition that changes
  */
 export function serviceStatus(
@@ -23,15 +25,16 @@ export function serviceStatus(
   {
     problems,
     virtualService,
+    hasRival,
     now,
   }: {
     readonly problems: readonly ObjectProblem[];
     readonly virtualService: VirtualServiceResource | undefined;
+    readonly hasRival: (ip: string) => boolean;
     readonly now: string;
   },
 ): ServiceStatus {
   const status = virtualService && readVirtualServiceStatus(virtualService);
-  const isToNodes = virtualService?.spec.forwarding.deliverTo === 'Node';
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
   const { ingress, accepted: last } = service;
   const conditions = last === undefined ? [] : [last];
@@ -39,10 +42,19 @@ export function serviceStatus(
   const message = problems.map((problem) => problem.message).join(' ');
   const verdict =
     first === undefined ? accepted : { status: 'False' as const, reason: first.reason, message };
+  const addresses =
+    virtualService === undefined || status === undefined || accepted === undefined
+      ? ingress
+      : ingressOf(service, status, {
+          isToNodes: virtualService.spec.forwarding.deliverTo === 'Node',
+          isInForce:
+            accepted.status === 'True' && accepted.observedGeneration === virtualService.metadata.generation,
+        });
   return {
     loadBalancer: {
-      ingress:
-        status === undefined || accepted === undefined ? ingress : ingressOf(service, status, isToNodes),
+      ingress: addresses.map((entry) =>
+        entry.ip !== undefined && hasRival(entry.ip) ? { ...entry, ipMode: 'Proxy' } : entry,
+      ),
     },
     conditions: verdict === undefined ? conditions : mergeCondition(conditions, ofService(verdict), now),
   };
@@ -58,17 +70,21 @@ function ofService({ status, reason, message }: Pick<Condition, 'status' | 'reas
  * `ipMode: Proxy` says that packets come through the director, so kube-proxy leaves them alone (KEP-1860).
  *
  * Nodes that get the packets themselves need the address before it can be served, since they write their rules by it. To them
- * `ipMode: VIP` says that packets come with this address.
+ * `ipMode: VIP` says that packets come with this address. While the spec is not in force, directors serve an older one, and the
+ * mode stays.
  */
 function ingressOf(
   { ingress: told, ipFamilies }: Pick<ServiceRecord, 'ingress' | 'ipFamilies'>,
   { addresses, conditions, counts }: VirtualServiceStatus,
-  isToNodes: boolean,
+  { isToNodes, isInForce }: Record<'isToNodes' | 'isInForce', boolean>,
 ): readonly IngressRecord[] {
   if (conditions.some(({ reason }) => reason === uninstalled.reason)) return [];
   const isServed = isToNodes || (counts?.programmed ?? 0) > 0;
   return addresses
     .filter(({ ip }) => isServed || told.some((entry) => entry.ip === ip))
     .toSorted((a, b) => ipFamilies.indexOf(ipFamily(a.ip)) - ipFamilies.indexOf(ipFamily(b.ip)))
-    .map(({ ip }) => ({ ip, ipMode: isToNodes ? 'VIP' : 'Proxy' }));
+    .map(({ ip }) => {
+      const kept = isInForce ? undefined : told.find((entry) => entry.ip === ip)?.ipMode;
+      return { ip, ipMode: kept ?? (isToNodes ? 'VIP' : 'Proxy') };
+    });
 }

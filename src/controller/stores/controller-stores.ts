@@ -108,7 +108,7 @@ export interface ControllerKinds {
   readonly namespaces: WatchedKind<NamespaceRecord>;
   readonly serviceCidrs: WatchedKind<ServiceCidrRecord>;
   /** Those of type LoadBalancer. */
-  readonly services: WatchedKind<ServiceRecord>;
+  readonly services: WatchedKind<ServiceRecord, 'address'>;
   /** Those of all types. */
   readonly servicePorts: WatchedKind<ServicePortsRecord>;
   readonly apiServerSlices: WatchedKind<ApiServerSliceRecord>;
@@ -192,7 +192,12 @@ export function watchControllerKinds(
     nodes: watchKind({ ...basics(nodeType), parse: parseNode }),
     namespaces: watchKind({ ...basics(namespaceType), parse: parseNamespace }),
     serviceCidrs: watchKind({ ...optional(serviceCidrType), parse: parseServiceCidr }),
-    services: watchKind({ ...basics(serviceType), ...loadBalancerServices, parse: parseService }),
+    services: watchKind({
+      ...basics(serviceType),
+      ...loadBalancerServices,
+      parse: parseService,
+      indexes: { address: ({ ingress }: ServiceRecord) => ingress.flatMap(({ ip }) => ip ?? []) },
+    }),
     servicePorts: watchKind({ ...basics(serviceType), parse: parseServicePorts }),
     apiServerSlices: watchKind({
       ...basics(endpointSliceType),

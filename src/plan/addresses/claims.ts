@@ -178,7 +178,10 @@ function commonPorts(a: Ports, b: Ports): Ports {
   };
 }
 
-export function doPortsOverlap(a: Ports, b: Ports): boolean {
+export function doPortsOverlap(
+  a: Ports,
+  b: Omit<Ports, 'protocol'> & { readonly protocol: string },
+): boolean {
   return a.protocol === b.protocol && a.port <= (b.endPort ?? b.port) && b.port <= (a.endPort ?? a.port);
 }
 

@@ -41,12 +41,16 @@ onEveryServer('a Service with clients', (environment) => {
       },
       { fieldManager: 'people' },
     );
-  const addressesOf = async (name: string): Promise<readonly string[]> => {
+  const ingressOf = async (name: string) => {
     const { loadBalancer } = ((await rig.get(serviceType, name))?.['status'] ?? {}) as {
-      loadBalancer?: { ingress?: readonly { ip: string }[] };
+      loadBalancer?: { ingress?: readonly { ip: string; ipMode: string }[] };
     };
-    return (loadBalancer?.ingress ?? []).map(({ ip }) => ip);
+    return loadBalancer?.ingress ?? [];
   };
+  const addressesOf = async (name: string): Promise<readonly string[]> =>
+    (await ingressOf(name)).map(({ ip }) => ip);
+  const untilModeIs = (name: string, mode: string) =>
+    until(`${name} has ipMode ${mode}`, async () => (await ingressOf(name))[0]?.ipMode === mode);
   const untilItHas = async (name: string, count = 1): Promise<readonly string[]> => {
     await until(`${name} has ${count} addresses`, async () => (await addressesOf(name)).length === count);
     return addressesOf(name);
@@ -153,6 +157,35 @@ onEveryServer('a Service with clients', (environment) => {
       assert.deepEqual(await addressesOf(name), addresses);
       await rig.remove(serviceType, name);
     }
+  });
+
+  it('gets no rules on the nodes while it names the port of another one, also if a mistake hides that', async () => {
+    const at = (...ports: readonly number[]) => ({
+      loadBalancerIP: '192.0.2.80',
+      ports: ports.map((port) => ({ name: `p${port}`, port, protocol: 'TCP' })),
+    });
+    await apply('early', at(80));
+    await untilModeIs('early', 'VIP');
+    await apply('early', at(80, 443), { [key('scheduler')]: 'none' });
+    await apply('late', at(443));
+    await untilModeIs('early', 'Proxy');
+    await until('an event says so', async () => (await rig.events('early', 'Service')).includes('PortTaken'));
+    await untilModeIs('late', 'VIP');
+    await apply('early', at(80));
+    await untilModeIs('early', 'VIP');
+    for (const name of ['early', 'late']) await rig.remove(serviceType, name);
+  });
+
+  it('keeps its rules on the nodes while a change to Cluster is refused, since directors still send clients there', async () => {
+    await apply('kept', { loadBalancerIP: '192.0.2.81' });
+    await untilModeIs('kept', 'VIP');
+    await apply('kept', { loadBalancerIP: '198.18.0.1', externalTrafficPolicy: 'Cluster' });
+    await rig.waitFor('kept', 'Accepted', 'False AddressNotInPool');
+    await rig.settled();
+    assert.deepEqual(await ingressOf('kept'), [{ ip: '192.0.2.81', ipMode: 'VIP' }]);
+    await apply('kept', { loadBalancerIP: '192.0.2.81', externalTrafficPolicy: 'Cluster' });
+    await untilModeIs('kept', 'Proxy');
+    await rig.remove(serviceType, 'kept');
   });
 
   it('keeps its address from one that waits for it, also when the controller starts again', async () => {

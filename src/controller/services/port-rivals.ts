@@ -1,0 +1,35 @@
+import { virtualAddressName } from '../../api/index.ts';
+import type { VirtualAddressResource } from '../../api/index.ts';
+import { tryParseIpAddress } from '../../base/index.ts';
+import type { ServiceRecord } from '../../cluster/index.ts';
+import type { ReadableStore } from '../../kube/index.ts';
+import { doPortsOverlap } from '../../plan/index.ts';
+import type { ObjectProblem } from './annotations.ts';
+
+type Records = Pick<ReadableStore<VirtualAddressResource>, 'get'>;
+
+/**
+ * Whether another VirtualService has a port of the Service at this address. kube-proxy reads the ports from the Service, so it
+ * does not matter what the Service's own VirtualService says.
+ */
+export function hasPortRival(service: ServiceRecord, address: string, records: Records): boolean {
+  const ip = tryParseIpAddress(address);
+  const holders = (ip && records.get(virtualAddressName(ip))?.spec.holders) ?? [];
+  return holders
+    .filter(({ namespace, name }) => namespace !== service.namespace || name !== service.name)
+    .flatMap(({ ports, releasedAt }) => (releasedAt === undefined ? ports : []))
+    .some((held) => service.ports.some((port) => doPortsOverlap(held, port)));
+}
+
+/** The addresses at which a rival keeps a Service with `externalTrafficPolicy: Local` from being served. */
+export function addressesOffNodes(service: ServiceRecord, records: Records): readonly ObjectProblem[] {
+  if (service.externalTrafficPolicy !== 'Local') return [];
+  return service.ingress
+    .filter(({ ip = '' }) => hasPortRival(service, ip, records))
+    .map(({ ip }) => ({
+      reason: 'PortTaken',
+      message:
+        `Another VirtualService has a port of this Service at ${ip}, and nodes would give its clients to your pods. So ` +
+        'nodes serve no port of this Service there. Choose another port or address.',
+    }));
+}
