@@ -59,6 +59,7 @@ describe('a record of an EndpointSlice', () => {
         namespace: 'shop',
         name: 'web-abc',
         serviceName: 'web',
+        followsService: false,
         addressType: 'IPv4',
         ports: [
           { name: 'http', protocol: 'TCP', port: 8080 },

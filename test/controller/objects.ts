@@ -89,6 +89,7 @@ export function endpointSlice(
     namespace: 'shop',
     name: 'web-abc',
     serviceName: 'web',
+    followsService: true,
     addressType: 'IPv4',
     ports: [{ name: '', protocol: 'TCP', port: 8080 }],
     endpoints,

@@ -10,6 +10,8 @@ export interface EndpointSliceRecord {
   readonly name: string;
   /** Undefined: it belongs to no Service. */
   readonly serviceName: string | undefined;
+  /** Whether Kubernetes writes it for the selector of its Service, and not a person or another program. */
+  readonly followsService: boolean;
   /** FQDN: its endpoints are host names, which the kernel cannot balance; none is read. */
   readonly addressType: 'IPv4' | 'IPv6' | 'FQDN';
   /** Names are empty for the only port of a Service without one. */
@@ -52,10 +54,12 @@ export const serviceNameLabel = 'kubernetes.io/service-name';
 export function parseEndpointSlice(object: KubeObject): EndpointSliceRecord {
   const { metadata, addressType, ports, endpoints } = object;
   const namespace = metadata.namespace ?? '';
+  const labels = fieldsOf(metadata['labels']);
   return {
     namespace,
     name: metadata.name,
-    serviceName: textOf(fieldsOf(metadata['labels'])[serviceNameLabel]),
+    serviceName: textOf(labels[serviceNameLabel]),
+    followsService: labels['endpointslice.kubernetes.io/managed-by'] === 'endpointslice-controller.k8s.io',
     addressType: addressType === 'IPv6' || addressType === 'FQDN' ? addressType : 'IPv4',
     ports: listOf(ports).map((port) => parsePort(fieldsOf(port))),
     endpoints:

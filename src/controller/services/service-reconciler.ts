@@ -182,12 +182,16 @@ export class ServiceReconciler {
 
   /**
    * Whether EndpointSlices still have the ports of an earlier version of the Service. Real servers are found by the names of
-   * ports, so the VirtualService waits until Kubernetes has written the new ones, and goes on with what works.
+   * ports, so the VirtualService waits until Kubernetes has written the new ones, and goes on with what works. Slices of
+   * others may never have them.
    */
   #areSlicesBehind({ namespace, name, hasSelector, ports }: ServiceRecord): boolean {
     const names = new Set(ports.map((port) => port.name ?? ''));
     const slices = this.#options.kinds.endpointSlices.store.byIndex('service', `${namespace}/${name}`);
-    return hasSelector && slices.some((slice) => slice.ports.some((port) => !names.has(port.name)));
+    return (
+      hasSelector &&
+      slices.some((slice) => slice.followsService && slice.ports.some((port) => !names.has(port.name)))
+    );
   }
 
   /**

@@ -117,6 +117,31 @@ onEveryServer('a Service with clients', (environment) => {
     await rig.remove(serviceType, 'machines');
   });
 
+  it('follows its edits although another program has an EndpointSlice with other ports for it', async () => {
+    const selector = { app: 'meshed' };
+    await rig.client.create(endpointSliceType, {
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      metadata: {
+        name: 'meshed',
+        namespace: rig.namespace,
+        labels: { 'kubernetes.io/service-name': 'meshed' },
+      },
+      addressType: 'IPv4',
+      endpoints: [],
+      ports: [{ name: 'mesh', port: 8080, protocol: 'TCP' }],
+    });
+    for (const port of [80, 81]) {
+      await apply('meshed', { selector, ports: [{ port, protocol: 'TCP' }] });
+      await until(
+        `it has port ${port}`,
+        async () => (await rig.status('meshed'))['portList'] === `${port}/TCP`,
+      );
+    }
+    await rig.remove(endpointSliceType, 'meshed');
+    await rig.remove(serviceType, 'meshed');
+  });
+
   it('keeps its address when it gets one of a second family, and when it loses that again', async () => {
     const single = { ipFamilies: ['IPv4'], ipFamilyPolicy: 'SingleStack' };
     await apply('site', single);

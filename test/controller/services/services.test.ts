@@ -133,7 +133,14 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
         {
           apiVersion: 'discovery.k8s.io/v1',
           kind: 'EndpointSlice',
-          metadata: { name: 'named-x', namespace, labels: { 'kubernetes.io/service-name': 'named' } },
+          metadata: {
+            name: 'named-x',
+            namespace,
+            labels: {
+              'kubernetes.io/service-name': 'named',
+              'endpointslice.kubernetes.io/managed-by': 'endpointslice-controller.k8s.io',
+            },
+          },
           addressType: 'IPv4',
           endpoints: [
             {
