@@ -34,8 +34,9 @@ export function objectsOf(service: ServiceRecord, policy: AppliedPolicy = noPoli
     ...forwardingProblems(service),
   ];
   const { namespace, name } = service;
+  const fields = { ...policy.fields, ...virtualServiceSpec(service) };
   const specs = [
-    [virtualServiceType, { ...policy.fields, ...virtualServiceSpec(service) }],
+    [virtualServiceType, { ...defaultFlags(service, fields), ...fields }],
     [realServerType, { virtualServiceRef: { name }, serviceRef: { name } }],
   ] as const;
   const objects = specs.flatMap(([type, written]): WantedObject[] => {
@@ -72,11 +73,20 @@ function virtualServiceSpec(service: ServiceRecord): Readonly<Record<string, unk
       : { sourceRanges: canonicalRanges(sourceRanges, servedFamilies(service)) }),
     ...(weightPolicy === undefined ? {} : { weightPolicy: { type: weightPolicy } }),
     ...deliveryFields(service, annotations),
-    // A node chooses the pod anew for each connection, so there is nothing to gain from one node for all of a client.
-    ...(scheduler === 'mh' && service.externalTrafficPolicy === 'Local'
-      ? { schedulerFlags: ['mh-port'] }
-      : {}),
   };
+}
+
+/**
+ * A node chooses the pod anew for each connection, so there is nothing to gain from one node for all of a client. With
+ * persistence there is, and each director must find the same node whichever connection it sees first.
+ */
+function defaultFlags(
+  service: ServiceRecord,
+  { scheduler, persistence }: Readonly<Record<string, unknown>>,
+): object {
+  const hashesPorts =
+    scheduler === 'mh' && persistence === undefined && service.externalTrafficPolicy === 'Local';
+  return hashesPorts ? { schedulerFlags: ['mh-port'] } : {};
 }
 
 /** With Local, the rules of the nodes choose the pods. Each node says at a port of its own whether it has any. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseService } from '../../../src/cluster/index.ts';
+import { noPolicy } from '../../../src/controller/services/policies.ts';
+import type { AppliedPolicy } from '../../../src/controller/services/policies.ts';
 import { objectsOf } from '../../../src/controller/services/service-objects.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -8,9 +10,12 @@ type Fields = Readonly<Record<string, unknown>>;
 const http = { name: 'http', port: 80 };
 const key = (name: string) => `networking.lvs-operator.io/${name}`;
 
-function goalOf(spec: Fields, annotations: Fields = {}) {
+function goalOf(spec: Fields, annotations: Fields = {}, fields: AppliedPolicy['fields'] = {}) {
   const metadata = { namespace: 'shop', name: 'web', uid: 'u', annotations };
-  return objectsOf(parseService({ metadata, spec: { type: 'LoadBalancer', ports: [http], ...spec } }));
+  return objectsOf(parseService({ metadata, spec: { type: 'LoadBalancer', ports: [http], ...spec } }), {
+    ...noPolicy,
+    fields,
+  });
 }
 
 describe('the VirtualService of a Service', () => {
@@ -174,6 +179,27 @@ describe('the VirtualService of a Service', () => {
       );
     });
   }
+});
+
+describe('the scheduler mh with Local', () => {
+  const mh = { [key('scheduler')]: 'mh' };
+  const table: readonly (readonly [string, Fields, Fields, AppliedPolicy['fields'], unknown])[] = [
+    ['hashes ports, also if a policy names it', {}, {}, { scheduler: 'mh' }, ['mh-port']],
+    ['has the flags of a policy', {}, mh, { schedulerFlags: ['mh-fallback'] }, ['mh-fallback']],
+    [
+      'hashes no ports with affinity, or directors would differ',
+      { sessionAffinity: 'ClientIP' },
+      mh,
+      {},
+      undefined,
+    ],
+  ];
+  for (const [what, spec, annotations, policy, flags] of table)
+    it(what, () => {
+      const goal = goalOf({ externalTrafficPolicy: 'Local', ...spec }, annotations, policy);
+      assert.ok(goal.kind === 'served', JSON.stringify(goal));
+      assert.deepEqual(goal.objects[0]?.written['schedulerFlags'], flags);
+    });
 });
 
 describe('a Service is refused in words for its author', () => {
