@@ -188,12 +188,13 @@ vrrp_script director {
 ${blocks.join('')}`;
 }
 
-/** Raises the priority of a director while this file says so. */
+/** Raises the priority of a director while this file says so. One check fails when the clock is set forward. */
 function formatBonus(name: string, file: string): string {
   return `vrrp_script ${name} {
   script "/usr/bin/test ${file} -nt /proc/self/stat"
   interval 1
   timeout 3
+  fall 2
   weight 10
   init_fail
 }

@@ -75,6 +75,19 @@ suite('routed addresses', () => {
     });
   });
 
+  test('have the same keeper when the clock is set forward', async () => {
+    // Each director has told keepalived that it has its real servers.
+    await sleep(5000);
+    const [keeper] = await pair.untilElected();
+    for (const hours of ['+1', '+1', '+1', '+1', '-4']) {
+      await keeper.host.check(['date', '-s', `${hours} hours`]);
+      for (let look = 0; look < 16; look++) {
+        await sleep(200);
+        assert.ok(pair.isKeeper(keeper));
+      }
+    }
+  });
+
   test('stay on both when the directors do not hear each other', async (t) => {
     const [{ host }] = await pair.untilElected();
     const change = (how: string) =>
