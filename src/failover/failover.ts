@@ -121,6 +121,8 @@ class SharingDirector implements Failover {
   #otherKeeperSinceMs: number | undefined;
   #groups: readonly SharedGroup[];
   #ableSinceMs: number | undefined;
+  /** The last attempt to give keepalived its configuration has failed, so it may lack addresses. */
+  #isBehind = false;
   #isAlone = false;
   #lookedMs: number;
 
@@ -230,15 +232,17 @@ class SharingDirector implements Failover {
     this.#routed.tend(vips ?? [], keeper ?? (this.#shared.electsKeeper ? 'Unknown' : undefined), nowMs);
   }
 
-  /** @returns why a keepalived that hung was ended */
+  /** @returns why it lacks its configuration, or was ended because it hung */
   #tendKeepalived({ isAble, isWhole }: Ability): LvsError | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     this.#ableSinceMs = isAble ? (this.#ableSinceMs ?? nowMs) : undefined;
     const isSteady = this.#ableSinceMs !== undefined && nowMs - this.#ableSinceMs >= steadyMs;
-    if (this.isInUse) this.#keepalived.beat({ isAble, isSteady, isWhole: isAble && isWhole });
+    if (this.isInUse)
+      this.#keepalived.beat({ isAble: isAble && !this.#isBehind, isSteady, isWhole: isAble && isWhole });
     const problem = this.isInUse ? this.#keepalived.endHanging() : undefined;
-    this.#shared.update();
-    return problem;
+    const failure = attempt(() => void this.#shared.update());
+    this.#isBehind = failure !== undefined;
+    return failure ?? problem;
   }
 
   #synchronize(): undefined {

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { LabDirector } from '../lab/director-process.ts';
 import { readStatus, sleep, until } from './director-eyes.ts';
+import { file, realServer, virtualService } from './director-objects.ts';
 import { keepalivedPids } from './director-pair.ts';
 import { assertMoved, assertUnnoticed, FailoverRig } from './failover-rig.ts';
 
@@ -109,6 +111,23 @@ suite('shared addresses', () => {
     assertMoved(harm);
     assert.notEqual(await rig.untilOwned(), owner);
     await until('keepalived runs again', () => keepalivedPids(rig.directorOn(owner)).length === 2);
+  });
+
+  test('move from a host that cannot write a new one into the configuration of keepalived', async (t) => {
+    const owner = await rig.untilOwned();
+    const { directors, realServers } = rig.network;
+    const vip = rig.network.vip4(9);
+    // A folder in the place of the file refuses it as a full disk does.
+    const blocked = join(rig.directorOn(owner).stateDirectory, 'failover/keepalived.conf.next');
+    mkdirSync(blocked);
+    const text = file(virtualService('new', vip), realServer('new', realServers[0]?.rip4 ?? ''));
+    const harm = await rig.harmOf(t, async () => {
+      for (const host of directors) rig.directorOn(host).write('new.yaml', text);
+      assert.notEqual(await rig.watch.untilOwned(vip), owner);
+    });
+    rmdirSync(blocked);
+    assertMoved(harm);
+    await until('the first can take over again', () => rig.reasonOf(owner) !== 'NoElection');
   });
 
   test('stay when the clock of the hosts is set', async (t) => {
