@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ipBits, ipFamily } from '../base/index.ts';
 import type { IpAddress } from '../base/index.ts';
@@ -81,13 +81,8 @@ export class RoutedAddresses {
       for (const [file, lifetime] of [
         [keep, 'forever'],
         [limit, String(this.#lifetimeSeconds)],
-      ] as const) {
-        // Where the disk is full, keepalived still has the commands of before.
-        writeFileSync(`${file}.next`, vips.map((vip) => formatCommand(vip, lifetime)).join(''), {
-          mode: 0o600,
-        });
-        renameSync(`${file}.next`, file);
-      }
+      ] as const)
+        replaceFile(file, vips.map((vip) => formatCommand(vip, lifetime)).join(''));
       this.#written = names;
     } catch {
       // The next pass tries again. The director itself needs none of these files.
@@ -112,6 +107,17 @@ export function limitRoutedVips(link: RoutedLink, seconds: number | undefined): 
     .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
   link.limitVips(own, seconds);
   return own.map(({ vip }) => vip);
+}
+
+/** On a full disk the file is written where it is. With the commands of before, keepalived would put released addresses back. */
+function replaceFile(file: string, text: string): void {
+  try {
+    writeFileSync(`${file}.next`, text, { mode: 0o600 });
+    renameSync(`${file}.next`, file);
+  } catch {
+    writeFileSync(file, text, { flag: 'r+' });
+    truncateSync(file, text.length);
+  }
 }
 
 function formatCommand(vip: IpAddress, lifetime: string): string {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
@@ -93,6 +93,16 @@ describe('routed addresses', () => {
     assert.match(readFileSync(commands.limit, 'utf8'), /2001:db8:9::10\/128 dev lvs0 valid_lft 60 /);
     routed.writeCommands([]);
     assert.equal(read(), '');
+  });
+
+  it('that were withdrawn are not known to keepalived although the disk is full', () => {
+    routed.writeCommands([vip6]);
+    const alone = readFileSync(commands.keep, 'utf8');
+    routed.writeCommands([vip, vip6]);
+    // A folder in the place of a new file refuses it as a full disk does.
+    mkdirSync(`${commands.keep}.next`);
+    routed.writeCommands([vip6]);
+    assert.equal(readFileSync(commands.keep, 'utf8'), alone);
   });
 
   it('are told to keepalived again after it has ended for good', () => {
