@@ -157,6 +157,26 @@ it('a new address serves as soon as it is written, and the other Service keeps t
   await rig.untilServing(...pods());
 });
 
+it('after a change to Local, no client is lost on its way to the pod of the director', async () => {
+  const [far, own] = pods();
+  assert.ok(far && own);
+  // With wlc, lost clients would count as connections and keep others away.
+  await rig.annotate({ 'networking.lvs-operator.io/scheduler': 'wrr' });
+  await rig.change({ externalTrafficPolicy: 'Cluster', healthCheckNodePort: null });
+  await until('pods see the director', async () => / sees /.test(Object.keys(await rig.ask(1)).join()));
+  const { socket: open } = await rig.sockets.hold(rig.operator.network.client, rig.vip, 80);
+  await rig.change({ externalTrafficPolicy: 'Local', healthCheckNodePort: rig.healthPort });
+  await until('nodes serve', async () => far.name in (await rig.ask(2)));
+  await sleep(3000);
+  assert.deepEqual(await rig.ask(8), { [far.name]: 8 });
+  assert.ok(await rig.answers(open), 'open connections go on');
+  open.destroy();
+  await rig.setPods(undefined, far);
+  await rig.untilServing(own);
+  await rig.startPods(far);
+  await rig.untilServing(far, own);
+});
+
 it('pods on the host network serve, that on the node of the director included', async () => {
   const { director } = rig.operator.network;
   const hosts = rig.nodes.map(({ name, host }, index) => ({

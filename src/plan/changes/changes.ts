@@ -6,6 +6,7 @@ import { nextDrainLookMs } from './drain.ts';
 import { computeRulesGoal } from './leftover-rules.ts';
 import { isKeepingClients } from './kept-clients.ts';
 import { emptyPhases, inOrder } from './order.ts';
+import { holdBackOwnPods } from './own-pods.ts';
 import type { Phases } from './order.ts';
 import { acceptedServicesOf } from '../desired/accepted-services.ts';
 import { computeVipOwnership, formatBinding, leftoverServices } from './ownership.ts';
@@ -56,6 +57,7 @@ export function computeChanges(input: ChangesInput): ChangePlan {
   diffSysctls(sysctls, context);
   diffPacketRules(rules, input, phases);
   const hasMovedVip = diffVips(input, vips, phases);
+  const mayFreeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
   return {
     changes: inOrder(phases),
@@ -64,7 +66,8 @@ export function computeChanges(input: ChangesInput): ChangePlan {
     drains: context.drains,
     wakeAtMs: earliest(context.drains.map((record) => nextDrainLookMs(record, input.nowMs))),
     // Packet rules and addresses depend on services, and the rules that guard an address depend on the address.
-    isFollowedUp: phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip,
+    isFollowedUp:
+      phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip || mayFreeOwnPods,
     allocations: pruneAllocations(input, bound),
     ownedServices: listOwnedServices(input, leftover),
     ownedVips: vips.owned,
@@ -83,7 +86,7 @@ function diffTable(context: DiffContext, leftover: IpvsTable): void {
   desired.services.forEach((service, key) => {
     const there = observed.table.get(key);
     if (there === undefined) addService(key, service, context);
-    else editService(key, service, there, context);
+    else editService(key, holdBackOwnPods(service, there, desired.nodePaths), there, context);
   });
   for (const [key, there] of leftover) removeService(key, there, context);
 }
