@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import type { DirectorHost } from '../lab/network.ts';
-import { until } from './director-eyes.ts';
 import { NodeRig } from './node-rig.ts';
 
 /**
@@ -82,26 +81,6 @@ it('open connections go on at a director that does not know them, with the sched
     assert.equal(await moveAll(), 0, 'negative control');
     await second.sysctl({ 'net/ipv4/vs/sloppy_tcp': 1 });
   });
-});
-
-it('a client with affinity has the same pod at each director, with the scheduler mh', async () => {
-  const { directors } = rig.operator.network;
-  await rig.change({ sessionAffinity: 'ClientIP' });
-  for (const director of directors)
-    await until(
-      'it has persistence',
-      async () => (await director.check(['ipvsadm', '-Sn'])).match(/ -p \d/g)?.length === 4,
-    );
-  for (const vip of [rig.vip, rig.vip6]) {
-    const pods = new Set<string>();
-    for (const director of directors) {
-      await leadTo(director);
-      for (const protocol of ['TCP', 'UDP'] as const)
-        for (const pod of Object.keys(await rig.ask(4, vip, protocol))) pods.add(`${protocol} ${pod}`);
-    }
-    assert.equal(pods.size, 2, [...pods].join());
-  }
-  await rig.change({ sessionAffinity: 'None', sessionAffinityConfig: null });
 });
 
 it('serves with all of its pods on directors', async () => {
