@@ -240,7 +240,7 @@ class SharingDirector implements Failover {
     if (this.isInUse)
       this.#keepalived.beat({ isAble: isAble && !this.#isBehind, isSteady, isWhole: isAble && isWhole });
     const problem = this.isInUse ? this.#keepalived.endHanging() : undefined;
-    const failure = attempt(() => void this.#shared.update());
+    const failure = attempt(() => this.#shared.update());
     this.#isBehind = failure !== undefined;
     return failure ?? problem;
   }

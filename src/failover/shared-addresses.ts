@@ -258,7 +258,7 @@ export class SharedAddresses {
   }
 
   /** Brings keepalived to these addresses. Without any, it ends. @throws LvsError */
-  update(): void {
+  update(): undefined {
     this.#hasTooMany = false;
     if (!this.needsElection) {
       this.#keepalived.stop();
