@@ -49,8 +49,8 @@ export function observeTable(family: IpvsFamily, wantStats: boolean): IpvsTable 
 }
 
 /**
- * The real servers of one service, by `formatRealServerKey`. A service that does not exist has none: the kernel
- * answers both alike.
+ * The real servers of one service, by `formatRealServerKey`, in the order in which they were added. A service that does
+ * not exist has none: the kernel answers both alike.
  * @throws LvsError LVS_NETLINK_INTERRUPTED when other programs change the service faster than it can be read
  */
 export function observeRealServers(
@@ -107,6 +107,8 @@ function dumpRealServers(family: IpvsFamily, service: VirtualServiceKey, wantSta
     }
     return undefined;
   });
+  // The kernel lists the newest one first (list_add_rcu in __ip_vs_update_dest).
+  found.reverse();
   return {
     realServers: new Map(found.map((realServer) => [formatRealServerKey(realServer.key), realServer])),
     isAtomic: datagrams.size <= 1,

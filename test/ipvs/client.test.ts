@@ -28,6 +28,17 @@ function open(options: FakeKernelOptions = {}) {
   return { kernel, client: IpvsClient.open({ libc: kernel.libc }) };
 }
 
+describe('the real servers of a service', () => {
+  it('are read in the order of their addition, which makes the same buckets of sh and mh again', () => {
+    const { client } = open();
+    client.apply(additions([entry(web, {}, servers(3))]));
+    assert.deepEqual(
+      [...client.observeRealServers(web).keys()],
+      ['10.0.0.0:80', '10.0.0.1:80', '10.0.0.2:80'],
+    );
+  });
+});
+
 describe('a kernel that does not let us', () => {
   const table: [scenario: string, options: FakeKernelOptions, code: string, text: RegExp][] = [
     ['has no module', { hasModule: false }, 'LVS_IPVS_UNAVAILABLE', /no IPVS.*modprobe ip_vs/],
