@@ -1,4 +1,4 @@
-import { open, rename } from 'node:fs/promises';
+import { open, rename, rm } from 'node:fs/promises';
 import type { Logger } from '../../base/index.ts';
 import { writeFileAtomically } from './ledger.ts';
 
@@ -11,6 +11,8 @@ export interface QuietFileOptions<State> {
   readonly isSame: (a: State, b: State) => boolean;
   /** In parts, with turns of the event loop in between. */
   readonly format: (state: State) => Iterable<string>;
+  /** Whether no file is better than the one from before a write that failed. @default false */
+  readonly isRemovedWhenOld?: boolean;
   readonly logger: Logger;
   /** Logged when a write fails. */
   readonly failure: string;
@@ -49,8 +51,17 @@ export class QuietFile<State> {
     try {
       writeFileAtomically(path, [...format(state)].join(''));
     } catch (error) {
+      this.#saved = undefined;
       logger.warn(failure, { error });
+      await this.#removeLeftovers();
     }
+  }
+
+  /** A full disk still allows this. On one that is read-only it fails like the write, which was logged. */
+  async #removeLeftovers(): Promise<void> {
+    const { path, isRemovedWhenOld = false } = this.#options;
+    const paths = isRemovedWhenOld ? [path, `${path}.new`] : [`${path}.new`];
+    await Promise.allSettled(paths.map((one) => rm(one)));
   }
 
   #takePending(): State | undefined {
@@ -79,6 +90,7 @@ export class QuietFile<State> {
         // Logged once: it is tried again at every pass, and the disk may be full.
         if (!this.#isFailing) logger.warn(failure, { error });
         this.#isFailing = true;
+        await this.#removeLeftovers();
       }
     });
     await this.#writing;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { DirectorConfiguration } from '../../api/index.ts';
-import { isSameMap } from '../../base/index.ts';
+import { isEqualJson, isSameMap } from '../../base/index.ts';
 import type { Logger } from '../../base/index.ts';
 import { hasOwnerFlag, isSameRealServers, isSameVirtualServiceConfig } from '../../ipvs/pure.ts';
 import type { ObservedVirtualService } from '../../ipvs/pure.ts';
@@ -35,6 +35,8 @@ export class TableStore {
       path: join(stateDirectory, savedTableFile),
       isSame: isSameTable,
       format: (table) => formatSavedTable(table, origin),
+      // It would bring back services that were deleted and real servers that have failed since.
+      isRemovedWhenOld: true,
       logger,
       failure: 'the table of the kernel was not saved',
     });
@@ -87,6 +89,7 @@ function isSameService(a: ObservedVirtualService, b: ObservedVirtualService | un
   return (
     a === b ||
     (b !== undefined &&
+      isEqualJson(a.key, b.key) &&
       isSameVirtualServiceConfig(a.config, b.config) &&
       isSameRealServers(a.realServers, b.realServers))
   );
