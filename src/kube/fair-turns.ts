@@ -17,11 +17,17 @@ const mostRemembered = 1000;
  */
 export class FairTurns {
   readonly #shares = new Map<string, Share>();
+  readonly #leastCostMs: number;
   #now = 0;
+
+  /** @param leastCostMs what a key counts for, however fast its work is */
+  constructor(leastCostMs = 1) {
+    this.#leastCostMs = leastCostMs;
+  }
 
   /** @returns the turn of another key of this group. Lower turns come first. */
   take(group: string): number {
-    const share = this.#shares.get(group) ?? { next: 0, costMs: 1 };
+    const share = this.#shares.get(group) ?? { next: 0, costMs: this.#leastCostMs };
     // Time without work is no credit.
     const turn = Math.max(share.next, this.#now);
     this.#shares.set(group, { ...share, next: turn + share.costMs });
@@ -37,7 +43,7 @@ export class FairTurns {
   /** A key of this group took so long. */
   end(group: string, workedMs: number): void {
     const share = this.#shares.get(group);
-    if (share !== undefined) share.costMs = Math.max(1, workedMs);
+    if (share !== undefined) share.costMs = Math.max(this.#leastCostMs, workedMs);
   }
 
   #forgetIdle(): void {

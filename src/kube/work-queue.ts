@@ -88,7 +88,7 @@ export class WorkQueue {
   readonly #ready = new Heap<ReadyItem>(compareReady);
   /** Ready items of groups that have all the workers they may have, by group. */
   readonly #held = new Map<string, Heap<ReadyItem>>();
-  readonly #turns = new FairTurns();
+  readonly #turns: FairTurns;
   readonly #running = new Map<string, Promise<void>>();
   readonly #runningOfGroup = new Map<string, number>();
   readonly #failures = new Map<string, number>();
@@ -104,6 +104,8 @@ export class WorkQueue {
   constructor(options: WorkQueueOptions) {
     this.#options = options;
     this.#pace = options.pace && new RateLimit(options.pace);
+    // With a pace, each key keeps the others waiting for one step of it.
+    this.#turns = new FairTurns(options.pace?.refillMs);
   }
 
   /** Number of waiting keys. */

@@ -176,6 +176,30 @@ describe('event recorder', () => {
     assert.equal(transport.requests.length, 5);
   });
 
+  it('lets a namespace whose last write was slow take turns with a flood of another', async () => {
+    const { transport, time, recorder } = openRecorder((request) => {
+      if (transport.requests.length === 1) time.advance(150);
+      return accepted(request);
+    });
+    const recordIn = (namespace: string, count: number): void => {
+      for (let index = 0; index < count; index++)
+        recorder.record(
+          note({ regarding: { ...note().regarding, namespace, uid: `${namespace}-${index}` } }),
+        );
+    };
+    recorder.record(note());
+    await settle();
+    recordIn('flood', 900);
+    await settle();
+    recordIn('shop', 10);
+    for (let step = 0; step < 30; step++) {
+      time.advance(200);
+      await settle();
+    }
+    assert.equal(transport.requests.filter(({ path }) => path.includes('/shop/')).length, 11);
+    assert.ok(transport.requests.length <= 200 + 6 * 5 + 1, 'the pace holds');
+  });
+
   it('does not try again what is refused', async () => {
     const { transport, time, recorder } = openRecorder(() => {
       throw refusal(403, 'Forbidden');
