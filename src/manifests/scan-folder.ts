@@ -1,6 +1,6 @@
-import { lstatSync, readdirSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import type { BigIntStats } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { compareText } from '../base/index.ts';
 import { NetworkMounts } from './network-mounts.ts';
 
@@ -41,6 +41,8 @@ export interface FolderScan {
   readonly sharedPaths: readonly string[];
   /** Whether other hosts can change the files, which causes no event here. */
   readonly isOnNetwork: boolean;
+  /** Whether a link is in the folder or on the way to it. It may come to lead elsewhere without an event here. */
+  readonly hasLinks: boolean;
 }
 
 /**
@@ -72,7 +74,16 @@ export function* scanFolderInParts(
       `leads into the network file system at ${mount.path} (${mount.type}), which could hold up the director; copy it here`,
     );
   };
-  const scan: Collected = { files: [], folders: [], problems: [], sharedPaths: [], names: 0, checkPlace };
+  const hasLinks = realpathSync.native(folder) !== resolve(folder);
+  const scan: Collected = {
+    files: [],
+    folders: [],
+    problems: [],
+    sharedPaths: [],
+    hasLinks,
+    names: 0,
+    checkPlace,
+  };
   const visited = new Set<string>();
   const plain: FolderToEnter[] = [{ path: folder, depth: 0, isLinked: false }];
   const linked: FolderToEnter[] = [];
@@ -120,6 +131,7 @@ interface Collected {
   readonly folders: ScannedFolder[];
   readonly problems: ScanProblem[];
   readonly sharedPaths: string[];
+  hasLinks: boolean;
   names: number;
   /** @throws if the path leads into a network file system */
   readonly checkPlace: (path: string) => void;
@@ -151,6 +163,7 @@ function* enterFolder(
     if (name.startsWith('.')) continue;
     const path = join(folder, name);
     const isManifest = isManifestPath(name);
+    scan.hasLinks ||= entry.isSymbolicLink();
     try {
       if (!entry.isFile()) scan.checkPlace(path);
       const stats = statSync(path, { bigint: true });

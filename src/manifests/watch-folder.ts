@@ -189,11 +189,12 @@ class FolderWatcher implements FolderWatch {
     try {
       const part = parts.next();
       if (part.done !== true) return undefined;
-      const { files, folders, problems, sharedPaths, isOnNetwork } = part.value;
+      const { files, folders, problems, sharedPaths, isOnNetwork, hasLinks } = part.value;
       this.#watchOnly(folders);
       this.#hasProblems = problems.length > 0;
       const isWatched = folders.every(({ path }) => this.#watchers.has(path));
-      const hasEvents = isWatched && !this.#hasProblems && !isOnNetwork && sharedPaths.length === 0;
+      const changesElsewhere = isOnNetwork || hasLinks || sharedPaths.length > 0;
+      const hasEvents = isWatched && !this.#hasProblems && !changesElsewhere;
       this.#pace = hasEvents ? sparePoll : neededPoll;
       return {
         signatures: new Map(files.map(({ path, signature }) => [path, signature])),

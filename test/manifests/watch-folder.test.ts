@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openManifestFolder } from '../../src/manifests/index.ts';
+import { watchFolder } from '../../src/manifests/watch-folder.ts';
 import { serviceYaml, temporaryFolder } from './temporary-folder.ts';
 
 /** The times of files come from the system, so the clock has to. */
@@ -142,4 +143,28 @@ describe('a watched folder', { concurrency: true }, () => {
     await sleep(150);
     assert.equal(calls, 0);
   });
+});
+
+describe('a large folder behind a link that is swapped without an event', () => {
+  for (const watched of ['current/manifests', 'outer'])
+    it(`is polled as often as one without events: ${watched}`, ({ mock }) => {
+      using folder = temporaryFolder({
+        'one/manifests/a.yaml': serviceYaml('a'),
+        'two/manifests/a.yaml': serviceYaml('a', 'rr'),
+        'outer/b.yaml': serviceYaml('b'),
+      });
+      symlinkSync('one', join(folder.path, 'current'));
+      symlinkSync('two', join(folder.path, 'next'));
+      symlinkSync('../current/manifests', join(folder.path, 'outer/inner'));
+      mock.timers.enable({ apis: ['setTimeout'] });
+      const onChange = mock.fn();
+      // Each poll takes 10 ms.
+      let nowMs = 0;
+      const watch = watchFolder(join(folder.path, watched), onChange, { monotonicMs: () => (nowMs += 10) });
+      mock.timers.tick(2000);
+      renameSync(join(folder.path, 'next'), join(folder.path, 'current'));
+      mock.timers.tick(2000);
+      watch.close();
+      assert.equal(onChange.mock.callCount(), 1);
+    });
 });
