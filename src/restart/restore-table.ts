@@ -1,8 +1,8 @@
 import { isLvsError } from '../base/index.ts';
 import type { Clock } from '../base/index.ts';
 import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient } from '../ipvs/index.ts';
-import { computeUplinks, findUplink, openLink, routedVipDevice } from '../link/index.ts';
-import type { Link, VipBinding } from '../link/index.ts';
+import { computeUplinks, findUplink, isOwnAddress, openLink, routedVipDevice } from '../link/index.ts';
+import type { Link, ObservedAddress, VipBinding } from '../link/index.ts';
 import { loadLibc } from '../netlink/index.ts';
 import type { Libc } from '../netlink/index.ts';
 import { AddressQuestion } from './address-question.ts';
@@ -89,6 +89,11 @@ function programTable(
     const holdsAnswers = packetRules !== undefined;
     const link = openLink({ libc, sysctlRoot, netfilterBackend, holdsAnswers });
     try {
+      const taken = findAddressOfHost(saved.vips, link.observeAddresses());
+      if (taken !== undefined) {
+        link.close();
+        return { outcome: 'Unusable', reason: `${taken.ip} is an address of ${taken.device} by now` };
+      }
       const finish = programHost(saved, programServices, { link, clock });
       return {
         outcome: 'Restored',
@@ -111,6 +116,21 @@ function programTable(
   } finally {
     client.close();
   }
+}
+
+/**
+ * A virtual address that the host has on another device, as after a change of its network. Packet rules would close its
+ * ports, that of SSH too, and only a pass can judge whether it may still be served.
+ */
+function findAddressOfHost(
+  vips: readonly VipBinding[],
+  addresses: readonly ObservedAddress[],
+): ObservedAddress | undefined {
+  const devices = new Map(vips.map(({ vip, device }) => [vip, device]));
+  return addresses.find(
+    (address) =>
+      (devices.get(address.ip) ?? address.device) !== address.device && !isOwnAddress(address, false),
+  );
 }
 
 /** In the order of every pass: no client reaches half a service. @returns what binds the addresses of uplinks */

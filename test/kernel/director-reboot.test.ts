@@ -140,6 +140,31 @@ describe('a host that restarts', () => {
     await network.client.ip([`address del ${vip}/24 dev eth0`]);
   });
 
+  it('closes no port of an address that has become one of the host itself', async () => {
+    await reboot();
+    const vip = network.routedVip4(1);
+    await network.director.ip([`address add ${vip}/24 dev eth1`]);
+    await sockets.serve(network.director, 'TCP', 22);
+    const from = director.log.length;
+    await director.start();
+    assert.match(director.log.slice(from), /the saved table is not used +reason=".* is an address of eth1/);
+    assert.notEqual((await sockets.ask(network.client, vip, 22)).server, undefined);
+    await network.director.ip([`address del ${vip}/24 dev eth1`]);
+  });
+
+  it('is not ended by SIGHUP while it starts', async () => {
+    await reboot();
+    const from = director.log.length;
+    const child = director.spawn();
+    await until('the table is restored', () => eyes.table().size > 0);
+    child.kill('SIGHUP');
+    await until(
+      'it serves or has ended',
+      () => child.signalCode !== null || /director serves +pid=/.test(director.log.slice(from)),
+    );
+    assert.equal(child.signalCode, null);
+  });
+
   it('starts from the objects alone if the saved table is damaged or of another director', async () => {
     await reboot();
     const from = director.log.length;

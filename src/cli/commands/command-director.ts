@@ -60,6 +60,8 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const goal = readGoalSource(input, io);
   // Before anything else: a signal during the start stops the director after its first pass.
   const stopped = waitForStop();
+  // Without a listener it would end the process. A director that starts reads the manifests anyway.
+  process.on('SIGHUP', () => {});
   const origin = describeOrigin(input);
   const stateDirectory = requireString(input, 'state-dir');
   const restored = await withoutOptimizing(() =>
