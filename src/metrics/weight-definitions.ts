@@ -17,6 +17,7 @@ const weightReasons = [
   'ReturningToStartWeight',
   'NoConnectionReadings',
   'LittleLoad',
+  'NoResponseTimes',
   'SlowerThanBefore',
   'SchedulerIgnoresWeights',
 ];

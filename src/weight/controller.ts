@@ -190,7 +190,7 @@ class Controller implements WeightController {
   }
 }
 
-function createEngine({ policy, scheduler }: WeightControllerOptions): PolicyEngine {
+function createEngine({ policy, scheduler, hasKernelChecks = false }: WeightControllerOptions): PolicyEngine {
   const obstacle = refuseDynamicWeights(scheduler);
   if (policy.type === 'Static' || obstacle !== undefined) return new StaticWeights(policy, obstacle);
   const meanWeight = meanEffectiveWeight(scheduler);
@@ -204,6 +204,7 @@ function createEngine({ policy, scheduler }: WeightControllerOptions): PolicyEng
     policy,
     meanWeight,
     hasMetrics,
+    hasKernelChecks,
     countsConnections: !isInTurns,
     countsClosed: scheduler === 'wlc' || scheduler === 'twos',
   });

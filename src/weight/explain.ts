@@ -71,7 +71,7 @@ function explainShares({ trace }: Member, say: Say): void {
   if (trace.fade > 0) say('fade', trace.fade, 'how far it has returned to the start share; 1 is completely');
   if (trace.failing > 0) say('failing', trace.failing, 'part of its requests or health checks that fail');
   if (trace.usable < 0.9)
-    say('usable', trace.usable, 'part of its cores that it can use, because requests wait');
+    say('usable', trace.usable, 'part of its CPU limit that counts, because large servers were slower');
   if (trace.trust < 0.9)
     say('trust', trace.trust, 'part of the estimate that counts; the rest is the start share');
   say('relative', trace.relative, 'share that follows from this');

@@ -12,6 +12,8 @@ export interface WeightControllerOptions {
   readonly policy: WeightPolicy;
   /** The virtual service that the weights belong to, as in `ConnectionReading.virtualService`. @default '' */
   readonly virtualService?: string;
+  /** Whether kernels answer the health checks, so that these are fast however busy a program is. @default false */
+  readonly hasKernelChecks?: boolean;
 }
 
 /** A real server as the caller knows it. */
@@ -98,6 +100,7 @@ export type WeightReason =
   | 'ReturningToStartWeight'
   | 'NoConnectionReadings'
   | 'LittleLoad'
+  | 'NoResponseTimes'
   | 'SlowerThanBefore'
   | 'SchedulerIgnoresWeights';
 

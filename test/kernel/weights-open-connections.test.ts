@@ -16,6 +16,7 @@ describe('browsers that keep connections open, and three equal servers under wlc
   before(async () => {
     rig = await WeightsRig.start([20, 20, 20]);
     await rig.applyWeb('wlc');
+    await rig.checkByHttp();
     await rig.separateFirst();
     load = await rig.startLoad(12, { requests: 4, pauseMs: 500, idleMs: 25_000 });
     // As many connections end as begin.

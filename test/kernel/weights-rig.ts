@@ -137,6 +137,10 @@ export class WeightsRig {
     });
   }
 
+  async checkByHttp(): Promise<void> {
+    await this.cluster.objects.patch(virtualServiceType, 'web', { spec: { healthCheck: { http: {} } } });
+  }
+
   /** In place of the one that is there. */
   async setPolicy(weightPolicy: object): Promise<void> {
     const whole = { metrics: null, dynamicFeedback: null, ...weightPolicy };

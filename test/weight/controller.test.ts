@@ -17,7 +17,7 @@ const two = [
 /** The same load, for which b needs twice the CPU. */
 const uneven: FedServer[] = [
   { name: 'a', perSecond: 100, cpuCores: 0.6 },
-  { name: 'b', perSecond: 100, cpuCores: 1.2, residenceSeconds: 0.06 },
+  { name: 'b', perSecond: 100, cpuCores: 1.2, residenceSeconds: 0.08 },
 ];
 const even: FedServer[] = uneven.map((server) => ({ ...server, cpuCores: 1, residenceSeconds: 0.05 }));
 
@@ -137,7 +137,7 @@ describe('weights', () => {
     const feed = new Feed(estimate, two);
     feed.run(
       120,
-      uneven.map((server) => ({ ...server, cpuCores: server.cpuCores / 20 })),
+      uneven.map((server) => ({ ...server, cpuCores: server.cpuCores / 20, residenceSeconds: 0.05 })),
     );
     assert.deepEqual([feed.weight('a'), feed.weight('b')], [100, 100]);
     assert.equal(feed.reason('a'), 'LittleLoad');
@@ -147,11 +147,38 @@ describe('weights', () => {
     const feed = new Feed(estimate, two);
     // Weights move slowly against the time for which connections stay.
     feed.run(3600, [
-      { name: 'a', perSecond: 1, residenceSeconds: 500, cpuCores: 0.5 },
-      { name: 'b', perSecond: 1, residenceSeconds: 500, cpuCores: 1 },
+      { name: 'a', perSecond: 1, residenceSeconds: 500, cpuCores: 0.5, probeMs: 10 },
+      { name: 'b', perSecond: 1, residenceSeconds: 500, cpuCores: 1, probeMs: 14 },
     ]);
     const ratio = feed.weight('a') / feed.weight('b');
     assert.ok(ratio > 1.6 && ratio < 2.3, `${ratio}`);
+  });
+
+  for (const policy of [estimate, { type: 'InFlight' }] as const)
+    it(`${policy.type}: are the start weights while nothing tests the servers, and the verdict says so`, () => {
+      const load = [
+        { name: 'a', perSecond: 2, residenceSeconds: 100, cpuCores: 0.5 },
+        { name: 'b', perSecond: 2, residenceSeconds: 100, cpuCores: 1 },
+      ];
+      const feed = new Feed(policy, two);
+      const { verdict } = feed.run(600, load);
+      assert.deepEqual([feed.weight('a'), feed.weight('b')], [100, 100]);
+      assert.deepEqual([verdict.reason, verdict.isFromLoad], ['NoResponseTimes', false]);
+      const checked = load.map((server) => ({ ...server, probeMs: 10 }));
+      assert.equal(feed.run(10, checked).verdict.isFromLoad, true);
+    });
+
+  it('InFlight: return to the start weights when clients wait longer with computed ones', () => {
+    const load = [
+      { name: 'a', perSecond: 10, cpuCores: 1, probeMs: 10, residenceSeconds: 600 },
+      { name: 'b', perSecond: 10, cpuCores: 1, probeMs: 100, residenceSeconds: 600 },
+    ];
+    const feed = new Feed({ type: 'InFlight' }, two);
+    feed.run(3600, load);
+    assert.ok(feed.weight('a') > 150, `${feed.weight('a')}`);
+    const swapped = load.map((server) => ({ ...server, probeMs: 110 - server.probeMs }));
+    const { verdict } = feed.run(150, swapped);
+    assert.deepEqual([verdict.reason, verdict.isFromLoad], ['SlowerThanBefore', false]);
   });
 
   it('fall where health checks take much longer than in the rest of the pool, whatever the metrics say', () => {

@@ -19,6 +19,13 @@ export function weightPolicyOf({ weightPolicy }: Pick<VirtualServiceSpec, 'weigh
   }
 }
 
+/** Whether the kernel of a real server passes its health check, without the program. */
+export function hasKernelChecks({ healthCheck }: Pick<VirtualServiceSpec, 'healthCheck'>): boolean {
+  const { icmp, tcp, udp } = healthCheck ?? {};
+  const exchange = tcp ?? udp;
+  return icmp !== undefined || (exchange !== undefined && exchange.expect === undefined);
+}
+
 function feedbackPolicy(spec: NonNullable<WeightPolicySpec['dynamicFeedback']>): LvsDynamicFeedbackPolicy {
   const { shares, periodSeconds, gain, target, scale, floor, threshold } = spec;
   return {

@@ -14,7 +14,7 @@ import type {
   WeightReason,
   WeightVerdict,
 } from '../../weight/index.ts';
-import { weightPolicyOf } from './weight-policy-options.ts';
+import { hasKernelChecks, weightPolicyOf } from './weight-policy-options.ts';
 
 /** An endpoint, as far as its weight depends on it. */
 export interface PoolServer {
@@ -57,7 +57,7 @@ export interface ServerState {
 /** The weights of one VirtualService. All of its endpoints share the load, from all of its RealServers. */
 export class WeightPool {
   readonly key: string;
-  readonly #spec: Pick<VirtualServiceSpec, 'scheduler' | 'weightPolicy'>;
+  readonly #spec: VirtualServiceSpec;
   readonly #controller: WeightController;
   readonly #servers = new Map<string, readonly PoolServer[]>();
   /** By address. */
@@ -76,6 +76,7 @@ export class WeightPool {
       scheduler: spec.scheduler,
       policy: weightPolicyOf(spec),
       virtualService: key,
+      hasKernelChecks: hasKernelChecks(spec),
     });
   }
 
@@ -84,8 +85,12 @@ export class WeightPool {
   }
 
   /** Whether the pool can be used for this spec, too. */
-  fits({ scheduler, weightPolicy }: VirtualServiceSpec): boolean {
-    return scheduler === this.#spec.scheduler && isEqualJson(weightPolicy, this.#spec.weightPolicy);
+  fits(spec: VirtualServiceSpec): boolean {
+    return (
+      spec.scheduler === this.#spec.scheduler &&
+      isEqualJson(spec.weightPolicy, this.#spec.weightPolicy) &&
+      hasKernelChecks(spec) === hasKernelChecks(this.#spec)
+    );
   }
 
   /** Sets all endpoints of one RealServer; an empty list removes it. @returns whether they have changed. */

@@ -3,7 +3,6 @@ import type { StartShares } from './start-shares.ts';
 import { MetricIntake } from './metric-intake.ts';
 import { ResponseTimes } from './response-times.ts';
 import { ServerConnections } from './server-connections.ts';
-import { CoreUse } from './usable-cores.ts';
 import type {
   InputRejection,
   MetricRejection,
@@ -22,7 +21,6 @@ export class Member {
   readonly responses = new ResponseTimes();
   readonly intake = new MetricIntake();
   readonly learner = new CapacityLearner();
-  readonly coreUse = new CoreUse();
   /** Since when its share rises; undefined: it has been there from the start. */
   readonly rampSinceMs: number | undefined;
   readonly firstSeenMs: number;
@@ -35,8 +33,10 @@ export class Member {
   backoff = 1;
   /** The part of its share that its answers confirm. */
   confirmed = 1;
-  /** How far it is in doubt that its CPU is as slow as its metric says, 0..1. */
-  doubt = 0;
+  /** How far it is in doubt that its CPU is as slow as its metric says, 0..1. Answers have to show that first. */
+  doubt = 1;
+  /** Whether it answers so fast that it probably fails. */
+  isTooFast = false;
   /** Whether it answered as fast as the others while it was new. */
   isProven = false;
   /** The largest share that was claimed for it last, by its metrics or its start share. */
@@ -95,7 +95,7 @@ export interface Trace {
   speed: number;
   /** How many times the typical CPU a connection costs, if its metric is true; at least 1. */
   cost: number;
-  /** The part of its cores that it can use. */
+  /** The part of its CPU limit that counts. */
   usable: number;
   relative: number;
   fade: number;

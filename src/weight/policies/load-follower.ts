@@ -1,11 +1,13 @@
 import { capAtCompletions, drainFactor, saturatedBelow } from '../shares/backlog.ts';
-import { confirmShares, noteClaims } from '../shares/confirm-shares.ts';
+import { confirmShares, noteClaims, type Answers } from '../shares/confirm-shares.ts';
+import { FailingFast } from '../shares/failing-fast.ts';
+import { LimitBelief } from '../shares/limit-belief.ts';
 import { measureFreshness } from '../member/freshness.ts';
 import type { Member, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
 import type { BasePolicy } from '../policy.ts';
 import {
-  answerTimes,
   certaintyOf,
+  collectAnswers,
   comparePool,
   hasSlowServer,
   hasSpareCapacity,
@@ -26,6 +28,7 @@ export interface LoadFollowerOptions {
   readonly meanWeight: number;
   /** Whether pod metrics are used at all. */
   readonly hasMetrics: boolean;
+  readonly hasKernelChecks: boolean;
   /** Whether the scheduler counts connections itself, and so sends fewer to a server that falls behind. */
   readonly countsConnections: boolean;
   /** Whether it also counts closed connections, each as a small part of an open one. */
@@ -35,7 +38,7 @@ export interface LoadFollowerOptions {
 /**
  * The policies CapacityEstimate and InFlight. In each step, for each server:
  *
- *   relative   connections completed per CPU, times the cores that it can use (the start share until that is known)
+ *   relative   connections completed per CPU, times the cores that count (the start share until that is known)
  *   backoff    at most what the server completed when it had a backlog; rises again slowly
  *   drain      less while there is a backlog (both only under wrr, which does not see a backlog itself)
  *   confirmed  less if the server answers more slowly than the others
@@ -46,13 +49,15 @@ export interface LoadFollowerOptions {
  *   weight     a whole number; written when it changed by a tenth, or by less where connections stay long
  *
  * Guarantees: a weight is at least 1. Without new metrics, weights stay and later return to the start weights. No metric
- * can lead outside the limits.
+ * can lead outside the limits. If no answer can test a metric, the start weights are used.
  */
 export class LoadFollower implements PolicyEngine {
   readonly periodMs = usualPeriodMs;
   readonly #options: LoadFollowerOptions;
   #unit: WorkUnit = 'Completions';
   readonly #guard = new PoolGuard();
+  readonly #failingFast = new FailingFast();
+  readonly #limits = new LimitBelief();
   #firstStepMs: number | undefined;
   #writtenMs = -Infinity;
   #hadBacklog = false;
@@ -65,25 +70,37 @@ export class LoadFollower implements PolicyEngine {
     this.#firstStepMs ??= nowMs;
     const { members } = pool;
     const { hasMetrics } = this.#options;
-    const residences = members.map((member) => measureResidence(member, nowMs));
+    const measured = members.map((member) => measureResidence(member, nowMs));
+    const steps = Math.min(3, elapsedMs / usualPeriodMs);
+    const residences = this.#failingFast.judge(members, measured, steps);
     this.#chooseUnit(members, residences);
     if (hasMetrics) takeMetrics(pool, nowMs, this.#unit);
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
-    setRelatives(pool, nowMs, this.#unit);
+    const answers = collectAnswers(members, residences, { nowMs, areKeptOpen: this.#unit !== 'Completions' });
+    this.#limits.learn(pool, answers, steps);
+    setRelatives(pool, nowMs, this.#limits.partsOf(pool));
     noteClaims(members);
-    const isHarmful = hasMetrics && this.#guard.judge(members, nowMs);
+    const isHarmful = this.#guard.judge(members, nowMs);
     const heardMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
     const hasReadings = nowMs - heardMs < silentAfterMs;
     const isIdle = (poolUtilisation(members) ?? 1) < idleUtilisation && !hasSlowServer(residences);
-    if (hasReadings) this.#setFactors(members, residences, { nowMs, elapsedMs, isIdle });
+    if (hasReadings) this.#setFactors(members, residences, { nowMs, steps, isIdle, answers });
     else forgetFactors(members);
-    if (isHarmful) for (const { trace } of members) [trace.relative, trace.confirmed] = [trace.start, 1];
+    const isUntested = hasReadings && this.#isUntested(answers, residences, nowMs);
+    if (isHarmful || isUntested) returnToStart(members);
     const { countsConnections, countsClosed } = this.#options;
     const drawnMs = countsConnections ? drawingTime(residences, countsClosed ? closedMs : 0) : 0;
     this.#setLevels(members, { nowMs, elapsedMs, isIdle, drawnMs });
     const least = this.#mayWrite(residences, nowMs) ? leastChange(drawnMs) : Infinity;
     for (const member of members) if (chooseWeight(member, least)) this.#writtenMs = nowMs;
-    return judgeOutcome(members, { ...freshness, hasReadings, isIdle, isHarmful, hasMetrics });
+    return judgeOutcome(members, { ...freshness, hasReadings, isIdle, isUntested, isHarmful, hasMetrics });
+  }
+
+  /** If connections stay open, only a health check that the program answers can contradict a metric. */
+  #isUntested({ probes }: Answers, residences: readonly Residence[], nowMs: number): boolean {
+    if (this.#unit === 'Completions' || !areKeptOpen(residences, nowMs - (this.#firstStepMs ?? nowMs)))
+      return false;
+    return this.#options.hasKernelChecks || probes.every(({ ms }) => ms === undefined);
   }
 
   /**
@@ -113,7 +130,6 @@ export class LoadFollower implements PolicyEngine {
       // The estimate in the other unit stays until there is one in this unit. Without any, the weights in the kernels count.
       if (member.trace.estimate !== undefined) member.fallback = member.trace.relative;
       member.learner.reset();
-      member.coreUse.reset();
       member.backoff = 1;
     }
   }
@@ -121,13 +137,12 @@ export class LoadFollower implements PolicyEngine {
   #setFactors(
     members: readonly Member[],
     residences: readonly Residence[],
-    { nowMs, elapsedMs, isIdle }: Omit<Circumstances, 'drawnMs'>,
+    { nowMs, steps, isIdle, answers }: Observed,
   ): void {
     const pool = comparePool(residences);
     const saturated = new Set<number>();
     // Connections that clients keep open do not show how busy a server is.
     const isBlind = pool === undefined || this.#unit !== 'Completions';
-    const steps = Math.min(3, elapsedMs / usualPeriodMs);
     for (const [index, member] of members.entries()) {
       const { trace } = member;
       const residence = residences[index];
@@ -148,14 +163,8 @@ export class LoadFollower implements PolicyEngine {
     // While a server is new, the others carry more than their share. Servers without work say nothing about more of it.
     const isSettled = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSettled) {
-      const probes = members.map(({ responses }) => ({ ms: responses.meanMs(nowMs), seen: Infinity }));
-      const connections = isBlind ? undefined : answerTimes(residences);
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      confirmShares(
-        members,
-        { connections, probes },
-        { steps, ageMs, isStrict: this.#options.countsConnections },
-      );
+      confirmShares(members, answers, { steps, ageMs, isStrict: this.#options.countsConnections });
     }
     for (const member of members) member.trace.confirmed = member.confirmed;
     capAtCompletions(members, residences, saturated);
@@ -220,12 +229,35 @@ function leastChange(drawnMs: number): number {
   return Math.min(usualChange, Math.max(leastWritten, mostDrawnMs / drawnMs));
 }
 
+interface Observed {
+  readonly nowMs: number;
+  /** The time since the last step, in usual steps. */
+  readonly steps: number;
+  readonly isIdle: boolean;
+  readonly answers: Answers;
+}
+
 interface Circumstances {
   readonly nowMs: number;
   readonly elapsedMs: number;
   readonly isIdle: boolean;
   /** For how long a risen share would draw new connections. */
   readonly drawnMs: number;
+}
+
+/** Connections also look long at servers with a backlog, and before a controller has seen any end. */
+function areKeptOpen(residences: readonly Residence[], ageMs: number): boolean {
+  const pool = comparePool(residences);
+  if (pool !== undefined) return pool.shortMs > 1000 * shortLivedSeconds;
+  return ageMs > 1000 * longLivedSeconds && residences.some(({ active }) => active > 1);
+}
+
+/** Only errors still count. */
+function returnToStart(members: readonly Member[]): void {
+  for (const { trace } of members) {
+    trace.relative = trace.start * (1 - trace.failing);
+    trace.confirmed = trace.backoff = trace.drain = 1;
+  }
 }
 
 /** No director reports connections any more: the factors that come from them fade as fast as old metrics do. */

@@ -65,6 +65,7 @@ export class LvsDynamicFeedback implements PolicyEngine {
       ...freshness,
       hasReadings,
       isIdle: false,
+      isUntested: false,
       isHarmful: false,
       hasMetrics: true,
     });

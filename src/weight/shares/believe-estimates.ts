@@ -17,7 +17,9 @@ export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
       ? undefined
       : learner.estimate / (sizes[index] ?? 1);
   });
-  const known = speeds.filter((speed) => speed !== undefined).toSorted((a, b) => a - b);
+  const known = speeds
+    .flatMap((speed, index) => (speed === undefined || members[index]?.isTooFast === true ? [] : [speed]))
+    .toSorted((a, b) => a - b);
   // Of two servers, the faster one is the measure, because the other may be slow.
   const typical = known[Math.floor(known.length / 2)] ?? 0;
   return members.map(({ learner: { estimate }, doubt }, index) => {
@@ -29,13 +31,12 @@ export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
     const speed = Math.min(mostFaster, Math.max(1 / mostFaster, found / typical));
     if (found < typical) {
       const hidden = (found / typical) ** doubt;
-      return { estimate: (found / hidden) * (sizes[index] ?? 1), speed, hidden, cost: typical / found };
+      return { estimate: (found / hidden) * (sizes[index] ?? 1), speed, cost: typical / found };
     }
     if (found <= mostFaster * typical) return { estimate, speed };
     return {
       estimate: Math.max(typical, 2 * mostFaster * typical - found) * (sizes[index] ?? 1),
       speed,
-      hidden: found / typical,
     };
   });
 }
@@ -46,8 +47,6 @@ interface Belief {
   readonly speed: number | undefined;
   /** The CPU that its metric shows for a connection, in multiples of the typical. Absent: no more than that. */
   readonly cost?: number;
-  /** The CPU that its requests seem to use, in multiples of what its metric shows. Absent: its metric can be true. */
-  readonly hidden?: number;
   /** Without an estimate, what it can do if its CPU is a typical one. */
   readonly assumed?: number | undefined;
 }

@@ -8,12 +8,16 @@ export interface AnswerTime {
   readonly seen: number;
   /** Connections that ended in the same time. */
   readonly completions?: number;
+  /** Mean of the connections that were open. */
+  readonly active?: number;
 }
 
 export interface Answers {
   /** Undefined: clients keep connections open without work, so only health checks tell. */
   readonly connections: readonly AnswerTime[] | undefined;
   readonly probes: readonly AnswerTime[];
+  /** Whether connections stay for seconds. They may be idle for most of that time, and then hide slow answers. */
+  readonly areLong: boolean;
 }
 
 /**
@@ -29,7 +33,7 @@ export interface Answers {
  */
 export function confirmShares(
   members: readonly Member[],
-  { connections, probes }: Answers,
+  { connections, probes, areLong }: Answers,
   { steps, ageMs, isStrict }: Pace,
 ): void {
   const times = connections ?? [];
@@ -38,6 +42,7 @@ export function confirmShares(
   const shortMs = isStrict ? fastMs : typicalMs;
   const typicalProbeMs = quantile(probes, middle);
   const haste = isStrict ? 1 + firstHaste * Math.exp(-ageMs / hasteMs) : 1;
+  const pace = steps * (isStrict || areLong ? haste : calmOf(times));
   const least = isStrict ? mostStrictFall ** haste : mostFall;
   for (const [index, member] of members.entries()) {
     const { level = 1 } = member;
@@ -58,21 +63,18 @@ export function confirmShares(
             // If few connections were seen, fast health checks are enough for a share to return.
             trust * (waiting - allowed) + (1 - trust) * Math.min(0, probe),
             Math.min(probe - probeReserve, slowestPossible(times[index], typicalMs) - allowed),
+            areLong && probe > 0 ? longPart * probe : -Infinity,
           );
     // Without new metrics, weights do not rise any more.
     const isHeld = member.lastSample !== undefined && !member.trace.isFresh;
     const most = isHeld ? 1 : mostRise;
-    member.confirmed *= Math.min(most, Math.max(least, Math.exp(-gain * haste * steps * excess)));
+    member.confirmed *= Math.min(most, Math.max(least, Math.exp(-gain * pace * excess)));
     const { start, relative } = member.trace;
     member.confirmed = Math.max(member.confirmed, leastConfirmed * Math.min(1, start / relative));
     if (connections !== undefined) weighDoubt(member, compare(ms, typicalMs), trust * steps);
     else if (probes[index]?.ms !== undefined) weighDoubt(member, byProbes, steps);
   }
-  settle(members, (index) => {
-    const { ms, completions = 0 } = times[index] ?? {};
-    // Directors look once a second. If they could have seen only a few, they see none by chance.
-    return (completions * typicalMs) / 1000 > enoughExpected && compare(ms, fastMs) < -tooFast;
-  });
+  settle(members);
 }
 
 /**
@@ -109,6 +111,15 @@ export function noteClaims(members: readonly Member[]): void {
   }
 }
 
+/**
+ * Under wrr, the fuller a pool is, the more its answers change with a weight, and by chance. So shares follow them more slowly
+ * if even the faster servers have many requests in work.
+ */
+function calmOf(times: readonly AnswerTime[]): number {
+  const active = times.flatMap(({ active }) => active ?? []).toSorted((a, b) => a - b);
+  return Math.min(1, fewActive / (active[Math.floor((active.length - 1) * fastQuarter)] ?? 0));
+}
+
 /** The logarithm of a time in multiples of another one; 0 if it is not known, or if the way explains the difference. */
 function compare(ms: number | undefined, otherMs: number, distanceMs = 0): number {
   if (ms === undefined) return 0;
@@ -131,17 +142,18 @@ function quantile(times: readonly AnswerTime[], part: number): number {
 }
 
 /** Only ratios count. Those of the faster half are 1, so that chance alone lowers no share. */
-function settle(members: readonly Member[], isTooFast: (index: number) => boolean): void {
+function settle(members: readonly Member[]): void {
   const sorted = members.map(({ confirmed }) => Math.min(1, confirmed)).toSorted((a, b) => a - b);
   const usual = sorted[Math.ceil((sorted.length - 1) * fasterHalf)] ?? 1;
-  for (const [index, member] of members.entries())
-    member.confirmed = Math.min(isTooFast(index) ? ofFailing : 1, member.confirmed / usual);
+  for (const member of members)
+    member.confirmed = Math.min(member.isTooFast ? ofFailing : 1, member.confirmed / usual);
 }
 
 /** With it, a claim is confirmed if all servers answer alike, as if the way to the clients takes most of the time. */
 const tolerance = 1.15;
 const middle = 0.5;
 const fastQuarter = 0.25;
+const fewActive = 2;
 const clearlyLarge = 1.1;
 const firstHaste = 3;
 const hasteMs = 40_000;
@@ -155,8 +167,9 @@ const probeReserve = Math.log(2);
 const gain = 0.1;
 /** Connections that clients keep open follow a weight late, so with the whole gain it would go too far. */
 const keptOpenPart = 0.3;
+/** Those that stay for seconds follow sooner. */
+const longPart = 0.5;
 const halfTrusted = 10;
-const enoughExpected = 3;
 const mostRise = 1.05;
 const mostFall = 0.8;
 /** A scheduler that counts connections avoids a server that hangs by itself. A low weight would only keep it idle afterwards. */
@@ -164,8 +177,6 @@ const mostStrictFall = 0.93;
 /** Without an end, a server that was slow for an hour would need hours to return. */
 const leastConfirmed = 0.1;
 const fasterHalf = 0.6;
-/** A server that answers in a fifth of the time of the faster ones probably fails. */
-const tooFast = Math.log(5);
 /** Less than the others, because `sed` sends nearly everything to an idle server with the highest weight. */
 const ofFailing = 0.8;
 /** Differences below this are those of the network. */

@@ -1,4 +1,4 @@
-import { usualDistanceMs, type AnswerTime } from './confirm-shares.ts';
+import { usualDistanceMs, type Answers, type AnswerTime } from './confirm-shares.ts';
 import type { Member } from '../member/member.ts';
 
 /** What the connection counts of the last seconds say about a server. */
@@ -11,12 +11,28 @@ export interface Residence {
   readonly active: number;
 }
 
+/** Everything that shows how fast each server answers. */
+export function collectAnswers(
+  members: readonly Member[],
+  residences: readonly Residence[],
+  { nowMs, areKeptOpen }: { readonly nowMs: number; readonly areKeptOpen: boolean },
+): Answers {
+  const pool = comparePool(residences);
+  return {
+    connections: areKeptOpen || pool === undefined ? undefined : answerTimes(residences),
+    probes: members.map(({ responses }) => ({ ms: responses.meanMs(nowMs), seen: Infinity })),
+    areLong: areKeptOpen || (pool?.shortMs ?? 0) > longMs,
+  };
+}
+
 /** What the connections say about how fast each server answers. */
 export function answerTimes(residences: readonly Residence[]): readonly AnswerTime[] {
   return residences.map(({ residenceMs, completionsPerSecond }) => {
     const completions = completionsPerSecond * (usualSpanMs / 1000);
     // Directors look once a second and see those that are open.
-    return { ms: residenceMs, seen: completions * Math.min(1, (residenceMs ?? 0) / 1000), completions };
+    const seconds = (residenceMs ?? 0) / 1000;
+    const seen = completions * Math.min(1, seconds);
+    return { ms: residenceMs, seen, completions, active: completionsPerSecond * seconds };
   });
 }
 
@@ -94,6 +110,8 @@ export function hasSlowServer(residences: readonly Residence[]): boolean {
 const usualSpanMs = 15_000;
 const spansMs = [usualSpanMs, 30_000, 60_000];
 const shortestSpanMs = 4000;
+/** Few requests take so long, and web servers keep a connection open for some seconds. */
+const longMs = 1500;
 const halfCertain = 20;
 const certain = 0.7;
 const muchSlower = 5;

@@ -17,6 +17,7 @@ export const weightReasons: Readonly<Record<WeightReason, string>> = {
   ReturningToStartWeight: 'returning to the start weight: there were no metrics for too long',
   NoConnectionReadings: 'unchanged: no director reports connections',
   LittleLoad: 'unchanged: there is too little load to compare the servers',
+  NoResponseTimes: 'the start weight: connections stay open, and the program answers no check',
   SlowerThanBefore: 'the start weight for some time: with computed weights, clients waited longer',
   SchedulerIgnoresWeights: 'the configured weight: the scheduler does not read weights as shares',
 };
@@ -24,6 +25,8 @@ export const weightReasons: Readonly<Record<WeightReason, string>> = {
 interface Circumstances extends Freshness {
   readonly hasReadings: boolean;
   readonly isIdle: boolean;
+  /** Nothing shows how fast the servers answer. */
+  readonly isUntested: boolean;
   /** Computed weights made the pool slower. */
   readonly isHarmful: boolean;
   readonly hasMetrics: boolean;
@@ -43,13 +46,14 @@ export function judgeOutcome(members: readonly Member[], facts: Circumstances): 
 
 function reasonOf(
   member: Member,
-  { hasReadings, isIdle, isHarmful, isPanic, hasMetrics }: Circumstances,
+  { hasReadings, isIdle, isUntested, isHarmful, isPanic, hasMetrics }: Circumstances,
 ): WeightReason {
   const { trace } = member;
   if (trace.ramp < 1) return 'Ramp';
   if (hasMetrics && trace.fade > 0) return 'ReturningToStartWeight';
   if (!hasReadings) return trace.estimate === undefined ? 'StartWeight' : 'NoConnectionReadings';
   if (isHarmful) return 'SlowerThanBefore';
+  if (isUntested) return 'NoResponseTimes';
   if (isIdle) return 'LittleLoad';
   if (!hasMetrics) return 'InFlight';
   if (trace.estimate === undefined) return trace.backoff < 1 || trace.drain < 1 ? 'InFlight' : 'StartWeight';
@@ -58,11 +62,12 @@ function reasonOf(
 }
 
 function reasonOfPool(members: readonly Member[], facts: Circumstances): WeightReason {
-  const { hasReadings, isIdle, isHarmful, isPanic, hasMetrics } = facts;
+  const { hasReadings, isIdle, isUntested, isHarmful, isPanic, hasMetrics } = facts;
   const isLearnt = members.some(({ trace }) => trace.estimate !== undefined);
   if (hasMetrics && isPanic && members.every(({ trace }) => trace.fade > 0)) return 'ReturningToStartWeight';
   if (!hasReadings) return 'NoConnectionReadings';
   if (isHarmful) return 'SlowerThanBefore';
+  if (isUntested) return 'NoResponseTimes';
   if (!hasMetrics) return 'InFlight';
   if (!isLearnt) return 'StartWeight';
   if (isPanic) return 'FewFreshMetrics';

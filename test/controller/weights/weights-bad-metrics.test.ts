@@ -200,7 +200,7 @@ describe('weights and pod metrics that are bad', () => {
     await pools.open();
     // The pod that needs more CPU also answers later, or its answers would refute its metric.
     for (const name of [...Object.keys(items), 'well'])
-      await pools.add(name, { type: 'CapacityEstimate' }, [5, 6]);
+      await pools.add(name, { type: 'CapacityEstimate' }, [5, 7]);
     await pools.run(600);
   });
   after(async () => {

@@ -1,0 +1,75 @@
+import { usualDistanceMs, type Answers, type AnswerTime } from './confirm-shares.ts';
+import type { Pool } from '../member/member.ts';
+
+/**
+ * How far CPU limits tell what the servers of a pool can do: 1 is fully, 0 not at all.
+ *
+ * A server with more cores answers as fast as a small one or faster, if it can use them. If the large servers answer more
+ * slowly, the program has one thread, or the nodes have no room. That is a fact about the whole pool: it shows sooner than
+ * at any one server, needs no metrics, and holds for the next pod too.
+ */
+export class LimitBelief {
+  #belief = 1;
+
+  /** For each server, the part of its start share that counts; 1 for the smallest. */
+  partsOf({ shares: { start, origin } }: Pool): readonly number[] {
+    const smallest = Math.min(...start);
+    const isByLimits = origin === 'CpuLimits' || origin === 'CpuRequests';
+    return start.map((share) => (isByLimits ? (share / smallest) ** (this.#belief - 1) : 1));
+  }
+
+  /** @param steps the time since the last call, in usual steps */
+  learn(pool: Pool, { connections = [], probes, areLong }: Answers, steps: number): void {
+    const { start } = pool.shares;
+    const spread = Math.log(Math.max(...start) / Math.min(...start));
+    if (spread < leastSpread) return;
+    const gap = measureGap(pool, connections) + (areLong ? ofProbes * measureGap(pool, probes) : 0);
+    const excess = Math.max(-mostRise, Math.min(mostFall, gap + ofLoss * measureLoss(pool) - forgetting));
+    this.#belief = Math.max(0, Math.min(1, this.#belief - (gain * steps * excess) / spread));
+  }
+}
+
+/** The logarithm of how much more slowly a typical large server answers than a small one, beyond chance. */
+function measureGap({ members, shares: { start } }: Pool, times: readonly AnswerTime[]): number {
+  const known = times.flatMap(({ ms, seen, active = Infinity }, index) => {
+    if (ms === undefined) return [];
+    const isLarge = isLargeAt(start, index);
+    // On a slow CPU each request takes longer, which the estimate knows already.
+    const speed = isLarge ? Math.min(1, members[index]?.trace.speed ?? 1) : 1;
+    return [{ isLarge, ms: ms * speed + usualDistanceMs, seen, active }];
+  });
+  const [large, small] = [true, false].map((isLarge) => {
+    const sorted = known.filter((one) => one.isLarge === isLarge).toSorted((a, b) => a.ms - b.ms);
+    return sorted[Math.floor((sorted.length - 1) / 2)];
+  });
+  if (large === undefined || small === undefined) return 0;
+  const gap = Math.log(large.ms / small.ms);
+  const chance = 1 / Math.sqrt(large.seen + 1);
+  if (gap <= 0) return Math.min(0, gap + chance);
+  // Requests that do not meet need no second core.
+  return Math.max(0, Math.min(gap - chance, Math.log(large.active)));
+}
+
+/** The logarithm of what the large servers have lost one by one for slow answers. That closes the gap, and would hide it. */
+function measureLoss({ members, shares: { start } }: Pool): number {
+  const [large = 1, small = 1] = [true, false].map((isLarge) => {
+    const group = members.filter((_, index) => isLargeAt(start, index) === isLarge);
+    return group.map(({ confirmed }) => confirmed).toSorted((a, b) => a - b)[Math.floor(group.length / 2)];
+  });
+  return Math.max(0, Math.log(small / large));
+}
+
+function isLargeAt(start: readonly number[], index: number): boolean {
+  return (start[index] ?? 1) > 1;
+}
+
+const leastSpread = 0.1;
+/** If large servers take twice as long, the largest loses a tenth against the smallest in each step. */
+const gain = 0.15;
+/** Connections that stay open bring their requests later, so their health checks must be heard early. */
+const ofProbes = 2;
+const ofLoss = 0.5;
+const mostFall = 3;
+const mostRise = 1;
+/** If nothing speaks against them, limits count again within half an hour. */
+const forgetting = 0.03;
