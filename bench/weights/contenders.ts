@@ -56,6 +56,8 @@ export interface Insight {
   readonly showServer?: (server: ViewedServer) => ViewedServer;
   /** What metrics show; undefined: nothing. @default the truth */
   readonly showSample?: (sample: ViewedSample) => ViewedSample | undefined;
+  /** Whether the kernel answers health checks. @default false */
+  readonly hasKernelChecks?: boolean;
   /** How often another controller takes over. @default never */
   readonly restartSeconds?: number;
 }
@@ -70,9 +72,10 @@ export function controlled(
     showServer = (server) => server,
     showSample = (sample) => sample,
     restartSeconds = Infinity,
+    hasKernelChecks = false,
   }: Insight & { readonly policy: WeightPolicy },
 ): Contender {
-  let controller = createWeightController({ scheduler, policy });
+  let controller = createWeightController({ scheduler, policy, hasKernelChecks });
   let startedMs = 0;
   let known = '';
   return {
@@ -82,7 +85,7 @@ export function controlled(
       const servers = view.servers.map(showServer);
       const samples = view.samples.map(showSample).filter((sample) => sample !== undefined);
       if (nowMs - startedMs >= restartSeconds * 1000) {
-        controller = createWeightController({ scheduler, policy });
+        controller = createWeightController({ scheduler, policy, hasKernelChecks });
         startedMs = nowMs;
         known = '';
       }

@@ -1,31 +1,18 @@
-import type { Insight } from './contenders.ts';
+import { misleadingTroubles } from './misleading-troubles.ts';
 import { createPool } from './pools.ts';
 import { usualMetrics } from './scenario.ts';
-import type { PoolEvent, PoolServer, Scenario } from './scenario.ts';
+import type { PoolEvent, Scenario } from './scenario.ts';
 import type { ModelledScheduler } from './scheduler-model.ts';
-
-/** An ordinary situation in which weights that follow the load can do harm. */
-export interface Trouble extends Insight {
-  readonly name: string;
-  readonly scenario: Partial<Scenario> & Pick<Scenario, 'pool' | 'load'>;
-}
-
-const browsers = { requests: 10, pauseSeconds: 2, idleSeconds: 75 };
-/** The first metrics are there after half a minute. Before, nothing shows that CPU limits say little. */
-const untilMeasured = 60;
-const always = { from: 0, to: Infinity };
-
-function alike(count: number, more: Partial<PoolServer> = {}): PoolServer[] {
-  return Array.from({ length: count }, () => ({ cores: 1, speed: 1, ...more }));
-}
-
-function on(server: number, kind: PoolEvent['kind'], factor: number, span = always): PoolEvent {
-  return { server, kind, factor, ...span };
-}
-
-function sized(...limits: number[]): PoolServer[] {
-  return limits.map((cores) => ({ cores, speed: 1 }));
-}
+import {
+  alike,
+  browsers,
+  noChecks,
+  on,
+  sized,
+  tcpChecks,
+  untilMeasured,
+  type Trouble,
+} from './trouble-parts.ts';
 
 /** Six servers, one after another. */
 function hangs(kind: PoolEvent['kind']): PoolEvent[] {
@@ -34,8 +21,6 @@ function hangs(kind: PoolEvent['kind']): PoolEvent[] {
   );
 }
 
-/** The kernel answers them, however busy the program is. */
-const tcpChecks: Insight = { showServer: (server) => ({ ...server, probeSeconds: 0.0005 }) };
 const withBackups = [...alike(2, { sideCores: 0.5 }), ...alike(4)];
 
 export const troubles: readonly Trouble[] = [
@@ -334,7 +319,7 @@ export const troubles: readonly Trouble[] = [
   },
   {
     name: 'connections kept open, a backup, and no health check',
-    showServer: (server) => ({ ...server, probeSeconds: NaN }),
+    ...noChecks,
     scenario: { pool: withBackups, load: 0.7, keepAlive: browsers },
   },
   {
@@ -351,6 +336,7 @@ export const troubles: readonly Trouble[] = [
     name: 'half of the metrics count the CPU twice',
     scenario: { pool: alike(6), load: 0.8, events: [0, 1, 2].map((server) => on(server, 'Hide', 2)) },
   },
+  ...misleadingTroubles,
   { name: 'a thousand servers', scenario: { pool: alike(1000), load: 0.5, requestSeconds: 4, seconds: 300 } },
   { name: 'one server', scenario: { pool: alike(1), load: 0.5 } },
   { name: 'two servers', scenario: { pool: alike(2), load: 0.6 } },

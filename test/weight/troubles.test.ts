@@ -7,12 +7,19 @@ import { scenarioOf, troubles } from '../../bench/weights/troubles.ts';
 
 /** 1.2 is not reached here, as docs/weights.md says. These limits keep it from getting worse. */
 const missed = new Map<string, Partial<Record<ModelledScheduler, number>>>([
-  // No answer can contradict the metric.
-  ['connections kept open, a backup, and no health check', { wrr: 1.5, wlc: 1.65, sed: 1.35 }],
   // No answer shows that the pod is full, and its weight of 2.5 is rounded to 3.
   ['connections kept open, a small pod that slows down, and TCP checks', { wrr: 1.6 }],
-  // A CPU can be half as fast, so answers refute that only slowly.
-  ['half of the metrics count the CPU twice', { wrr: 1.35 }],
+  // Nothing shows that the limits say little, and they are the start weights.
+  ['connections kept open, one thread, and no health check', { wrr: 4, wlc: 4, sed: 4 }],
+  // Its slow answers look like cores that it cannot use.
+  ['the only large server is far away', { wlc: 1.3, sed: 1.3 }],
+  // The new pods look like pods that fail.
+  ['a rollout of a version that is eight times faster', { sed: 1.35 }],
+]);
+/** The same for failed requests. Pods with few requests, or that serve some, look like fast ones. */
+const moreFailed = new Map([
+  ['a rollout of a version that fails fast', 1.5],
+  ['a pod that fails every second request', 1.3],
 ]);
 /** Larger pools take minutes. */
 const mostServers = 100;
@@ -46,7 +53,8 @@ describe('weights that follow the load do no harm', () => {
           `${scheduler}: p99 is ${ratio.toFixed(2)} times that of the best free choice`,
         );
         const failed = free[0]?.failed ?? 0;
-        assert.ok(ours.failed <= 1.2 * failed, `${ours.failed} failed, ${failed} with equal weights`);
+        const most = moreFailed.get(trouble.name) ?? 1.2;
+        assert.ok(ours.failed <= most * failed, `${ours.failed} failed, ${failed} with equal weights`);
         const writes = ours.writesPerMinute / scenario.pool.length;
         assert.ok(writes <= 5, `${writes} writes a minute for each server`);
       }
@@ -72,13 +80,23 @@ describe('InFlight does no harm', () => {
     ['one thread, and limits of 1 to 4 cores', 'sed'],
     ['a server far from the database that all wait for', 'wrr'],
     ['pods that hang for half a minute', 'sed'],
+    ['one thread, and one limit of 16 cores', 'sed'],
+    ['one thread, and a rollout with larger limits', 'wlc'],
+    ['connections kept open for 5 s, and one thread', 'wrr'],
+    ['half of the pods fail fast', 'wlc'],
+    ['a nearly full pool', 'wrr'],
   ] as const)
     it(name, () => {
       const trouble = troubles.find((one) => one.name === name);
       assert.ok(trouble !== undefined);
       const scenario = { ...scenarioOf(trouble, scheduler, scheduler === 'sed' ? 3 : 1), seconds: 600 };
       const ours = simulate(scenario, controlled('ours', scheduler, { policy: { type: 'InFlight' } }));
-      const ratio = ours.p99 / simulate(scenario, fixedWeights('Nothing')).p99;
+      const equal = simulate(scenario, fixedWeights('Nothing'));
+      const ratio = ours.p99 / equal.p99;
+      assert.ok(
+        ours.failed <= 1.2 * equal.failed,
+        `${ours.failed} failed, ${equal.failed} with equal weights`,
+      );
       assert.ok(ratio <= 1.2, `${ratio.toFixed(2)} times the p99 of equal weights`);
     });
 });
