@@ -51,6 +51,8 @@ describe('browsers that keep connections open, and three equal servers under wlc
   it('gives most new connections to a server whose weight grows by half: the control', async () => {
     await rig.setPolicy({ type: 'Static' });
     await until('weights are as written', () => rig.weights().join() === '100,100,100');
+    // A server that had a lower weight draws new connections too, until it has as many as the others.
+    await sleep(30_000);
     await rig.setWeightOfFirst(150);
     assert.ok((await largestShare('one weight is half as much again')) > 0.65);
   });

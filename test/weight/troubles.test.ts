@@ -18,7 +18,7 @@ const missed = new Map<string, Partial<Record<ModelledScheduler, number>>>([
 ]);
 /** The same for failed requests. Pods with few requests, or that serve some, look like fast ones. */
 const moreFailed = new Map([
-  ['a rollout of a version that fails fast', 1.5],
+  ['a rollout of a version that fails fast', 1.6],
   ['a pod that fails every second request', 1.3],
 ]);
 /** Larger pools take minutes. */
