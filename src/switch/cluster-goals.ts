@@ -139,7 +139,7 @@ export class ClusterGoals implements GoalSource {
     for (const [key, problem] of this.#authorities.problems) report.set(authoritiesName(key), problem);
     for (const secret of refused)
       report.set(secret, `HAProxy cannot use the certificate of Secret ${secret}.`);
-    this.#reporter.tell(report);
+    this.#reporter.publish(report);
   }
 
   async close(): Promise<void> {

@@ -206,7 +206,7 @@ function createEngine({ policy, scheduler, hasKernelChecks = false }: WeightCont
     hasMetrics,
     hasKernelChecks,
     countsConnections: !isInTurns,
-    countsClosed: scheduler === 'wlc' || scheduler === 'twos',
+    countsClosed: schedulerTraits(scheduler)?.countsClosed === true,
   });
 }
 

@@ -4,6 +4,7 @@ import { findFunctions, lineAt, type SourceText } from './source-text.ts';
 const longestLine = 140;
 /** Of what is left of a line when the insides of its literals are taken out: a message may be as long as it has to. */
 const longestCode = 110;
+const longestSource = 399;
 const longestFile = 600;
 const longestFunction = 95;
 
@@ -79,7 +80,7 @@ export function findSourceViolations(source: SourceText): string[] {
         ? [`${file}:${i + 1}: ${line.length} characters wide`]
         : [],
     ),
-    ...(lines.length > (ratchet[file] ?? longestFile)
+    ...(lines.length > (ratchet[file] ?? (file.startsWith('src/') ? longestSource : longestFile))
       ? [`${file}: ${lines.length} lines long; is it two ideas?`]
       : []),
     ...(file.startsWith('src/') ? findLongFunctions(source) : []),

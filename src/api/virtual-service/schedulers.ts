@@ -3,20 +3,31 @@
  * row here.
  */
 export const schedulerTable = {
-  rr: { chooses: 'in turn', weight: 'Ignored', atZero: 'Skipped' },
-  wrr: { chooses: 'in turn', weight: 'Turns', atZero: 'Skipped' },
+  rr: { chooses: 'in turn', weight: 'Ignored', atZero: 'Skipped', hasFixedShares: true },
+  wrr: { chooses: 'in turn', weight: 'Turns', atZero: 'Skipped', hasFixedShares: true },
   lc: { chooses: 'the fewest connections', weight: 'Ignored', atZero: 'Skipped' },
-  wlc: { chooses: 'the fewest connections', weight: 'Share', atZero: 'Skipped' },
+  wlc: { chooses: 'the fewest connections', weight: 'Share', atZero: 'Skipped', countsClosed: true },
   fo: { chooses: 'the highest weight', weight: 'Order', atZero: 'Skipped' },
   ovf: { chooses: 'the highest weight that is not full', weight: 'Limit', atZero: 'Skipped' },
   lblc: { chooses: 'by the destination, for caches', weight: 'Overload', atZero: 'Skipped' },
   lblcr: { chooses: 'by the destination, for caches', weight: 'Overload', atZero: 'Skipped' },
   dh: { chooses: 'by the destination, for caches', weight: 'Ignored', atZero: 'Refused' },
-  sh: { chooses: 'by the client address', weight: 'Buckets', atZero: 'Fallback', tableSize: 256 },
-  mh: { chooses: 'by the client address', weight: 'Buckets', atZero: 'Fallback' },
+  sh: {
+    chooses: 'by the client address',
+    weight: 'Buckets',
+    atZero: 'Fallback',
+    tableSize: 256,
+    hasFixedShares: true,
+  },
+  mh: { chooses: 'by the client address', weight: 'Buckets', atZero: 'Fallback', hasFixedShares: true },
   sed: { chooses: 'the shortest expected delay', weight: 'Share', atZero: 'Skipped' },
   nq: { chooses: 'the shortest expected delay', weight: 'Share', atZero: 'Skipped' },
-  twos: { chooses: 'the fewest connections of two chosen at random', weight: 'Share', atZero: 'Skipped' },
+  twos: {
+    chooses: 'the fewest connections of two chosen at random',
+    weight: 'Share',
+    atZero: 'Skipped',
+    countsClosed: true,
+  },
 } as const satisfies Record<string, SchedulerTraits>;
 
 export interface SchedulerTraits {
@@ -38,6 +49,10 @@ export interface SchedulerTraits {
   readonly atZero: 'Skipped' | 'Refused' | 'Fallback';
   /** Buckets that are dealt out by weight as far as they go: a higher sum of weights leaves real servers without any. */
   readonly tableSize?: number;
+  /** A real server gets its share of new connections however many it has. */
+  readonly hasFixedShares?: true;
+  /** With a weight that is a Share: closed connections count a little, too (`ip_vs_dest_conn_overhead` in ip_vs.h). */
+  readonly countsClosed?: true;
 }
 
 export type SchedulerName = keyof typeof schedulerTable;
@@ -49,11 +64,9 @@ export function schedulerTraits(name: string): SchedulerTraits | undefined {
   return Object.hasOwn(schedulerTable, name) ? schedulerTable[name as SchedulerName] : undefined;
 }
 
-const fixedShares: ReadonlySet<string> = new Set<SchedulerName>(['rr', 'wrr', 'sh', 'mh']);
-
 /** Whether a real server gets its share of new connections however many it has. */
 export function hasFixedShares(name: string): boolean {
-  return fixedShares.has(name);
+  return schedulerTraits(name)?.hasFixedShares === true;
 }
 
 /** Each scheduler has a module of its own, which a distribution may leave out. */

@@ -58,7 +58,7 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
   }
   const { generation } = (isWithdrawn(found) ? found : await change(options, found)).metadata;
   let last = '';
-  const tell = (line: string): void => {
+  const reportNew = (line: string): void => {
     if (line !== last) report(line);
     last = line;
   };
@@ -67,14 +67,14 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
       const now = await findDaemonSet(options);
       if (now === undefined) return true;
       const { isDone, line } = progressOf(now, Number(generation));
-      tell(line);
+      reportNew(line);
       if (isDone) {
         await awaitStatuses(options);
         return true;
       }
     } catch (error) {
       // The rollout continues although we cannot read its state.
-      tell(formatErrorForPeople(error));
+      reportNew(formatErrorForPeople(error));
     }
     if (clock.monotonicMs() >= endMs) return false;
     await pause(timers, pollMs, signal);

@@ -207,3 +207,10 @@ function fieldOfGateway([, field, , part]: FieldPath): string {
       return `spec.${field}`;
   }
 }
+
+/** Where the scheduler counts connections, no share can be refused: see the RealServer's `refuse`. */
+export function remarkOnShares(scheduler: string): string | undefined {
+  return hasFixedShares(scheduler)
+    ? undefined
+    : `Its share goes to the other backends, because the Gateway has scheduler ${scheduler}.`;
+}

@@ -33,7 +33,7 @@ import {
 import type { ServedRoute } from '../../gateway/index.ts';
 import { isKubeError, objectKey, parseObjectKey } from '../../kube/index.ts';
 import type { KubeClient, ObjectKey, ResourceType, StoreEntry, WorkResult } from '../../kube/index.ts';
-import { hasFixedShares, readVirtualServiceStatus } from '../../api/index.ts';
+import { readVirtualServiceStatus } from '../../api/index.ts';
 import type { RealServerResource, VirtualServiceResource, VirtualServiceSpec } from '../../api/index.ts';
 import type { GrantedServices } from '../endpoints/granted-services.ts';
 import type { ObjectProblem } from '../services/annotations.ts';
@@ -42,7 +42,7 @@ import type { WantedObject } from '../services/owned-objects.ts';
 import type { AppliedPolicy } from '../services/policies.ts';
 import { judgeServers } from './backend-servers.ts';
 import { classStatus } from './class-status.ts';
-import { gatewayObjects, isToNodes, schedulerOf } from './gateway-objects.ts';
+import { gatewayObjects, isToNodes, remarkOnShares, schedulerOf } from './gateway-objects.ts';
 import type { GatewayGoal } from './gateway-objects.ts';
 import { gatewayStatus } from './gateway-status.ts';
 import { virtualServiceNameOf } from './object-names.ts';
@@ -332,7 +332,7 @@ export class GatewayReconciler {
         key,
       );
       const isByPort = route.kind === 'TCPRoute' || route.kind === 'UDPRoute';
-      const remark = isByPort ? remarkOf(schedulerOf(gateway, this.#policyOf(gateway))) : undefined;
+      const remark = isByPort ? remarkOnShares(schedulerOf(gateway, this.#policyOf(gateway))) : undefined;
       const places = (attachment.kind === 'attached' ? attachment.listeners : [])
         .filter(({ listener }) => !needsSwitch(listener))
         .map(({ listener }) => ({ gateway, listener }));
@@ -390,11 +390,4 @@ export class GatewayReconciler {
   #now(): string {
     return formatTime(this.#options.clock.wallMs());
   }
-}
-
-/** Where the scheduler counts connections, no share can be refused: see the RealServer's `refuse`. */
-function remarkOf(scheduler: string): string | undefined {
-  return hasFixedShares(scheduler)
-    ? undefined
-    : `Its share goes to the other backends, because the Gateway has scheduler ${scheduler}.`;
 }

@@ -25,9 +25,9 @@ export class RefusedRoutes {
     );
     this.#known.set(gateway, now);
     const routes = new Set([...(before?.values() ?? []), ...now.values()].flatMap((own) => [...own.keys()]));
-    const tell = (refusals: Refusals | undefined, route: string) =>
+    const refusalOf = (refusals: Refusals | undefined, route: string) =>
       [...(refusals ?? [])].map(([listener, own]) => [listener, own.get(route)]);
-    return [...routes].filter((route) => !isEqualJson(tell(before, route), tell(now, route)));
+    return [...routes].filter((route) => !isEqualJson(refusalOf(before, route), refusalOf(now, route)));
   }
 
   forget(gateway: string): void {

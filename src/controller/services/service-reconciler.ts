@@ -70,7 +70,7 @@ export class ServiceReconciler {
   readonly #options: ServiceReconcilerOptions;
   readonly #objects: OwnedObjects;
   /** What events have said of a Service. It may be lost. */
-  readonly #told = new Map<ObjectKey, { readonly text: string; readonly atMs: number }>();
+  readonly #lastWarnings = new Map<ObjectKey, { readonly text: string; readonly atMs: number }>();
 
   constructor(options: ServiceReconcilerOptions) {
     this.#options = options;
@@ -177,7 +177,7 @@ export class ServiceReconciler {
       ...closedAddresses(service),
       ...addressesOffNodes(service, records),
     ];
-    return this.#tell(service, [...problems, ...warnings], status.conditions[0]);
+    return this.#warn(service, [...problems, ...warnings], status.conditions[0]);
   }
 
   /**
@@ -235,7 +235,7 @@ export class ServiceReconciler {
    * start, so the API server is asked.
    */
   async #letGo(key: ObjectKey, stored: ServiceRecord | undefined, signal: AbortSignal): Promise<void> {
-    this.#told.delete(key);
+    this.#lastWarnings.delete(key);
     // Of another class from the beginning.
     if (stored !== undefined && stored.accepted === undefined && !this.#isOwned(key)) return;
     const service = await this.#read(key, signal);
@@ -296,7 +296,7 @@ export class ServiceReconciler {
    * Records an event for each problem of a Service, and again every half hour, because the API server deletes events. What
    * pools say of its VirtualService has its own events, and is only told again.
    */
-  #tell(
+  #warn(
     service: ServiceRecord,
     problems: readonly ObjectProblem[],
     accepted: Condition | undefined,
@@ -304,16 +304,16 @@ export class ServiceReconciler {
     const key = objectKey(service);
     const wrong = problems.length === 0 && accepted?.status === 'False' ? [accepted] : problems;
     if (wrong.length === 0) {
-      this.#told.delete(key);
+      this.#lastWarnings.delete(key);
       return { kind: 'done' };
     }
     const nowMs = this.#options.clock.monotonicMs();
     const text = JSON.stringify(wrong.map(({ reason, message }) => [reason, message]));
-    const last = this.#told.get(key);
+    const last = this.#lastWarnings.get(key);
     const isNew = last?.text !== text;
     if (!isNew && nowMs - last.atMs < tellAgainMs)
       return { kind: 'again', afterMs: last.atMs + tellAgainMs - nowMs };
-    this.#told.set(key, { text, atMs: nowMs });
+    this.#lastWarnings.set(key, { text, atMs: nowMs });
     if (!isNew || problems.length > 0)
       for (const { reason, message: note } of wrong)
         this.#options.recorder.record({

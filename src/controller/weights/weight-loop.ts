@@ -82,7 +82,10 @@ export class WeightLoop {
   readonly #homes = new Map<ObjectKey, WeightPool>();
   readonly #published = new Map<ObjectKey, Published>();
   /** The reasons that the status of a RealServer last got, and when. The first time does not count. */
-  readonly #told = new Map<ObjectKey, { readonly reasons: string; readonly atMs: number | undefined }>();
+  readonly #lastReasons = new Map<
+    ObjectKey,
+    { readonly reasons: string; readonly atMs: number | undefined }
+  >();
   #index: PoolsByAddress | undefined;
   #cancel: () => void = () => {};
   #isOver = false;
@@ -154,14 +157,14 @@ export class WeightLoop {
     );
     this.#setServers(pool, key, divideGroupWeight(realServer, servers));
     this.#tick(pool, this.#options.clock.wallMs());
-    const atMs = this.#told.has(key) ? this.#options.clock.monotonicMs() : undefined;
-    this.#told.set(key, { reasons: reasonsOf(pool, key), atMs });
+    const atMs = this.#lastReasons.has(key) ? this.#options.clock.monotonicMs() : undefined;
+    this.#lastReasons.set(key, { reasons: reasonsOf(pool, key), atMs });
     return { weights: pool.weightsOf(key), noteWritten: () => this.#noteWritten(pool, key) };
   }
 
   /** Drops a RealServer that is gone. */
   forget(realServerKey: ObjectKey): void {
-    this.#told.delete(realServerKey);
+    this.#lastReasons.delete(realServerKey);
     const pool = this.#homes.get(realServerKey);
     if (pool !== undefined) this.#setServers(pool, realServerKey, []);
   }
@@ -207,9 +210,9 @@ export class WeightLoop {
   }
 
   #hasNewReasons(pool: WeightPool, key: ObjectKey): boolean {
-    const told = this.#told.get(key);
-    if (told === undefined || told.reasons === reasonsOf(pool, key)) return false;
-    return told.atMs === undefined || this.#options.clock.monotonicMs() - told.atMs >= reasonIntervalMs;
+    const last = this.#lastReasons.get(key);
+    if (last === undefined || last.reasons === reasonsOf(pool, key)) return false;
+    return last.atMs === undefined || this.#options.clock.monotonicMs() - last.atMs >= reasonIntervalMs;
   }
 
   /** @returns whether the condition has to be written */

@@ -28,7 +28,7 @@ export class CertificateReporter {
   }
 
   /** Called after each pass. Does not wait for the API server. */
-  tell(report: CertificateReport): void {
+  publish(report: CertificateReport): void {
     this.#wanted = JSON.stringify({ data: formatCertificateReport(report) });
     this.#writing ??= this.#write().finally(() => (this.#writing = undefined));
   }
