@@ -32,7 +32,8 @@ function poolOf(weightPolicy: object, scheduler = 'wlc'): WeightPool {
         virtualService: 'shop/web',
         atMs: second * 1000,
         totalConnections: second * 10 * number,
-        activeConnections: number,
+        // The first one does half as much with the same CPU, and its answers confirm that.
+        activeConnections: 2,
       })),
     );
     pool.observeMetrics(
