@@ -20,6 +20,7 @@ const packages = {
   busybox: 'the remote shell of a node, and the shell in the image nginx',
   nginx: 'the application',
   catatonit: 'the pause container, which also reaps orphans',
+  prometheus: 'scrapes the kubelets',
 };
 
 /** Mount points. Only the namespace of a cluster or of an image build mounts something there. */
