@@ -12,7 +12,7 @@ import type { AbsentDirector } from './directors/absent-directors.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 import type { QueueName } from './leader-session.ts';
 import { provideWeightMetrics } from './weights/weight-numbers.ts';
-import type { WeightPool } from './weights/weight-pool.ts';
+import type { WeightPool } from '../weight-pools/index.ts';
 
 export interface ControllerMetricsSource {
   readonly kinds: ControllerKinds;

@@ -21,5 +21,4 @@ export {
   type ControllerOptions,
   type LeaseSettings,
 } from './run-controller.ts';
-export type { ExplainedServer, WeightsExplanation } from './weights/weight-explanation.ts';
 export { withdrawDirectors } from './directors/withdraw-directors.ts';

@@ -21,8 +21,7 @@ import { StatusReconciler } from './status/status-reconciler.ts';
 import type { AddressOwners } from './stores/address-owner.ts';
 import { relist, whenKindsSynced, type UnreadableKinds } from './stores/controller-stores.ts';
 import { ViewBuilder } from './stores/view-builder.ts';
-import type { WeightsExplanation } from './weights/weight-explanation.ts';
-import type { WeightPool } from './weights/weight-pool.ts';
+import type { WeightPool, WeightsExplanation } from '../weight-pools/index.ts';
 import { WriteRefusals } from './write-refusals.ts';
 
 export interface LeaderSessionOptions extends EndpointSessionOptions {

@@ -12,7 +12,7 @@ import { LeaderSession, type LeaderSessionOptions } from './leader-session.ts';
 import { gatewaySession } from './gateway-session.ts';
 import { serviceSession } from './service-session.ts';
 import type { WorkSession } from './work-session.ts';
-import type { WeightsExplanation } from './weights/weight-explanation.ts';
+import type { WeightsExplanation } from '../weight-pools/index.ts';
 
 export interface ControllerOptions {
   readonly connection: ClusterConnection;

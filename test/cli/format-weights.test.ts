@@ -3,8 +3,8 @@ import { describe, it } from 'node:test';
 import type { VirtualServiceSpec } from '../../src/api/index.ts';
 import { foldText } from '../../src/cli/fold-text.ts';
 import { formatExplanation } from '../../src/cli/format/format-weights.ts';
-import { explainPool } from '../../src/controller/weights/weight-explanation.ts';
-import { WeightPool, type PoolServer } from '../../src/controller/weights/weight-pool.ts';
+import { explainPool } from '../../src/weight-pools/weight-explanation.ts';
+import { WeightPool, type PoolServer } from '../../src/weight-pools/weight-pool.ts';
 
 const servers: readonly PoolServer[] = [1, 2, 3].map((number) => ({
   address: `2001:db8:1234:5678:9abc:def0:1234:${number}`,

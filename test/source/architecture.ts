@@ -25,10 +25,11 @@ const ranks: Readonly<Record<string, number>> = {
   'load-sources': 3,
   plan: 3,
   restart: 3,
-  controller: 4,
-  director: 4,
-  switch: 4,
-  cli: 5,
+  'weight-pools': 4,
+  controller: 5,
+  director: 5,
+  switch: 5,
+  cli: 6,
 };
 
 /** Folders in which every file is pure. Of other folders, what `pure.ts` reaches is. */

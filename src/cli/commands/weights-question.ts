@@ -1,4 +1,5 @@
-import type { Controller, WeightsExplanation } from '../../controller/index.ts';
+import type { Controller } from '../../controller/index.ts';
+import type { WeightsExplanation } from '../../weight-pools/index.ts';
 
 /** A weights query, sent to the control socket of a controller. */
 export interface WeightsQuestion {

@@ -6,7 +6,7 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import type { ExplainedServer, WeightsExplanation } from '../../controller/index.ts';
+import type { ExplainedServer, WeightsExplanation } from '../../weight-pools/index.ts';
 import { weightReasons } from '../../weight/index.ts';
 import { foldText, pageWidth } from '../fold-text.ts';
 import { table } from './format-status.ts';

@@ -15,7 +15,7 @@ import type { RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import { uninstalled } from './uninstalled.ts';
 import type { RefusedEndpoint, Resolution, ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
-import type { EndpointWeight } from '../weights/weight-pool.ts';
+import type { EndpointWeight } from '../../weight-pools/index.ts';
 
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;

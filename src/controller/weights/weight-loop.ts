@@ -21,10 +21,19 @@ import type { WeightVerdict } from '../../weight/index.ts';
 import type { ControllerMetrics } from '../all-metrics.ts';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
 import type { ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
-import { explainPool, type WeightsExplanation } from './weight-explanation.ts';
-import { WeightMetrics, type WeightSource } from './weight-metrics.ts';
-import { WeightPool, type EndpointWeight, type PoolServer } from './weight-pool.ts';
-import { indexPools, readingsOf, reportedSamples, type PoolsByAddress } from './weight-readings.ts';
+import {
+  explainPool,
+  indexPools,
+  readingsOf,
+  reportedSamples,
+  WeightMetrics,
+  WeightPool,
+  type EndpointWeight,
+  type PoolsByAddress,
+  type PoolServer,
+  type WeightsExplanation,
+  type WeightSource,
+} from '../../weight-pools/index.ts';
 import type { NodeRecord } from '../../cluster/index.ts';
 import { nodeOf } from '../directors/live-directors.ts';
 

@@ -1,7 +1,7 @@
 import { labels, type Series } from '../../metrics/index.ts';
 import type { WeightReason, WeightVerdict } from '../../weight/index.ts';
 import type { ControllerMetrics } from '../all-metrics.ts';
-import type { ServerState, WeightPool } from './weight-pool.ts';
+import type { ServerState, WeightPool } from '../../weight-pools/index.ts';
 
 /** The states of a pool, as the metric reports them. */
 const poolStates = ['following', 'held', 'fading', 'base'] as const;

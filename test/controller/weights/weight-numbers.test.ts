@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import type { VirtualServiceSpec } from '../../../src/api/index.ts';
 import { allMetrics } from '../../../src/controller/index.ts';
 import { provideWeightMetrics } from '../../../src/controller/weights/weight-numbers.ts';
-import { WeightPool, type PoolServer } from '../../../src/controller/weights/weight-pool.ts';
+import { WeightPool, type PoolServer } from '../../../src/weight-pools/weight-pool.ts';
 import { Metrics } from '../../../src/metrics/index.ts';
 import { rejectionTexts, weightReasons } from '../../../src/weight/index.ts';
 import { parseExposition } from '../../metrics/exposition.ts';

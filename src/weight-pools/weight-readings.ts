@@ -1,5 +1,5 @@
-import type { CountersReport } from '../../load-sources/index.ts';
-import type { ConnectionReading, MetricSample } from '../../weight/index.ts';
+import type { CountersReport } from '../load-sources/index.ts';
+import type { ConnectionReading, MetricSample } from '../weight/index.ts';
 import type { WeightPool } from './weight-pool.ts';
 
 /** The pools that contain an address. */

@@ -1,14 +1,14 @@
-import { metricsOf, type PrometheusMetricsSpec } from '../../api/index.ts';
-import { formatErrorForPeople, type Clock, type Logger } from '../../base/index.ts';
-import type { KubeTransport } from '../../kube/index.ts';
+import { metricsOf, type PrometheusMetricsSpec } from '../api/index.ts';
+import { formatErrorForPeople, type Clock, type Logger } from '../base/index.ts';
+import type { KubeTransport } from '../kube/index.ts';
 import {
   loadError,
   readPodMetrics,
   type PodMetric,
   type PrometheusClient,
   type PrometheusSample,
-} from '../../load-sources/index.ts';
-import type { MetricSample } from '../../weight/index.ts';
+} from '../load-sources/index.ts';
+import type { MetricSample } from '../weight/index.ts';
 import type { PoolServer, WeightPool } from './weight-pool.ts';
 
 export interface WeightMetricsOptions {

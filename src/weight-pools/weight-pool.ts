@@ -1,7 +1,7 @@
-import type { VirtualServiceSpec } from '../../api/index.ts';
-import { isEqualJson } from '../../base/index.ts';
-import type { PodResources } from '../../cluster/index.ts';
-import { effectiveWeightOf, advisedWeightUnit } from '../../plan/index.ts';
+import type { VirtualServiceSpec } from '../api/index.ts';
+import { isEqualJson } from '../base/index.ts';
+import type { PodResources } from '../cluster/index.ts';
+import { effectiveWeightOf, advisedWeightUnit } from '../plan/index.ts';
 import {
   createWeightController,
   type ServerAdvice,
@@ -13,7 +13,7 @@ import {
   type WeightExplanation,
   type WeightReason,
   type WeightVerdict,
-} from '../../weight/index.ts';
+} from '../weight/index.ts';
 import { hasKernelChecks, weightPolicyOf } from './weight-policy-options.ts';
 
 /** An endpoint, as far as its weight depends on it. */

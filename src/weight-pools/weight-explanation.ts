@@ -1,5 +1,5 @@
-import { metricsOf, type WeightPolicySpec } from '../../api/index.ts';
-import { weightReasons, type ExplanationStep, type WeightVerdict } from '../../weight/index.ts';
+import { metricsOf, type WeightPolicySpec } from '../api/index.ts';
+import { weightReasons, type ExplanationStep, type WeightVerdict } from '../weight/index.ts';
 import type { ServerState, WeightPool } from './weight-pool.ts';
 
 /** One real server address of a VirtualService with load-based weights. */

@@ -1,5 +1,5 @@
-import type { VirtualServiceSpec, WeightPolicySpec } from '../../api/index.ts';
-import type { LvsDynamicFeedbackPolicy, WeightPolicy } from '../../weight/index.ts';
+import type { VirtualServiceSpec, WeightPolicySpec } from '../api/index.ts';
+import type { LvsDynamicFeedbackPolicy, WeightPolicy } from '../weight/index.ts';
 
 /** Converts the policy of a spec to the options of `weight`. */
 export function weightPolicyOf({ weightPolicy }: Pick<VirtualServiceSpec, 'weightPolicy'>): WeightPolicy {
