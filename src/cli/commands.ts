@@ -1,4 +1,5 @@
 import { cleanupCommand } from './commands/command-cleanup.ts';
+import { completionCommand } from './commands/command-completion.ts';
 import { controllerCommand } from './commands/command-controller.ts';
 import { directorCommand } from './commands/command-director.ts';
 import { drainCommand, undrainCommand } from './commands/command-drain.ts';
@@ -29,4 +30,5 @@ export const commands: readonly Command[] = [
   undrainCommand,
   cleanupCommand,
   withdrawCommand,
+  completionCommand(() => commands),
 ];

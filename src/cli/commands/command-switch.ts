@@ -25,6 +25,7 @@ import { logFlags } from '../flags/log-flags.ts';
 import { openAccessLog, openLog } from '../process/logger.ts';
 import { findLowFileLimit, fitConnections } from '../process/connection-limit.ts';
 import { openControlSocket } from '../process/control-socket.ts';
+import { takeServiceManager } from '../process/service-manager.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
@@ -139,6 +140,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   }
   const stopped = waitForStop();
   const { logger } = openLog(input, io);
+  const reportReady = takeServiceManager(logger);
   const { manifests: manifestFolder } = input.strings;
   const connection = manifestFolder === undefined ? connect(input, io) : undefined;
   const listen = readListen(
@@ -146,6 +148,8 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     manifestFolder === undefined ? `:${switchPort}` : `127.0.0.1:${switchPort}`,
   );
   let running: RunningSwitch | undefined;
+  // Without a listener, SIGHUP would terminate a process that is still starting.
+  process.on('SIGHUP', () => running?.reload());
   const endpoint =
     listen &&
     (await openSwitchEndpoint({
@@ -185,11 +189,11 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     await close();
     throw error;
   });
-  process.on('SIGHUP', () => running?.reload());
   const control = await openControlSocket(
     switchFolderOf(stateDirectory),
     answerRoutesQuestion.bind(undefined, running),
   ).catch((error: unknown) => logger.warn('"routes explain" cannot reach this process', { error }));
+  reportReady();
   const signal = await stopped;
   logger.info('stopping', { signal, onStop });
   await control?.close();

@@ -14,6 +14,7 @@ import { answerDrainRequest } from '../process/drain-requests.ts';
 import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
+import { takeServiceManager } from '../process/service-manager.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
@@ -38,6 +39,7 @@ export async function serveAsDirector(
 ): Promise<number> {
   const log = openLog(input, io);
   const { logger } = log;
+  const reportReady = takeServiceManager(logger);
   const listen = readListen(
     input,
     objectSource.kind === 'manifests' ? `127.0.0.1:${directorPort}` : `:${directorPort}`,
@@ -73,6 +75,7 @@ export async function serveAsDirector(
   flushCompileCache();
   const cancelReturn = systemTimers.after(settledMs, returnFreedMemory);
   process.on('SIGHUP', () => director.reload());
+  reportReady();
   const signal = await stopped;
   cancelReturn();
   const onStop = input.strings['on-stop'];

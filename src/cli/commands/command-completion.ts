@@ -1,0 +1,26 @@
+import { UsageError, type Command } from '../command.ts';
+import { formatCompletion, shells } from '../format/format-completion.ts';
+
+/** @param listCommands returns all commands; the list includes this one, so it cannot be imported */
+export function completionCommand(listCommands: () => readonly Command[]): Command {
+  return {
+    name: 'completion',
+    summary: 'Print a completion script for bash, zsh or fish.',
+    usage: `completion (${shells.join(' | ')})`,
+    description: `
+Prints a script that completes commands, flags and their values. The Debian package installs it. Otherwise, add one of
+these lines to the start-up file of the shell:
+
+  source <(lvs-operator completion bash)
+  source <(lvs-operator completion zsh)     # after compinit
+  lvs-operator completion fish | source`,
+    flags: [],
+    takesArguments: true,
+    run: ({ positionals }, io) => {
+      const shell = shells.find((name) => name === positionals.join(' '));
+      if (shell === undefined) throw new UsageError(`name one shell: ${shells.join(', ')}`);
+      io.out(formatCompletion(shell, listCommands()));
+      return Promise.resolve(0);
+    },
+  };
+}

@@ -1,0 +1,141 @@
+import type { Command, Flag } from '../command.ts';
+
+type Described = Pick<Command, 'name' | 'summary' | 'usage' | 'flags'>;
+
+const formatters = { bash: formatBash, zsh: formatZsh, fish: formatFish };
+
+export type Shell = keyof typeof formatters;
+export const shells = Object.keys(formatters) as readonly Shell[];
+
+/** Formats a completion script. It holds all commands and flags, so that pressing Tab starts no process. */
+export function formatCompletion(shell: Shell, commands: readonly Described[]): string {
+  const help: Flag = { name: 'help', short: 'h', type: 'boolean', description: 'Show this help.' };
+  return formatters[shell](commands.map((command) => ({ ...command, flags: [...command.flags, help] })));
+}
+
+/** What can be offered for a value: the lower-case words of its placeholder, and paths for FILE and DIR. */
+interface Offer {
+  readonly words: readonly string[];
+  readonly paths: 'files' | 'folders' | undefined;
+}
+
+function offerOf(placeholder = ''): Offer {
+  const parts = placeholder.split(/[^\w:-]+/);
+  const folders = parts.includes('DIR') ? 'folders' : undefined;
+  return {
+    words: parts.filter((part) => /^[a-z][a-z\d-]*$/.test(part)),
+    paths: parts.includes('FILE') ? 'files' : folders,
+  };
+}
+
+/** The arguments are what remains of the usage line without the command's name and its flags. */
+function offerOfArguments({ name, usage }: Described): Offer {
+  return offerOf(usage.slice(name.length).replaceAll(/(?<![\w-])--?[a-z][\w-]*(?: [^\s\])]+)?/g, ''));
+}
+
+function spellingsOf({ name, short }: Flag): readonly string[] {
+  return short === undefined ? [`--${name}`] : [`--${name}`, `-${short}`];
+}
+
+function firstSentence(text: string): string {
+  return text.replace(/\.(?: .*)?$/s, '');
+}
+
+function quote(text: string): string {
+  return `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+function formatBash(commands: readonly Described[]): string {
+  const offer = ({ words, paths }: Offer): string =>
+    `words=${quote(words.join(' '))} paths=${{ files: '-f', folders: '-d', none: '' }[paths ?? 'none']}`;
+  const cases = commands.flatMap((command) => [
+    ...command.flags
+      .filter((flag) => flag.type === 'string')
+      .map((flag) => {
+        const patterns = spellingsOf(flag).map((spelling) => `${command.name}/${spelling}/*`);
+        return `${patterns.join(' | ')}) ${offer(offerOf(flag.placeholder))} ;;`;
+      }),
+    `${command.name}/*/-) words=${quote(command.flags.map(({ name }) => `--${name}`).join(' '))} ;;`,
+    `${command.name}/*) ${offer(offerOfArguments(command))} ;;`,
+  ]);
+  return `_lvs_operator() {
+  local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD - 1]} words= paths= dash=
+  # Bash splits --flag=value into three words.
+  if [[ $current == = ]]; then current=; elif [[ $previous == = ]]; then previous=\${COMP_WORDS[COMP_CWORD - 2]}; fi
+  [[ $current == -* ]] && dash=-
+  if ((COMP_CWORD == 1)) || [[ \${COMP_WORDS[1]} == help ]]; then
+    words=${quote(commands.map(({ name }) => name).join(' '))}
+  else
+    case \${COMP_WORDS[1]}/\${previous//\\//}/$dash in
+      ${cases.join('\n      ')}
+    esac
+  fi
+  mapfile -t COMPREPLY < <(compgen $paths -W "$words" -- "$current")
+  [[ -z $paths ]] || compopt -o filenames 2>/dev/null
+  return 0
+}
+complete -F _lvs_operator lvs-operator
+`;
+}
+
+function formatZsh(commands: readonly Described[]): string {
+  const action = ({ words, paths }: Offer): string => {
+    if (paths !== undefined) return paths === 'files' ? '_files' : '_files -/';
+    return words.length > 0 ? `(${words.join(' ')})` : ' ';
+  };
+  const escape = (text: string): string => text.replaceAll(/[[\]:\\]/g, '\\$&');
+  const cases = commands.map((command) => {
+    const flags = command.flags.flatMap((flag) =>
+      spellingsOf(flag).map((spelling) => {
+        const description = `[${escape(firstSentence(flag.description))}]`;
+        if (flag.type === 'boolean') return `${spelling}${description}`;
+        const value = `${escape(flag.placeholder ?? 'VALUE')}:${action(offerOf(flag.placeholder))}`;
+        return `${spelling}${spelling.startsWith('--') ? '=' : '+'}${description}:${value}`;
+      }),
+    );
+    const specifications = [...flags, `*:argument:${action(offerOfArguments(command))}`];
+    return `${command.name}) _arguments \\\n      ${specifications.map(quote).join(' \\\n      ')} ;;`;
+  });
+  return `#compdef lvs-operator
+_lvs-operator() {
+  if ((CURRENT == 2)) || [[ $words[2] == help ]]; then
+    local -a names=(
+      ${commands.map(({ name, summary }) => quote(`${name}:${firstSentence(summary)}`)).join('\n      ')}
+    )
+    _describe command names
+    return
+  fi
+  shift words
+  ((CURRENT--))
+  case $words[1] in
+    ${cases.join('\n    ')}
+  esac
+}
+# The file is either loaded from fpath at the first Tab, or sourced.
+if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _lvs-operator "$@"; else compdef _lvs-operator lvs-operator; fi
+`;
+}
+
+function formatFish(commands: readonly Described[]): string {
+  const quoteText = (text: string): string => `'${firstSentence(text).replaceAll(/['\\]/g, '\\$&')}'`;
+  const offer = ({ words, paths }: Offer): string => {
+    if (paths !== undefined) return paths === 'files' ? ' -F' : " -f -a '(__fish_complete_directories)'";
+    return words.length > 0 ? ` -f -a '${words.join(' ')}'` : ' -f';
+  };
+  const lines = commands.flatMap((command) => {
+    const within = `-n '__lvs_operator_is ${command.name}'`;
+    return [
+      `-n '__fish_is_first_arg; or __lvs_operator_is help' -f -a ${command.name} -d ${quoteText(command.summary)}`,
+      `${within}${offer(offerOfArguments(command))}`,
+      ...command.flags.map(({ name, short, type, placeholder, description }) => {
+        const value = type === 'string' ? ` -r${offer(offerOf(placeholder))}` : '';
+        return `${within} -l ${name}${short === undefined ? '' : ` -s ${short}`}${value} -d ${quoteText(description)}`;
+      }),
+    ];
+  });
+  return `function __lvs_operator_is
+    set -l words (commandline -opc)
+    test "$words[2]" = $argv[1]
+end
+${lines.map((line) => `complete -c lvs-operator ${line}\n`).join('')}`;
+}
