@@ -18,6 +18,7 @@ export {
   type ManifestFolder,
 } from './manifest-folder.ts';
 export { formatPosition, type SourcePosition } from './position.ts';
+export { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
 export {
   formatManifestProblem,
   groupResources,

@@ -1,5 +1,5 @@
 import { parseManifestDocument, type KnownDocuments, type ManifestDocument } from './manifest-document.ts';
-import { readTextFile } from './read-file.ts';
+import { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
 import type { ScannedFile } from './scan-folder.ts';
 import { splitDocuments, type DocumentText } from './split-documents.ts';
 
@@ -41,7 +41,23 @@ export function readManifestFile(
   known?: KnownDocuments,
 ): ManifestFile {
   if (previous !== undefined && scanned !== undefined && isUnchanged(scanned, previous)) return previous;
-  const read = readTextFile(path);
+  return parseFile(path, readTextFile(path), { previous, nowMs, known });
+}
+
+/** Reads a file that the command line names, which may be standard input. */
+export function readManifestInput(path: string): ManifestFile {
+  return parseFile(nameOfInput(path), readInput(path), {});
+}
+
+function parseFile(
+  path: string,
+  read: FileText,
+  {
+    previous,
+    nowMs,
+    known,
+  }: { previous?: ManifestFile | undefined; nowMs?: number | undefined; known?: KnownDocuments | undefined },
+): ManifestFile {
   if (!read.ok) {
     const { message, line, column } = read;
     return { path, scanned: undefined, readAtMs: nowMs, ...nothing, failure: { message, line, column } };

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { compareText, formatCount, isEqualJson, LvsError, type Clock } from '../base/index.ts';
 import type { KnownDocuments } from './manifest-document.ts';
-import { readManifestFile, type ManifestFile } from './manifest-file.ts';
+import { readManifestFile, readManifestInput, type ManifestFile } from './manifest-file.ts';
 import { combineFiles, type ManifestReading, type ReadingInput } from './reading.ts';
 import {
   describeFileError,
@@ -198,20 +198,21 @@ export function readManifestFolder(folder: string): ManifestReading {
 }
 
 /**
- * Reads the files and folders of a command line as one set of objects. Files may have any name.
+ * Reads the files and folders of a command line as one set of objects. Files may have any name, and `-` is
+ * standard input.
  * @throws LvsError LVS_MANIFEST_FOLDER when a folder is missing, unreadable or without manifests.
  */
 export function readManifestPaths(paths: readonly string[]): ManifestReading {
   const files = new Map<string, ManifestFile>();
   const unreadable: { readonly path: string; readonly message: string }[] = [];
-  for (const path of paths) {
-    if (isFolder(path)) {
+  for (const path of new Set(paths)) {
+    if (path !== '-' && isFolder(path)) {
       const scan = scanOrRefuse(path);
       unreadable.push(...scan.problems);
       for (const file of scan.files)
         files.set(file.path, readManifestFile(file.path, file, undefined, undefined));
     } else {
-      files.set(path, readManifestFile(path, undefined, undefined, undefined));
+      files.set(path, readManifestInput(path));
     }
   }
   return combineFiles({ files: [...files.values()], unreadable, unsettledPaths: [] });

@@ -205,7 +205,7 @@ function isDangling(error: unknown): boolean {
   return code === 'ENOENT' || code === 'ELOOP';
 }
 
-function errorCode(error: unknown): string | undefined {
+export function errorCode(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 

@@ -19,14 +19,15 @@ export function productFile(): Promise<string> {
 /** Runs the bundle to its end, and fails on a stack trace: users must never see one. */
 export async function runProduct(
   args: readonly string[],
-  options: { cwd?: string; env?: Readonly<Record<string, string>> } = {},
+  options: { cwd?: string; env?: Readonly<Record<string, string>>; input?: string | Uint8Array } = {},
 ): Promise<ProductRun> {
   const child = spawn(process.execPath, [await productFile(), ...args], {
     cwd: options.cwd,
     env: { ...process.env, ...options.env },
-    stdio: ['ignore', 'pipe', 'pipe'],
     timeout: 300_000,
   });
+  // The program may end before it has read everything.
+  child.stdin.on('error', () => {}).end(options.input);
   let stdout = '';
   let stderr = '';
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => (stdout += chunk));

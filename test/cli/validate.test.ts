@@ -53,6 +53,16 @@ describe('validate', () => {
       assert.match(line, /^examples\/standalone\/[\w-]+\.yaml:\d+:\d+: warning: VirtualService /);
   });
 
+  it('reads standard input for -, in any encoding, and names it in messages', async () => {
+    const input = Buffer.from(`\ufeff${pool}---\n${virtualService('web', '  onePacket: 1\n')}`, 'utf16le');
+    const { code, stdout } = await runProduct(['validate', '-'], { input });
+    assert.equal(code, 1);
+    assert.match(
+      stdout,
+      /^<stdin>:18:3: .*spec.onePacket must be true or false.*\n1 object in 1 file: 1 error\n$/,
+    );
+  });
+
   const good: [scenario: string, files: Record<string, string>, summary: string][] = [
     [
       'a pool, a service and its server in one file',

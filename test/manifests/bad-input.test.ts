@@ -75,18 +75,23 @@ describe('every mistake comes with file, line and what to do', () => {
     [
       'a character that is cut off',
       { 'a.yaml': Buffer.concat([encode('a: '), Uint8Array.of(0xc3)]) },
-      'a.yaml:1:5: not valid UTF-8; save the file as UTF-8',
+      'a.yaml:1:4: not valid UTF-8; save the file as UTF-8',
     ],
     ['a zero byte', { 'a.yaml': 'a: 1\nb: \0' }, 'a.yaml:2:4: holds a zero byte: this is not a text file'],
     [
-      'UTF-16',
-      { 'a.yaml': Buffer.from('\ufeffa: 1', 'utf16le') },
-      'a.yaml:1:1: not valid UTF-8; save the file as UTF-8',
+      'UTF-16 that is cut off',
+      { 'a.yaml': Buffer.from('\ufeffa: 1\nb: 2', 'utf16le').subarray(0, -1) },
+      'a.yaml:2:4: not valid UTF-16; save the file as UTF-8',
     ],
     [
-      'more than 4 MiB',
-      { 'a.yaml': '#'.repeat(4 * 1024 * 1024 + 1) },
-      'a.yaml:1:1: larger than 4 MiB; divide it into several files',
+      'UTF-32',
+      { 'a.yaml': Uint8Array.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0) },
+      'a.yaml:1:1: is UTF-32; save the file as UTF-8',
+    ],
+    [
+      'more than 64 MiB',
+      { 'a.yaml': '#'.repeat(64 * 1024 * 1024 + 1) },
+      'a.yaml:1:1: larger than 64 MiB; divide it into several files',
     ],
     // YAML
     [

@@ -4,7 +4,8 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { decodeText, readTextFile } from '../../src/manifests/read-file.ts';
+import { decodeText } from '../../src/manifests/decode-text.ts';
+import { readTextFile } from '../../src/manifests/read-file.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 
 /** Code points of one to three bytes, and a surrogate pair now and then. */
@@ -15,10 +16,23 @@ describe('decodeText', () => {
   it('gives back every text that has no zero byte', () => {
     fc.assert(
       fc.property(anyText, (text) => {
-        fc.pre(!text.startsWith('\ufeff'));
+        fc.pre(!/[\ufeff\r]/.test(text));
         assert.deepEqual(decodeText(new TextEncoder().encode(text)), { ok: true, text });
       }),
     );
+  });
+
+  it('reads UTF-16 of either byte order, with or without a byte order mark', () => {
+    const text = 'a: ü😀\n';
+    for (const written of [text, `\ufeff${text}`]) {
+      assert.deepEqual(decodeText(Buffer.from(written, 'utf16le')), { ok: true, text });
+      assert.deepEqual(decodeText(Buffer.from(written, 'utf16le').swap16()), { ok: true, text });
+    }
+  });
+
+  it('makes all line ends LF, and drops the byte order marks that cat leaves between files', () => {
+    const written = Buffer.from('\ufeffa\r\nb\rc\r\r\n\ufeffd\n\x1a');
+    assert.deepEqual(decodeText(written), { ok: true, text: 'a\nb\nc\nd\n' });
   });
 
   it('finds the first byte that is not UTF-8', () => {
@@ -58,7 +72,7 @@ describe('readTextFile says in words why it cannot read', () => {
   it('a file of the kernel that says it is empty and has no end', () => {
     using folder = temporaryFolder();
     symlinkSync('/proc/self/pagemap', join(folder.path, 'a.yaml'));
-    assert.equal(messageOf(join(folder.path, 'a.yaml')), 'larger than 4 MiB; divide it into several files');
+    assert.equal(messageOf(join(folder.path, 'a.yaml')), 'larger than 64 MiB; divide it into several files');
   });
 
   it('a link that leads to itself', () => {

@@ -14,6 +14,8 @@ Prints each problem with its file and line: invalid fields, addresses outside al
 objects, ports that DR and TUN cannot translate, port conflicts between VirtualServices, and routes without an L7
 switch or servers. If haproxy is installed, it also tries the certificates. It needs no privileges.
 
+The file - is standard input: kustomize build | lvs-operator validate -
+
 Exit status: 0 without errors, 1 with errors.`,
   flags: [configFlag, { name: 'quiet', type: 'boolean', description: 'Print only problems.' }],
   takesArguments: true,

@@ -1,0 +1,61 @@
+import { isUtf8 } from 'node:buffer';
+import { positionOfOffset } from './position.ts';
+
+/** Why there is no text, and where. */
+export interface TextFailure {
+  readonly ok: false;
+  readonly message: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+type Decoded = { readonly ok: true; readonly text: string } | TextFailure;
+
+/**
+ * Decodes UTF-8, or UTF-16 as Windows PowerShell writes it. The text has LF for all line ends, and neither the byte
+ * order marks that `cat` leaves between files, nor the Ctrl-Z that `copy` appends.
+ */
+export function decodeText(bytes: Uint8Array): Decoded {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const start = buffer.toString('hex', 0, 4);
+  if (start === 'fffe0000' || start === '0000feff')
+    return refuseAt('', 0, 'is UTF-32; save the file as UTF-8');
+  const encoding = encodings.find(({ starts }) => starts.test(start));
+  const decoded = encoding === undefined ? decodeUtf8(buffer) : decodeUtf16(buffer, encoding.isBigEndian);
+  if (!decoded.ok) return decoded;
+  const text = decoded.text.replaceAll(/\r{1,2}\n?/g, toLineFeeds).replaceAll(/^\ufeff+/gm, '');
+  const zero = text.indexOf('\0');
+  if (zero >= 0) return refuseAt(text, zero, 'holds a zero byte: this is not a text file');
+  return { ok: true, text: text.endsWith('\x1a') ? text.slice(0, -1) : text };
+}
+
+/** UTF-16 begins with a byte order mark, or with two ASCII characters. */
+const encodings = [
+  { starts: /^(fffe|(?!00)..00(?!00)..00)/, isBigEndian: false },
+  { starts: /^(feff|00(?!00)..00(?!00)..)/, isBigEndian: true },
+];
+
+/** CR CR LF is one line end that was converted twice. */
+function toLineFeeds(end: string): string {
+  return end === '\r\r' ? '\n\n' : '\n';
+}
+
+function decodeUtf8(bytes: Buffer): Decoded {
+  const text = bytes.toString('utf8');
+  if (isUtf8(bytes)) return { ok: true, text };
+  // The replacement character differs from the invalid bytes, except from a beginning of itself.
+  const offset = Buffer.from(text).findIndex((byte, index) => byte !== bytes[index]);
+  return refuseAt(bytes.toString('latin1'), offset, 'not valid UTF-8; save the file as UTF-8');
+}
+
+function decodeUtf16(bytes: Buffer, isBigEndian: boolean): Decoded {
+  const pairs = bytes.subarray(0, bytes.length & ~1);
+  const text = (isBigEndian ? Buffer.from(pairs).swap16() : pairs).toString('utf16le');
+  if (pairs.length === bytes.length && text.isWellFormed()) return { ok: true, text };
+  const lone = text.search(/\p{Surrogate}/u);
+  return refuseAt(text, lone < 0 ? text.length : lone, 'not valid UTF-16; save the file as UTF-8');
+}
+
+function refuseAt(text: string, offset: number, message: string): TextFailure {
+  return { ok: false, message, ...positionOfOffset(text, offset, 1) };
+}
