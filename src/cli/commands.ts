@@ -3,6 +3,7 @@ import { completionCommand } from './commands/command-completion.ts';
 import { controllerCommand } from './commands/command-controller.ts';
 import { directorCommand } from './commands/command-director.ts';
 import { drainCommand, undrainCommand } from './commands/command-drain.ts';
+import { importCommand } from './commands/command-import.ts';
 import { logLevelCommand } from './commands/command-log-level.ts';
 import { nodeTunnelCommand } from './commands/command-node-tunnel.ts';
 import { planCommand } from './commands/command-plan.ts';
@@ -22,6 +23,7 @@ export const commands: readonly Command[] = [
   nodeTunnelCommand,
   planCommand,
   validateCommand,
+  importCommand,
   statusCommand,
   routesCommand,
   weightsCommand,

@@ -9,6 +9,7 @@
  */
 export { readDirectorConfiguration } from './configuration-file.ts';
 export { FolderSource, type FolderSourceOptions, type FolderState } from './folder-source.ts';
+export { formatYaml } from './format-yaml.ts';
 export { keepLastGood } from './last-good.ts';
 export { takeSource, writeNetworksAsText, type KnownDocuments } from './manifest-document.ts';
 export {

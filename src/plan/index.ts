@@ -7,6 +7,7 @@
  * service is never deleted and recreated, foreign entries are never touched, and an invalid object never causes another
  * to be rejected. Refuses sockets, files, timers and the clock: time is an argument, and `director` does the I/O.
  */
+export { reservedReason } from './addresses/reserved-addresses.ts';
 export { compareByAge } from './age.ts';
 export { computeDesiredState } from './desired/desired.ts';
 export { computeChanges } from './changes/changes.ts';

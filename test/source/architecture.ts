@@ -25,6 +25,7 @@ const ranks: Readonly<Record<string, number>> = {
   'load-sources': 3,
   plan: 3,
   restart: 3,
+  import: 4,
   'weight-pools': 4,
   controller: 5,
   director: 5,

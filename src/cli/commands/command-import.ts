@@ -1,0 +1,162 @@
+import { existsSync, globSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { LvsError, formatCount, formatErrorForPeople, isLvsError } from '../../base/index.ts';
+import {
+  formatImport,
+  formatNotes,
+  importers,
+  isLoss,
+  type ImportInput,
+  type ImportResult,
+  type Importer,
+  type SourceFiles,
+} from '../../import/index.ts';
+import { nameOfInput, readInput, readTextFile } from '../../manifests/index.ts';
+import { ensureDirectory, writeFileAtomically } from '../../runtime/index.ts';
+import {
+  UsageError,
+  oneOf,
+  requireString,
+  type Command,
+  type CommandInput,
+  type CommandIo,
+} from '../command.ts';
+
+const sourceFlags = importers.flatMap(({ name: source, flags }) =>
+  flags.map((flag) => ({
+    ...flag,
+    type: 'string' as const,
+    description: `For ${source}: ${flag.description}`,
+  })),
+);
+
+export const importCommand: Command = {
+  name: 'import',
+  summary: 'Convert the configuration of another load balancer.',
+  usage: `import SOURCE FILE|- [FLAGS]`,
+  description: `
+Prints manifests that do what FILE does. It runs no script, changes nothing on the host, and copies no password.
+
+${importers.map(({ name, reads }) => `  ${name.padEnd(12)}${reads}`).join('\n')}
+
+Whatever is not imported or behaves differently is listed with its file and line, on standard error and in comments.
+
+Exit status: 0 with manifests, 1 without.`,
+  flags: [
+    {
+      name: 'to',
+      type: 'string',
+      placeholder: 'files|cluster',
+      default: 'files',
+      description: 'Where the objects will be used.',
+    },
+    {
+      name: 'namespace',
+      short: 'n',
+      type: 'string',
+      placeholder: 'NAME',
+      default: 'default',
+      description: 'Namespace of the objects.',
+    },
+    {
+      name: 'strict',
+      type: 'boolean',
+      description: 'Fail if anything is not imported or behaves differently.',
+    },
+    {
+      name: 'output',
+      type: 'string',
+      placeholder: 'DIR',
+      description: 'Write DIR/manifests/imported.yaml and DIR/director.yaml instead of printing.',
+    },
+    { name: 'overwrite', type: 'boolean', description: 'Let --output replace these files.' },
+    ...new Map(sourceFlags.map((flag) => [flag.name, flag])).values(),
+  ],
+  takesArguments: true,
+  run: (input, io) => {
+    try {
+      return Promise.resolve(runImport(input, io));
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_IMPORT_INVALID')) throw error;
+      // Editors and terminals look for the place at the start of the line.
+      io.err(`${error.message}\n`);
+      return Promise.resolve(1);
+    }
+  },
+};
+
+const files: SourceFiles = {
+  read: (path) => readTextFile(path),
+  glob: (pattern) => globSync(pattern).toSorted(),
+};
+
+function runImport(input: CommandInput, io: CommandIo): number {
+  const [source, path, ...rest] = input.positionals;
+  const importer = importers.find(({ name }) => name === source);
+  if (importer === undefined)
+    throw new UsageError(`name a source: ${importers.map(({ name }) => name).join(', ')}`);
+  if (path === undefined || rest.length > 0) throw new UsageError('name one file, or - for standard input');
+  const settings = readSettings(input, importer);
+  const name = nameOfInput(path);
+  const read = readInput(path);
+  if (!read.ok) throw new LvsError('LVS_IMPORT_INVALID', `${name}:${read.line}: ${read.message}`);
+
+  const result = importer.convert({ ...settings, file: { name, text: read.text }, files });
+  const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];
+  const losses = formatNotes(notes.filter(isLoss)).length;
+  const differences = losses === 0 ? 'no differences' : formatCount(losses, 'difference');
+  for (const line of formatNotes(notes)) io.err(`${line}\n`);
+  if (result.objects.length === 0)
+    throw new LvsError('LVS_IMPORT_INVALID', `${name}:1: there is nothing to import`);
+  if (losses > 0 && input.booleans['strict'] === true) {
+    io.err(`Nothing imported: --strict found ${differences}.\n`);
+    return 1;
+  }
+  if (input.strings['output'] === undefined) io.out(formatImport(result, settings.target));
+  else writeFolder(requireString(input, 'output'), result, input.booleans['overwrite'] === true);
+  io.err(`Imported ${formatCount(result.objects.length, 'object')} with ${differences}.\n`);
+  return 0;
+}
+
+function readSettings(
+  input: CommandInput,
+  importer: Importer,
+): Pick<ImportInput, 'target' | 'namespace' | 'flags'> {
+  const target = oneOf(input, 'to', ['files', 'cluster']) === 'cluster' ? 'cluster' : 'files';
+  if (target === 'cluster' && input.strings['output'] !== undefined)
+    throw new UsageError('--output is for a director without a cluster; redirect the output instead');
+  const namespace = requireString(input, 'namespace');
+  if (!/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(namespace))
+    throw new UsageError('--namespace must be at most 63 lower-case letters, digits and "-"');
+  const given = Object.entries(input.strings).filter(([name]) =>
+    sourceFlags.some((flag) => flag.name === name),
+  );
+  const foreign = given.find(([name]) => !importer.flags.some((flag) => flag.name === name));
+  if (foreign !== undefined) throw new UsageError(`--${foreign[0]} does not apply to ${importer.name}`);
+  return { target, namespace, flags: Object.fromEntries(given) };
+}
+
+/** Writes the layout of /etc/lvs-operator. */
+function writeFolder(folder: string, { objects, notes }: ImportResult, overwrites: boolean): void {
+  const settings = objects.filter(({ manifest }) => manifest.kind === 'DirectorConfiguration');
+  const parts = [
+    { path: join(folder, 'director.yaml'), objects: settings, notes: [] },
+    {
+      path: join(folder, 'manifests', 'imported.yaml'),
+      objects: objects.filter((one) => !settings.includes(one)),
+      notes,
+    },
+  ].filter((part) => part.objects.length + part.notes.length > 0);
+  const existing = overwrites ? undefined : parts.find(({ path }) => existsSync(path));
+  if (existing !== undefined) throw new UsageError(`${existing.path} exists; add --overwrite to replace it`);
+  for (const part of parts) {
+    try {
+      ensureDirectory(dirname(part.path));
+      writeFileAtomically(part.path, formatImport(part, 'files'), { mode: 0o644 });
+    } catch (cause) {
+      throw new LvsError('LVS_CONFIG_INVALID', `Cannot write ${part.path}: ${formatErrorForPeople(cause)}.`, {
+        cause,
+      });
+    }
+  }
+}

@@ -1,0 +1,67 @@
+import type { Note, Place } from './notes.ts';
+
+export interface SourceFile {
+  /** The path as the user wrote it, or `<stdin>`. */
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Access to further files, such as includes. */
+export interface SourceFiles {
+  /** Returns the text of a file within the input limits, or why it cannot be read. */
+  read(
+    path: string,
+  ): { readonly ok: true; readonly text: string } | { readonly ok: false; readonly message: string };
+  /** Returns the sorted paths of the files that match a shell pattern. */
+  glob(pattern: string): readonly string[];
+}
+
+export interface ImportInput {
+  readonly file: SourceFile;
+  readonly files: SourceFiles;
+  readonly target: 'files' | 'cluster';
+  /** The namespace of VirtualServices and RealServers. */
+  readonly namespace: string;
+  /** The values of the importer's own flags. */
+  readonly flags: Readonly<Record<string, string>>;
+}
+
+/** An object as a user would write it. Fields that are undefined are not printed. */
+export interface Manifest {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly metadata?: { readonly name: string; readonly namespace?: string | undefined };
+  readonly [field: string]: unknown;
+}
+
+export interface ImportedObject {
+  readonly manifest: Manifest;
+  readonly at: Place;
+  /** Printed as comments above the object. */
+  readonly notes: readonly Note[];
+}
+
+export interface ImportResult {
+  readonly objects: readonly ImportedObject[];
+  /** The notes that belong to no object. */
+  readonly notes: readonly Note[];
+}
+
+export interface Importer {
+  readonly name: string;
+  /** What FILE is, for the help. */
+  readonly reads: string;
+  /** Flags of this source only. Each takes a value. */
+  readonly flags: readonly {
+    readonly name: string;
+    readonly placeholder: string;
+    readonly description: string;
+  }[];
+  /** @throws LvsError LVS_IMPORT_INVALID from `sourceError` if the source is broken. */
+  convert(input: ImportInput): ImportResult;
+}
+
+/** The fields of a parsed spec as a user writes them: each may be omitted. */
+export type Written<Value> = Value extends string | number | boolean | readonly unknown[] | undefined
+  ? Value
+  : { readonly [Key in keyof Value]?: Written<Value[Key]> | undefined };

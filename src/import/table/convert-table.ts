@@ -1,0 +1,65 @@
+import { apiVersion, parseResource } from '../../api/index.ts';
+import { groupResources } from '../../manifests/index.ts';
+import { computeDesiredState } from '../../plan/index.ts';
+import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
+import { keepValidObjects, leaveOut, nameOf, withoutUndefined } from '../valid-objects.ts';
+import { fitService } from './fit-service.ts';
+import { mergeServices } from './merge-services.ts';
+import { createNamer } from './names.ts';
+import { makePoolObjects } from './pool-objects.ts';
+import { makeServiceObjects } from './service-objects.ts';
+import type { Table } from './table.ts';
+
+/** Returns the objects that give the same IPVS table, and that `validate` accepts together. */
+export function convertTable(table: Table, input: Pick<ImportInput, 'target' | 'namespace'>): ImportResult {
+  const vips = new Set(table.services.flatMap(({ addresses }) => addresses));
+  const fitted = table.services.map((service) => fitService(service, vips));
+  const services = mergeServices(fitted.filter(({ addresses }) => addresses.length > 0));
+  const naming = {
+    // kubectl would use the namespace of its context, which the pool may not allow.
+    namespace: input.target === 'files' && input.namespace === 'default' ? undefined : input.namespace,
+    nameVirtualService: createNamer(),
+    nameRealServer: createNamer(),
+  };
+  const objects = [
+    ...makeConfiguration(table),
+    ...makePoolObjects(services, table, input),
+    ...services.flatMap((service) => makeServiceObjects(service, naming)),
+  ];
+  const notes = [
+    ...table.notes,
+    ...fitted.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
+  ];
+  return keepServedObjects(keepValidObjects({ objects, notes }));
+}
+
+function makeConfiguration({ director }: Table): readonly ImportedObject[] {
+  if (director === undefined) return [];
+  const { at, notes, configuration } = director;
+  return [{ at, notes, manifest: { apiVersion, kind: 'DirectorConfiguration', ...configuration } }];
+}
+
+/** Applies the rules that span several objects, such as that a port has one owner. */
+function keepServedObjects(result: ImportResult): ImportResult {
+  const parsed = result.objects.map(({ manifest }) => parseResource(withoutUndefined(manifest)));
+  const { refusals } = computeDesiredState({
+    ...groupResources(parsed.filter((one) => one.ok)),
+    facts: {
+      ownAddresses: [],
+      uplinks: [],
+      unavailableSchedulers: [],
+      reservedCidrs: [],
+      hasPacketRules: true,
+    },
+    allocations: { addresses: {}, marks: {} },
+  });
+  const errors = new Map(
+    refusals
+      .filter(({ severity }) => severity === 'error')
+      .map(({ object, message }) => [nameOf({ kind: object.kind, metadata: object }), message]),
+  );
+  if (errors.size === 0) return result;
+  const rest = leaveOut(result, ({ manifest }) => errors.get(nameOf(manifest)));
+  // The RealServers of a VirtualService that was left out are rejected in the next round.
+  return rest.objects.length < result.objects.length ? keepServedObjects(rest) : rest;
+}

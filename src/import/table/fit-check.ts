@@ -1,0 +1,98 @@
+import {
+  apiVersion,
+  formatFieldPath,
+  healthCheckTypes,
+  parseResource,
+  type HealthCheckSpec,
+} from '../../api/index.ts';
+import { isEqualJson, isRecord } from '../../base/index.ts';
+import { checkProblem } from '../../plan/index.ts';
+import type { Written } from '../importer.ts';
+import { changed, type Note } from '../notes.ts';
+import { withoutUndefined } from '../valid-objects.ts';
+import type { TableCheck } from './table.ts';
+
+type Check = Written<HealthCheckSpec>;
+
+/** A user name in a URL, or a query parameter that probably holds a password. */
+const credentials = /[?&;][\w.-]*(?:pass|pwd|secret|token|key|auth)[\w.-]*=|\/\/[^/]*@/i;
+
+/**
+ * Returns the nearest check that our API accepts, without the fields that have their default.
+ * @param serverPort the port that is probed by default, if there is only one
+ */
+export function fitCheck({ at, spec }: TableCheck, serverPort: number | undefined, notes: Note[]): Check {
+  const say = (message: string): void => void notes.push(changed(at, message));
+  const check = { ...spec, ...fitNumbers(spec, say), port: spec.port === serverPort ? undefined : spec.port };
+  const type = healthCheckTypes.find((name) => check[name] !== undefined) ?? 'tcp';
+  const problem = credentials.test((check.http ?? check.https)?.path ?? '')
+    ? 'its path seems to hold a password, which is not copied'
+    : findProblem(check);
+  if (problem === undefined) return omitDefaults(check, type);
+  const isDatagram = type === 'udp' || type === 'dns';
+  say(`The ${type} check ${isDatagram ? 'becomes a ping' : 'only connects'}, because ${problem}.`);
+  const simple = isDatagram ? 'icmp' : 'tcp';
+  return omitDefaults(
+    { ...check, [type]: undefined, [simple]: {}, ...(isDatagram && { port: undefined }) },
+    simple,
+  );
+}
+
+function fitNumbers(spec: Check, say: (message: string) => void): Check {
+  const fit = (field: keyof Check, value: number, least: number, most: number): number => {
+    const fitted = Math.min(Math.max(Math.round(value), least), most);
+    if (fitted !== value)
+      say(`${field} is ${fitted} instead of ${value}: it takes whole numbers from ${least} to ${most}.`);
+    return fitted;
+  };
+  // A silent UDP server is found only by the ICMP error that follows three ARP requests.
+  const least = spec.udp !== undefined && spec.udp.expect === undefined ? 4 : 1;
+  const interval = fit('intervalSeconds', spec.intervalSeconds ?? Math.max(2, least), least, 3600);
+  const timeout = fit('timeoutSeconds', spec.timeoutSeconds ?? least, least, 60);
+  // A shorter timeout would fail servers that pass today.
+  if (timeout > interval)
+    say(
+      `intervalSeconds is ${timeout} instead of ${interval}, because a probe must end before the next one begins.`,
+    );
+  return {
+    intervalSeconds: Math.max(interval, timeout),
+    timeoutSeconds: timeout,
+    successThreshold: spec.successThreshold && fit('successThreshold', spec.successThreshold, 1, 100),
+    failureThreshold: spec.failureThreshold && fit('failureThreshold', spec.failureThreshold, 1, 100),
+  };
+}
+
+function parseCheck(check: Check): HealthCheckSpec | string {
+  const spec = { virtualServiceRef: { name: 'any' }, addresses: ['192.0.2.1'], healthCheck: check };
+  const parsed = parseResource(
+    withoutUndefined({ apiVersion, kind: 'RealServer', metadata: { name: 'any' }, spec }),
+  );
+  if (!parsed.ok) return parsed.problems.map(({ message }) => message.replace(/^spec\./, '')).join('; ');
+  return (parsed.resource.kind === 'RealServer' && parsed.resource.spec.healthCheck) || 'it is empty';
+}
+
+function findProblem(check: Check): string | undefined {
+  const parsed = parseCheck(check);
+  if (typeof parsed === 'string') return parsed.replace(/\.$/, '');
+  const problem = checkProblem(parsed);
+  return problem && `${formatFieldPath(problem.path)} ${problem.message.replace(/\.$/, '')}`;
+}
+
+const defaultsByType = new Map<string, unknown>();
+
+function omitDefaults(check: Check, type: string): Check {
+  const required = { dns: { name: 'any.invalid' }, udp: { expect: { text: 'any.invalid' } } }[type] ?? {};
+  const defaults = defaultsByType.get(type) ?? parseCheck({ [type]: required });
+  defaultsByType.set(type, defaults);
+  return Object.assign({ [type]: {} }, subtract(check, defaults));
+}
+
+function subtract(value: object, defaults: unknown): object {
+  if (!isRecord(defaults)) return value;
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([key, field]: [string, unknown]) => {
+      if (field === undefined || isEqualJson(field, defaults[key])) return [];
+      return [[key, isRecord(field) ? subtract(field, defaults[key]) : field]];
+    }),
+  );
+}

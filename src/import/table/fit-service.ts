@@ -1,0 +1,147 @@
+import { schedulerTraits, type HealthCheckSpec } from '../../api/index.ts';
+import { ipFamily, type IpAddress } from '../../base/index.ts';
+import { reservedReason } from '../../plan/index.ts';
+import type { Written } from '../importer.ts';
+import { changed, dropped, remark, type Note } from '../notes.ts';
+import { fitCheck } from './fit-check.ts';
+import type { TableDestination, TableForwarding, TableServer, TableService } from './table.ts';
+
+const maxWeight = 1000;
+const maxThreshold = 2 ** 31 - 1;
+
+/** A service that our API can express. It has no port 0, and its servers have a port only if they translate it. */
+export interface FittedService extends Omit<TableService, 'servers'> {
+  readonly servers: readonly FittedServer[];
+}
+
+export interface FittedServer extends Omit<TableServer, 'check'> {
+  readonly healthCheck: Written<HealthCheckSpec> | undefined;
+}
+
+/**
+ * Changes or drops the parts of a service that a director would reject, with a note for each.
+ * @param vips the addresses of all services
+ */
+export function fitService(service: TableService, vips: ReadonlySet<IpAddress>): FittedService {
+  const notes = [...service.notes];
+  const { at } = service;
+  const name = describeService(service);
+  const addresses = service.addresses.filter((ip) => {
+    const why = reservedReason(ip);
+    if (why !== undefined) notes.push(dropped(at, `${ip} ${why}, so it cannot be a VIP.`));
+    return why === undefined;
+  });
+  const hasAllPorts = service.ports.some(({ port }) => port === 0);
+  if (hasAllPorts)
+    notes.push(
+      changed(at, `Port 0 of ${name} becomes the range 1-65535, which IPVS lists as a firewall mark.`),
+    );
+  const ports = service.ports.map((one) => (one.port === 0 ? { ...one, port: 1, endPort: 65535 } : one));
+  const canSplit = service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
+  if (service.onePacket === true && !canSplit)
+    notes.push(dropped(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`));
+
+  const fitted = { ...service, addresses, ports };
+  const isUsable = (server: TableDestination, role: string): boolean => {
+    const why = refuseDestination(server, fitted, vips);
+    if (why !== undefined) notes.push(dropped(server.at, `The ${role} ${server.address} ${why}.`));
+    return why === undefined;
+  };
+  const servers = service.servers.filter((server) => isUsable(server, 'real server'));
+  const { sorryServer } = service;
+  const scale = findWeightScale({ ...service, servers }, notes);
+  return {
+    ...fitted,
+    isGrouped: service.isGrouped === true || hasAllPorts,
+    onePacket: service.onePacket === true && canSplit,
+    quorum: scaleQuorum(service.quorum, scale),
+    servers: servers.map((server) => fitServer(server, fitted, scale, notes)),
+    sorryServer:
+      sorryServer !== undefined && isUsable(sorryServer, 'sorry server')
+        ? fitDestination(sorryServer, fitted)
+        : undefined,
+    notes,
+  };
+}
+
+/** Names a service in a note. */
+export function describeService({ addresses }: Pick<TableService, 'addresses'>): string {
+  return addresses.length > 3 ? `${addresses[0]} to ${addresses.at(-1)}` : addresses.join(', ');
+}
+
+function refuseDestination(
+  { address, forwarding }: TableDestination,
+  { addresses }: TableService,
+  vips: ReadonlySet<IpAddress>,
+): string | undefined {
+  const advice = "For a server on the director, write the director's own address";
+  const reserved = reservedReason(address);
+  if (reserved === 'is loopback') return `${reserved}. ${advice}`;
+  if (vips.has(address)) return `is a VIP. ${advice}`;
+  const hasFamily = addresses.length === 0 || addresses.some((ip) => ipFamily(ip) === ipFamily(address));
+  return (
+    reserved ?? (hasFamily || forwarding.method === 'TUN' ? undefined : 'is not in the IP family of the VIP')
+  );
+}
+
+function fitDestination(
+  { at, address, port, forwarding }: TableDestination,
+  { ports }: TableService,
+): TableDestination {
+  const keepsPort =
+    forwarding.method !== 'NAT' ||
+    port === 0 ||
+    ports.every((one) => one.port === port && one.endPort === undefined);
+  return { at, address, port: keepsPort ? undefined : port, forwarding: fitForwarding(forwarding) };
+}
+
+function fitForwarding({ method, tunnel }: TableForwarding): TableForwarding {
+  if (method !== 'TUN' || (tunnel?.type ?? 'IPIP') === 'IPIP') return { method };
+  const checksum = tunnel?.checksum === 'None' ? undefined : tunnel?.checksum;
+  return { method, tunnel: { type: tunnel?.type, port: tunnel?.port, checksum } };
+}
+
+function fitServer(server: TableServer, service: TableService, scale: number, notes: Note[]): FittedServer {
+  const destination = fitDestination(server, service);
+  const [first, second] = service.ports;
+  const port =
+    destination.port ?? (second === undefined && first?.endPort === undefined ? first?.port : undefined);
+  const upper = Math.min(server.upperThreshold ?? 0, maxThreshold);
+  const lower = Math.min(server.lowerThreshold ?? 0, upper);
+  if (upper !== (server.upperThreshold ?? 0) || lower !== (server.lowerThreshold ?? 0))
+    notes.push(
+      changed(server.at, `The thresholds of ${server.address} are ${upper} (upper) and ${lower} (lower).`),
+    );
+  return {
+    ...destination,
+    weight: scaleWeight(server.weight, scale),
+    upperThreshold: upper || undefined,
+    lowerThreshold: lower || undefined,
+    healthCheck: server.check && fitCheck(server.check, port, notes),
+  };
+}
+
+function findWeightScale(service: TableService, notes: Note[]): number {
+  const highest = service.servers.reduce((most, { weight }) => Math.max(most, weight), 0);
+  const name = describeService(service);
+  if (schedulerTraits(service.scheduler)?.tableSize !== undefined && highest > 1) {
+    const message = `Directors scale the weights of ${name} to the hash table of sh, so some clients may move once.`;
+    notes.push(remark(service.at, message));
+  }
+  if (highest <= maxWeight) return 1;
+  notes.push(
+    changed(service.at, `The weights of ${name} are scaled down, so that ${highest} becomes ${maxWeight}.`),
+  );
+  return maxWeight / highest;
+}
+
+function scaleWeight(weight: number, scale: number): number {
+  return weight === 0 ? 0 : Math.max(1, Math.round(weight * scale));
+}
+
+function scaleQuorum(quorum: TableService['quorum'], scale: number): TableService['quorum'] {
+  if (quorum?.countIn !== 'Weight' || quorum.minimum === undefined) return quorum;
+  const minimum = scaleWeight(quorum.minimum, scale);
+  const hysteresis = Math.min(scaleWeight(quorum.hysteresis ?? 0, scale), minimum - 1);
+  return { minimum, countIn: 'Weight', hysteresis: hysteresis || undefined };
+}

@@ -1,0 +1,54 @@
+import { maxAddresses } from '../../api/index.ts';
+import { ipFamily } from '../../base/index.ts';
+import type { FittedService } from './fit-service.ts';
+
+/** The API server checks the ports of longer lists only in part. */
+const maxMergedPorts = 64;
+
+/**
+ * Joins the services that differ only in their addresses, then those that differ only in their ports, and divides those
+ * with too many addresses. The IPVS table stays the same.
+ */
+export function mergeServices(services: readonly FittedService[]): readonly FittedService[] {
+  return merge(merge(services, 'addresses'), 'ports').flatMap((service) =>
+    chunk(service.addresses, maxAddresses).flatMap((addresses) =>
+      (service.isGrouped === true ? [service.ports] : chunk(service.ports, maxMergedPorts)).map((ports) => ({
+        ...service,
+        addresses,
+        ports,
+      })),
+    ),
+  );
+}
+
+function merge(services: readonly FittedService[], field: 'addresses' | 'ports'): readonly FittedService[] {
+  const groups = Map.groupBy(services, (service) =>
+    service.isGrouped === true
+      ? service
+      : settingsKey({
+          ...service,
+          [field]: undefined,
+          families: [...new Set(service.addresses.map(ipFamily))],
+        }),
+  );
+  return [...groups.values()].flatMap((group) =>
+    group.slice(0, 1).map((first) => ({
+      ...first,
+      [field]: group.flatMap((service): readonly unknown[] => service[field]),
+      notes: group.flatMap(({ notes }) => notes),
+    })),
+  );
+}
+
+/** Equal for values that differ only in where they were written. */
+export function settingsKey(value: unknown): string {
+  return JSON.stringify(value ?? null, (key, field: unknown) =>
+    key === 'at' || key === 'notes' ? undefined : field,
+  );
+}
+
+export function chunk<Item>(items: readonly Item[], size: number): readonly (readonly Item[])[] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, index) =>
+    items.slice(index * size, (index + 1) * size),
+  );
+}
