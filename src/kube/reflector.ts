@@ -70,7 +70,10 @@ const shortestWatchSeconds = 300;
 const longestWatchSeconds = 600;
 /** If the server has not ended the watch after this additional time, the connection is dead. */
 const watchGraceMs = 10_000;
-/** Without any data for this long the connection is dead, because the server sends a bookmark every minute. */
+/**
+ * Without any data for this long the watch is opened again, because its connection may be dead. That is no failure: the
+ * server sends a bookmark every minute, but only if its version has changed.
+ */
 const silenceMs = 120_000;
 /** A watch that ends sooner without events counts as rejected. */
 const shortestUsefulWatchMs = 1000;
@@ -300,14 +303,16 @@ export class Reflector<T, I extends string = never> {
       shortestWatchSeconds + Math.floor(random() * (longestWatchSeconds - shortestWatchSeconds));
     const startMs = clock.monotonicMs();
     const dead = new AbortController();
-    const giveUp = (afterMs: number) => (): void => dead.abort(kubeTimeout(this.#operation, afterMs));
+    const silent = new AbortController();
     const deadlineMs = timeoutSeconds * 1000 + watchGraceMs;
-    const cancelDeadline = timers.after(deadlineMs, giveUp(deadlineMs));
+    const cancelDeadline = timers.after(deadlineMs, () =>
+      dead.abort(kubeTimeout(this.#operation, deadlineMs)),
+    );
     const confirmation = this.#whenConfirmable();
     let cancelSilence = (): void => {};
     const progress = { resourceVersion: from, events: 0 };
     try {
-      const life = AbortSignal.any([signal, dead.signal, confirmation.signal]);
+      const life = AbortSignal.any([signal, dead.signal, silent.signal, confirmation.signal]);
       const stream = await client.watch(type, this.#options, {
         resourceVersion: from,
         timeoutSeconds,
@@ -317,7 +322,7 @@ export class Reflector<T, I extends string = never> {
       const splitter = new LineSplitter(longestLineBytes);
       const listen = (): void => {
         cancelSilence();
-        if (this.#hasBookmarks) cancelSilence = timers.after(silenceMs, giveUp(silenceMs));
+        if (this.#hasBookmarks) cancelSilence = timers.after(silenceMs, () => silent.abort());
       };
       listen();
       for await (const chunk of stream) {
@@ -336,6 +341,8 @@ export class Reflector<T, I extends string = never> {
       life.throwIfAborted();
     } catch (error) {
       if (confirmation.signal.aborted) return { kind: 'unconfirmed', afterMs: 0 };
+      if (silent.signal.aborted)
+        return { kind: 'ended', resourceVersion: progress.resourceVersion, isAtOnce: false };
       // An upgrade of the CRD may have replaced this version with another.
       if (type.olderVersions !== undefined && isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
         return { kind: 'lost' };

@@ -73,7 +73,7 @@ export const clusterMetrics = {
   },
   lvs_operator_watch_silence_seconds: {
     type: 'gauge',
-    help: 'Time since the watch last received data. The API server sends a bookmark at least every minute.',
+    help: 'Time since the watch last received data. It also grows on a healthy watch while the cluster is idle.',
     labels: ['watch'],
   },
   lvs_operator_watch_lists_total: {

@@ -177,6 +177,7 @@ describe('reflector', () => {
     assert.equal(rig.watches.length, 1);
     await rig.time.advanceUntil(() => rig.watches.length === 2);
     assert.deepEqual(rig.watches[1]?.query.get('resourceVersion'), '50', 'the bookmark is where it goes on');
+    assert.equal(rig.reflector.counters.failures, 0, 'a healthy server is silent too while nothing changes');
     assert.equal(rig.lists.length, 1);
   });
 
