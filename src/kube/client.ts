@@ -1,7 +1,7 @@
 import { isRecord } from '../base/index.ts';
 import { kubeMalformed } from './kube-error.ts';
 import { resourcePath, type KubeObject, type ObjectName, type ResourceType } from './kube-object.ts';
-import type { KubeTransport } from './transport.ts';
+import type { KubeRequest, KubeTransport } from './transport.ts';
 
 export interface ListOptions {
   readonly namespace?: string | undefined;
@@ -17,11 +17,7 @@ export interface ListPage {
   readonly items: readonly unknown[];
 }
 
-export interface CallOptions {
-  /** @default the transport's */
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
-}
+export type CallOptions = Pick<KubeRequest, 'timeoutMs' | 'signal' | 'isReserved'>;
 
 export interface ApplyOptions extends CallOptions {
   readonly fieldManager: string;

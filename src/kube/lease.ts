@@ -1,5 +1,5 @@
 import { formatErrorForPeople, isRecord, type Clock, type Logger, type Timers } from '../base/index.ts';
-import type { KubeClient } from './client.ts';
+import type { CallOptions, KubeClient } from './client.ts';
 import { isKubeError, KubeError } from './kube-error.ts';
 import { apiVersionOf, type KubeObject, type ResourceType } from './kube-object.ts';
 import { pause } from './timers.ts';
@@ -245,8 +245,8 @@ export class LeaderElection {
   }
 
   /** The timeout leaves a leader time for two attempts before the renew deadline. */
-  get #callOptions(): { readonly timeoutMs: number } {
-    return { timeoutMs: Math.ceil(this.#renewDeadlineMs / 2) };
+  get #callOptions(): CallOptions {
+    return { timeoutMs: Math.ceil(this.#renewDeadlineMs / 2), isReserved: true };
   }
 
   #lead(renewedMs: number): void {

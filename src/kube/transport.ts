@@ -22,6 +22,8 @@ export interface KubeRequest {
   /** Time limit from sending to the last byte of the response. @default the transport's */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
+  /** Whether it uses the connection that is reserved for the Lease, and so waits for no other request. */
+  readonly isReserved?: boolean;
 }
 
 export interface KubeStreamRequest {
@@ -78,13 +80,11 @@ export function openTransport(options: TransportOptions): KubeTransport {
 interface Connections {
   readonly tls: TlsMaterial;
   readonly server: string;
-  readonly calls: Dispatcher;
-  /**
-   * Watches have their own client, because they keep connections for minutes, and a lease renewal must never wait for
-   * one.
-   */
-  readonly watches: Dispatcher;
+  readonly pools: Readonly<Record<Pool, Dispatcher>>;
 }
+
+/** Watches keep their connections for minutes, and calls may hang. A renewal of the Lease must wait for neither. */
+type Pool = 'calls' | 'watches' | 'reserved';
 
 class Transport implements KubeTransport {
   readonly #options: TransportOptions;
@@ -101,7 +101,7 @@ class Transport implements KubeTransport {
     const operation = `${request.method} ${request.path}`;
     const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs ?? 30_000;
     return this.#withDeadline(operation, timeoutMs, request.signal, async (signal) => {
-      const answer = await this.#send(request, signal, 'calls');
+      const answer = await this.#send(request, signal, request.isReserved === true ? 'reserved' : 'calls');
       const text = await answer.body.text();
       return decode(operation, text);
     });
@@ -119,9 +119,8 @@ class Transport implements KubeTransport {
 
   async close(): Promise<void> {
     this.#closing.abort(kubeErrorFromNetwork('close', new Error('the client was closed')));
-    const { calls, watches } = this.#connections ?? {};
+    const agents = [...this.#retired, ...Object.values(this.#connections?.pools ?? {})];
     this.#connections = undefined;
-    const agents = [...this.#retired, ...[calls, watches].filter((agent) => agent !== undefined)];
     await Promise.all(agents.map((agent) => agent.destroy()));
   }
 
@@ -129,11 +128,7 @@ class Transport implements KubeTransport {
    * Sends a request. It sends it a second time if the failure may come from credentials that were just replaced, or
    * from an idle connection that the server closed during a GET.
    */
-  async #send(
-    request: KubeRequest,
-    signal: AbortSignal,
-    pool: 'calls' | 'watches',
-  ): Promise<Dispatcher.ResponseData> {
+  async #send(request: KubeRequest, signal: AbortSignal, pool: Pool): Promise<Dispatcher.ResponseData> {
     let credentials = await this.#readCredentials(false);
     let isRead = false;
     let isRepeated = false;
@@ -160,7 +155,7 @@ class Transport implements KubeTransport {
     request: KubeRequest,
     credentials: Credentials,
     signal: AbortSignal,
-    pool: 'calls' | 'watches',
+    pool: Pool,
   ): Promise<Dispatcher.ResponseData> {
     const operation = `${request.method} ${request.path}`;
     const server = new URL(credentials.server);
@@ -176,7 +171,7 @@ class Transport implements KubeTransport {
       });
     };
     try {
-      answer = await this.#connect(credentials)[pool].request({
+      answer = await this.#connect(credentials).pools[pool].request({
         origin: server.origin,
         path: `${server.pathname.replace(/\/$/, '')}${request.path}${query}`,
         method: request.method,
@@ -219,10 +214,7 @@ class Transport implements KubeTransport {
     const last = this.#connections;
     const { server, tls } = credentials;
     if (last !== undefined && last.server === server && isSameTls(last.tls, tls)) return last;
-    if (last !== undefined) {
-      this.#retire(last.calls);
-      this.#retire(last.watches);
-    }
+    for (const agent of Object.values(last?.pools ?? {})) this.#retire(agent);
     const connect = {
       ca: tls.ca,
       cert: tls.cert,
@@ -244,8 +236,11 @@ class Transport implements KubeTransport {
     this.#connections = {
       tls,
       server,
-      calls: open({ ...shared, connections: callConnections, maxResponseSize: longestAnswerBytes }),
-      watches: open(shared),
+      pools: {
+        calls: open({ ...shared, connections: callConnections, maxResponseSize: longestAnswerBytes }),
+        watches: open(shared),
+        reserved: open({ ...shared, connections: 1, maxResponseSize: longestAnswerBytes }),
+      },
     };
     return this.#connections;
   }

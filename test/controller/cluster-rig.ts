@@ -25,6 +25,7 @@ import {
   type KubeClient,
   type KubeObject,
   type KubeRequest,
+  type KubeTransport,
   type ResourceType,
 } from '../../src/kube/index.ts';
 import type { PrometheusOptions } from '../../src/load-sources/index.ts';
@@ -84,6 +85,8 @@ export interface StartOptions {
   readonly onWrite?: (request: KubeRequest) => void | Promise<void>;
   /** Sees every request. */
   readonly onRequest?: (request: KubeRequest) => void | Promise<void>;
+  /** Sends every request in place of the transport. */
+  readonly intercept?: (request: KubeRequest, send: KubeTransport['request']) => Promise<unknown>;
   readonly time?: Pick<ClusterConnection, 'clock' | 'timers'>;
   /** Whose rights it has. @default an administrator's */
   readonly kubeconfigFile?: string;
@@ -130,7 +133,8 @@ export class ClusterRig {
       ...timeOfController,
     });
     const { transport } = opened.client;
-    const send = transport.request.bind(transport);
+    const sendNow = transport.request.bind(transport);
+    const send = (request: KubeRequest) => options.intercept?.(request, sendNow) ?? sendNow(request);
     transport.request = async (request) => {
       await onRequest?.(request);
       if (request.path.includes('/leases')) return send(request);
@@ -267,13 +271,13 @@ export class ClusterRig {
     ip: string,
     labels: Readonly<Record<string, string>>,
     resources: object = {},
+    { namespace = this.namespace, ...spec }: Raw & { readonly namespace?: string } = {},
   ): Promise<KubeObject> {
-    const { namespace } = this;
     const pod = await this.client.create(podType, {
       apiVersion: 'v1',
       kind: 'Pod',
       metadata: { name, namespace, labels },
-      spec: { containers: [{ name: 'main', image: 'example.org/main', resources }] },
+      spec: { containers: [{ name: 'main', image: 'example.org/main', resources }], ...spec },
     });
     return this.client.mergePatch(
       podType,
