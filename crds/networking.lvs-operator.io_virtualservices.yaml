@@ -1798,6 +1798,13 @@ spec:
                       minimum: 100
                       maximum: 1000
                       format: int32
+                    container:
+                      description: "Container whose CPU limit and usage count in a pod that has several. Not valid with Static.
+                        Default: the container that declares the target port, or else the default container of
+                        kubectl."
+                      type: string
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      maxLength: 63
                     metrics:
                       description: "Source of the load metrics. Valid only with CapacityEstimate and LVSDynamicFeedback. Default:
                         PodMetrics."
@@ -1819,12 +1826,14 @@ spec:
                           properties:
                             query:
                               description: PromQL instant query. It must return one sample for each pod, with the label `pod` and optionally
-                                `namespace`, or one for each static address, with the label `instance`. A
-                                controller flag sets the URL of Prometheus.
+                                `namespace`, or one for each static address, with the label `instance`.
+                                Several samples of a pod must differ in the label `container`. A controller
+                                flag sets the URL of Prometheus.
                               type: string
                               maxLength: 2048
                             windowSeconds:
-                              description: "Averaging window of a sample. It is the range of rate() in the query. Range: 5 to 120."
+                              description: "Averaging window of a sample. It is the range of rate() in the query, and must hold two scrapes.
+                                Range: 5 to 120."
                               type: integer
                               minimum: 5
                               maximum: 120
@@ -1997,6 +2006,13 @@ spec:
                       messageExpression: "'applies to type CapacityEstimate and InFlight only, and the type is
                         %s'.format([self.type])"
                       fieldPath: .maxPercent
+                      reason: FieldValueForbidden
+                    - rule: "!has(self.container) || self.type in ['CPULimit', 'CapacityEstimate', 'InFlight',
+                        'LVSDynamicFeedback']"
+                      message: applies to type CPULimit and CapacityEstimate and InFlight and LVSDynamicFeedback only
+                      messageExpression: "'applies to type CPULimit and CapacityEstimate and InFlight and LVSDynamicFeedback only,
+                        and the type is %s'.format([self.type])"
+                      fieldPath: .container
                       reason: FieldValueForbidden
                     - rule: "!has(self.metrics) || self.type in ['CapacityEstimate', 'LVSDynamicFeedback']"
                       message: applies to type CapacityEstimate and LVSDynamicFeedback only

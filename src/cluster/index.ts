@@ -40,6 +40,7 @@ export {
   type DirectorPodTrouble,
 } from './core/director-pod.ts';
 export {
+  canRespond,
   endpointSliceIndexes,
   parseEndpointSlice,
   type EndpointPort,
@@ -93,7 +94,7 @@ export {
   type PodPhase,
   type PodRecord,
 } from './core/pod.ts';
-export type { PodResources } from './core/pod-resources.ts';
+export { applicationOf, type ContainerResources, type PodResources } from './core/pod-resources.ts';
 export { parseQuantity } from './core/quantity.ts';
 export { parserOf, type ResourceOf } from './own-kinds.ts';
 export { fieldsOf, listOf, textOf, type Fields } from './read-fields.ts';

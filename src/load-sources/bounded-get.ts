@@ -13,6 +13,8 @@ export interface BoundedGetOptions {
   readonly timeoutMs: number;
   readonly mostBytes: number;
   readonly signal?: AbortSignal | undefined;
+  /** Finds the reason in the body of an error. Without it, such a body is not read. */
+  readonly explainRefusal?: (text: string) => string | undefined;
 }
 
 /**
@@ -54,12 +56,20 @@ function send(url: URL, options: SendOptions): Promise<IncomingMessage> {
   });
 }
 
-async function read(response: IncomingMessage, { source, mostBytes }: BoundedGetOptions): Promise<string> {
+async function read(response: IncomingMessage, options: BoundedGetOptions): Promise<string> {
   const { statusCode = 0 } = response;
-  if (statusCode !== 200) {
-    response.destroy();
-    throw loadError(source, `responded with HTTP status ${statusCode}${meaningOf(statusCode)}`);
-  }
+  if (statusCode === 200) return readBody(response, options);
+  const { source, explainRefusal } = options;
+  const reason = explainRefusal?.(await readBody(response, options).catch(() => ''));
+  response.destroy();
+  const meaning = reason === undefined ? meaningOf(statusCode) : `: ${reason}`;
+  throw loadError(source, `responded with HTTP status ${statusCode}${meaning}`);
+}
+
+async function readBody(
+  response: IncomingMessage,
+  { source, mostBytes }: BoundedGetOptions,
+): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {

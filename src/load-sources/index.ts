@@ -15,7 +15,7 @@ export {
   type PolledDirector,
 } from './director-poller.ts';
 export { loadError } from './load-error.ts';
-export { readPodMetrics, type PodMetric } from './pod-metrics.ts';
+export { PodMetricsClient, usageOf, type PodMetric } from './pod-metrics.ts';
 export { PrometheusClient, type PrometheusOptions, type PrometheusSample } from './prometheus.ts';
 export { askReport, type ReportQuestion } from './ask-report.ts';
 export { ReportPoller, type ReportPollerOptions, type ReportTarget } from './report-poller.ts';

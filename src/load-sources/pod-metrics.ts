@@ -1,6 +1,7 @@
 import { isRecord } from '../base/index.ts';
 import { parseQuantity, podMetricsType } from '../cluster/index.ts';
-import { isKubeError, resourcePath, type KubeTransport } from '../kube/index.ts';
+import { isKubeError, KubeError, resourcePath, type KubeTransport } from '../kube/index.ts';
+import { FewAtOnce } from './few-at-once.ts';
 import { loadError } from './load-error.ts';
 
 /** The metrics of a pod from metrics.k8s.io. */
@@ -9,67 +10,94 @@ export interface PodMetric {
   /** The end of the window. */
   readonly timestampMs: number;
   readonly windowMs: number;
+  readonly containers: readonly ContainerUsage[];
+}
+
+interface ContainerUsage {
+  readonly name: unknown;
   /** Mean over the window. */
   readonly cpuCores: number;
   /** The working set at the end of the window. */
-  readonly memoryBytes: number | undefined;
+  readonly memoryBytes: number;
 }
 
-/**
- * Reads the metrics of all pods of a namespace; the API has no pagination. An unreadable value becomes NaN, so that
- * `weight` can report the sample as unreadable.
- *
- * @throws LvsError LVS_LOAD_SOURCE if the cluster has no such API, otherwise a KubeError
- */
-export async function readPodMetrics(
-  transport: Pick<KubeTransport, 'request'>,
-  namespace: string,
-  signal?: AbortSignal,
-): Promise<readonly PodMetric[]> {
-  const source = `metrics.k8s.io of namespace ${namespace}`;
-  try {
+/** The API server only proxies these requests. If their server hangs, each keeps one of our connections. */
+const mostRequests = 4;
+const timeoutMs = 5000;
+
+/** Reads metrics.k8s.io, a few namespaces at a time. */
+export class PodMetricsClient {
+  readonly #transport: Pick<KubeTransport, 'request'>;
+  readonly #requests = new FewAtOnce(mostRequests);
+
+  constructor(transport: Pick<KubeTransport, 'request'>) {
+    this.#transport = transport;
+  }
+
+  /**
+   * Reads the metrics of all pods of a namespace; the API has no pagination. An unreadable value becomes NaN, so that
+   * `weight` can report the sample as unreadable.
+   *
+   * @throws LvsError LVS_LOAD_SOURCE, a KubeError, or the signal's reason
+   */
+  async read(namespace: string, signal: AbortSignal): Promise<readonly PodMetric[]> {
+    const source = `metrics.k8s.io of namespace ${namespace}`;
     const path = resourcePath(podMetricsType, { namespace });
-    const list = await transport.request({ method: 'GET', path, ...(signal && { signal }) });
+    const list = await this.#requests
+      .run(() => this.#transport.request({ method: 'GET', path, timeoutMs, signal }))
+      .catch((error: unknown) => {
+        const trouble = describeTrouble(error);
+        throw trouble === undefined ? error : loadError(source, trouble, error);
+      });
     // Unlike other Kubernetes lists, this one has no resourceVersion.
     if (!isRecord(list) || !Array.isArray(list['items']))
       throw loadError(source, 'sent something that is not a list');
     return list['items'].flatMap(readItem);
-  } catch (error) {
-    if (isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
-      throw loadError(
-        source,
-        'is not available: the cluster has no metrics API, install metrics-server',
-        error,
-      );
-    throw error;
   }
+}
+
+function describeTrouble(error: unknown): string | undefined {
+  const remedy = 'check the server of the APIService v1beta1.metrics.k8s.io';
+  if (isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
+    return 'is not available: the cluster has no metrics API, install metrics-server';
+  if (isKubeError(error, 'LVS_KUBE_TIMEOUT'))
+    return `did not respond within ${timeoutMs / 1000} s; ${remedy}`;
+  return error instanceof KubeError && error.status === 503 ? `is not available; ${remedy}` : undefined;
+}
+
+/** The usage of one container, or of the whole pod if none is named. NaN if the metrics lack it. */
+export function usageOf(
+  { containers }: PodMetric,
+  container: string | undefined,
+): Omit<ContainerUsage, 'name'> {
+  const counted = containers.filter(({ name }) => container === undefined || name === container);
+  const sum = (field: 'cpuCores' | 'memoryBytes'): number =>
+    counted.length === 0 ? Number.NaN : counted.reduce((total, usage) => total + usage[field], 0);
+  return { cpuCores: sum('cpuCores'), memoryBytes: sum('memoryBytes') };
 }
 
 function readItem(item: unknown): PodMetric[] {
   if (!isRecord(item) || !isRecord(item['metadata'])) return [];
   const { name } = item['metadata'];
   if (typeof name !== 'string') return [];
-  const usages = Array.isArray(item['containers'])
-    ? item['containers'].map((container) => (isRecord(container) ? container['usage'] : undefined))
-    : [];
-  const sum = (resource: string): number =>
-    usages.length === 0
-      ? Number.NaN
-      : usages.reduce<number>(
-          (total, usage) =>
-            total + (parseQuantity(isRecord(usage) ? usage[resource] : undefined) ?? Number.NaN),
-          0,
-        );
-  const memory = sum('memory');
   return [
     {
       podName: name,
       timestampMs: typeof item['timestamp'] === 'string' ? Date.parse(item['timestamp']) : Number.NaN,
       windowMs: parseDurationMs(item['window']) ?? Number.NaN,
-      cpuCores: sum('cpu'),
-      memoryBytes: Number.isNaN(memory) ? undefined : memory,
+      containers: Array.isArray(item['containers']) ? item['containers'].map(readContainer) : [],
     },
   ];
+}
+
+function readContainer(container: unknown): ContainerUsage {
+  const { name, usage } = isRecord(container) ? container : {};
+  const { cpu, memory } = isRecord(usage) ? usage : {};
+  return {
+    name,
+    cpuCores: parseQuantity(cpu) ?? Number.NaN,
+    memoryBytes: parseQuantity(memory) ?? Number.NaN,
+  };
 }
 
 const unitMs: Readonly<Record<string, number>> = {

@@ -2,6 +2,7 @@ import type { Agent as HttpAgent } from 'node:http';
 import type { Agent as HttpsAgent } from 'node:https';
 import { isRecord } from '../base/index.ts';
 import { boundedGet, plainAgent, verifiedAgent } from './bounded-get.ts';
+import { FewAtOnce } from './few-at-once.ts';
 import { loadError } from './load-error.ts';
 
 export interface PrometheusOptions {
@@ -31,8 +32,7 @@ const mostQueries = 4;
 export class PrometheusClient {
   readonly #options: PrometheusOptions;
   readonly #agent: HttpAgent | HttpsAgent;
-  readonly #waiting: (() => void)[] = [];
-  #running = 0;
+  readonly #queries = new FewAtOnce(mostQueries);
 
   constructor(options: PrometheusOptions) {
     this.#options = options;
@@ -43,13 +43,8 @@ export class PrometheusClient {
    * @returns the samples of an instant vector, evaluated now.
    * @throws LvsError LVS_LOAD_SOURCE, or the signal's reason
    */
-  async query(query: string, signal?: AbortSignal): Promise<readonly PrometheusSample[]> {
-    await this.#enter();
-    try {
-      return await this.#ask(query, signal);
-    } finally {
-      this.#leave();
-    }
+  query(query: string, signal?: AbortSignal): Promise<readonly PrometheusSample[]> {
+    return this.#queries.run(() => this.#ask(query, signal));
   }
 
   close(): void {
@@ -68,23 +63,34 @@ export class PrometheusClient {
       agent: this.#agent,
       timeoutMs: timeoutMs + 500,
       mostBytes,
+      explainRefusal,
       signal,
     });
     return parseVector(text);
   }
-
-  async #enter(): Promise<void> {
-    while (this.#running >= mostQueries) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    this.#running++;
-  }
-
-  #leave(): void {
-    this.#running--;
-    this.#waiting.shift()?.();
-  }
 }
 
 const source = 'Prometheus';
+
+/**
+ * The reason of a refusal. Only the text of `bad_data` is shown, which is about the query itself. Others may quote
+ * series of other tenants.
+ */
+function explainRefusal(text: string): string | undefined {
+  let answer: unknown;
+  try {
+    answer = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  const { errorType, error } = isRecord(answer) ? answer : {};
+  if (errorType === 'bad_data' && typeof error === 'string')
+    return error.replaceAll(/\p{C}+/gu, ' ').slice(0, longestReason);
+  if (errorType === 'timeout') return `the query took more than ${timeoutMs / 1000} s`;
+  return errorType === 'execution' ? 'the query failed; run it in Prometheus to see why' : undefined;
+}
+
+const longestReason = 300;
 
 function parseVector(text: string): readonly PrometheusSample[] {
   let answer: unknown;

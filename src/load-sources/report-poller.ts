@@ -41,6 +41,8 @@ export class ReportPoller {
   readonly #options: ReportPollerOptions;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1, maxTotalSockets: mostInFlight });
   readonly #conversations = new Map<string, Conversation>();
+  /** The list that `turn` got last, and those of it that may be polled. */
+  #offered: readonly ReportTarget[] = [];
   #targets: readonly ReportTarget[] = [];
   #inFlight = 0;
   /** When the reports were last read. */
@@ -55,7 +57,7 @@ export class ReportPoller {
    * @param targets the complete list of targets
    */
   turn(targets: readonly ReportTarget[]): void {
-    if (targets !== this.#targets) this.#setTargets(targets);
+    if (targets !== this.#offered) this.#setTargets(targets);
     this.#turnMs = this.#options.clock.monotonicMs();
     this.#askDue();
   }
@@ -72,12 +74,13 @@ export class ReportPoller {
   }
 
   close(): void {
-    this.#targets = [];
+    this.#offered = this.#targets = [];
     this.#conversations.clear();
     this.#agent.destroy();
   }
 
   #setTargets(targets: readonly ReportTarget[]): void {
+    this.#offered = targets;
     this.#targets = targets.filter(({ address }) => !isForbiddenTarget(address));
     const nowMs = this.#options.clock.monotonicMs();
     const desired = new Set<string>();

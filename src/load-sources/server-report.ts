@@ -30,8 +30,12 @@ export function parseOrca(text: string): ServerReport | string {
   const application = number('application_utilization', 'applicationUtilization');
   const cpu = number('cpu_utilization', 'cpuUtilization');
   const memory = number('mem_utilization', 'memUtilization');
-  // Protobuf omits fields that are 0.
-  const utilisation = application !== undefined && application > 0 ? application : cpu;
+  // Protobuf omits fields that are 0, so an idle server may send nothing, or only its memory.
+  const isIdle = Object.keys(report).every((name) => /^mem_?utilization$/i.test(name));
+  const utilisation =
+    application !== undefined && application > 0
+      ? application
+      : (cpu ?? application ?? (isIdle ? 0 : undefined));
   if (utilisation === undefined) return 'sent a report without application_utilization and cpu_utilization';
   const failing = partOf(number('eps', 'eps'), number('rps_fractional', 'rpsFractional'));
   return {

@@ -3,7 +3,8 @@ import { formatErrorForPeople, type Clock, type Logger } from '../base/index.ts'
 import type { KubeTransport } from '../kube/index.ts';
 import {
   loadError,
-  readPodMetrics,
+  PodMetricsClient,
+  usageOf,
   type PodMetric,
   type PrometheusClient,
   type PrometheusSample,
@@ -32,6 +33,7 @@ const mostQueryIntervalMs = 60_000;
 /** Reads each source of metrics at its own interval. Never sends the same request twice at the same time. */
 export class WeightMetrics {
   readonly #options: WeightMetricsOptions;
+  readonly #podMetrics: PodMetricsClient;
   readonly #end = new AbortController();
   readonly #askedMs = new Map<string, number>();
   readonly #running = new Set<string>();
@@ -39,19 +41,24 @@ export class WeightMetrics {
 
   constructor(options: WeightMetricsOptions) {
     this.#options = options;
+    this.#podMetrics = new PodMetricsClient(options.transport);
   }
 
   /** Starts the requests that are due. The pools receive the responses asynchronously. */
   ask(pools: readonly WeightPool[]): void {
-    const namespaces = Map.groupBy(
-      pools.filter((pool) => sourceOf(pool) === 'PodMetrics'),
-      namespaceOf,
-    );
+    const namespaces = new Map<string, WeightPool[]>();
+    for (const pool of pools.filter((one) => sourceOf(one) === 'PodMetrics')) {
+      const own = namespacesOf(pool);
+      if (own.size === 0 && pool.addresses.size > 0)
+        pool.observeMetricsFailure(
+          'PodMetrics knows only pods, and no server is one; use the source Prometheus or Endpoint',
+        );
+      for (const namespace of own) namespaces.set(namespace, [...(namespaces.get(namespace) ?? []), pool]);
+    }
     for (const [namespace, behind] of namespaces)
-      this.#askDue(`metrics.k8s.io ${namespace}`, podMetricsIntervalMs, behind, async () => {
-        const metrics = await readPodMetrics(this.#options.transport, namespace, this.#end.signal);
-        for (const pool of behind) pool.observeMetrics(samplesOf(metrics, pool));
-      });
+      this.#askDue(`metrics.k8s.io ${namespace}`, podMetricsIntervalMs, behind, () =>
+        this.#readPods(namespace, behind),
+      );
     const keys = new Set([...namespaces.keys()].map((namespace) => `metrics.k8s.io ${namespace}`));
     for (const pool of pools) {
       const spec = metricsOf(pool.spec.weightPolicy);
@@ -110,19 +117,24 @@ export class WeightMetrics {
     }
   }
 
+  async #readPods(namespace: string, pools: readonly WeightPool[]): Promise<void> {
+    const metrics = await this.#podMetrics.read(namespace, this.#end.signal);
+    for (const pool of pools) {
+      const samples = samplesOf(metrics, namespace, pool);
+      if (samples.length > 0) pool.observeMetrics(samples);
+      else
+        pool.observeMetricsFailure(
+          `metrics.k8s.io has none of these pods of namespace ${namespace}; check that its server reaches their kubelets`,
+        );
+    }
+  }
+
   async #query(pool: WeightPool, spec: PrometheusMetricsSpec): Promise<void> {
     const { prometheus } = this.#options;
     if (prometheus === undefined)
       throw loadError('Prometheus', 'is not configured in the controller; start it with --prometheus-url');
     const samples = await prometheus.query(spec.query, this.#end.signal);
     const own = matchSamples(samples, pool, spec);
-    if (own.length === 0) {
-      const what =
-        samples.length === 0
-          ? 'has no samples for the query'
-          : `has ${samples.length} samples for the query, and no label pod or instance of them names a server`;
-      throw loadError('Prometheus', what);
-    }
     pool.observeMetrics(own);
   }
 }
@@ -131,59 +143,101 @@ function sourceOf(pool: WeightPool): string | undefined {
   return metricsOf(pool.spec.weightPolicy)?.source;
 }
 
-function namespaceOf({ key }: WeightPool): string {
-  return key.slice(0, key.indexOf('/'));
+/** The namespaces of a pool's pods. Behind a Gateway, they may differ from its own. */
+function namespacesOf(pool: WeightPool): ReadonlySet<string> {
+  return new Set([...pool.servers].flatMap(({ podNamespace }) => podNamespace ?? []));
 }
 
-/** Indexes servers by pod name. A terminating pod and a new one may share a name, and the serving one wins. */
-function serversByPod(pool: WeightPool): ReadonlyMap<string, PoolServer> {
-  const servers = new Map<string, PoolServer>();
-  for (const server of pool.servers)
-    if (server.podName !== undefined && (server.isServing || !servers.has(server.podName)))
-      servers.set(server.podName, server);
-  return servers;
+/**
+ * Finds servers by the name of their pod, and by its namespace if that is known. A terminating pod and a new one may
+ * share a name, and the serving one wins.
+ */
+function podFinder(pool: WeightPool): (name: string, namespace: unknown) => PoolServer | undefined {
+  const byName = Map.groupBy(pool.servers, ({ podName }) => podName);
+  return (name, namespace) => {
+    const found = (byName.get(name) ?? []).filter(
+      ({ podNamespace }) => namespace === undefined || podNamespace === namespace,
+    );
+    const isAmbiguous = found.some(({ podNamespace }) => podNamespace !== found[0]?.podNamespace);
+    return isAmbiguous ? undefined : (found.find(({ isServing }) => isServing) ?? found[0]);
+  };
 }
 
-function samplesOf(metrics: readonly PodMetric[], pool: WeightPool): readonly MetricSample[] {
-  const servers = serversByPod(pool);
-  return metrics.flatMap(({ podName, timestampMs, windowMs, cpuCores, memoryBytes }) => {
-    const server = servers.get(podName);
+function samplesOf(
+  metrics: readonly PodMetric[],
+  namespace: string,
+  pool: WeightPool,
+): readonly MetricSample[] {
+  const findPod = podFinder(pool);
+  return metrics.flatMap((metric) => {
+    const { podName, timestampMs, windowMs } = metric;
+    const server = findPod(podName, namespace);
     if (server === undefined) return [];
-    const { memoryLimit } = server.resources ?? {};
-    const memory =
-      memoryBytes === undefined || memoryLimit === undefined ? {} : { memory: memoryBytes / memoryLimit };
-    return [{ realServer: server.name, timestampMs, windowMs, cpuCores, ...memory }];
+    const { container, memoryLimit = Number.NaN } = server.resources ?? {};
+    const { cpuCores, memoryBytes } = usageOf(metric, container);
+    const memory = memoryBytes / memoryLimit;
+    return [
+      {
+        realServer: server.name,
+        timestampMs,
+        windowMs,
+        cpuCores,
+        ...(Number.isNaN(memory) ? {} : { memory }),
+      },
+    ];
   });
 }
 
 /**
- * Matches samples to the pool's servers. A query may also return other series, even from other namespaces. Several
- * samples for one server are ambiguous, so none of them is used.
+ * Matches samples to the pool's servers. A query may also return other series, even from other namespaces. Of several
+ * samples for a pod, that of the application's container counts. Otherwise they are ambiguous, and none is used.
+ *
+ * @throws LvsError LVS_LOAD_SOURCE if no server has a sample
  */
 function matchSamples(
   samples: readonly PrometheusSample[],
   pool: WeightPool,
   spec: PrometheusMetricsSpec,
 ): readonly MetricSample[] {
-  const byPod = serversByPod(pool);
-  const namespace = namespaceOf(pool);
-  const matched = new Map<string, MetricSample | undefined>();
-  for (const { labels, timestampMs, value } of samples) {
-    if (labels['namespace'] !== undefined && labels['namespace'] !== namespace) continue;
-    const { pod, instance } = labels;
-    const server =
-      typeof pod === 'string'
-        ? byPod.get(pod)
-        : typeof instance === 'string'
-          ? pool.addresses.get(hostOf(instance))
-          : undefined;
-    if (server === undefined) continue;
-    const { name } = server;
+  if (samples.length === 0)
+    throw loadError(
+      'Prometheus',
+      'has no samples for the query; check its labels, and that the range of rate() holds two scrapes',
+    );
+  const findPod = podFinder(pool);
+  const ownNamespace = pool.key.slice(0, pool.key.indexOf('/'));
+  const byServer = Map.groupBy(samples, ({ labels: { namespace, pod, instance } }) => {
+    if (typeof pod === 'string') return findPod(pod, namespace);
+    const server = typeof instance === 'string' ? pool.addresses.get(hostOf(instance)) : undefined;
+    return namespace === undefined || namespace === (server?.podNamespace ?? ownNamespace)
+      ? server
+      : undefined;
+  });
+  byServer.delete(undefined);
+  if (byServer.size === 0)
+    throw loadError(
+      'Prometheus',
+      `has ${samples.length} samples for the query, and no label pod or instance of them names a server`,
+    );
+  // A single series may have any label `container`, such as that of the exporter that was scraped.
+  const isByContainer = [...byServer.values()].some((own) => own.length > 1);
+  const matched = [...byServer].flatMap(([server, own]): MetricSample[] => {
+    const container = server?.resources?.container;
+    const counted = own.filter(
+      ({ labels }) => !isByContainer || container === undefined || labels['container'] === container,
+    );
+    const [sample] = counted;
+    if (server === undefined || sample === undefined || counted.length > 1) return [];
+    const { timestampMs, value } = sample;
     const measured = spec.unit === 'Cores' ? { cpuCores: value } : { utilisation: value };
-    const sample = { realServer: name, timestampMs, windowMs: spec.windowSeconds * 1000, ...measured };
-    matched.set(name, matched.has(name) ? undefined : sample);
-  }
-  return [...matched.values()].filter((sample) => sample !== undefined);
+    return [{ realServer: server.name, timestampMs, windowMs: spec.windowSeconds * 1000, ...measured }];
+  });
+  if (matched.length === 0)
+    throw loadError(
+      'Prometheus',
+      'has several samples for each server; select container!="" and sum by (namespace, pod, container)',
+    );
+  return matched;
 }
 
 /** Extracts the host from `192.0.2.1:9100`, `[2001:db8::1]:9100` or a bare address. */

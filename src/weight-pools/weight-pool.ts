@@ -1,6 +1,6 @@
 import type { VirtualServiceSpec } from '../api/index.ts';
 import { isEqualJson } from '../base/index.ts';
-import type { PodResources } from '../cluster/index.ts';
+import type { ContainerResources } from '../cluster/index.ts';
 import { effectiveWeightOf, advisedWeightUnit } from '../plan/index.ts';
 import {
   createWeightController,
@@ -15,6 +15,7 @@ import {
   type WeightVerdict,
 } from '../weight/index.ts';
 import { hasKernelChecks, weightPolicyOf } from './weight-policy-options.ts';
+import { withRemedies } from './weight-remedies.ts';
 
 /** An endpoint, as far as its weight depends on it. */
 export interface PoolServer {
@@ -22,7 +23,8 @@ export interface PoolServer {
   /** The server's identity. All addresses of a pod have the same one, because they share its CPU. */
   readonly name: string;
   readonly podName: string | undefined;
-  readonly resources: PodResources | undefined;
+  readonly podNamespace?: string | undefined;
+  readonly resources: ContainerResources | undefined;
   /** Takes new connections according to the cluster. */
   readonly isServing: boolean;
   /** The weight in the RealServer. */
@@ -143,7 +145,7 @@ export class WeightPool {
   }
 
   get verdict(): WeightVerdict | undefined {
-    return this.#advice?.verdict;
+    return this.#advice && withRemedies(this.#advice, this.#spec.weightPolicy, [...this.servers]);
   }
 
   /** RealServers with endpoints that need another weight. */

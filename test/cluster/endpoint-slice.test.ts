@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
   endpointSliceIndexes,
+  canRespond,
   parseEndpointSlice,
   type EndpointSliceRecord,
 } from '../../src/cluster/index.ts';
@@ -20,18 +21,26 @@ function parse(object: Readonly<Record<string, unknown>>): EndpointSliceRecord {
 }
 
 describe('a record of an EndpointSlice', () => {
-  /** What the API says of conditions that are not there: ready, serving as ready, not terminating. */
+  /** What the API says of conditions that are not there: ready, serving, not terminating. */
   const conditions: readonly (readonly [object | undefined, string])[] = [
     [undefined, 'ready serving'],
     [{}, 'ready serving'],
     [{ ready: true }, 'ready serving'],
-    [{ ready: false }, ''],
+    [{ ready: false }, 'serving'],
+    [{ ready: false, terminating: true }, 'serving terminating'],
     [{ ready: null, serving: null, terminating: null }, 'ready serving'],
     [{ ready: false, serving: true, terminating: true }, 'serving terminating'],
     [{ ready: false, serving: false, terminating: true }, 'terminating'],
     [{ ready: true, serving: true, terminating: false }, 'ready serving'],
     [{ ready: true, terminating: true }, 'ready serving terminating'],
   ];
+  it('counts an endpoint that is not ready only while it terminates', () => {
+    const given = [{ ready: false }, { ready: false, terminating: true }, {}];
+    const { endpoints } = parse({
+      endpoints: given.map((one, index) => ({ addresses: [`10.0.0.${index + 1}`], conditions: one })),
+    });
+    assert.deepEqual(endpoints.map(canRespond), [false, true, true]);
+  });
   for (const [given, expected] of conditions) {
     it(`reads the conditions ${JSON.stringify(given)} as "${expected}"`, () => {
       const [endpoint] = parse({

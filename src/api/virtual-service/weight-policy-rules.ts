@@ -13,6 +13,7 @@ const bound = [
   ['base', adaptive],
   ['minPercent', adaptive],
   ['maxPercent', adaptive],
+  ['container', ['CPULimit', ...adaptive, 'LVSDynamicFeedback']],
   ['metrics', measured],
   ['dynamicFeedback', ['LVSDynamicFeedback']],
 ] as const;

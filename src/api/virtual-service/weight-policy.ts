@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { choice, decimal, fields, integer, text, words } from '../schema/fields.ts';
+import { choice, decimal, fields, integer, label, text, words } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { listSchedulersWithout, loadObstacles } from './schedulers.ts';
 
@@ -18,11 +18,11 @@ const share = (what: string, usual: number) =>
 const prometheusSchema = fields({
   query: words('a PromQL query', 2048).describe(
     'PromQL instant query. It must return one sample for each pod, with the label `pod` and optionally ' +
-      '`namespace`, or one for each static address, with the label `instance`. A controller flag sets the URL of ' +
-      'Prometheus.',
+      '`namespace`, or one for each static address, with the label `instance`. Several samples of a pod must ' +
+      'differ in the label `container`. A controller flag sets the URL of Prometheus.',
   ),
   windowSeconds: integer(5, 120).describe(
-    'Averaging window of a sample. It is the range of rate() in the query.',
+    'Averaging window of a sample. It is the range of rate() in the query, and must hold two scrapes.',
   ),
   unit: choice(['Cores', 'Utilisation'])
     .default('Cores')
@@ -124,6 +124,12 @@ export const weightPolicySchema = fields({
     .describe(
       'Maximum weight, as a percentage of the initial weight. Valid only with CapacityEstimate and InFlight. ' +
         'Default: 400.',
+    ),
+  container: label('the name of a container')
+    .optional()
+    .describe(
+      'Container whose CPU limit and usage count in a pod that has several. Not valid with Static. Default: the ' +
+        'container that declares the target port, or else the default container of kubectl.',
     ),
   metrics: metricsSchema
     .optional()

@@ -75,7 +75,12 @@ function parsePort({ name, protocol, port }: Fields): EndpointPort {
   };
 }
 
-/** Applies the defaults of discovery.k8s.io/v1: ready is true, serving follows ready, and terminating is false. */
+/** Whether it may get clients, at least as a last resort. As in kube-proxy, `serving` counts only while it terminates. */
+export function canRespond({ isReady, isServing, isTerminating }: EndpointRecord): boolean {
+  return isReady || (isServing && isTerminating);
+}
+
+/** Applies the defaults of discovery.k8s.io/v1: ready and serving are true, and terminating is false. */
 function parseEndpoint(
   { addresses, conditions, targetRef, nodeName }: Fields,
   namespace: string,
@@ -83,11 +88,10 @@ function parseEndpoint(
   const address = tryParseIpAddress(textsOf(addresses)[0] ?? '');
   if (address === undefined) return undefined;
   const { ready, serving, terminating } = fieldsOf(conditions);
-  const isReady = ready !== false;
   return {
     address,
-    isReady,
-    isServing: typeof serving === 'boolean' ? serving : isReady,
+    isReady: ready !== false,
+    isServing: serving !== false,
     isTerminating: terminating === true,
     target: parseTarget(fieldsOf(targetRef), namespace),
     nodeName: textOf(nodeName),

@@ -1,8 +1,9 @@
 import { parseQuantity } from './quantity.ts';
-import { fieldsOf, listOf } from '../read-fields.ts';
+import { fieldsOf, listOf, textOf } from '../read-fields.ts';
+import type { KubeObject } from '../../kube/index.ts';
 
-/** A pod's CPU and memory resources. A value is undefined if any container leaves it unset. */
-export interface PodResources {
+/** CPU and memory that are in force. A value is undefined if it is not set. */
+interface Bounds {
   /** In cores. */
   readonly cpuLimit: number | undefined;
   readonly cpuRequest: number | undefined;
@@ -10,7 +11,41 @@ export interface PodResources {
   readonly memoryLimit: number | undefined;
 }
 
-const none: PodResources = { cpuLimit: undefined, cpuRequest: undefined, memoryLimit: undefined };
+/** The resources of the container that counts as the application. */
+export interface ContainerResources extends Bounds {
+  /** Absent if the pod has no other container. */
+  readonly container?: string;
+}
+
+interface Container extends Bounds {
+  readonly container: string;
+  /** The declared ports. None for a native sidecar, which is never the application unless a policy names it. */
+  readonly ports: readonly number[];
+}
+
+/** The resources of a pod's default container, as kubectl chooses it. */
+export interface PodResources extends ContainerResources {
+  /** All containers, if there are several. */
+  readonly containers?: readonly Container[];
+}
+
+/**
+ * Chooses the container that does the work. Limits hold for each container, so their sum says little about a pod with
+ * sidecars. The first match wins: the name, the container that declares one of the ports, the default container.
+ */
+export function applicationOf(
+  pod: PodResources,
+  name: string | undefined,
+  ports: readonly number[],
+): ContainerResources {
+  const { containers } = pod;
+  if (containers === undefined) return pod;
+  const listening = containers.filter((one) => one.ports.some((port) => ports.includes(port)));
+  const named = (wanted: string | undefined) => containers.find(({ container }) => container === wanted);
+  // A service often has a port of an exporter beside that of the application.
+  const isDefaultListening = listening.some(({ container }) => container === pod.container);
+  return named(name) ?? (isDefaultListening ? undefined : listening[0]) ?? named(pod.container) ?? pod;
+}
 
 /** The cache is cleared at this size. Replicas of a workload share one entry. */
 const poolMax = 4096;
@@ -19,34 +54,58 @@ const poolMax = 4096;
 export class SharedResources {
   readonly #pool = new Map<string, PodResources>();
 
-  /** Returns the pod-level resources, or else the sum over its containers and sidecars. */
-  read(spec: unknown): PodResources {
-    const resources: PodResources = {
-      cpuLimit: bound(spec, 'limits', 'cpu'),
-      cpuRequest: bound(spec, 'requests', 'cpu'),
-      memoryLimit: bound(spec, 'limits', 'memory'),
-    };
-    const key = `${resources.cpuLimit} ${resources.cpuRequest} ${resources.memoryLimit}`;
+  read(pod: KubeObject): PodResources {
+    const resources = readResources(pod);
+    const key = JSON.stringify(resources);
     const known = this.#pool.get(key);
     if (known !== undefined) return known;
     if (this.#pool.size >= poolMax) this.#pool.clear();
-    const shared = key === 'undefined undefined undefined' ? none : resources;
-    this.#pool.set(key, shared);
-    return shared;
+    this.#pool.set(key, resources);
+    return resources;
   }
 }
 
-function bound(spec: unknown, kind: 'limits' | 'requests', resource: string): number | undefined {
+/** The status has the resources in force. The spec differs while an in-place resize is pending. */
+function readResources({ metadata, spec, status }: KubeObject): PodResources {
   const { containers, initContainers, resources } = fieldsOf(spec);
-  const whole = parseQuantity(fieldsOf(fieldsOf(resources)[kind])[resource]);
-  if (whole !== undefined) return whole > 0 ? whole : undefined;
-  // A sidecar is an init container with `restartPolicy: Always` (KEP-753).
+  const { containerStatuses, initContainerStatuses, resources: enacted } = fieldsOf(status);
+  const ofPod = readBounds(resources === undefined ? undefined : (enacted ?? resources));
+  const statuses = [...listOf(containerStatuses), ...listOf(initContainerStatuses)].map(fieldsOf);
+  // A native sidecar is an init container with `restartPolicy: Always` (KEP-753).
   const sidecars = listOf(initContainers).filter((one) => fieldsOf(one)['restartPolicy'] === 'Always');
-  let sum = 0;
-  for (const container of [...listOf(containers), ...sidecars]) {
-    const own = parseQuantity(fieldsOf(fieldsOf(fieldsOf(container)['resources'])[kind])[resource]);
-    if (own === undefined || own <= 0) return undefined;
-    sum += own;
-  }
-  return sum > 0 ? sum : undefined;
+  const all = [...listOf(containers), ...sidecars].map((entry): Container => {
+    const { name, ports, resources: wanted } = fieldsOf(entry);
+    const own = readBounds(statuses.find((one) => one['name'] === name)?.['resources'] ?? wanted);
+    const declared = sidecars.includes(entry) ? [] : listOf(ports);
+    return {
+      container: textOf(name) ?? '',
+      ports: declared.map((port) => Number(fieldsOf(port)['containerPort'])),
+      cpuLimit: lower(own.cpuLimit, ofPod.cpuLimit),
+      cpuRequest: own.cpuRequest ?? ofPod.cpuRequest,
+      memoryLimit: lower(own.memoryLimit, ofPod.memoryLimit),
+    };
+  });
+  const annotated = fieldsOf(metadata['annotations'])['kubectl.kubernetes.io/default-container'];
+  const main = all.find(({ container }) => container === annotated) ?? all[0];
+  const { cpuLimit, cpuRequest, memoryLimit } = main ?? ofPod;
+  const bounds = { cpuLimit, cpuRequest, memoryLimit };
+  return main === undefined || all.length === 1
+    ? bounds
+    : { ...bounds, container: main.container, containers: all };
+}
+
+function readBounds(resources: unknown): Bounds {
+  const read = (kind: 'limits' | 'requests', resource: string): number | undefined => {
+    const value = parseQuantity(fieldsOf(fieldsOf(resources)[kind])[resource]);
+    return value !== undefined && value > 0 ? value : undefined;
+  };
+  return {
+    cpuLimit: read('limits', 'cpu'),
+    cpuRequest: read('requests', 'cpu'),
+    memoryLimit: read('limits', 'memory'),
+  };
+}
+
+function lower(a: number | undefined, b: number | undefined): number | undefined {
+  return a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 }

@@ -60,11 +60,8 @@ export function podParser(): (object: KubeObject) => PodRecord {
   return (object) => parsePod(object, shared, resources);
 }
 
-function parsePod(
-  { metadata, spec, status }: KubeObject,
-  shared: SharedLabels,
-  resources: SharedResources,
-): PodRecord {
+function parsePod(object: KubeObject, shared: SharedLabels, resources: SharedResources): PodRecord {
+  const { metadata, spec, status } = object;
   const { nodeName, hostNetwork } = fieldsOf(spec);
   const { phase, podIP, podIPs, conditions } = fieldsOf(status);
   const addresses = listOf(podIPs).map((entry) => textOf(fieldsOf(entry)['ip']) ?? '');
@@ -82,7 +79,7 @@ function parsePod(
     phase: phases.find((known) => known === phase) ?? (phase === undefined ? 'Pending' : 'Unknown'),
     deletionDeadlineMs: readTimeMs(metadata['deletionTimestamp']),
     isHostNetwork: hostNetwork === true,
-    resources: resources.read(spec),
+    resources: resources.read(object),
   };
 }
 

@@ -1,5 +1,6 @@
 import { isEqualJson } from '../../base/index.ts';
 import {
+  canRespond,
   gatewayType,
   isOwnerOf,
   listenerName,
@@ -222,5 +223,5 @@ function sidesOf<T>(change: StoreChange<T>): readonly T[] {
 
 /** Returns the ports of an EndpointSlice if one of its endpoints is ready or serving. */
 function servedPorts({ ports, endpoints }: EndpointSliceRecord): unknown {
-  return endpoints.some(({ isReady, isServing }) => isReady || isServing) ? ports : [];
+  return endpoints.some(canRespond) ? ports : [];
 }

@@ -1,4 +1,5 @@
 import {
+  canRespond,
   grpcRouteType,
   httpRouteType,
   referenceGrantType,
@@ -67,7 +68,7 @@ export function gatewayWorld(kinds: GatewayKinds): GatewayWorld {
               port,
               servicePorts.store.get(`${namespace}/${service}`)?.ports ?? [],
             ) !== undefined &&
-            endpoints.some(({ isReady, isServing }) => isReady || isServing)
+            endpoints.some(canRespond)
               ? [addressType]
               : [],
           ),
@@ -158,7 +159,7 @@ export function missingKinds({
 export function hasNoReadyPod({ endpointSlices }: GatewayKinds, service: ObjectKey): boolean {
   const slices = endpointSlices.store.byIndex('service', service);
   const endpoints = slices.flatMap((slice) => slice.endpoints);
-  return slices.length > 0 && !endpoints.some(({ isReady, isServing }) => isReady || isServing);
+  return slices.length > 0 && !endpoints.some(canRespond);
 }
 
 export function gatewayKeyOf({ namespace, name }: Pick<GatewayRecord, 'namespace' | 'name'>): ObjectKey {

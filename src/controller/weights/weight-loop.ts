@@ -34,7 +34,8 @@ import {
   type WeightsExplanation,
   type WeightSource,
 } from '../../weight-pools/index.ts';
-import type { NodeRecord } from '../../cluster/index.ts';
+import { applicationOf, type NodeRecord } from '../../cluster/index.ts';
+import { effectivePorts } from '../endpoints/virtual-service-needs.ts';
 import { nodeOf } from '../directors/live-directors.ts';
 
 export interface WeightLoopOptions {
@@ -70,9 +71,12 @@ const intervalMs = 1000;
 const firstVerdictMs = 60_000;
 /** Reasons change often, so the status gets them at most this often. */
 const reasonIntervalMs = 10_000;
+/** A new message with the same reason is written at most this often, because it counts servers. */
+const messageIntervalMs = 30_000;
 
 interface Published {
-  verdict: WeightVerdict;
+  readonly verdict: WeightVerdict;
+  readonly atMs: number;
 }
 
 /**
@@ -230,13 +234,29 @@ export class WeightLoop {
 
   /** @returns whether the condition has to be written */
   #publish(pool: WeightPool, nowMs: number): boolean {
-    const { verdict } = pool;
-    const last = this.#published.get(pool.key)?.verdict;
+    const verdict = this.#verdictWithDirectors(pool);
+    const last = this.#published.get(pool.key);
     if (verdict === undefined) return false;
-    if (last?.isFromLoad === verdict.isFromLoad && last.reason === verdict.reason) return false;
+    const isSameReason =
+      last?.verdict.isFromLoad === verdict.isFromLoad && last.verdict.reason === verdict.reason;
+    if (isSameReason && (last.verdict.message === verdict.message || nowMs - last.atMs < messageIntervalMs))
+      return false;
     if (last === undefined && !verdict.isFromLoad && nowMs - pool.createdMs < firstVerdictMs) return false;
-    this.#published.set(pool.key, { verdict });
+    this.#published.set(pool.key, { verdict, atMs: nowMs });
     return true;
+  }
+
+  /** The verdict of a pool, and why no director reports connections if that is so. */
+  #verdictWithDirectors({ verdict, spec }: WeightPool): WeightVerdict | undefined {
+    if (verdict === undefined || verdict.isFromLoad || !countsConnections(spec.weightPolicy)) return verdict;
+    const { directors, failures } = this.#poller;
+    if (failures.size < directors.length) return verdict;
+    const [first] = directors.toSorted();
+    const cause =
+      first === undefined
+        ? 'No director on a ready node offers its counters; check `kubectl get directors`.'
+        : `The controller must reach the directors: ${failures.get(first)}`;
+    return { ...verdict, message: `${verdict.message} ${cause}` };
   }
 
   #hear(report: CountersReport): void {
@@ -279,7 +299,7 @@ export class WeightLoop {
           spec.endpoints.map((endpoint) =>
             this.#serverOf(
               realServer,
-              { address: endpoint.address, phase: endpoint.phase, pod: podOf(endpoint) },
+              { address: endpoint.address, phase: endpoint.phase, ports: spec.ports, pod: podOf(endpoint) },
               endpoint,
             ),
           ),
@@ -289,22 +309,35 @@ export class WeightLoop {
   }
 
   #serverOf(
-    { metadata, spec }: RealServerResource,
-    { address, phase, pod }: Pick<ResolvedEndpoint, 'address' | 'phase' | 'pod'>,
+    realServer: RealServerResource,
+    { address, phase, ports, pod }: Pick<ResolvedEndpoint, 'address' | 'phase' | 'ports' | 'pod'>,
     stored: Endpoint | undefined,
   ): PoolServer {
-    const { pods } = this.#options.kinds;
+    const { metadata, spec } = realServer;
+    const { pods, virtualServices } = this.#options.kinds;
+    // The route of a Gateway may have its Service in another namespace.
+    const podNamespace = spec.serviceRef?.namespace ?? metadata.namespace;
     const record =
       pod === undefined
         ? undefined
         : pods.store
             .byIndex('address', address)
-            .find(({ uid, namespace }) => uid === pod.uid && namespace === metadata.namespace);
+            .find(({ uid, namespace }) => uid === pod.uid && namespace === podNamespace);
+    const virtualService = virtualServices.store.get(virtualServiceKeyOf(realServer) ?? '');
+    const targets = ports.length > 0 ? ports : (effectivePorts(virtualService, spec) ?? []);
+    const container = virtualService?.spec.weightPolicy?.container;
     return {
       address,
       name: pod?.uid ?? address,
       podName: record?.name,
-      resources: record?.resources,
+      podNamespace: record?.namespace,
+      resources:
+        record &&
+        applicationOf(
+          record.resources,
+          container,
+          targets.map(({ port }) => port),
+        ),
       isServing: phase === 'Serving' && spec.state === 'Enabled',
       configuredWeight: spec.weight,
       startWeight: spec.weight,

@@ -1,3 +1,4 @@
+import { applicationOf } from '../../cluster/index.ts';
 import { findTlsPolicy, validateTlsPolicy, type Backend } from '../../gateway/index.ts';
 import type { Check } from '../../health/pure.ts';
 import type { Refusal } from '../../plan/index.ts';
@@ -75,7 +76,13 @@ export class ServerFinder {
 
     const { key, chosen } = this.#choose(backend.ref.namespace, endpoints, caller);
     const bySocket = new Map(endpoints.servers.map((one) => [formatSocket(one.ip, one.port), one]));
-    const resources = new Map(chosen.map((server) => [server, bySocket.get(server)?.resources]));
+    const container = policy?.spec.weightPolicy?.container;
+    const resources = new Map(
+      chosen.map((server) => {
+        const found = bySocket.get(server);
+        return [server, found?.resources && applicationOf(found.resources, container, [found.port])];
+      }),
+    );
     const weights = this.#pools.weigh(key, policy, resources);
     // Only a cookie leads to a pod that is leaving.
     const hasSessions = policy?.spec.requests?.persistence !== undefined && !keepsTls;

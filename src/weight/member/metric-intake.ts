@@ -3,11 +3,11 @@ import type { MetricRejection, MetricSample } from '../types.ts';
 export const rejectionTexts: Readonly<Record<MetricRejection, string>> = {
   NotANumber: 'a value is missing or not a number',
   Negative: 'a value is negative',
-  Huge: 'more CPU than the server can have',
-  ClockAhead: 'its timestamp is in the future: the clocks differ by more than 5 s',
+  Huge: 'more CPU than the server can have; check the unit of the source',
+  ClockAhead: 'its timestamp is in the future: the clocks differ by more than 5 s; synchronize them',
   SeenBefore: 'it was seen before, or is older than one that was',
-  TooOld: 'it is older than the history of the connections',
-  WindowOutOfRange: 'its window is not between 5 s and 2 min',
+  TooOld: 'it is older than the history of the connections: the source lags, or the clocks differ',
+  WindowOutOfRange: 'its window is not between 5 s and 10 min',
   NothingToCompareWith: 'it is in cores, and not every server has a CPU limit, request or weight',
   NotWatched: 'connection counts are missing for a part of its window, or a counter restarted in it',
   TooYoung: 'the server had just been added',
@@ -24,7 +24,7 @@ export class MetricIntake {
   offer(sample: MetricSample): void {
     const isHere = this.#waiting.some(({ timestampMs }) => timestampMs === sample.timestampMs);
     if (isHere) return;
-    this.#waiting.push(sample);
+    this.#waiting.push(shortenWindow(sample));
     if (this.#waiting.length > mostWaiting) this.#waiting.shift();
   }
 
@@ -59,9 +59,19 @@ const clockToleranceMs = 5000;
 const oldestMs = 180_000;
 const shortestWindowMs = 5000;
 const longestWindowMs = 120_000;
+const longestStatedWindowMs = 600_000;
 /** More than any machine has. The capacity of the server is checked later. */
 const mostCores = 10_000;
 const mostWaiting = 8;
+
+/**
+ * prometheus-adapter puts a configured window on every sample, usually 5 minutes, even if its query takes the last two
+ * scrapes. The history of connections is shorter, so such a sample counts for the end of its window.
+ */
+function shortenWindow(sample: MetricSample): MetricSample {
+  const isLong = sample.windowMs > longestWindowMs && sample.windowMs <= longestStatedWindowMs;
+  return isLong ? { ...sample, windowMs: longestWindowMs } : sample;
+}
 
 function validateSample(sample: MetricSample, nowMs: number): MetricRejection | undefined {
   const { timestampMs, windowMs, cpuCores, utilisation, memory, disk, processes, responseMs, failing } =

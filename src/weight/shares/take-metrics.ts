@@ -53,7 +53,8 @@ function learnFrom(
   const utilisation = sample.utilisation ?? ratio(cpuCores, cores);
   if (utilisation === undefined) return 'NothingToCompareWith';
   const isPart = isReal || sample.utilisation !== undefined;
-  if (isPart && utilisation > mostUtilisation) return 'Huge';
+  const ofLimit = sample.utilisation ?? ratio(cpuCores, member.server.cpuLimitCores) ?? 0;
+  if (ofLimit > mostUtilisation) return 'Huge';
   const flow = member.connections.flowBetween(fromMs, timestampMs, 'Pod');
   if (flow === undefined) return 'NotWatched';
   member.lastUtilisation = isPart ? utilisation : undefined;
@@ -86,10 +87,7 @@ function measureOpenTime(members: readonly Member[]): number {
 const longestWaitMs = 5000;
 const firstSecondsMs = 10_000;
 const fewArrivals = 10;
-/**
- * Above this, the limit was changed or the sample is wrong. Servers may use much more than their CPU request, but
- * more than their limit only for moments.
- */
+/** Above this multiple of its limit, the limit was changed or the sample is wrong. A request is no upper bound. */
 const mostUtilisation = 20;
 
 function ratio(part: number | undefined, whole: number | undefined): number | undefined {

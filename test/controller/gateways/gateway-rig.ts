@@ -142,14 +142,19 @@ export class GatewayRig extends ClusterRig {
   async service(
     name: string,
     ips: readonly string[],
-    { namespace = this.namespace, protocol = 'TCP' }: Place & { readonly protocol?: string } = {},
+    {
+      namespace = this.namespace,
+      protocol = 'TCP',
+      cpuLimits = [],
+    }: Place & { readonly protocol?: string; readonly cpuLimits?: readonly string[] } = {},
   ): Promise<void> {
     const ports = [{ name: 'main', protocol, port: 8080, targetPort: 3000 }];
     await this.make(serviceType, name, { selector: { app: name }, ports }, { namespace });
     const endpoints: Raw[] = [];
     for (const [index, ip] of ips.entries()) {
       const pod = { name: `${name}-${index + 1}`, namespace };
-      const spec = { containers: [{ name: 'main', image: 'example.org/main' }] };
+      const resources = { limits: { cpu: cpuLimits[index] } };
+      const spec = { containers: [{ name: 'main', image: 'example.org/main', resources }] };
       const { metadata } = await this.client.create(podType, {
         apiVersion: 'v1',
         kind: 'Pod',

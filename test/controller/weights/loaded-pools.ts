@@ -12,7 +12,7 @@ import { Metrics } from '../../../src/metrics/index.ts';
 import type { Environment } from '../../apiserver/environment.ts';
 import { FakeTime } from '../../kube/fake-time.ts';
 import { whenQuiet } from '../../kube/own-time.ts';
-import { ClusterRig } from '../cluster-rig.ts';
+import { ClusterRig, type Raw } from '../cluster-rig.ts';
 import { CountingDirector } from '../directors/counting-director.ts';
 
 /** What a source says of one server, from a moment on; undefined: nothing. */
@@ -41,14 +41,16 @@ export class LoadedPools {
   readonly distortions = new Map<string, Distortion>();
   /** VirtualServices for which the Prometheus fails. */
   readonly down = new Set<string>();
+  /** By query: the status and the body of the whole response. */
+  readonly responses = new Map<string, () => readonly [number, object]>();
   /** Called before time passes. */
   onPass = (): void => {};
   readonly #pools = new Map<string, readonly string[]>();
   readonly #prometheus = createServer((request, response) => this.#answer(request, response));
   #nextAddress = 1;
 
-  constructor(environment: Environment) {
-    this.rig = new ClusterRig(environment);
+  constructor(environment: Environment, rig = new ClusterRig(environment)) {
+    this.rig = rig;
     this.director.monotonicMs = () => this.time.monotonicMs();
   }
 
@@ -83,13 +85,18 @@ export class LoadedPools {
   }
 
   /** A VirtualService with one RealServer of two pods, which have so many open connections. */
-  async add(name: string, weightPolicy: object, active = [1, 1]): Promise<void> {
+  async add(
+    name: string,
+    weightPolicy: object,
+    active = [1, 1],
+    podSpecs: readonly Raw[] = [],
+  ): Promise<void> {
     const { rig } = this;
     const addresses: string[] = [];
     for (const number of [1, 2]) {
       const address = `10.8.1.${this.#nextAddress++}`;
       addresses.push(address);
-      await rig.pod(`${name}-${number}`, address, { app: name });
+      await rig.pod(`${name}-${number}`, address, { app: name }, {}, podSpecs[number - 1]);
       this.director.count(`${rig.namespace}/${name}`, address).active = active[number - 1] ?? 1;
     }
     this.#pools.set(name, addresses);
@@ -164,6 +171,11 @@ export class LoadedPools {
   #answer(request: IncomingMessage, response: ServerResponse): void {
     const query = new URL(request.url ?? '/', 'http://prometheus').searchParams.get('query') ?? '';
     const name = query.replace('load_of_', '');
+    const [status, body] = this.responses.get(query)?.() ?? [];
+    if (status !== undefined) {
+      response.writeHead(status).end(JSON.stringify(body));
+      return;
+    }
     if (this.down.has(name)) {
       response.writeHead(503).end('down');
       return;
