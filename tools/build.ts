@@ -19,7 +19,7 @@ const root = path.resolve(import.meta.dirname, '..');
 const refuseOldNode = [
   'const [nodeMajor, nodeMinor] = process.versions.node.split(".").map(Number);',
   'if (nodeMajor < 24 || (nodeMajor === 24 && nodeMinor < 11)) {',
-  '  console.error("lvs-operator needs Node.js 24.11 or newer; this is " + process.versions.node + ". Where it was built, node_modules/.bin/node is one.");',
+  '  console.error("lvs-operator needs Node.js 24.11 or newer; this is " + process.versions.node + ". The Debian package and the tarball contain their own.");',
   '  process.exit(1);',
   '}',
 ].join('\n');
@@ -187,7 +187,7 @@ export function listParts(outfile: string): string[] {
     .map((name) => path.join(folder, name));
 }
 
-/** Our sources by content, the dependencies by their lock file. */
+/** Our sources by content, the dependencies by their lock file. Where the checkout lies makes no difference. */
 async function digestSources(entry: string): Promise<string> {
   const hash = createHash('sha256');
   const folders = new Set([path.join(root, 'src'), path.dirname(entry)]);
@@ -196,7 +196,8 @@ async function digestSources(entry: string): Promise<string> {
     for await (const name of glob('**/*.{ts,mjs,js,json}', { cwd: folder }))
       files.push(path.join(folder, name));
   }
-  for (const file of files.toSorted()) hash.update(`${file}\0`).update(await readFile(file));
+  for (const file of files.toSorted())
+    hash.update(`${path.relative(root, file)}\0`).update(await readFile(file));
   return hash.digest('hex');
 }
 

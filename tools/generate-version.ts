@@ -6,7 +6,8 @@ import type { GeneratedFile } from './generate.ts';
 const read = (file: string): string => readFileSync(path.resolve(import.meta.dirname, '..', file), 'utf8');
 
 const inChart = /(?<=^ *(?:version|appVersion): ).+/gm;
-const inImageTag = /(?<=\/lvs-operator:|newTag: )\d+\.\d+\.\d+(?:-[\w.]+)?/g;
+/** In image tags and the names of packages. */
+const inCommands = /(?<=lvs-operator(?:-chart|-npm)?[-:]|newTag: )\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
 
 const places: Readonly<Record<string, RegExp>> = {
   'package-lock.json': /(?<="name": "lvs-operator",\s+"version": ")[^"]+/g,
@@ -14,8 +15,8 @@ const places: Readonly<Record<string, RegExp>> = {
   'charts/lvs-operator/Chart.yaml': inChart,
   'charts/lvs-operator/charts/crds/Chart.yaml': inChart,
   'charts/lvs-operator/values.yaml': /(?<=^defaultsVersion: ).+/gm,
-  'README.md': inImageTag,
-  'docs/install.md': inImageTag,
+  'README.md': inCommands,
+  'docs/install.md': inCommands,
 };
 
 export function renderVersionedFiles(): GeneratedFile[] {

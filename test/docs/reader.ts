@@ -3,7 +3,7 @@
  * here, so this file writes the statuses of workloads, pods and directors. test/real-cluster has real nodes.
  */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -21,7 +21,7 @@ import { blocksOf, commandsOf, isShell, objectsOf, type Block } from './pages.ts
 export const address = '192.0.2.77';
 
 /** These need a registry, a kubelet or a network. */
-const needsMachines = /^(?:docker|curl|npm) |^kubectl .*\bexec /;
+const needsMachines = /^(?:docker|skopeo|curl|npm) |^kubectl .*\bexec /;
 
 const workloadType = (kind: string): ResourceType => ({
   group: 'apps',
@@ -43,6 +43,8 @@ export class Reader {
     this.node = environment.clusterName('a');
     for (const name of ['charts', 'deploy', 'examples'])
       symlinkSync(path.resolve(name), path.join(this.folder, name));
+    const release = ['tools/release.ts', '--kind=chart,yaml', `--out=${this.folder}/dist/release`];
+    execFileSync(process.execPath, release);
     const bin = path.join(this.folder, 'bin');
     mkdirSync(bin);
     for (const name of ['kubectl', 'helm'] as const)

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { run } from './debian-archive.ts';
+import { run } from '../../tools/run.ts';
 
 /** Relative to the repository, where tests run. */
 export const exampleServersRoot = 'build/example-servers';

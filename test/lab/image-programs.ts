@@ -2,8 +2,9 @@
 import { existsSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readDockerfile } from '../real-cluster/dockerfile.ts';
-import { run, unpackPackages } from './debian-archive.ts';
+import { unpackPackages } from '../../tools/debian-archive.ts';
+import { readDockerfile } from '../../tools/dockerfile.ts';
+import { run } from '../../tools/run.ts';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const { suite } = readDockerfile(repository);

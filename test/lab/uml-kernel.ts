@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { unpackPackages } from './debian-archive.ts';
+import { unpackPackages } from '../../tools/debian-archive.ts';
 import { LabUnavailable } from './unavailable.ts';
 
 export const unpackedKernel = fileURLToPath(new URL('../../build/lab-kernel', import.meta.url));

@@ -1,13 +1,13 @@
 /** Starts everything, up to two ready nodes. */
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { version } from '../../src/cli/version.ts';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { prepareNodes } from './cluster-node.ts';
 import type { Cluster } from './cluster.ts';
 import { layOutNetwork, startControlPlane } from './control-plane.ts';
 import { locateDebianRoot } from './debian-root.ts';
-import { nginxImage, pauseImage, productImage } from './images.ts';
+import { nginxImage, pauseImage } from './images.ts';
+import { pushRelease } from './release.ts';
 import { repository } from './run-program.ts';
 import { setUpMachine } from './set-up.ts';
 
@@ -43,7 +43,8 @@ export async function bootCluster(
     await cluster.wait('--for=create serviceaccount/default');
   };
   const pushImages = async (): Promise<void> => {
-    for (const image of [pauseImage, nginxImage, productImage(version)]) await images.push(image);
+    for (const image of [pauseImage, nginxImage]) await images.push(image);
+    await pushRelease(cluster);
   };
   try {
     await Promise.all([startNodes(), pushImages()]);

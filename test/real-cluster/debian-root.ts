@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { readDockerfile } from './dockerfile.ts';
+import { readDockerfile } from '../../tools/dockerfile.ts';
 import { repository, runProgram } from './run-program.ts';
 
 /** Beside those of the Dockerfile. */

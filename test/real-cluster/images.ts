@@ -1,28 +1,12 @@
 /** Builds OCI images without Docker, into the folder that image-server.ts serves. */
-import { createHash } from 'node:crypto';
-import {
-  createReadStream,
-  mkdirSync,
-  mkdtempSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import { imagePaths } from '../../tools/image-layout.ts';
+import { readDockerfile, type ImageSettings } from '../../tools/dockerfile.ts';
+import { productLayers } from '../../tools/release/image.ts';
+import { OciLayout, blobPath, type Descriptor } from '../../tools/release/oci-layout.ts';
 import { locateDebianRoot } from './debian-root.ts';
-import { readDockerfile, type ImageSettings } from './dockerfile.ts';
 import { repository, runProgram } from './run-program.ts';
 import { systemPath } from './sandbox.ts';
-
-interface Descriptor {
-  readonly mediaType: string;
-  readonly digest: string;
-  readonly size: number;
-}
 
 export interface ImageRecipe {
   /** With the tag, as a node asks for it: `library/nginx:latest`. */
@@ -32,8 +16,8 @@ export interface ImageRecipe {
   readonly settings: ImageSettings;
   /** @default this repository */
   readonly checkout?: string;
-  /** A folder that gets a layer of its own, so that images which differ only there share the rest. */
-  readonly topLayer?: string;
+  /** Paths that get a layer of their own, so that images can share it. */
+  readonly ownLayers?: readonly string[];
 }
 
 /** Shell function: copies programs into /image, with their libraries. */
@@ -62,15 +46,15 @@ export const nginxImage: ImageRecipe = {
   },
 };
 
-/** What `docker build --tag lvs-operator:TAG CHECKOUT` makes. */
-export function productImage(tag: string, checkout = repository): ImageRecipe {
+/** What `docker build --tag lvs-operator:TAG CHECKOUT` makes. Earlier releases have no image archive. */
+export function productImage(tag: string, checkout: string): ImageRecipe {
   const { assemble, settings } = readDockerfile(checkout);
   return {
     name: `lvs-operator:${tag}`,
     script: assemble,
     settings,
     checkout,
-    topLayer: path.dirname(imagePaths.product),
+    ownLayers: productLayers,
   };
 }
 
@@ -83,39 +67,32 @@ export class ImageStore {
 
   /** Builds the image. Nodes can then pull it under its name, from any registry. */
   async push(recipe: ImageRecipe): Promise<void> {
-    const [name = '', tag = ''] = recipe.name.split(':');
-    for (const folder of ['blobs', name]) mkdirSync(path.join(this.folder, folder), { recursive: true });
+    const layout = new OciLayout(this.folder);
     const scratch = mkdtempSync(path.join(this.folder, 'build-'));
     try {
       await this.#build(recipe, scratch);
-      const layers: Descriptor[] = [];
-      const top = recipe.topLayer === undefined ? undefined : `.${recipe.topLayer}`;
-      for (const files of top === undefined ? [['.']] : [[`--exclude=${top}`, '.'], [top]]) {
-        // Equal files give equal bytes. Nothing is compressed, since nodes are short of CPU time.
-        const tar = [
-          'tar',
-          '--create',
-          '--sort=name',
-          '--mtime=@0',
-          '--numeric-owner',
-          '--owner=0',
-          '--group=0',
-        ];
-        await runProgram([...tar, '--file=blob', '--directory=image', ...files], { cwd: scratch });
-        layers.push(await this.#addBlob(scratch, 'layer.v1.tar'));
-      }
-      const rootfs = { type: 'layers', diff_ids: layers.map(({ digest }) => digest) };
-      const image = { architecture: 'amd64', os: 'linux', config: recipe.settings, rootfs };
-      writeFileSync(path.join(scratch, 'blob'), JSON.stringify(image));
-      const config = await this.#addBlob(scratch, 'config.v1+json');
-      const mediaType = 'application/vnd.oci.image.manifest.v1+json';
-      const manifest = JSON.stringify({ schemaVersion: 2, mediaType, config, layers });
-      writeFileSync(path.join(scratch, 'blob'), manifest);
-      await this.#addBlob(scratch, 'manifest.v1+json');
-      writeFileSync(path.join(this.folder, name, tag), manifest);
+      const { settings, ownLayers = [] } = recipe;
+      const root = path.join(scratch, 'image');
+      // Nodes are short of CPU time.
+      const image = { root, architecture: 'amd64', settings, ownLayers, isCompressed: false } as const;
+      this.#tag(recipe.name, layout.addImage(image));
     } finally {
       rmSync(scratch, { recursive: true, force: true });
     }
+  }
+
+  /** Does what `skopeo copy --all oci-archive:FILE docker://REGISTRY/NAME` does. */
+  async pushArchive(file: string, name: string): Promise<void> {
+    mkdirSync(this.folder, { recursive: true });
+    await runProgram(['tar', '--extract', `--file=${file}`, `--directory=${this.folder}`]);
+    const index = JSON.parse(readFileSync(path.join(this.folder, 'index.json'), 'utf8'));
+    this.#tag(name, index.manifests[0]);
+  }
+
+  #tag(name: string, { digest }: Descriptor): void {
+    const file = path.join(this.folder, ...name.split(':'));
+    mkdirSync(path.dirname(file), { recursive: true });
+    copyFileSync(path.join(this.folder, blobPath(digest)), file);
   }
 
   /** Leaves the root of the image in `scratch/image`. The Debian root stays as it is: an overlay takes what is written. */
@@ -139,16 +116,5 @@ export class ImageStore {
       ],
       { env: { PATH: systemPath }, label: `building the image ${name}` },
     );
-  }
-
-  /** Moves `scratch/blob` into the store. */
-  async #addBlob(scratch: string, type: string): Promise<Descriptor> {
-    const file = path.join(scratch, 'blob');
-    const hash = createHash('sha256');
-    await pipeline(createReadStream(file), hash);
-    const digest = `sha256:${hash.digest('hex')}`;
-    const { size } = statSync(file);
-    renameSync(file, path.join(this.folder, 'blobs', digest));
-    return { mediaType: `application/vnd.oci.image.${type}`, digest, size };
   }
 }

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from './cluster.ts';
 import type { KeeperMessage } from './keeper.ts';
+import { locateReaderFolder } from './release.ts';
 import { repository } from './run-program.ts';
 import { imageRepository } from './topology.ts';
 
@@ -23,8 +24,9 @@ async function up(): Promise<void> {
 
   export KUBECONFIG=${path.join(cluster.folder, 'kubeconfig')}
   export PATH=${path.join(cluster.folder, 'bin')}:$PATH
+  cd ${locateReaderFolder(cluster)}
 
-Follow the quick start of README.md without its docker commands, with NODE=node1, ADDRESS=192.0.2.112 and
+Follow the quick start of README.md from its helm command on, with NODE=node1, ADDRESS=192.0.2.112 and
 REPOSITORY=${imageRepository}. Virtual addresses can be reached only from the client's host.
 
 ${usage}`);

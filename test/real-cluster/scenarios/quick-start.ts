@@ -4,6 +4,7 @@ import { version } from '../../../src/cli/version.ts';
 import type { Cluster } from '../cluster.ts';
 import { readCommands } from '../manual.ts';
 import { listPodNames } from '../pods.ts';
+import { imageArchive, locateReaderFolder } from '../release.ts';
 import { imageRepository } from '../topology.ts';
 import { sample } from '../traffic.ts';
 import { until } from '../until.ts';
@@ -14,10 +15,13 @@ const address = '192.0.2.77';
 export async function runQuickStart(cluster: Cluster): Promise<void> {
   const words = { NODE: 'node1', ADDRESS: address, REPOSITORY: imageRepository };
   const commands = readCommands('README.md', 'helm install', words);
-  // The rig has done the work of the docker commands.
-  assert.ok(commands.includes(`docker push ${imageRepository}/lvs-operator:${version}`));
+  // The boot has done the work of the first two commands.
+  assert.deepEqual(commands.splice(0, 2), [
+    'npm ci && npm run release',
+    `skopeo copy --all oci-archive:${imageArchive} docker://${imageRepository}/lvs-operator:${version}`,
+  ]);
   let output = '';
-  for (const command of commands) if (!command.startsWith('docker ')) output = await cluster.run(command);
+  for (const command of commands) output = await cluster.run(command, { cwd: locateReaderFolder(cluster) });
   assert.match(output, /^web-\S+ /, 'the last command prints the response of a pod');
 
   const pods = await listPodNames(cluster, '--selector=app=web');

@@ -1,4 +1,4 @@
-/** What the rig reads from a Dockerfile, so that it builds the same image without Docker. */
+/** Reads a Dockerfile of this project, so that the same image can be built without Docker. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 

@@ -2,14 +2,20 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { run } from './run.ts';
 
 const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
+const defaultSecurityMirror = 'http://security.debian.org/debian-security';
 
 interface Unpacking {
   readonly suite: string;
+  /** @default amd64 */
+  readonly architecture?: string;
   readonly packages: readonly string[];
   /** Whether everything that the packages depend on is unpacked, too. */
   readonly withDependencies: boolean;
+  /** @default false */
+  readonly withSecurityUpdates?: boolean;
   /** The temporary folder begins with this path. */
   readonly beside: string;
 }
@@ -22,7 +28,7 @@ interface Unpacking {
  * @throws Error that names the command that failed
  */
 export function unpackPackages(
-  { suite, packages, withDependencies, beside }: Unpacking,
+  { suite, architecture = 'amd64', packages, withDependencies, withSecurityUpdates, beside }: Unpacking,
   keep: (root: string) => void,
 ): void {
   const mirror = findDebianMirror();
@@ -32,9 +38,11 @@ export function unpackPackages(
     chmodSync(folder, 0o755);
     for (const name of ['lists/partial', 'partial', 'empty'])
       mkdirSync(path.join(folder, name), { recursive: true });
+    const security = findMirror('Debian-Security') || defaultSecurityMirror;
+    const sources = [`${mirror} ${suite}`, ...(withSecurityUpdates ? [`${security} ${suite}-security`] : [])];
     writeFileSync(
       path.join(folder, 'sources.list'),
-      `deb [arch=amd64 signed-by=${keyring}] ${mirror} ${suite} main\n`,
+      sources.map((source) => `deb [arch=${architecture} signed-by=${keyring}] ${source} main\n`).join(''),
     );
     const options = Object.entries({
       'Dir::Etc::SourceList': `${folder}/sources.list`,
@@ -47,7 +55,10 @@ export function unpackPackages(
       'Dir::Cache': folder,
       'Dir::Cache::Archives': folder,
       'Debug::NoLocking': 'true',
-      'APT::Default-Release': suite,
+      // The machine's own default release may not be among these sources.
+      'APT::Default-Release': '',
+      'APT::Architecture': architecture,
+      'APT::Architectures': architecture,
       'Acquire::Languages': 'none',
     }).map(([name, value]) => `--option=${name}=${value}`);
     const download = withDependencies
@@ -55,28 +66,39 @@ export function unpackPackages(
       : ['download'];
     run(['apt-get', 'update', '-qq', '--error-on=any', ...options], folder);
     run(['apt-get', ...download, '-qq', ...packages, ...options], folder);
-    for (const archive of readdirSync(folder).filter((file) => file.endsWith('.deb')))
-      run(['dpkg-deb', '--extract', archive, 'root'], folder);
-    keep(path.join(folder, 'root'));
+    keep(extractArchives(folder));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function findDebianMirror(): string {
-  const query = ['apt-get', 'indextargets', '--format', '$(REPO_URI)', 'Label: Debian', 'Component: main'];
-  const find = (): string => run(query).split('\n')[0] ?? '';
-  // Container images come without package lists.
-  if (find() === '' && process.getuid?.() === 0) spawnSync('apt-get', ['update', '-qq'], { stdio: 'ignore' });
-  const mirror = find();
-  if (mirror !== '') return mirror;
-  throw new Error('Apt knows no Debian mirror. As root, run: apt-get update');
+/** @returns the root, which also has dpkg's record and file list of each package */
+function extractArchives(folder: string): string {
+  const root = path.join(folder, 'root');
+  const database = path.join(root, 'var/lib/dpkg');
+  mkdirSync(path.join(database, 'info'), { recursive: true });
+  let status = '';
+  for (const archive of readdirSync(folder).filter((file) => file.endsWith('.deb'))) {
+    const files = run(['dpkg-deb', '--vextract', archive, root], folder).replaceAll(/^\./gm, '');
+    writeFileSync(path.join(database, 'info', archive.replace(/_.*/, '.list')), files);
+    const record = run(['dpkg-deb', '--field', archive], folder);
+    status += `${record.replace('\n', '\nStatus: install ok installed\n')}\n`;
+  }
+  writeFileSync(path.join(database, 'status'), status);
+  return root;
 }
 
-/** @throws Error with the end of what the command has printed */
-export function run([command = '', ...args]: readonly string[], cwd?: string): string {
-  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, encoding: 'utf8' });
-  if (status === 0) return stdout;
-  const reason = (error?.message ?? stderr).trim().split('\n').slice(-3).join(' ');
-  throw new Error(`"${command} ${args[0]}" failed (${reason}).`);
+/** @returns '' if apt knows none with this label */
+function findMirror(label: string): string {
+  const query = ['apt-get', 'indextargets', '--format', '$(REPO_URI)', `Label: ${label}`, 'Component: main'];
+  return run(query).split('\n')[0] ?? '';
+}
+
+function findDebianMirror(): string {
+  // Container images come without package lists.
+  if (findMirror('Debian') === '' && process.getuid?.() === 0)
+    spawnSync('apt-get', ['update', '-qq'], { stdio: 'ignore' });
+  const mirror = findMirror('Debian');
+  if (mirror !== '') return mirror;
+  throw new Error('Apt knows no Debian mirror. As root, run: apt-get update');
 }

@@ -1,0 +1,101 @@
+/** The Debian package and the tarball: the program with its own Node.js, and the files of `packaging/root`. */
+import { createHash } from 'node:crypto';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { buildProduct } from '../build.ts';
+import { run } from '../run.ts';
+import { FileTree, listFiles, withScratch, writeTar } from './file-tree.ts';
+import { documentFolder, installProgram, programFolder } from './program.ts';
+import { project, readSourceDate, repository, type Architecture, type PackageOptions } from './project.ts';
+
+const packaging = path.join(repository, 'packaging');
+
+/**
+ * The shell runs the second line, which starts the Node.js beside the file. To Node.js that line is a string and a comment.
+ * `$0` is passed on unresolved, so the program sees the name that it was called by.
+ */
+const relocatableInterpreter = `#!/bin/sh\n':' //; file=$(readlink -f "$0"); exec "\${file%/*}/node" "$0" "$@"`;
+
+const completions = {
+  bash: '/usr/share/bash-completion/completions/lvs-operator',
+  zsh: '/usr/share/zsh/vendor-completions/_lvs-operator',
+  fish: '/usr/share/fish/vendor_completions.d/lvs-operator.fish',
+};
+
+export interface HostPackageOptions extends PackageOptions {
+  readonly architecture: Architecture;
+  /** @default that of package.json */
+  readonly version?: string;
+}
+
+/** @returns the file */
+export function buildTarball(options: HostPackageOptions): Promise<string> {
+  const { architecture, outputFolder, version = project.version, isFast = false } = options;
+  const name = `lvs-operator-${version}-linux-${architecture}`;
+  return withScratch(async (folder) => {
+    await layOutHost(new FileTree(path.join(folder, name)), architecture, relocatableInterpreter);
+    const file = path.resolve(outputFolder, `${name}.tar.gz`);
+    writeTar(file, { folder, members: [name], date: readSourceDate(), gzipLevel: isFast ? 1 : 6 });
+    return file;
+  });
+}
+
+/** @returns the file */
+export function buildDebianPackage(options: HostPackageOptions): Promise<string> {
+  const { architecture, outputFolder, version = project.version, isFast = false } = options;
+  return withScratch(async (folder) => {
+    const tree = new FileTree(path.join(folder, 'root'));
+    await layOutHost(tree, architecture);
+    tree.copy(path.join(packaging, 'debian/copyright'), `${documentFolder}/copyright`);
+    addControlFiles(tree, architecture, version);
+    const file = path.resolve(outputFolder, `lvs-operator_${version}_${architecture}.deb`);
+    // dpkg-deb changes only the dates that are later than the source date.
+    const date = readSourceDate();
+    run(['find', tree.root, '-exec', 'touch', '--no-dereference', `--date=@${date}`, '{}', '+']);
+    const compression = isFast ? ['-Znone'] : ['-Zzstd', '-z10'];
+    run(['dpkg-deb', '--root-owner-group', ...compression, '--build', tree.root, file], folder, {
+      SOURCE_DATE_EPOCH: String(date),
+    });
+    return file;
+  });
+}
+
+async function layOutHost(tree: FileTree, architecture: Architecture, interpreter?: string): Promise<void> {
+  const { file: bundle } = await buildProduct();
+  installProgram(tree, {
+    bundle,
+    architecture,
+    node: `${programFolder}/node`,
+    ...(interpreter && { interpreter }),
+  });
+  for (const file of listFiles(path.join(packaging, 'root'))) {
+    const from = path.join(packaging, 'root', file);
+    // Git has no empty folders.
+    if (path.basename(file) === '.keep') tree.folder(path.dirname(file));
+    else tree.copy(from, file, (statSync(from).mode & 0o100) === 0 ? 0o644 : 0o755);
+  }
+  for (const [shell, file] of Object.entries(completions))
+    tree.write(file, run([process.execPath, bundle, 'completion', shell]));
+  tree.copy(path.join(repository, 'CHANGELOG.md'), `${documentFolder}/CHANGELOG.md`);
+}
+
+function addControlFiles(tree: FileTree, architecture: Architecture, version: string): void {
+  const files = listFiles(tree.root);
+  let kibibytes = 0;
+  let sums = '';
+  for (const file of files) {
+    const content = readFileSync(path.join(tree.root, file));
+    kibibytes += Math.ceil(content.length / 1024);
+    sums += `${createHash('md5').update(content).digest('hex')}  ${file}\n`;
+  }
+  tree.write('DEBIAN/md5sums', sums);
+  const settings = files.filter((file) => file.startsWith('etc/'));
+  tree.write('DEBIAN/conffiles', settings.map((file) => `/${file}\n`).join(''));
+  // Debian sorts 1.0.0~rc.1 before 1.0.0, and 1.0.0-rc.1 after it.
+  const fields = `Version: ${version.replace('-', '~')}\nArchitecture: ${architecture}\nInstalled-Size: ${kibibytes}\n`;
+  tree.write('DEBIAN/control', readFileSync(path.join(packaging, 'debian/control'), 'utf8') + fields);
+  for (const name of ['preinst', 'postinst', 'prerm', 'postrm']) {
+    const script = path.join(packaging, 'debian', name);
+    if (existsSync(script)) tree.copy(script, `DEBIAN/${name}`, 0o755);
+  }
+}

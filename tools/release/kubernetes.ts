@@ -1,0 +1,35 @@
+/** The packaged chart, and `deploy/` as one file. */
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { parse } from 'yaml';
+import { chartFolder, runHelm } from '../generate-chart.ts';
+import { run } from '../run.ts';
+import { FileTree, listFiles, withScratch } from './file-tree.ts';
+import { project, readSourceDate, repository, type PackageOptions } from './project.ts';
+
+/** @returns the file */
+export function buildChart({ outputFolder }: PackageOptions): Promise<string> {
+  return withScratch((scratch) => {
+    // Helm records the dates of the files.
+    const chart = new FileTree(path.join(scratch, 'chart'));
+    for (const file of listFiles(chartFolder)) chart.copy(path.join(chartFolder, file), file);
+    run(['find', chart.root, '-exec', 'touch', `--date=@${readSourceDate()}`, '{}', '+']);
+    runHelm(['package', chart.root, '--destination', scratch]);
+    // npm uses the same name as Helm.
+    const file = path.resolve(outputFolder, `lvs-operator-chart-${project.version}.tgz`);
+    copyFileSync(path.join(scratch, `lvs-operator-${project.version}.tgz`), file);
+    return file;
+  });
+}
+
+/** @returns the file */
+export function buildInstallYaml({ outputFolder }: PackageOptions): string {
+  const read = (name: string): string => readFileSync(path.join(repository, 'deploy', name), 'utf8');
+  // In this order, namespaces and CRDs come before their users.
+  const { resources } = parse(read('kustomization.yaml')) as { resources: string[] };
+  const documents = resources.map((name) => read(name).replaceAll(/^# Generated .*\n/gm, ''));
+  const header = `# lvs-operator ${project.version}. The CRDs are large, so use "kubectl apply --server-side".\n`;
+  const file = path.resolve(outputFolder, 'install.yaml');
+  writeFileSync(file, header + documents.join('---\n'));
+  return file;
+}
