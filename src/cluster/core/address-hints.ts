@@ -12,6 +12,8 @@ export interface AddressHints {
   readonly addresses: AddressHint | undefined;
   readonly pool: AddressHint | undefined;
   readonly sharingKey: AddressHint | undefined;
+  /** Whether MetalLB has ever given the Service an address. */
+  readonly isFromMetalLB: boolean;
   /** The addresses that the controller has recorded on this Service. */
   readonly assigned: readonly string[];
 }
@@ -32,6 +34,7 @@ const hintKeys = {
     'lbipam.cilium.io/sharing-key',
     'io.cilium/lb-ipam-sharing-key',
   ],
+  allocation: ['metallb.io/ip-allocated-from-pool', 'metallb.universe.tf/ip-allocated-from-pool'],
 };
 
 /**
@@ -53,6 +56,7 @@ export function parseAddressHints(
     addresses: first(hintKeys.addresses),
     pool: first(hintKeys.pool),
     sharingKey: first(hintKeys.sharingKey),
+    isFromMetalLB: first(hintKeys.allocation) !== undefined,
     assigned: owner === `${metadata.namespace}/${metadata.name}` ? (assigned?.split(',') ?? []) : [],
   };
 }

@@ -44,7 +44,7 @@ import { addressesOffNodes, hasPortRival, isHeldNoMore } from './port-rivals.ts'
 import { RepeatedWarnings } from './repeated-warnings.ts';
 import { isOurService, objectsOf, type DesiredServiceObjects } from './service-objects.ts';
 import { outagesOf } from './service-outages.ts';
-import { serviceStatus, type ServiceStatus } from './service-status.ts';
+import { serviceStatus, ingressToHandBack, type ServiceStatus } from './service-status.ts';
 import { closedAddresses, closedByMistake } from './source-ranges.ts';
 
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
@@ -323,14 +323,15 @@ export class ServiceReconciler {
     if (service === undefined || service.object.isDeleting) return;
     if (service.type === 'LoadBalancer' && this.#isOurs(service.object)) return;
     if (conditionsOf(service.object).length > 0) {
-      if (service.type === 'LoadBalancer') this.#recordNotServed(service.object);
-      await this.#write(service, {}, [], signal);
+      const ingress = service.type === 'LoadBalancer' ? ingressToHandBack(service.object) : [];
+      if (service.type === 'LoadBalancer') this.#recordNotServed(service.object, ingress.length > 0);
+      await this.#write(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);
     }
     for (const type of ownedTypes) await this.#objects.remove(type, key, service.object.uid, signal);
   }
 
   /** Warns that a Service is no longer served. Its class is immutable, so `servesWithoutClass` must have changed. */
-  #recordNotServed(service: ServiceRecord): void {
+  #recordNotServed(service: ServiceRecord, isHandedBack: boolean): void {
     this.#options.recorder.record({
       regarding: referTo(service),
       type: 'Warning',
@@ -338,8 +339,10 @@ export class ServiceReconciler {
       action: 'Serve',
       note:
         'lvs-operator no longer serves Services without a loadBalancerClass (the chart value ' +
-        'services.withoutClass), so this one loses its address. It gets the same one if you set the value again ' +
-        'while the AddressPool keeps it (keepReleasedSeconds).',
+        (isHandedBack
+          ? 'services.withoutClass). This one keeps its address in its status, and waits for MetalLB to announce it.'
+          : 'services.withoutClass), so this one loses its address. It gets the same one if you set the value again ' +
+            'while the AddressPool keeps it (keepReleasedSeconds).'),
     });
   }
 

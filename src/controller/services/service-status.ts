@@ -79,6 +79,17 @@ export function serviceStatus(
   };
 }
 
+/**
+ * What stays in the status of a Service that we stop serving. MetalLB keeps an address that it finds there, and would
+ * otherwise choose another. With `ipMode: VIP`, kube-proxy serves the address again, as MetalLB needs.
+ */
+export function ingressToHandBack({
+  ingress,
+  hints,
+}: Pick<ServiceRecord, 'ingress' | 'hints'>): readonly IngressRecord[] {
+  return hints.isFromMetalLB ? ingress.map((entry) => ({ ...entry, ipMode: 'VIP' })) : [];
+}
+
 /** A Service that gets no address keeps the one that it came with, because clients know it. Ours are withdrawn. */
 function unservedIngress(
   { ingress, hints }: Pick<ServiceRecord, 'ingress' | 'hints'>,
@@ -119,11 +130,12 @@ function merge(
  * older one, so the mode is kept.
  */
 function ingressOf(
-  { ingress: told, ipFamilies }: Pick<ServiceRecord, 'ingress' | 'ipFamilies'>,
+  { ingress: told, ipFamilies, hints }: Pick<ServiceRecord, 'ingress' | 'ipFamilies' | 'hints'>,
   { addresses, conditions, counts }: VirtualServiceStatus,
   { isToNodes, isInForce }: Record<'isToNodes' | 'isInForce', boolean>,
 ): readonly IngressRecord[] {
-  if (conditions.some(({ reason }) => reason === uninstalled.reason)) return [];
+  if (conditions.some(({ reason }) => reason === uninstalled.reason))
+    return ingressToHandBack({ ingress: told, hints });
   const isServed = isToNodes || (counts?.programmed ?? 0) > 0;
   return addresses
     .filter(({ ip }) => isServed || told.some((entry) => entry.ip === ip))

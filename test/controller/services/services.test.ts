@@ -283,6 +283,19 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await rig.restart();
   });
 
+  it('that MetalLB had keeps its address when it is let go, so that MetalLB gives it no other', async () => {
+    await rig.put(serviceType, 'borrowed', loadBalancer);
+    await annotate('borrowed', { 'metallb.universe.tf/ip-allocated-from-pool': 'public' });
+    await rig.restart({ servesWithoutClass: true });
+    await until('it is served', () => isPublished('borrowed'));
+    const [served] = await ingressOf('borrowed');
+    await rig.restart();
+    await until('its objects are gone', () => isGone('borrowed'));
+    assert.deepEqual(await ingressOf('borrowed'), [{ ip: served?.ip, ipMode: 'VIP' }]);
+    assert.equal(await acceptedOf('borrowed'), undefined);
+    await rig.remove(serviceType, 'borrowed');
+  });
+
   it('takes its objects with it, and what waits for a finalizer gets no new ones', async () => {
     const name = { name: 'web', namespace: rig.namespace };
     await rig.client.mergePatch(serviceType, name, { metadata: { finalizers: ['example.org/waits'] } });
