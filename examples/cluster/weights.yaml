@@ -83,10 +83,10 @@ spec:
     metrics:
       source: Prometheus
       prometheus:
-        # One sample for each pod, with its name in the label "pod".
-        query: sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{namespace="default", pod=~"render-.*", container!=""}[1m]))
-        # The range of rate(), so that connections are counted over the same window.
-        windowSeconds: 60
+        # One sample for each container. That of the application counts.
+        query: sum by (namespace, pod, container) (rate(container_cpu_usage_seconds_total{namespace="default", pod=~"render-.*", container!=""}[2m]))
+        # The range of rate(), so that connections are counted over the same window. It must hold two scrapes.
+        windowSeconds: 120
         unit: Cores
 ---
 apiVersion: networking.lvs-operator.io/v1alpha1
