@@ -38,6 +38,7 @@ interface Conversation {
   readonly clock: DirectorClock;
   readonly end: AbortController;
   isAsking: boolean;
+  takenAtMs?: number;
   failure: string | undefined;
 }
 
@@ -129,6 +130,10 @@ export class DirectorPoller {
       this.#note(conversation, undefined);
       if (end.signal.aborted) return;
       const takenAtMs = document.monotonicMs + offsetMs;
+      const { takenAtMs: lastMs = Number.NEGATIVE_INFINITY } = conversation;
+      conversation.takenAtMs = Math.max(lastMs, takenAtMs);
+      // A fast response after slow ones lowers the offset, and would look like a reading from the past.
+      if (takenAtMs <= lastMs && lastMs - takenAtMs < timeoutMs) return;
       this.#options.onReport({ director: director.name, document, takenAtMs, offsetMs });
     } catch (error) {
       if (end.signal.aborted) return;
