@@ -1,4 +1,4 @@
-import type { VirtualServiceResource } from '../../api/index.ts';
+import { schedulerNames, type VirtualServiceResource } from '../../api/index.ts';
 
 /** Queries the kernel for a scheduler. If the module has to be loaded, the call takes tens of milliseconds. */
 export interface SchedulerProbe {
@@ -7,28 +7,41 @@ export interface SchedulerProbe {
 
 /**
  * Tracks which schedulers this kernel has. Each is probed before its first use, so that a missing module only causes
- * the objects that name it to be rejected, and does not fail the reconcile. Missing schedulers are probed again at the
- * next full check, because the module may have been installed.
+ * the objects that name it to be rejected, and does not fail the reconcile. Missing schedulers that are in use are
+ * probed again at the next full check, because the module may have been installed.
  */
 export class SchedulerCatalogue {
   readonly #probe: SchedulerProbe;
   readonly #isAvailable = new Map<string, boolean>();
+  #named: ReadonlySet<string> = new Set();
 
   constructor(probe: SchedulerProbe) {
     this.#probe = probe;
   }
 
-  /** Schedulers that these objects name and that the kernel lacks, sorted. */
+  /**
+   * Empty if the kernel has the schedulers of these objects. Otherwise all that it lacks, so that a message can offer
+   * the others.
+   */
   unavailable(virtualServices: readonly VirtualServiceResource[]): readonly string[] {
-    for (const { spec } of virtualServices) {
-      if (!this.#isAvailable.has(spec.scheduler)) {
-        this.#isAvailable.set(spec.scheduler, this.#probe.isSchedulerAvailable(spec.scheduler));
-      }
-    }
-    return [...this.#isAvailable].flatMap(([name, isAvailable]) => (isAvailable ? [] : [name])).toSorted();
+    const named = new Set<string>(virtualServices.map(({ spec }) => spec.scheduler));
+    for (const name of named.difference(this.#named)) this.#forgetMiss(name);
+    this.#named = named;
+    if ([...named].every((name) => this.#has(name))) return [];
+    return schedulerNames.filter((name) => !this.#has(name));
   }
 
   forgetMisses(): void {
-    for (const [name, isAvailable] of this.#isAvailable) if (!isAvailable) this.#isAvailable.delete(name);
+    for (const name of this.#named) this.#forgetMiss(name);
+  }
+
+  #forgetMiss(name: string): void {
+    if (this.#isAvailable.get(name) === false) this.#isAvailable.delete(name);
+  }
+
+  #has(name: string): boolean {
+    const isAvailable = this.#isAvailable.get(name) ?? this.#probe.isSchedulerAvailable(name);
+    this.#isAvailable.set(name, isAvailable);
+    return isAvailable;
   }
 }

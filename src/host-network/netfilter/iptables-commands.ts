@@ -161,7 +161,7 @@ function netfilterError(command: string, result: CommandResult): LvsError {
       operation: command,
       hint: isPermission
         ? 'Run as root or with CAP_NET_ADMIN.'
-        : 'Check that the kernel has the netfilter modules that the message names (xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration.',
+        : 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.',
     },
   );
 }

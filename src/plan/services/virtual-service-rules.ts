@@ -3,7 +3,7 @@ import {
   controlPorts,
   objectRefOf,
   requestedAddresses,
-  schedulerModule,
+  schedulerModule, schedulerNames,
   type FieldPath,
   type VirtualServiceResource,
 } from '../../api/index.ts';
@@ -28,11 +28,13 @@ export function refuseVirtualService(
     return finding(resource, path, 'HealthCheckInvalid', checkMessage(path, problem.message));
   }
   if (!facts.unavailableSchedulers.includes(scheduler)) return undefined;
+  const others = schedulerNames.filter((name) => !facts.unavailableSchedulers.includes(name));
   return finding(
     resource,
     ['spec', 'scheduler'],
     'SchedulerUnavailable',
-    `This kernel has no scheduler ${scheduler}; load the module ${schedulerModule(scheduler)} or choose another scheduler.`,
+    `This kernel has no scheduler ${scheduler}; load the module ${schedulerModule(scheduler)} or choose another scheduler. ` +
+ `It has ${others.join(', ') || 'none'}.`,
   );
 }
 
