@@ -9,6 +9,7 @@ import {
   type IpRange,
 } from '../../base/index.ts';
 import { isCidrCel, isIpAddressCel, isIpRangeCel } from './cel.ts';
+import { describeForeignKeyword } from './foreign-keywords.ts';
 import { nearestWord } from './nearest-word.ts';
 import { describeValue } from './describe-value.ts';
 
@@ -51,8 +52,10 @@ function unknownFieldMessages(
   return keys.map((key) => {
     const hint = Object.hasOwn(hints, key) ? hints[key] : undefined;
     if (hint !== undefined) return hint;
-    if (known.length === 0) return 'is not a field here; no field is';
     const nearest = nearestWord(key, known);
+    const foreign = describeForeignKeyword(key, nearest);
+    if (foreign !== undefined) return foreign;
+    if (known.length === 0) return 'is not a field here; no field is';
     return nearest === undefined
       ? `is not a field here; known fields are ${known.join(', ')}`
       : `is not a field here; did you mean "${nearest}"?`;

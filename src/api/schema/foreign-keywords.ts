@@ -1,0 +1,99 @@
+const service = (field: string): string => `spec.${field} of a VirtualService`;
+const server = (field: string): string => `spec.${field} of a RealServer`;
+const check = (field: string): string => `healthCheck.${field}`;
+const director = (field: string): string => `${field} of the DirectorConfiguration`;
+const pool = (field: string): string => `spec.${field} of an AddressPool`;
+
+/** Our field for each keyword of another load balancer. docs/migrating.md has the same in tables. */
+export const foreignKeywords: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  keepalived: {
+    virtual_server: service('addresses'),
+    virtual_server_group: service('addresses'),
+    real_server: server('addresses'),
+    lb_algo: service('scheduler'),
+    lvs_sched: service('scheduler'),
+    lb_kind: service('forwarding.method'),
+    lvs_method: service('forwarding.method'),
+    persistence_timeout: service('persistence.timeoutSeconds'),
+    persistence_granularity: service('persistence.ipv4PrefixLength'),
+    'sh-port': service('schedulerFlags'),
+    'sh-fallback': service('schedulerFlags'),
+    'mh-port': service('schedulerFlags'),
+    'mh-fallback': service('schedulerFlags'),
+    ops: service('onePacket'),
+    inhibit_on_failure: service('onFailure'),
+    hysteresis: service('quorum.hysteresis'),
+    sorry_server: service('sorryServer'),
+    sorry_server_lvs_method: service('sorryServer.forwarding'),
+    uthreshold: server('upperThreshold'),
+    lthreshold: server('lowerThreshold'),
+    delay_loop: check('intervalSeconds'),
+    delay_before_retry: check('intervalSeconds'),
+    connect_timeout: check('timeoutSeconds'),
+    connect_port: check('port'),
+    retry: check('failureThreshold'),
+    nb_get_retry: check('failureThreshold'),
+    alpha: check('initialState'),
+    TCP_CHECK: check('tcp'),
+    HTTP_GET: check('http'),
+    SSL_GET: check('https'),
+    SMTP_CHECK: check('smtp'),
+    DNS_CHECK: check('dns'),
+    UDP_CHECK: check('udp'),
+    PING_CHECK: check('icmp'),
+    virtualhost: check('http.host'),
+    status_code: check('http.statuses'),
+    regex: check('http.body.matches'),
+    enable_sni: check('https.tls.serverName'),
+    helo_name: check('smtp.heloName'),
+    vrrp_instance: director('failover'),
+    virtual_ipaddress: service('addresses'),
+    virtual_router_id: director('failover.virtualRouterId'),
+    advert_int: director('failover.advertMilliseconds'),
+    unicast_peer: director('failover.directors'),
+    lvs_sync_daemon: director('failover.synchronizeConnections'),
+    lvs_timeouts: director('timeouts'),
+  },
+  ldirectord: {
+    virtual: service('addresses'),
+    real: server('addresses'),
+    fallback: service('sorryServer'),
+    persistent: service('persistence.timeoutSeconds'),
+    netmask: service('persistence.ipv4PrefixLength'),
+    schedflags: service('schedulerFlags'),
+    quiescent: service('onFailure'),
+    checktype: service('healthCheck'),
+    checkinterval: check('intervalSeconds'),
+    checktimeout: check('timeoutSeconds'),
+    negotiatetimeout: check('timeoutSeconds'),
+    failurecount: check('failureThreshold'),
+    checkport: check('port'),
+    receive: check('http.body'),
+    httpmethod: check('http.method'),
+  },
+  MetalLB: {
+    autoAssign: pool('default'),
+    serviceAllocation: pool('namespaces'),
+    ipAddressPools: pool('announce'),
+    nodeSelectors: pool('announce.l2.allowedNodes'),
+  },
+};
+
+/** `lb_algo`, `lb-algo` and `lbAlgo` are one keyword. */
+function normalize(word: string): string {
+  return word.replaceAll(/[-_]/g, '').toLowerCase();
+}
+
+/**
+ * Returns the message for an unknown field that is a keyword of another load balancer.
+ * @param nearest the field that it may be a misspelling of
+ */
+export function describeForeignKeyword(key: string, nearest: string | undefined): string | undefined {
+  const wanted = normalize(key);
+  if (wanted === normalize(nearest ?? '')) return undefined;
+  for (const [program, keywords] of Object.entries(foreignKeywords)) {
+    const [, field] = Object.entries(keywords).find(([keyword]) => normalize(keyword) === wanted) ?? [];
+    if (field !== undefined) return `is not a field here; for this keyword of ${program}, write ${field}`;
+  }
+  return undefined;
+}
