@@ -1,4 +1,6 @@
 import type { Importer } from './importer.ts';
+import { ipvsadmImporter } from './ipvsadm/ipvsadm-importer.ts';
+import { ldirectordImporter } from './ldirectord/ldirectord-importer.ts';
 
 /** All sources, in the order in which the help lists them. */
-export const importers: readonly Importer[] = [];
+export const importers: readonly Importer[] = [ldirectordImporter, ipvsadmImporter];

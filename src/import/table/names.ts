@@ -1,7 +1,7 @@
 import type { TablePort, TableService } from './table.ts';
 
 /** IANA's names, or the usual short forms, of the ports that are most often balanced. */
-const portNames: Readonly<Record<number, string>> = {
+export const portNames: Readonly<Record<number, string>> = {
   21: 'ftp',
   22: 'ssh',
   25: 'smtp',

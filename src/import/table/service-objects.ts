@@ -3,6 +3,7 @@ import type { ImportedObject } from '../importer.ts';
 import type { FittedServer, FittedService } from './fit-service.ts';
 import { chunk, settingsKey } from './merge-services.ts';
 import { namePort, nameService } from './names.ts';
+import type { TableForwarding } from './table.ts';
 
 const maxServerAddresses = 1024;
 
@@ -47,7 +48,7 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
     sorryServer: sorryServer && {
       addresses: [sorryServer.address],
       port: sorryServer.port,
-      forwarding: unless(sorryServer.forwarding, forwarding),
+      forwarding: override(sorryServer.forwarding, forwarding),
       // No source checks its sorry server, which would otherwise have to pass the check of the real servers.
       healthCheck: healthCheck && { none: {} },
     },
@@ -73,7 +74,7 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
         weight: first.weight,
         upperThreshold: first.upperThreshold,
         lowerThreshold: first.lowerThreshold,
-        forwarding: unless(first.forwarding, forwarding),
+        forwarding: override(first.forwarding, forwarding),
         healthCheck: unless(first.healthCheck ?? { none: {} }, healthCheck ?? { none: {} }),
       },
     },
@@ -90,6 +91,12 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
         .map((first) => makeRealServer(first, group, groups.length > 1 ? `${name}-${index + 1}` : name)),
     ),
   ];
+}
+
+/** A server without a tunnel of its own inherits that of the VirtualService. */
+function override(own: TableForwarding, usual: TableForwarding): TableForwarding | undefined {
+  const needsTunnel = own.method === 'TUN' && own.tunnel === undefined && usual.tunnel !== undefined;
+  return needsTunnel ? { ...own, tunnel: { type: 'IPIP' } } : unless(own, usual);
 }
 
 function unless<Value>(value: Value, usual: unknown): Value | undefined {

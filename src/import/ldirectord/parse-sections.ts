@@ -1,0 +1,123 @@
+import type { SourceFile } from '../importer.ts';
+import { dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+
+export interface Directive {
+  readonly at: Place;
+  readonly keyword: string;
+  /** Without its quotes, except for `real`. */
+  readonly value: string;
+}
+
+/** The last directive of each keyword. */
+export type Settings = ReadonlyMap<string, Directive>;
+
+export interface VirtualSection {
+  readonly head: Directive;
+  readonly settings: Settings;
+  readonly reals: readonly Directive[];
+  readonly notes: readonly Note[];
+}
+
+export interface Sections {
+  readonly globals: Settings;
+  readonly virtuals: readonly VirtualSection[];
+  readonly notes: readonly Note[];
+}
+
+/** The keywords that are read both at the top and in a virtual section. */
+const shared = new Set(
+  'checktimeout negotiatetimeout connecttimeout timeout checkinterval checkcount failurecount fallback fallback6 quiescent fork'.split(
+    ' ',
+  ),
+);
+const ofVirtual = new Set(
+  (
+    'real real6 checktype checkport checkcommand service request receive httpmethod virtualhost login scheduler ' +
+    'schedflags persistent netmask protocol ops servicename'
+  ).split(' '),
+);
+
+const alerts = 'Directors have metrics and alerts for Prometheus.';
+const noLogin = 'Health checks do not log in.';
+/** What comes nearest to each keyword that is not imported. Their values may be passwords, and are never shown. */
+const lost: Readonly<Record<string, string>> = {
+  emailalert: alerts,
+  emailalertfrom: alerts,
+  emailalertfreq: alerts,
+  emailalertstatus: alerts,
+  smtp: alerts,
+  fallbackcommand: `Directors run no scripts. ${alerts}`,
+  callback: 'Directors run no scripts. Copy the manifests to each director.',
+  execute: 'Import that configuration too.',
+  maintenancedir: 'Set "state: Drained" in the RealServer instead.',
+  monitorfile: 'Directors log each change of health.',
+  passwd: noLogin,
+  database: noLogin,
+  secret: noLogin,
+};
+/** Why a keyword is not needed. */
+const needless: Readonly<Record<string, string>> = {
+  autoreload: 'a director follows edits of its manifests',
+  logfile: 'a director logs to standard error',
+  supervised: 'a director stays in the foreground',
+  cleanstop: 'a director keeps the table when it stops, unless it has --on-stop withdraw',
+  readdquiescent: 'a director repairs its table',
+  comment: 'it is used only in mails',
+  load: 'ldirectord ignores it too',
+};
+
+/** Divides ldirectord.cf as ldirectord does, and rejects the lines that it rejects. @throws LvsError LVS_IMPORT_INVALID */
+export function parseSections({ name, text }: SourceFile): Sections {
+  const top = { settings: new Map<string, Directive>(), reals: [] as Directive[], notes: [] as Note[] };
+  const virtuals: VirtualSection[] = [];
+  let section = top;
+  for (const [index, line] of text.split('\n').entries()) {
+    if (line.trimStart().startsWith('#')) continue;
+    const at = { file: name, line: index + 1 };
+    const isIndented = /^(?: {4}| {0,3}\t)/.test(line);
+    if (!isIndented) section = top;
+    if (line.trim() === '') continue;
+    const directive = parseDirective(line, at);
+    const { keyword } = directive;
+    if (!isIndented && /^virtual6?$/.test(keyword)) {
+      section = { settings: new Map(), reals: [], notes: [] };
+      virtuals.push({ head: directive, ...section });
+    } else if (section === top && ofVirtual.has(keyword)) {
+      const rule =
+        'must follow its "virtual" line without an empty line between, indented by a tab or 4 spaces';
+      throw sourceError(at, `${keyword} ${rule}`);
+    } else if (/^real6?$/.test(keyword)) section.reals.push(directive);
+    else if (shared.has(keyword) || ofVirtual.has(keyword)) section.settings.set(keyword, directive);
+    else section.notes.push(noteUnused(directive));
+  }
+  return { globals: top.settings, virtuals, notes: top.notes };
+}
+
+function parseDirective(line: string, at: Place): Directive {
+  const text = line.trim();
+  const [, keyword, rest = ''] = /^(\w+)\s*(?:=|$)(.*)/.exec(text) ?? [];
+  if (keyword === undefined) throw sourceError(at, 'expected a line of the form keyword=value');
+  // In a section, ldirectord cuts at "#" even between quotes, and then rejects the line. Nothing is gained by that.
+  const value = (/^(?:"[^"]*"|[^#])*/.exec(rest)?.[0] ?? '').trim();
+  return { at, keyword, value: /^"(.*)"$/.exec(value)?.[1] ?? value };
+}
+
+function noteUnused({ at, keyword }: Directive): Note {
+  if (Object.hasOwn(lost, keyword)) return dropped(at, `${keyword}. ${lost[keyword]}`);
+  if (Object.hasOwn(needless, keyword)) return remark(at, `${keyword} is not needed: ${needless[keyword]}.`);
+  const why = /^virtual6?$/.test(keyword) ? 'must not be indented' : 'is not a keyword of ldirectord';
+  throw sourceError(at, `${quote(keyword)} ${why}`);
+}
+
+/** @throws LvsError LVS_IMPORT_INVALID */
+export function readChoice<const Word extends string>(
+  directive: Directive | undefined,
+  words: readonly Word[],
+): Word | undefined {
+  if (directive === undefined) return undefined;
+  const { at, keyword, value } = directive;
+  const word = words.find((one) => one.toLowerCase() === value.toLowerCase());
+  if (word === undefined)
+    throw sourceError(at, `${keyword} must be one of ${words.join(', ')}, not ${quote(value)}`);
+  return word;
+}
