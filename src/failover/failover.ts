@@ -383,25 +383,33 @@ function attempt(work: () => LvsError | undefined): LvsError | undefined {
   }
 }
 
+export type Heir = 'Director' | 'OtherProgram' | 'None';
+
 /**
  * Tears down what an earlier director set up, once the configuration no longer has `failover`.
- * @param keepsVips whether the director goes on serving the VIPs for which this host is the master
+ * @param heir who goes on serving the addresses for which this host is the master
+ * @returns the addresses that are left to another program, which has `lifetimeSeconds` to add them
  */
 export function endFailover(
   { stateDirectory, clock, keepalived, syncDaemons, link }: Omit<FailoverOptions, 'configuration'>,
-  keepsVips: boolean,
-): void {
+  heir: Heir,
+): readonly IpAddress[] {
   const process = new KeepalivedProcess(stateDirectory, clock, keepalived);
   const wasInUse = process.configuration !== undefined;
   const shared = readInstances(process.configuration ?? '').flatMap(({ addresses }) => addresses);
   const bindings = shared.map(({ ip, device }) => ({ vip: ip, device, announce: true }));
-  if (!keepsVips || bindings.length === 0) process.stop();
-  else new Handover(link, clock).takeFromKeepalived(bindings, () => process.stop());
-  if (!keepsVips) process.removeStalePidFiles();
+  const handover = new Handover(link, clock);
+  const stop = (): void => process.stop();
+  let left: readonly IpAddress[] = [];
+  if (heir === 'None' || bindings.length === 0) stop();
+  else if (heir === 'Director') handover.takeFromKeepalived(bindings, stop);
+  else left = handover.leaveToSuccessor(bindings, stop, lifetimeSeconds);
+  if (heir !== 'Director') process.removeStalePidFiles();
   // The routed VIPs become permanent, because their lifetimes will no longer be renewed.
   if (wasInUse) limitRoutedVips(link, undefined);
   link.keepLocalRoutes([]);
   new ConnectionSync(syncDaemons, stateDirectory).end();
+  return left;
 }
 
 /** Returns the state of a director that is alone in its network. It shares nothing, whatever its pools request. */

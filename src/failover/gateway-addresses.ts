@@ -7,7 +7,7 @@ import {
   parseCidr,
   type IpAddress,
 } from '../base/index.ts';
-import type { ObservedAddress } from '../host-network/pure.ts';
+import { withoutAdoptable, type ObservedAddress } from '../host-network/pure.ts';
 import { isNeighbour, type AddressOnDevice, type FailoverConfiguration } from './keepalived-configuration.ts';
 
 /** Where one of `failover.gatewayAddresses` belongs on this host. */
@@ -19,17 +19,18 @@ export interface GatewayPlace {
   readonly flaw?: string;
 }
 
-type Settings = Pick<FailoverConfiguration, 'gatewayAddresses' | 'directors'>;
+type Settings = Pick<FailoverConfiguration, 'gatewayAddresses' | 'directors' | 'adoptAddresses'>;
 
 const linkLocal = parseCidr('fe80::/10');
 const outside =
   'is in no network of this host. Give an interface of this host an address in that network, or correct it';
 
-/** Finds the interface of each gateway address. @param addresses the addresses of this host */
+/** Finds the interface of each gateway address. @param all the addresses of this host */
 export function placeGateways(
-  { gatewayAddresses, directors = [] }: Settings,
-  addresses: readonly ObservedAddress[],
+  { gatewayAddresses, directors = [], adoptAddresses }: Settings,
+  all: readonly ObservedAddress[],
 ): readonly GatewayPlace[] {
+  const addresses = withoutAdoptable(all, adoptAddresses);
   const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlace => {
     const subnet = addresses.find((address) => isNeighbour(ip, address));
     if (subnet === undefined) return { ip, device: undefined, flaw: outside };

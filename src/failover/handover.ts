@@ -110,20 +110,40 @@ export class Handover {
    * second. If another director still runs keepalived, it takes over when this keepalived exits, and keeps the VIPs.
    */
   takeFromKeepalived(bindings: readonly VipBinding[], stopKeepalived: () => void): void {
-    const isThere = this.#observe();
-    const own = bindings.filter(isThere);
+    const own = bindings.filter(this.#observe());
     this.begin(own);
     // The first call starts to listen.
     if (own.length > 0) this.#link.claimedVips(() => false);
     stopKeepalived();
     if (own.length === 0) return;
-    for (let waitedMs = 0; waitedMs < longestMs && own.some(this.#observe()); waitedMs += 50) block(50);
+    this.#awaitRemoval(own);
     block(answerMs);
     this.#link.askForRivals(own);
     block(answerMs);
     const claims = this.#link.claimedVips((ip) => this.has(ip));
     this.#link.bindVips(own.filter(({ vip }) => !claims.has(vip)));
     this.end(own);
+  }
+
+  /**
+   * Ends keepalived, and leaves copies that expire. They bridge the time until another VRRP daemon has been elected,
+   * which removes the addresses from the uplink when it starts.
+   * @returns the addresses that this host held
+   */
+  leaveToSuccessor(
+    bindings: readonly VipBinding[],
+    stopKeepalived: () => void,
+    seconds: number,
+  ): readonly IpAddress[] {
+    const own = bindings.filter(this.#observe());
+    this.#link.limitVips(own.map(copyOf), seconds);
+    stopKeepalived();
+    this.#awaitRemoval(own);
+    return own.map(({ vip }) => vip);
+  }
+
+  #awaitRemoval(bindings: readonly VipBinding[]): void {
+    for (let waitedMs = 0; waitedMs < longestMs && bindings.some(this.#observe()); waitedMs += 50) block(50);
   }
 
   #isOverdue({ vip }: VipBinding): boolean {

@@ -13,6 +13,7 @@ export {
   type Failover,
   type FailoverOptions,
   type FailoverState,
+  type Heir,
 } from './failover.ts';
 export { warnOfSettings, type SettingFacts } from './setting-warnings.ts';
 export type { SharingChange } from './sharing.ts';

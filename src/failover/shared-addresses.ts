@@ -1,5 +1,6 @@
 import { isLvsError, LvsError, type Clock, type IpAddress } from '../base/index.ts';
 import {
+  findAdoptable,
   isAnnouncedOn,
   vipAddressProtocol,
   type Link,
@@ -231,7 +232,9 @@ export class SharedAddresses {
 
   /** Addresses that the director gets back from keepalived. */
   get #returning(): readonly VipBinding[] {
-    return this.handover.bindings.filter(({ vip }) => !this.#isShared(vip) && !this.has(vip));
+    return this.handover.bindings.filter(
+      ({ vip }) => !this.#isShared(vip) && !this.has(vip) && !this.isGateway(vip),
+    );
   }
 
   #leave(ips: readonly IpAddress[]): void {
@@ -255,12 +258,15 @@ export class SharedAddresses {
     const isPlaceholder = (address: ObservedAddress): boolean =>
       address.device === 'lo' &&
       this.#instances.some((one) => hasOwnerAddress([address], one.virtualRouterId));
+    const there = this.#link.observeAddresses();
+    const adoptable = findAdoptable(there, this.#configuration.adoptAddresses);
     const isHidden = (address: ObservedAddress): boolean =>
+      (adoptable.has(address) && this.#isShared(address.ip)) ||
       this.has(address.ip) ||
       this.handover.has(address.ip) ||
       this.#isLeftOver(address) ||
       isPlaceholder(address);
-    const others = this.#link.observeAddresses().filter((address) => !isHidden(address));
+    const others = there.filter((address) => !isHidden(address));
     return [...others, ...[...this.#bindings.values(), ...this.#returning].map(observedAs)];
   }
 
@@ -368,6 +374,7 @@ export class SharedAddresses {
       hasVips || vrrpInterface.others.length > 0
         ? this.#computeInstances(vrrpInterface, assignGatewayDevices(this.#configuration, there, hasVips))
         : [];
+    this.#adopt(instances, there);
     const configured = this.joining.admit(
       instances,
       ({ virtualRouterId, addresses }) =>
@@ -444,6 +451,25 @@ export class SharedAddresses {
   /** Whether the director bound this address itself before it became shared. */
   #isLeftOver({ ip, device, protocol }: ObservedAddress): boolean {
     return protocol === vipAddressProtocol && isAnnouncedOn(device) && this.#isShared(ip);
+  }
+
+  /**
+   * Takes over what another program has left of the addresses that keepalived is about to get. keepalived would leave
+   * one with another prefix length or interface on this host after a failover.
+   */
+  #adopt(instances: readonly Instance[], there: readonly ObservedAddress[]): void {
+    const adoptable = findAdoptable(there, this.#configuration.adoptAddresses);
+    if (adoptable.size === 0) return;
+    const devices = new Map(
+      instances.flatMap(({ addresses }) => addresses.map(({ ip, device }) => [ip, device])),
+    );
+    for (const { ip } of this.#configured.flatMap(({ addresses }) => addresses)) devices.delete(ip);
+    const found = [...adoptable].filter(({ ip }) => devices.has(ip));
+    if (found.length === 0) return;
+    this.handover.begin(
+      found.map(({ ip, device }) => ({ vip: ip, device: devices.get(ip) ?? device, announce: true })),
+    );
+    this.#link.removeAddresses(found);
   }
 
   #releaseLeftOvers(): void {

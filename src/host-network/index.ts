@@ -14,3 +14,4 @@ export type { CommandResult, RunCommand } from './netfilter/run-command.ts';
 export type { SourceNatTable } from './netfilter/source-nat-table.ts';
 export type { SysctlOutcome } from './sysctl.ts';
 export * from './pure.ts';
+export { findAdoptable } from './adoption.ts';

@@ -56,6 +56,8 @@ export interface Link {
   bindVips(bindings: readonly VipBinding[]): VipOutcome[];
   /** Releases in one batch; never removes an address that another program added. Idempotent. */
   releaseVips(bindings: readonly VipBinding[]): VipOutcome[];
+  /** Removes addresses that another program has added. Idempotent. @throws LvsError LVS_KERNEL_REFUSED */
+  removeAddresses(addresses: readonly ObservedAddress[]): void;
   /** Sets the lifetime of bound VIPs: the kernel removes them unless it is renewed. Undefined means forever. */
   limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void;
   /**
@@ -175,6 +177,7 @@ export function openLink(options: LinkOptions = {}): Link {
       announcer.forget(bindings);
       return routes.releaseVips(bindings);
     },
+    removeAddresses: (addresses) => routes.removeAddresses(addresses),
     limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
     keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
     announceVips,

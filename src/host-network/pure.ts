@@ -50,3 +50,4 @@ export {
   type VipOutcome,
 } from './types.ts';
 export { computeUplinks, findUplink } from './routes/uplinks.ts';
+export { withoutAdoptable } from './adoption.ts';

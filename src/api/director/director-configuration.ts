@@ -94,6 +94,13 @@ export const directorConfigurationSchema = fields({
         'Addresses that fail over together with the VIPs, such as the default gateway of NAT real servers, or the ' +
           'next hop of routed VIPs. A link-local address goes on the interface of the first other one.',
       ),
+    adoptAddresses: list(ipAddress(), 0, 4096)
+      .optional()
+      .describe(
+        'VIPs and gateway addresses to take over without a gap if another program, such as a stopped keepalived, ' +
+          'has left them on this host. The host needs an address of its own in their subnets. Default: a VIP that ' +
+          'the host already has is left to that program, and does not fail over.',
+      ),
     virtualRouterId: integer(1, 255)
       .default(77)
       .describe(

@@ -15,11 +15,16 @@ export const cleanupCommand: Command = {
 Removes the VIPs, IPVS services, iptables rules and network device of the director, restores the sysctls, and deletes
 the state file. Entries of other programs are kept. The command fails if a director is running.
 
-Open connections are terminated. To avoid that, drain the director first, or let another director take over the VIPs.`,
+Open connections are terminated. To avoid that, drain the director first, or let another director take over the VIPs.
+
+With --keep-serving, services and VIPs stay for another program, and so do their connections. VIPs that failed over by
+VRRP stay for a minute, so start the other VRRP daemon at once. Services with sourceNAT or portGrouping Together need
+the iptables rules and take no new connections, and sourceRanges no longer apply.`,
   flags: [
     stateDirFlag,
     configFlag,
     { name: 'dry-run', type: 'boolean', description: 'Print what would be removed, without removing it.' },
+    { name: 'keep-serving', type: 'boolean', description: 'Leave the services and VIPs to another program.' },
     {
       name: 'stay',
       type: 'boolean',
@@ -35,6 +40,7 @@ Open connections are terminated. To avoid that, drain the director first, or let
       logger: createLogger({ level: 'warn' }, 'text', (line) => io.err(line)),
       netlinkDebug: netlinkDebugSink(io),
       isDryRun: input.booleans['dry-run'] === true,
+      keepsServing: input.booleans['keep-serving'] === true,
       report: (step) => io.out(`${step}\n`),
     });
     if (!isDone) return 1;

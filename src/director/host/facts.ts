@@ -4,6 +4,7 @@ import { compareText, isInCidr, LvsError, maskAddress, type Cidr, type IpAddress
 import {
   findUplink,
   vipAddressProtocol,
+  withoutAdoptable,
   type HostChain,
   type ObservedAddress,
   type ObservedLink,
@@ -42,7 +43,9 @@ export function computeFacts(input: FactsInput): DirectorFacts {
   const isOurs = (address: ObservedAddress): boolean =>
     address.protocol === vipAddressProtocol ||
     ownedVips.some((vip) => vip.vip === address.ip && vip.device === address.device);
-  const hostAddresses = addresses.filter((address) => !isOurs(address));
+  const hostAddresses = withoutAdoptable(addresses, configuration.failover?.adoptAddresses).filter(
+    (address) => !isOurs(address),
+  );
   const uplinks = computeUplinks(links, hostAddresses, configuration);
   return {
     ownAddresses: [...new Set(hostAddresses.map((address) => address.ip))].toSorted(),

@@ -1,6 +1,6 @@
 import { release } from 'node:os';
 import { isEqualJson, keepIfEqual, type IpAddress, type LvsError } from '../../base/index.ts';
-import { endFailover, type Failover, type FailoverOptions } from '../../failover/index.ts';
+import { endFailover, type Failover, type FailoverOptions, type Heir } from '../../failover/index.ts';
 import type { IpvsOperation, OperationOutcome } from '../../ipvs/index.ts';
 import {
   isAnnouncedOn,
@@ -91,11 +91,15 @@ export class Host implements HostWriter {
     return this.#options.failover;
   }
 
-  /** Tears down what an earlier director with `failover` set up on this host. */
-  endFailover(options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>, keepsVips = false): void {
+  /** Tears down what an earlier director with `failover` set up on this host. See `endFailover`. */
+  endFailover(options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>, heir: Heir): readonly IpAddress[] {
     const { client, configuration, link } = this.#options;
-    endFailover({ ...options, keepalived: configuration.keepalived, syncDaemons: client, link }, keepsVips);
+    const left = endFailover(
+      { ...options, keepalived: configuration.keepalived, syncDaemons: client, link },
+      heir,
+    );
     link.keepPassingRoutes(undefined);
+    return left;
   }
 
   /** Why a VIP could not be announced to the network, or undefined if the announcement succeeded. */

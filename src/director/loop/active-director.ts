@@ -77,7 +77,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
   const ledgerStore = new LedgerStore(options.stateDirectory);
   const host = openHost({ ...options, holdsAnswers: true });
   try {
-    if (configuration.failover === undefined) host.endFailover(options, true);
+    if (configuration.failover === undefined) host.endFailover(options, 'Director');
     const kernel = host.readKernelFacts();
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
     const statusFile = new StatusFile(options.stateDirectory, logger, clock);

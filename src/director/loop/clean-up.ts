@@ -9,7 +9,7 @@ import {
   type SysctlProfile,
   type VipBinding,
 } from '../../host-network/index.ts';
-import { hasOwnerFlag } from '../../plan/index.ts';
+import { hasOwnerFlag, ownerFlag } from '../../plan/index.ts';
 import { acquireDirectorLock, compiledCodeFolder, savedTableFile } from '../../restart/index.ts';
 import { LedgerStore, readLedgerOnly, type Ledger } from '../state/ledger.ts';
 import type { Host } from '../host/host.ts';
@@ -22,6 +22,8 @@ export interface CleanUpOptions {
   readonly logger: Logger;
   readonly netlinkDebug?: ((line: string) => void) | undefined;
   readonly isDryRun: boolean;
+  /** Leaves services and VIPs to another program. @default false */
+  readonly keepsServing?: boolean;
   /** Gets one line for each step. */
   readonly report: (step: string) => void;
 }
@@ -44,7 +46,7 @@ export async function cleanUp(options: CleanUpOptions): Promise<boolean> {
 
 /** Like `cleanUp`, for a caller that already holds the lock. */
 export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
-  const { isDryRun, report } = options;
+  const { isDryRun, keepsServing = false, report } = options;
   const store = new LedgerStore(options.stateDirectory);
   const { ledger, damage } = isDryRun ? readLedgerOnly(options.stateDirectory) : store.read();
   if (damage !== undefined) report(`Warning: ${damage}`);
@@ -53,10 +55,15 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     host.observe({ isFull: true });
     const vips = findVips(host.state.addresses, ledger);
     const services = [...host.state.table].filter(([, { config }]) => hasOwnerFlag(config));
-    for (const { vip, device } of vips) report(`${would(isDryRun, 'release')} ${vip} from ${device}`);
+    for (const { vip, device } of vips)
+      report(
+        keepsServing
+          ? `${would(isDryRun, 'keep')} ${vip} on ${device}`
+          : `${would(isDryRun, 'release')} ${vip} from ${device}`,
+      );
     for (const [key, service] of services) {
       report(
-        `${would(isDryRun, 'delete')} ${key} with ${formatCount(service.realServers.size, 'real server')}`,
+        `${would(isDryRun, keepsServing ? 'keep' : 'delete')} ${key} with ${formatCount(service.realServers.size, 'real server')}`,
       );
     }
     for (const [path, value] of findSysctlsToRestore(host, ledger))
@@ -69,12 +76,18 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     const note = (outcome: unknown): void => {
       if (isLvsError(outcome)) failures.push(outcome.message);
     };
-    host.endFailover(options);
-    host.releaseVips(vips).forEach(note);
-    const operations: IpvsOperation[] = services.map(([, service]) => ({
-      type: 'deleteVirtualService',
-      service: service.key,
-    }));
+    for (const ip of host.endFailover(options, keepsServing ? 'OtherProgram' : 'None'))
+      report(`keep ${ip} on lo for a minute: start the program that adds it now`);
+    if (!keepsServing) host.releaseVips(vips).forEach(note);
+    const operations = services.map(([, { key, config }]): IpvsOperation =>
+      keepsServing
+        ? {
+            type: 'editVirtualService',
+            service: key,
+            config: { ...config, flags: (config.flags & ~ownerFlag) >>> 0 },
+          }
+        : { type: 'deleteVirtualService', service: key },
+    );
     (await host.applyOperations(operations)).forEach(note);
     try {
       host.removePacketRulesAndDevice();
@@ -91,7 +104,11 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
       rmSync(join(options.stateDirectory, file), { force: true });
     for (const folder of ['failover', compiledCodeFolder])
       rmSync(join(options.stateDirectory, folder), { recursive: true, force: true });
-    report('Done. Nothing of the director is left on this host.');
+    report(
+      keepsServing
+        ? 'Done. The kernel keeps forwarding, without health checks.'
+        : 'Done. Nothing of the director is left on this host.',
+    );
     return true;
   } finally {
     host.close();

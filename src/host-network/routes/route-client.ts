@@ -163,6 +163,18 @@ export class RouteClient {
     );
   }
 
+  removeAddresses(addresses: readonly ObservedAddress[]): void {
+    const links = new Map(this.listLinks().map((link) => [link.name, link]));
+    const errors = this.#connection.batch(
+      addresses.flatMap(({ ip, device, prefixLength }) => {
+        const link = links.get(device);
+        return link === undefined ? [] : [deleteVipRequest(ip, link, prefixLength)];
+      }),
+    );
+    const error = errors.find((one) => one !== undefined && one.errno !== errno.EADDRNOTAVAIL);
+    if (error !== undefined) throw error;
+  }
+
   /** Sets the lifetime of these addresses; undefined means forever. An address that is not bound would be added. */
   limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void {
     if (bindings.length === 0) return;

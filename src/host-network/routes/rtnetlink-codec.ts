@@ -171,12 +171,17 @@ export function limitVipRequest(
   };
 }
 
-export function deleteVipRequest(vip: IpAddress, link: Pick<ObservedLink, 'index' | 'name'>): RouteRequest {
+/** @param prefixLength that of another program's address; ours have none */
+export function deleteVipRequest(
+  vip: IpAddress,
+  link: Pick<ObservedLink, 'index' | 'name'>,
+  prefixLength?: number,
+): RouteRequest {
   return {
     operation: 'RTM_DELADDR',
     subject: `${vip} on ${link.name}`,
     type: RTM_DELADDR,
-    encode: (writer) => writeHostAddress(writer, vip, link.index),
+    encode: (writer) => writeHostAddress(writer, vip, link.index, prefixLength),
   };
 }
 
@@ -263,11 +268,16 @@ function writeLifetime(
   writer.endAttribute(start);
 }
 
-function writeHostAddress(writer: MessageWriter, vip: IpAddress, linkIndex: number): void {
+function writeHostAddress(
+  writer: MessageWriter,
+  vip: IpAddress,
+  linkIndex: number,
+  prefixLength?: number,
+): void {
   const family = ipFamily(vip);
   writeAddressHeader(writer, {
     family: family === 'IPv4' ? AF_INET : AF_INET6,
-    prefixLength: ipBits(family),
+    prefixLength: prefixLength ?? ipBits(family),
     flags: 0,
     linkIndex,
   });

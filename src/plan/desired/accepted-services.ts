@@ -325,7 +325,7 @@ function describeAdditional(
       message:
         `${ip} is on this host already. The director serves on it, and leaves it to the program that put it there. ` +
         'If that program is to keep it, write "announce: { none: {} }" into its AddressPool. Otherwise remove it ' +
-        'from the host: the director adds it then.',
+        'from the host: the director adds it then. With failover, list it in failover.adoptAddresses to avoid that gap.',
     }));
 }
 
