@@ -1,5 +1,5 @@
 import { metricsOf, type PrometheusMetricsSpec } from '../api/index.ts';
-import { formatErrorForPeople, type Clock, type Logger } from '../base/index.ts';
+import { formatErrorForPeople, tryParseIpAddress, type Clock, type Logger } from '../base/index.ts';
 import type { KubeTransport } from '../kube/index.ts';
 import {
   loadError,
@@ -13,7 +13,8 @@ import type { MetricSample } from '../weight/index.ts';
 import type { PoolServer, WeightPool } from './weight-pool.ts';
 
 export interface WeightMetricsOptions {
-  readonly transport: Pick<KubeTransport, 'request'>;
+  /** Undefined: there is no cluster. */
+  readonly transport: Pick<KubeTransport, 'request'> | undefined;
   /** Undefined: no Prometheus is configured. */
   readonly prometheus: PrometheusClient | undefined;
   readonly clock: Clock;
@@ -33,7 +34,7 @@ const mostQueryIntervalMs = 60_000;
 /** Reads each source of metrics at its own interval. Never sends the same request twice at the same time. */
 export class WeightMetrics {
   readonly #options: WeightMetricsOptions;
-  readonly #podMetrics: PodMetricsClient;
+  readonly #podMetrics: PodMetricsClient | undefined;
   readonly #end = new AbortController();
   readonly #askedMs = new Map<string, number>();
   readonly #running = new Set<string>();
@@ -41,7 +42,7 @@ export class WeightMetrics {
 
   constructor(options: WeightMetricsOptions) {
     this.#options = options;
-    this.#podMetrics = new PodMetricsClient(options.transport);
+    this.#podMetrics = options.transport && new PodMetricsClient(options.transport);
   }
 
   /** Starts the requests that are due. The pools receive the responses asynchronously. */
@@ -118,6 +119,7 @@ export class WeightMetrics {
   }
 
   async #readPods(namespace: string, pools: readonly WeightPool[]): Promise<void> {
+    if (this.#podMetrics === undefined) throw loadError('PodMetrics', 'needs a cluster');
     const metrics = await this.#podMetrics.read(namespace, this.#end.signal);
     for (const pool of pools) {
       const samples = samplesOf(metrics, namespace, pool);
@@ -205,10 +207,11 @@ function matchSamples(
       'has no samples for the query; check its labels, and that the range of rate() holds two scrapes',
     );
   const findPod = podFinder(pool);
+  const findInstance = instanceFinder(pool);
   const ownNamespace = pool.key.slice(0, pool.key.indexOf('/'));
   const byServer = Map.groupBy(samples, ({ labels: { namespace, pod, instance } }) => {
     if (typeof pod === 'string') return findPod(pod, namespace);
-    const server = typeof instance === 'string' ? pool.addresses.get(hostOf(instance)) : undefined;
+    const server = typeof instance === 'string' ? findInstance(instance) : undefined;
     return namespace === undefined || namespace === (server?.podNamespace ?? ownNamespace)
       ? server
       : undefined;
@@ -238,6 +241,17 @@ function matchSamples(
       'has several samples for each server; select container!="" and sum by (namespace, pod, container)',
     );
   return matched;
+}
+
+/** Finds the server of an `instance` by its address, its host name, or the first label of that name. */
+function instanceFinder(pool: WeightPool): (instance: string) => PoolServer | undefined {
+  const byName = new Map([...pool.servers].map((server) => [server.hostName, server]));
+  return (instance) => {
+    const host = hostOf(instance).toLowerCase();
+    const address = tryParseIpAddress(host);
+    if (address !== undefined) return pool.addresses.get(address);
+    return byName.get(host) ?? byName.get(host.replace(/\..*/s, ''));
+  };
 }
 
 /** Extracts the host from `192.0.2.1:9100`, `[2001:db8::1]:9100` or a bare address. */

@@ -24,6 +24,8 @@ export interface PoolServer {
   readonly name: string;
   readonly podName: string | undefined;
   readonly podNamespace?: string | undefined;
+  /** The name by which Prometheus may know a static server. */
+  readonly hostName?: string | undefined;
   readonly resources: ContainerResources | undefined;
   /** Takes new connections according to the cluster. */
   readonly isServing: boolean;
@@ -96,14 +98,23 @@ export class WeightPool {
 
   /** Sets all endpoints of one RealServer; an empty list removes it. @returns whether they have changed. */
   setServers(realServerKey: string, servers: readonly PoolServer[]): boolean {
-    const last = this.#servers.get(realServerKey);
-    if (servers.length === 0) this.#servers.delete(realServerKey);
-    else this.#servers.set(realServerKey, servers);
-    if (isEqualJson(last ?? [], servers)) return false;
+    return this.setServersOfMany(new Map([[realServerKey, servers]]));
+  }
+
+  /** Sets several RealServers in one step. A pool continues with stored weights only if its first step has them all. */
+  setServersOfMany(lists: ReadonlyMap<string, readonly PoolServer[]>): boolean {
+    const changed = [...lists].filter(
+      ([key, servers]) => !isEqualJson(this.#servers.get(key) ?? [], servers),
+    );
+    if (changed.length === 0) return false;
+    for (const [key, servers] of changed) {
+      if (servers.length === 0) this.#servers.delete(key);
+      else this.#servers.set(key, servers);
+      for (const { name } of servers) this.#written.delete(name);
+    }
     this.#byAddress.clear();
     for (const list of this.#servers.values())
       for (const server of list) this.#byAddress.set(server.address, server);
-    for (const { name } of servers) this.#written.delete(name);
     this.#tellServers();
     return true;
   }

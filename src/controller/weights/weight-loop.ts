@@ -291,6 +291,7 @@ export class WeightLoop {
   /** Seeds a pool from the slices until each RealServer is reconciled, so that no server counts as new. */
   #fill(pool: WeightPool): void {
     const { realServers, realServerSlices } = this.#options.kinds;
+    const lists = new Map<ObjectKey, readonly PoolServer[]>();
     for (const realServer of realServers.store.byIndex('virtualService', pool.key)) {
       const key = objectKey(realServer.metadata);
       const servers = realServerSlices.store
@@ -304,8 +305,11 @@ export class WeightLoop {
             ),
           ),
         );
-      this.#setServers(pool, key, divideGroupWeight(realServer, servers));
+      lists.set(key, divideGroupWeight(realServer, servers));
+      if (servers.length === 0) this.#homes.delete(key);
+      else this.#homes.set(key, pool);
     }
+    pool.setServersOfMany(lists);
   }
 
   #serverOf(
