@@ -93,28 +93,45 @@ export function readCheck(
       : type === 'ping'
         ? { icmp: {} }
         : reach(virtual);
-  const number = (keywords: readonly string[], from = [settings, globals]): number | undefined => {
-    const [found] = from.flatMap((map) => keywords.flatMap((keyword) => map.get(keyword) ?? []));
-    return found && readNumber(found.value, found.keyword, found.at, 1);
-  };
-  // Each timeout is the default of the other. The last two are their names in old releases.
-  const timeouts =
-    type === 'negotiate' ? ['negotiatetimeout', 'checktimeout'] : ['checktimeout', 'negotiatetimeout'];
-  const isForking = readChoice(globals.get('fork'), ['yes', 'no']) === 'yes';
-  const ownInterval = settings.get('checkinterval');
-  if (!isForking && ownInterval !== undefined)
-    notes.push(remark(ownInterval.at, 'ldirectord ignores this checkinterval without fork=yes.'));
+  const number = (keyword: string): number | undefined => readSetting([settings, globals], [keyword])?.value;
   const isPing = probe.icmp !== undefined;
-  const port = number(['checkport'], [settings]) ?? (server.port || servicePorts[service]);
+  const port = number('checkport') ?? (server.port || servicePorts[service]);
   const spec = {
     port: isPing ? undefined : port,
     ...probe,
-    intervalSeconds: number(['checkinterval'], isForking ? [settings, globals] : [globals]) ?? 10,
-    timeoutSeconds: number([...timeouts, 'connecttimeout', 'timeout']) ?? (type === 'negotiate' ? 30 : 5),
+    ...readTimes(virtual, type === 'negotiate', notes),
     successThreshold: 1,
-    failureThreshold: (number(['failurecount']) ?? 1) * (isPing ? (number(['checkcount']) ?? 1) : 1),
+    failureThreshold: (number('failurecount') ?? 1) * (isPing ? (number('checkcount') ?? 1) : 1),
   };
   return { at, spec };
+}
+
+/** Returns the first of some numbers that is set. */
+function readSetting(
+  from: readonly Settings[],
+  keywords: readonly string[],
+): { readonly at: Place; readonly value: number } | undefined {
+  const [found] = from.flatMap((settings) => keywords.flatMap((keyword) => settings.get(keyword) ?? []));
+  return found && { at: found.at, value: readNumber(found.value, found.keyword, found.at, 1) };
+}
+
+function readTimes({ at, settings, globals }: CheckedService, negotiates: boolean, notes: Note[]): Check {
+  const isForking = readChoice(globals.get('fork'), ['yes', 'no']) === 'yes';
+  const ignored = isForking ? undefined : settings.get('checkinterval');
+  if (ignored !== undefined)
+    notes.push(remark(ignored.at, 'ldirectord ignores this checkinterval without fork=yes.'));
+  const interval = readSetting(isForking ? [settings, globals] : [globals], ['checkinterval']);
+  // Each timeout is the default of the other. The last two are their names in old releases.
+  const keywords = negotiates ? ['negotiatetimeout', 'checktimeout'] : ['checktimeout', 'negotiatetimeout'];
+  const timeout = readSetting([settings, globals], [...keywords, 'connecttimeout', 'timeout']);
+  const [pause, timeoutSeconds] = [interval?.value ?? 10, timeout?.value ?? (negotiates ? 30 : 5)];
+  // Nearly all files have this, so it is said once, at the setting, and not for each service.
+  const intervalSeconds = Math.max(pause, Math.min(timeoutSeconds, 60));
+  if (intervalSeconds > pause) {
+    const message = `Probes run every ${intervalSeconds} s instead of ${pause} s, because the interval cannot be shorter than the timeout.`;
+    notes.push(changed((interval ?? timeout)?.at ?? at, message));
+  }
+  return { intervalSeconds, timeoutSeconds };
 }
 
 function reach({ isUdp }: CheckedService): Check {
@@ -165,10 +182,6 @@ function readHttp(
   if (url !== undefined && tryParseIpAddress(url.host) !== address)
     notes.push(changed(at, `The check of ${address} asks that server, and not the host in its URL.`));
   const contains = toLiteral(receive);
-  if (receive !== '')
-    notes.push(
-      remark(at, 'The check does not follow redirects, so its path must return the expected text itself.'),
-    );
   const http = {
     method: readChoice(settings.get('httpmethod'), ['GET', 'HEAD']),
     path: `/${target.toWellFormed().replaceAll(/[^\x21-\x7e]+/g, encodeURIComponent)}`,

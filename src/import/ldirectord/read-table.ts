@@ -30,7 +30,18 @@ export function readLdirectordTable(input: ImportInput): Table {
   const marks = readFirewallMarks(input);
   const reader = new VirtualReader(globals, new NameResolver(input.files), marks);
   const others = [...notes, ...marks.notes];
-  return { services: virtuals.flatMap((virtual) => reader.read(virtual, others) ?? []), notes: others };
+  const services = virtuals.flatMap((virtual) => reader.read(virtual, others) ?? []);
+  const reading = services
+    .flatMap(({ servers }) => servers)
+    .find(({ check }) => (check?.spec.http ?? check?.spec.https)?.body);
+  if (reading?.check !== undefined)
+    others.push(
+      remark(
+        reading.check.at,
+        'Checks do not follow redirects, so each request must return the expected text itself.',
+      ),
+    );
+  return { services, notes: others };
 }
 
 class VirtualReader {
