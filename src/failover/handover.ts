@@ -1,7 +1,7 @@
 import type { Clock, IpAddress } from '../base/index.ts';
 import { vipAddressProtocol, withdrawnVipDevice, type Link, type VipBinding } from '../host-network/index.ts';
 
-/** The handover timeout, which is longer than an election or than keepalived's removal of its addresses. */
+/** The handover timeout, which is longer than keepalived's start or its removal of addresses. */
 const longestMs = 10_000;
 /** This wait is longer than another director needs to take over, or to reply to a probe. */
 const answerMs = 500;
@@ -21,10 +21,13 @@ type HandoverLink = Pick<
 export class Handover {
   readonly #link: HandoverLink;
   readonly #clock: Clock;
+  readonly #electionMs: number;
   readonly #copies = new Map<IpAddress, { readonly binding: VipBinding; readonly sinceMs: number }>();
   #returnsAtMs = new Map<IpAddress, number>();
 
-  constructor(link: HandoverLink, clock: Clock) {
+  /** @param electionMs how long keepalived listens before it becomes master */
+  constructor(link: HandoverLink, clock: Clock, electionMs = 0) {
+    this.#electionMs = electionMs;
     this.#link = link;
     this.#clock = clock;
   }
@@ -147,7 +150,7 @@ export class Handover {
   }
 
   #isOverdue({ vip }: VipBinding): boolean {
-    return this.#clock.monotonicMs() - (this.#copies.get(vip)?.sinceMs ?? 0) >= longestMs;
+    return this.#clock.monotonicMs() - (this.#copies.get(vip)?.sinceMs ?? 0) >= longestMs + this.#electionMs;
   }
 
   #observe(): (binding: VipBinding) => boolean {

@@ -75,7 +75,7 @@ export class SharedAddresses {
     this.#configuration = configuration;
     this.#keepalived = keepalived;
     this.#link = link;
-    this.handover = new Handover(link, clock);
+    this.handover = new Handover(link, clock, 4 * configuration.advertMilliseconds);
     const before = keepalived.configuration ?? '';
     this.#clock = clock;
     this.joining = new JoinGuard(link);
