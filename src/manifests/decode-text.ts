@@ -9,19 +9,25 @@ export interface TextFailure {
   readonly column: number;
 }
 
+export interface DecodeOptions {
+  /** Whether text that is not UTF-8 is read as Latin-1. The files of other programs have comments in any encoding. */
+  readonly acceptsAnyBytes?: boolean;
+}
+
 type Decoded = { readonly ok: true; readonly text: string } | TextFailure;
 
 /**
  * Decodes UTF-8, or UTF-16 as Windows PowerShell writes it. The text has LF for all line ends, and neither the byte
  * order marks that `cat` leaves between files, nor the Ctrl-Z that `copy` appends.
  */
-export function decodeText(bytes: Uint8Array): Decoded {
+export function decodeText(bytes: Uint8Array, options: DecodeOptions = {}): Decoded {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const start = buffer.toString('hex', 0, 4);
   if (start === 'fffe0000' || start === '0000feff')
     return refuseAt('', 0, 'is UTF-32; save the file as UTF-8');
   const encoding = encodings.find(({ starts }) => starts.test(start));
-  const decoded = encoding === undefined ? decodeUtf8(buffer) : decodeUtf16(buffer, encoding.isBigEndian);
+  const decoded =
+    encoding === undefined ? decodeUtf8(buffer, options) : decodeUtf16(buffer, encoding.isBigEndian);
   if (!decoded.ok) return decoded;
   const text = decoded.text.replaceAll(/\r{1,2}\n?/g, toLineFeeds).replaceAll(/^\ufeff+/gm, '');
   const zero = text.indexOf('\0');
@@ -40,9 +46,10 @@ function toLineFeeds(end: string): string {
   return end === '\r\r' ? '\n\n' : '\n';
 }
 
-function decodeUtf8(bytes: Buffer): Decoded {
+function decodeUtf8(bytes: Buffer, { acceptsAnyBytes }: DecodeOptions): Decoded {
   const text = bytes.toString('utf8');
   if (isUtf8(bytes)) return { ok: true, text };
+  if (acceptsAnyBytes === true) return { ok: true, text: bytes.toString('latin1') };
   // The replacement character differs from the invalid bytes, except from a beginning of itself.
   const offset = Buffer.from(text).findIndex((byte, index) => byte !== bytes[index]);
   return refuseAt(bytes.toString('latin1'), offset, 'not valid UTF-8; save the file as UTF-8');

@@ -1,5 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readSync, statSync, type BigIntStats } from 'node:fs';
-import { decodeText, type TextFailure } from './decode-text.ts';
+import { decodeText, type DecodeOptions, type TextFailure } from './decode-text.ts';
 import { maxFileBytes } from './limits.ts';
 import { describeFile, describeFileError, errorCode, type ScannedFile } from './scan-folder.ts';
 
@@ -15,14 +15,14 @@ export function nameOfInput(path: string): string {
  * Reads a path of the command line: a file, `-` for standard input, or a pipe such as the shell's `<(command)`. Unlike
  * `readTextFile`, it waits for the writer. Never throws.
  */
-export function readInput(path: string): FileText {
+export function readInput(path: string, options: DecodeOptions = {}): FileText {
   try {
-    if (path === '-') return readToEnd(0, nameOfInput(path));
-    if (path === '/dev/stdin') return readToEnd(0, path);
-    if (!statSync(path).isFIFO()) return readTextFile(path);
+    if (path === '-') return readToEnd(0, nameOfInput(path), options);
+    if (path === '/dev/stdin') return readToEnd(0, path, options);
+    if (!statSync(path).isFIFO()) return readTextFile(path, options);
     const fd = openSync(path, constants.O_RDONLY);
     try {
-      return readToEnd(fd, path);
+      return readToEnd(fd, path, options);
     } finally {
       closeSync(fd);
     }
@@ -32,11 +32,11 @@ export function readInput(path: string): FileText {
 }
 
 /** Reads one regular file as `decodeText` returns it. Never throws and never waits. */
-export function readTextFile(path: string): FileText {
+export function readTextFile(path: string, options: DecodeOptions = {}): FileText {
   try {
     // Checked before it is opened, because opening a device can have effects.
     const problem = problemOf(statSync(path, { bigint: true }));
-    return problem === undefined ? readOpened(path) : refuse(problem);
+    return problem === undefined ? readOpened(path, options) : refuse(problem);
   } catch (error) {
     return refuse(describeFileError(error));
   }
@@ -45,22 +45,22 @@ export function readTextFile(path: string): FileText {
 /**
  * Reads without blocking: the path may have been replaced by now, and some regular files in /proc and /sys never end.
  */
-function readOpened(path: string): FileText {
+function readOpened(path: string, options: DecodeOptions): FileText {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const problem = problemOf(fstatSync(fd, { bigint: true }));
-    return problem === undefined ? readToEnd(fd, path) : refuse(problem);
+    return problem === undefined ? readToEnd(fd, path, options) : refuse(problem);
   } finally {
     closeSync(fd);
   }
 }
 
-function readToEnd(fd: number, path: string): FileText {
+function readToEnd(fd: number, path: string, options: DecodeOptions): FileText {
   const stats = fstatSync(fd, { bigint: true });
   const expected = Math.min(Number(stats.size), maxFileBytes);
   const bytes = readAtMost(fd, expected, stats.isFile() ? readSync : readWaiting);
   if (bytes === undefined) return refuse(tooLarge);
-  const decoded = decodeText(bytes);
+  const decoded = decodeText(bytes, options);
   return decoded.ok ? { ...decoded, file: describeFile(path, stats) } : decoded;
 }
 
