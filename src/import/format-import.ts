@@ -18,10 +18,12 @@ export function formatImport({ objects, notes }: ImportResult, target: ImportInp
     .join('\n');
 }
 
-/** Returns one line for each distinct note, in the order of the source. */
+/** Returns one line for each distinct note, in the order of the source. A remark appears only at its first place. */
 export function formatNotes(notes: readonly Note[]): readonly string[] {
+  const remarks = new Set<string>();
   const lines = notes
     .toSorted((a, b) => compareText(a.at.file, b.at.file) || a.at.line - b.at.line)
+    .filter(({ kind, message }) => kind !== 'remark' || (!remarks.has(message) && remarks.add(message)))
     .map(({ at, kind, message }) => escapeControls(`${formatPlace(at)}: ${labels[kind]}: ${message}`));
   return [...new Set(lines)];
 }

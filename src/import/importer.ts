@@ -12,8 +12,8 @@ export interface SourceFiles {
   read(
     path: string,
   ): { readonly ok: true; readonly text: string } | { readonly ok: false; readonly message: string };
-  /** Returns the sorted paths of the files that match a shell pattern. */
-  glob(pattern: string): readonly string[];
+  /** Returns the sorted paths of the files that match a shell pattern, which may be relative to `folder`. */
+  glob(pattern: string, folder: string): readonly string[];
 }
 
 export interface ImportInput {

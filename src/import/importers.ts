@@ -1,6 +1,7 @@
 import type { Importer } from './importer.ts';
 import { ipvsadmImporter } from './ipvsadm/ipvsadm-importer.ts';
+import { keepalivedImporter } from './keepalived/keepalived-importer.ts';
 import { ldirectordImporter } from './ldirectord/ldirectord-importer.ts';
 
 /** All sources, in the order in which the help lists them. */
-export const importers: readonly Importer[] = [ldirectordImporter, ipvsadmImporter];
+export const importers: readonly Importer[] = [keepalivedImporter, ldirectordImporter, ipvsadmImporter];

@@ -19,7 +19,7 @@ export interface Imported {
   readonly stderr: string;
   readonly documents: readonly ImportedDocument[];
   /** The specs of the objects of one kind. */
-  specs(kind: string): readonly Readonly<Record<string, unknown>>[];
+  readonly specs: (kind: string) => readonly Readonly<Record<string, unknown>>[];
 }
 
 /**

@@ -86,7 +86,7 @@ quiescent=yes`;
       { http: { path: '/a', body: { contains: 'b' } }, port: 81 },
     ],
     [80, ['real=10.0.0.5:81 gate'], { http: {}, port: 81 }],
-    [80, [String.raw`receive="(a)\1"`], { tcp: {} }, /only connects/],
+    [80, [String.raw`receive="(a)\1"`], { http: {} }, /does not test the content/],
     [80, ['request="/?password=secret"'], { tcp: {} }, /password/],
     [80, ['checktype=5'], { http: {} }, /Every probe negotiates/],
     [80, ['checktype=connect'], { tcp: {} }],

@@ -1,5 +1,5 @@
-import { existsSync, globSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, globSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { LvsError, formatCount, formatErrorForPeople, isLvsError } from '../../base/index.ts';
 import {
   formatImport,
@@ -22,13 +22,10 @@ import {
   type CommandIo,
 } from '../command.ts';
 
-const sourceFlags = importers.flatMap(({ name: source, flags }) =>
-  flags.map((flag) => ({
-    ...flag,
-    type: 'string' as const,
-    description: `For ${source}: ${flag.description}`,
-  })),
-);
+const sourceFlags = [...new Set(importers.flatMap(({ flags }) => flags))].map((flag) => {
+  const sources = importers.filter(({ flags }) => flags.includes(flag)).map(({ name }) => name);
+  return { ...flag, type: 'string' as const, description: `For ${sources.join(', ')}: ${flag.description}` };
+});
 
 export const importCommand: Command = {
   name: 'import',
@@ -70,7 +67,7 @@ Exit status: 0 with manifests, 1 without.`,
       description: 'Write DIR/manifests/imported.yaml and DIR/director.yaml instead of printing.',
     },
     { name: 'overwrite', type: 'boolean', description: 'Let --output replace these files.' },
-    ...new Map(sourceFlags.map((flag) => [flag.name, flag])).values(),
+    ...sourceFlags,
   ],
   takesArguments: true,
   run: (input, io) => {
@@ -86,8 +83,11 @@ Exit status: 0 with manifests, 1 without.`,
 };
 
 const files: SourceFiles = {
-  read: (path) => readTextFile(path),
-  glob: (pattern) => globSync(pattern).toSorted(),
+  read: (path) => readTextFile(path, { acceptsAnyBytes: true }),
+  glob: (pattern, cwd) =>
+    globSync(pattern, { cwd })
+      .filter((path) => statSync(resolve(cwd, path), { throwIfNoEntry: false })?.isDirectory() !== true)
+      .toSorted(),
 };
 
 function runImport(input: CommandInput, io: CommandIo): number {
@@ -98,7 +98,7 @@ function runImport(input: CommandInput, io: CommandIo): number {
   if (path === undefined || rest.length > 0) throw new UsageError('name one file, or - for standard input');
   const settings = readSettings(input, importer);
   const name = nameOfInput(path);
-  const read = readInput(path);
+  const read = readInput(path, { acceptsAnyBytes: true });
   if (!read.ok) throw new LvsError('LVS_IMPORT_INVALID', `${name}:${read.line}: ${read.message}`);
 
   const result = importer.convert({ ...settings, file: { name, text: read.text }, files });

@@ -8,7 +8,7 @@ import {
 import { isEqualJson, isRecord } from '../../base/index.ts';
 import { checkProblem } from '../../plan/index.ts';
 import type { Written } from '../importer.ts';
-import { changed, type Note } from '../notes.ts';
+import { changed, remark, type Note } from '../notes.ts';
 import { withoutUndefined } from '../valid-objects.ts';
 import type { TableCheck } from './table.ts';
 
@@ -22,15 +22,37 @@ const credentials = /[?&;][\w.-]*(?:pass|pwd|secret|token|key|auth)[\w.-]*=|\/\/
  * @param serverPort the port that is probed by default, if there is only one
  */
 export function fitCheck({ at, spec }: TableCheck, serverPort: number | undefined, notes: Note[]): Check {
-  const say = (message: string): void => void notes.push(changed(at, message));
-  const check = { ...spec, ...fitNumbers(spec, say), port: spec.port === serverPort ? undefined : spec.port };
+  const written = { ...spec, port: spec.port === serverPort ? undefined : spec.port };
+  const key = JSON.stringify(written);
+  if (latest?.key !== key) {
+    const found: Finding[] = [];
+    latest = { key, check: simplify({ ...written, ...fitNumbers(spec, found) }, found), found };
+  }
+  for (const [makeNote, message] of latest.found) notes.push(makeNote(at, message));
+  return latest.check;
+}
+
+type Finding = readonly [makeNote: typeof changed, message: string];
+
+/** The servers of a service mostly have the same check, and parsing it for each would take most of the time. */
+let latest: { readonly key: string; readonly check: Check; readonly found: readonly Finding[] } | undefined;
+
+function simplify(check: Check, found: Finding[]): Check {
   const type = healthCheckTypes.find((name) => check[name] !== undefined) ?? 'tcp';
-  const problem = credentials.test((check.http ?? check.https)?.path ?? '')
+  const http = check.http ?? check.https;
+  const problem = credentials.test(http?.path ?? '')
     ? 'its path seems to hold a password, which is not copied'
     : findProblem(check);
   if (problem === undefined) return omitDefaults(check, type);
+  if (problem.includes(`${type}.body.`)) {
+    found.push([changed, `The ${type} check does not test the content, because ${problem}.`]);
+    return simplify({ ...check, [type]: { ...http, body: undefined } }, found);
+  }
   const isDatagram = type === 'udp' || type === 'dns';
-  say(`The ${type} check ${isDatagram ? 'becomes a ping' : 'only connects'}, because ${problem}.`);
+  found.push([
+    changed,
+    `The ${type} check ${isDatagram ? 'becomes a ping' : 'only connects'}, because ${problem}.`,
+  ]);
   const simple = isDatagram ? 'icmp' : 'tcp';
   return omitDefaults(
     { ...check, [type]: undefined, [simple]: {}, ...(isDatagram && { port: undefined }) },
@@ -38,11 +60,14 @@ export function fitCheck({ at, spec }: TableCheck, serverPort: number | undefine
   );
 }
 
-function fitNumbers(spec: Check, say: (message: string) => void): Check {
+function fitNumbers(spec: Check, found: Finding[]): Check {
   const fit = (field: keyof Check, value: number, least: number, most: number): number => {
     const fitted = Math.min(Math.max(Math.round(value), least), most);
     if (fitted !== value)
-      say(`${field} is ${fitted} instead of ${value}: it takes whole numbers from ${least} to ${most}.`);
+      found.push([
+        changed,
+        `${field} is ${fitted} instead of ${value}: it takes whole numbers from ${least} to ${most}.`,
+      ]);
     return fitted;
   };
   // A silent UDP server is found only by the ICMP error that follows three ARP requests.
@@ -51,9 +76,10 @@ function fitNumbers(spec: Check, say: (message: string) => void): Check {
   const timeout = fit('timeoutSeconds', spec.timeoutSeconds ?? least, least, 60);
   // A shorter timeout would fail servers that pass today.
   if (timeout > interval)
-    say(
+    found.push([
+      remark,
       `intervalSeconds is ${timeout} instead of ${interval}, because a probe must end before the next one begins.`,
-    );
+    ]);
   return {
     intervalSeconds: Math.max(interval, timeout),
     timeoutSeconds: timeout,

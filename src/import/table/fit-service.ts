@@ -42,8 +42,13 @@ export function fitService(service: TableService, vips: ReadonlySet<IpAddress>):
     notes.push(dropped(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`));
 
   const fitted = { ...service, addresses, ports };
+  const seen = new Set<string>();
   const isUsable = (server: TableDestination, role: string): boolean => {
-    const why = refuseDestination(server, fitted, vips);
+    const key = `${server.address} ${fitDestination(server, fitted).port}`;
+    const why = seen.has(key)
+      ? 'is already a real server of this service'
+      : refuseDestination(server, fitted, vips);
+    seen.add(key);
     if (why !== undefined) notes.push(dropped(server.at, `The ${role} ${server.address} ${why}.`));
     return why === undefined;
   };

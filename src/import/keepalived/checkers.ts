@@ -1,0 +1,217 @@
+import type { HealthCheckSpec } from '../../api/index.ts';
+import type { IpAddress } from '../../base/index.ts';
+import type { Written } from '../importer.ts';
+import { changed } from '../notes.ts';
+import type { TableCheck } from '../table/table.ts';
+import { boolean, integer, seconds, text, type Reader, type Statement } from './statement.ts';
+
+type Check = Written<HealthCheckSpec>;
+
+/** What a checker inherits from its real server, and that from its virtual server. */
+export interface CheckerSettings {
+  readonly alpha?: boolean | undefined;
+  readonly delayLoop?: number | undefined;
+  readonly connectTimeout?: number | undefined;
+  readonly retry?: number | undefined;
+  readonly virtualhost?: string | undefined;
+}
+
+export function readCheckerSettings(block: Statement, inherited: CheckerSettings): CheckerSettings {
+  const isServer = block.keyword.endsWith('_server');
+  const isHttp = block.keyword.endsWith('_GET');
+  return {
+    alpha: block.value('alpha', boolean) ?? inherited.alpha,
+    delayLoop: block.value('delay_loop', seconds) ?? inherited.delayLoop,
+    connectTimeout: block.value('connect_timeout', seconds) ?? inherited.connectTimeout,
+    retry:
+      block.value(isHttp ? ['retry', 'nb_get_retry'] : 'retry', integer(isServer ? 1 : 0)) ?? inherited.retry,
+    virtualhost: (isServer || isHttp ? block.value('virtualhost', text) : undefined) ?? inherited.virtualhost,
+  };
+}
+
+/** A server has one check. The order is by how much each checker proves. */
+const checkers: Readonly<Record<string, (block: Statement, settings: CheckerSettings) => Check | undefined>> =
+  {
+    SSL_GET: readHttp,
+    HTTP_GET: readHttp,
+    SMTP_CHECK: (block) => ({ smtp: { heloName: block.value('helo_name', text) } }),
+    DNS_CHECK: readDns,
+    UDP_CHECK: readUdp,
+    TCP_CHECK: () => ({ tcp: {} }),
+    PING_CHECK: () => ({ icmp: {} }),
+  };
+
+const withoutEquivalent: Readonly<Record<string, string>> = {
+  MISC_CHECK:
+    'Directors run no scripts. Let the server report its health over HTTP, or use tcp with send and expect.',
+  FILE_CHECK: 'Set state: Drained or the weight of the RealServer instead.',
+  BFD_CHECK: 'The nearest check is icmp.',
+};
+
+/** @param server.port as it is written. Checkers use it even where DR and TUN do not. */
+export function readCheck(
+  block: Statement,
+  server: { readonly address: IpAddress; readonly port: number },
+  settings: CheckerSettings,
+): TableCheck | undefined {
+  let check: TableCheck | undefined;
+  const lost: [Statement, string][] = Object.entries(withoutEquivalent).flatMap(([keyword, advice]) =>
+    block.all(keyword).map((checker): [Statement, string] => [checker, advice]),
+  );
+  for (const checker of Object.keys(checkers).flatMap((keyword) => block.blocks(keyword))) {
+    const read = check === undefined ? readChecker(checker, server, settings) : 'A server has one check.';
+    if (typeof read === 'string') lost.push([checker, read]);
+    else check = { at: checker.at, spec: read };
+  }
+  const effect = check === undefined ? ', which now always counts as up' : '';
+  for (const [checker, advice] of lost)
+    checker.skip(`${checker.keyword} of ${server.address}${effect}. ${advice}`);
+  return check;
+}
+
+/** @returns the check, or why there is none */
+function readChecker(
+  checker: Statement,
+  server: { readonly address: IpAddress; readonly port: number },
+  inherited: CheckerSettings,
+): Check | string {
+  // SMTP_CHECK once had a block for each address.
+  const [host, ...otherHosts] = checker.keyword === 'SMTP_CHECK' ? checker.blocks('host') : [];
+  for (const other of otherHosts) other.skip('A further host. A server has one check.');
+  const connection = <Value>(keyword: string, read: Reader<Value>): Value | undefined =>
+    checker.value(keyword, read) ?? host?.value(keyword, read);
+  const address = connection('connect_ip', ([word], line) => line.address(word)) ?? server.address;
+  if (address !== server.address) return `It probes ${address}, and our checks probe only the server itself.`;
+  const settings = readCheckerSettings(checker, inherited);
+  const probe = checkers[checker.keyword]?.(checker, settings);
+  if (probe === undefined) return 'It has no url with a path, so keepalived ignores it too.';
+  const port = connection('connect_port', integer(1, 65535)) ?? server.port;
+  return {
+    ...probe,
+    port: probe.icmp === undefined && port > 0 ? port : undefined,
+    intervalSeconds: settings.delayLoop ?? 60,
+    timeoutSeconds: host?.value('connect_timeout', seconds) ?? settings.connectTimeout ?? 5,
+    successThreshold: 1,
+    failureThreshold: (settings.retry ?? (probe.dns === undefined ? 1 : 3)) + 1,
+    initialState: settings.alpha === true ? 'Down' : 'Up',
+  };
+}
+
+function readHttp(checker: Statement, settings: CheckerSettings): Check | undefined {
+  const urls = checker.blocks('url');
+  const url = urls.find((one) => one.all('path').some(({ words }) => words.length > 0));
+  if (url === undefined) return undefined;
+  for (const other of urls) if (other !== url) other.skip('A further url. A check requests one path.');
+  const host = url.value('virtualhost', text) ?? settings.virtualhost;
+  const statuses = url.all('status_code').flatMap(readStatuses);
+  const pattern = readPattern(url);
+  const http = {
+    path: url.value('path', text),
+    host,
+    statuses: statuses.length > 0 ? [...new Set(statuses)] : ['200-299'],
+    body: pattern === undefined ? undefined : { matches: pattern },
+  };
+  const sendsName = checker.value('enable_sni', boolean) === true;
+  const name = checker.value('sni_name', text) ?? (sendsName ? host?.replace(/:\d+$/, '') : undefined);
+  // keepalived never verifies the certificate of a server.
+  return checker.keyword === 'HTTP_GET'
+    ? { http }
+    : { https: { ...http, tls: { insecureSkipVerify: true, serverName: name } } };
+}
+
+function readStatuses(line: Statement): readonly string[] {
+  const valid = line.words.filter(
+    (word) => /^[1-5]\d\d(?:-[1-5]\d\d)?$/.test(word) && word.slice(0, 3) <= word.slice(-3),
+  );
+  if (valid.length < line.words.length)
+    line.skip('A status_code is not valid, so keepalived ignores it too.');
+  return valid;
+}
+
+const patternFlags: ReadonlyMap<string, string> = new Map([
+  ['caseless', 'i'],
+  ['dotall', 's'],
+  ['multiline', 'm'],
+  ['ungreedy', 'U'],
+]);
+
+function readPattern(url: Statement): string | undefined {
+  const pattern = url.value('regex', (_words, line) => unquote(line.text.replace(/^\S+\s*/, '')));
+  const flags = url.all('regex_options').flatMap(({ words }) => words.map((word) => patternFlags.get(word)));
+  const isInverse = url.all('regex_no_match').length > 0;
+  if (pattern === undefined) return undefined;
+  if (!isInverse && !flags.includes(undefined))
+    return flags.length === 0 ? pattern : `(?${flags.join('')})${pattern}`;
+  const why = isInverse
+    ? 'can only require a match'
+    : `has only the options ${[...patternFlags.keys()].join(', ')}`;
+  return url.all('regex').at(-1)?.skip(`regex. The content is not checked, because body.matches ${why}.`);
+}
+
+const escapes: Readonly<Record<string, string>> = {
+  a: '\x07',
+  b: '\b',
+  E: '\x1b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+};
+
+/** Reads one word as keepalived reads a regex: with quotes and escapes like a shell's, so that `\d` is a `d`. */
+function unquote(word: string): string | undefined {
+  let result = '';
+  let open: string | undefined;
+  for (const [part, hex, octal, escaped] of word.matchAll(/\\(?:x([\da-fA-F]{1,2})|([0-7]{1,3})|(.))|./gsu)) {
+    if (escaped !== undefined) result += escapes[escaped] ?? escaped;
+    else if (part.length > 1 && part.startsWith('\\'))
+      result += String.fromCharCode(Number.parseInt(hex ?? octal ?? '', hex === undefined ? 8 : 16));
+    else if (part === open) open = undefined;
+    else if (open === undefined && /["']/.test(part)) open = part;
+    else if (open === undefined && /\s/.test(part)) return undefined;
+    else result += part;
+  }
+  return open === undefined && result !== '' ? result : undefined;
+}
+
+const recordTypes = ['A', 'NS', 'CNAME', 'SOA', 'MX', 'TXT', 'AAAA'] as const;
+
+function readDns(checker: Statement): Check {
+  const type = checker.value('type', ([word = ''], line) => {
+    if (!/^(?:RRSIG|DNSKEY)$/i.test(word)) return recordTypes.find((one) => one === word.toUpperCase());
+    return line.skip(`The dns check asks for SOA instead of ${word}.`, changed);
+  });
+  return { dns: { name: checker.value('name', text) ?? '.', type: type ?? 'SOA' } };
+}
+
+function readUdp(checker: Statement): Check {
+  const payload = checker.value('payload', (words) =>
+    words.length > 0 ? readBytes(words, /^[\da-f]+$/i)?.join('') : undefined,
+  );
+  const expected = checker.value('require_reply', (words, line) => {
+    // An x matches any digit. Our check looks for the longest part without one.
+    const parts = readBytes(words, /^[\dxa-f]+$/i)
+      ?.map((byte) => (byte.includes('x') ? ' ' : byte))
+      .join('')
+      .split(' ');
+    const longest = parts?.toSorted((a, b) => b.length - a.length)[0];
+    if (longest === '')
+      return line.skip('require_reply without fixed bytes. A silent server passes until you set udp.expect.');
+    if (parts !== undefined && parts.length > 1)
+      line.notes.push(changed(line.at, 'udp.expect has only the longest part without an x.'));
+    return longest;
+  });
+  return {
+    udp: {
+      payload: payload === undefined ? undefined : { hex: payload },
+      expect: expected === undefined ? undefined : { hex: expected },
+    },
+  };
+}
+
+/** A single digit at the end of a word is a byte of its own. */
+function readBytes(words: readonly string[], valid: RegExp): readonly string[] | undefined {
+  if (!words.every((word) => valid.test(word))) return undefined;
+  return words.flatMap((word) => word.toLowerCase().match(/..?/g) ?? []).map((byte) => byte.padStart(2, '0'));
+}

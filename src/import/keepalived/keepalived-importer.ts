@@ -1,0 +1,42 @@
+import type { ImportInput, Importer } from '../importer.ts';
+import { convertTable } from '../table/convert-table.ts';
+import { iptablesFlag, readFirewallMarks } from '../table/firewall-marks.ts';
+import type { Table } from '../table/table.ts';
+import { readDirector } from './director.ts';
+import { Preprocessor } from './preprocessor.ts';
+import { parseStatements } from './statement.ts';
+import { takeNotes } from './unread.ts';
+import { readVirtualServers } from './virtual-servers.ts';
+
+export const keepalivedImporter: Importer = {
+  name: 'keepalived',
+  reads: 'keepalived.conf, with the files that it includes',
+  flags: [
+    {
+      name: 'config-id',
+      placeholder: 'ID',
+      description: 'the host that lines with @ID are read for. Default: the name of this host.',
+    },
+    {
+      name: 'directors',
+      placeholder: 'IP,IP',
+      description: 'the addresses of all directors. Default: unicast_src_ip and unicast_peer.',
+    },
+    iptablesFlag,
+  ],
+  convert: (input) => convertTable(readKeepalivedTable(input), input),
+};
+
+function readKeepalivedTable(input: ImportInput): Table {
+  const preprocessor = new Preprocessor(input.files, input.flags['config-id'] ?? readHostName(input));
+  const root = parseStatements(preprocessor.run(input.file), input.file.name);
+  const marks = readFirewallMarks(input);
+  const services = readVirtualServers(root, marks);
+  const host = readDirector(root, new Set(services.flatMap(({ addresses }) => addresses)), input);
+  return { services, ...host, notes: [...preprocessor.notes, ...marks.notes, ...takeNotes(root)] };
+}
+
+function readHostName({ files }: ImportInput): string {
+  const file = files.read('/proc/sys/kernel/hostname');
+  return file.ok ? file.text.trim().replace(/\..*/, '') : '';
+}

@@ -1,0 +1,180 @@
+import { dropped, quote, remark, type Note } from '../notes.ts';
+import type { Statement } from './statement.ts';
+
+interface Advice {
+  readonly keywords: RegExp;
+  /** The keyword of the enclosing block, where that decides. */
+  readonly within?: RegExp;
+  readonly note: typeof dropped;
+  readonly text: string;
+  /** Whether each statement gets its own note, because each needs its own replacement. */
+  readonly isSingle?: true;
+}
+
+const words = (pattern: string): RegExp => new RegExp(`^(?:${pattern.trim().replaceAll(/\s+/g, '|')})$`);
+
+/** What to tell the user about each keyword that has no field. The first match counts. */
+const advice: readonly Advice[] = [
+  {
+    keywords: words(
+      String.raw`notify notify_(?:up|down|master\w*|backup|fault|stop|deleted) quorum_(?:up|down) \w*notify_fifo\w* (?:startup|shutdown)_script`,
+    ),
+    note: dropped,
+    isSingle: true,
+    text: 'Directors run no scripts. They report changes in the log, in metrics and in conditions.',
+  },
+  {
+    keywords: words(String.raw`vrrp_script (?:vrrp_)?track_(?:script|file|process|bfd|group) bfd_instance`),
+    note: dropped,
+    isSingle: true,
+    text: 'A director gives up the VIPs when it or one of its links fails, and tracks nothing else.',
+  },
+  {
+    keywords: words(
+      String.raw`notification_email\w* smtp_(?:server|helo_name|connect_timeout|alert\w*) no_\w*email\w*`,
+    ),
+    note: dropped,
+    text: 'Directors send no mail. Use the Prometheus alerts.',
+  },
+  {
+    keywords: words(String.raw`enable_(?:snmp\w*|traps|dbus) snmp_\w+ dbus_\w+`),
+    note: dropped,
+    text: 'Use the Prometheus metrics, or lvs-operator status.',
+  },
+  {
+    keywords: words('static_(?:ipaddress|routes|rules) virtual_(?:routes|rules) vrf'),
+    note: dropped,
+    isSingle: true,
+    text: 'Put this into the network configuration of each host, because keepalived removes it when it stops.',
+  },
+  {
+    keywords: words('net_namespace(?:_ipvs)?'),
+    note: dropped,
+    text: 'Start the director in that network namespace.',
+  },
+  {
+    keywords: words('authentication auth_(?:hmac|type|pass)'),
+    note: dropped,
+    text: 'VRRP version 3 has no password. Directors accept adverts only from the addresses of other directors.',
+  },
+  {
+    keywords: words('SSL'),
+    note: dropped,
+    text: 'For a client certificate, set tls.clientCertificateRef in each https check.',
+  },
+  {
+    keywords: words(String.raw`use_(?:vmac\w*|ipvlan) vmac_\w+`),
+    note: dropped,
+    text: 'VIPs use the MAC address of their interface, and a new master announces it.',
+  },
+  {
+    keywords: words('preempt preempt_delay'),
+    note: dropped,
+    text: 'A director that returns does not take the VIPs back.',
+  },
+  {
+    keywords: words('state priority'),
+    within: words('vrrp_instance'),
+    note: remark,
+    text: 'Directors are equal, and the master keeps the VIPs until it fails.',
+  },
+  {
+    keywords: words('bindto bind_port bind_if fwmark'),
+    note: dropped,
+    text: 'Probes follow the routing table. To probe a DR or TUN server at the VIP, set through: virtualService.',
+  },
+  { keywords: words('persistence_engine'), note: dropped, text: 'Persistence is by client address only.' },
+  {
+    keywords: words('digest'),
+    note: dropped,
+    text: 'The content is not checked. Set body.contains or body.matches.',
+  },
+  {
+    keywords: words('regex_(?:min|max)_offset'),
+    note: dropped,
+    text: 'body.matches searches the first 64 KiB.',
+  },
+  {
+    keywords: words('(?:min|max)_reply_length'),
+    note: dropped,
+    text: 'udp.expect checks the content of a response.',
+  },
+  {
+    keywords: words('delay_before_retry'),
+    note: remark,
+    text: 'A failed probe is repeated after intervalSeconds.',
+  },
+  {
+    keywords: words('ha_suspend'),
+    note: remark,
+    text: 'Every director probes, so that a backup knows which servers are up.',
+  },
+  { keywords: words('http_protocol'), note: remark, text: 'Probes use HTTP/1.1.' },
+  {
+    keywords: words(String.raw`lvs_flush\w*`),
+    note: remark,
+    text: 'Directors remove only their own entries.',
+  },
+  {
+    keywords: words(
+      String.raw`track_interface dont_track_primary track_src_ip linkbeat_\w+ interface_up_down_delays`,
+    ),
+    note: remark,
+    text: 'Directors watch the links that have VIPs or gateway addresses.',
+  },
+  {
+    keywords: words('nat_mask net_mask hashed lvs_id nb_get_retry'),
+    note: remark,
+    text: 'keepalived ignores this here.',
+  },
+  {
+    // These tune keepalived's processes, its logging, and details of VRRP.
+    keywords: words(String.raw`
+      router_id instance use_pid_dir child_wait_time \w*process_names? script_user enable_script_security umask
+      (?:vrrp|checker|bfd)_(?:priority|rt_priority|no_swap|cpu_affinity|rlimit_\w+) m(?:ax|in)_auto_priority\w*
+      \w*_r(?:cv|x)_bufs?\w* reload_\w+ random_seed include_check config_save_dir tmp_config_directory \w+_dump_file
+      data_use_instance json_version iproute_\w+ use_symlink_paths set_supplementary_groups (?:checker_)?log_\w+
+      \w*_script_timeout \w*notify_priority_changes rs_init_notifies fifo_write_\w+ dynamic_interfaces default_interface
+      disable_local_igmp namespace_with_ipsets nftables\w* vrrp_(?:iptables|ipsets|strict|startup_delay|delay_after_boot)
+      \w*garp\w* vrrp_gna_interval \w*mcast_(?:group[46]|dst_ip) (?:vrrp_)?version v3_checksum_as_v2 native_ipv6
+      \w*_prio_(?:no|send)_advert \w*skip_check_adv_addr \w*check_unicast_src \w*down_timer_adverts \w*timer_expired\w*
+      \w*owner_ignore_adverts old_unicast_checksum unicast_(?:ttl|fault_no_peer) strict_mode (?:no_)?accept debug
+      promote_secondaries no_virtual_ipaddress global_tracking sync_group_tracking_weight
+      warmup omega sorry_server_inhibit fast_recovery tls_compliant regex_stack`),
+    note: remark,
+    text: 'Directors do not need this.',
+  },
+];
+
+/** Returns the notes of a block and of all blocks in it, and one for whatever was not read. Each is returned once. */
+export function takeNotes(block: Statement): readonly Note[] {
+  const notes = block.notes.splice(0);
+  if (block.state === 'skipped') return notes;
+  block.state = 'skipped';
+  const { children = [] } = block;
+  const unread = Map.groupBy(
+    children.filter(({ state }) => state === 'unread'),
+    ({ keyword }) =>
+      advice.find((one) => one.keywords.test(keyword) && one.within?.test(block.keyword) !== false),
+  );
+  const own = [...unread].flatMap(([found, statements]) => {
+    if (found === undefined) return statements.map((statement) => describeUnknown(statement, block));
+    const groups = found.isSingle === true ? statements.map((one) => [one]) : [statements];
+    return groups.map((group) => {
+      const keywords = new Set(group.map(({ keyword }) => keyword.slice(0, 60)));
+      return found.note(group[0]?.at ?? block.at, `${[...keywords].join(', ')}. ${found.text}`);
+    });
+  });
+  return [...notes, ...own, ...children.filter(({ state }) => state !== 'unread').flatMap(takeNotes)];
+}
+
+function describeUnknown({ at, keyword, children }: Statement, parent: Statement): Note {
+  // Other text may be the rest of a broken line with a password.
+  const name = /^[A-Za-z][A-Za-z_-]*$/.test(keyword) ? quote(keyword) : 'This';
+  const where = parent.keyword === '' ? 'outside a block' : `in ${quote(parent.keyword)}`;
+  const effect =
+    children === undefined || parent.keyword === ''
+      ? ''
+      : ' keepalived ends the enclosing block at its "}", so it may serve less than the manifests do.';
+  return dropped(at, `${name} is not a keyword ${where}.${effect}`);
+}
