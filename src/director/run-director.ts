@@ -4,12 +4,14 @@ import { LvsError } from '../base/index.ts';
 import { openManifestFolder } from '../manifests/index.ts';
 import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics } from '../metrics/index.ts';
+import type { WeightsExplanation } from '../weight-pools/index.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
 import { ownMetrics, type DirectorMetrics } from './endpoint/director-metrics.ts';
 import { CheckReferences } from './health/check-references.ts';
 import { referencesOfFolder } from './health/reference-store.ts';
 import { LastGoodStore } from './state/last-good.ts';
 import { ManifestSource } from './source/manifest-source.ts';
+import { PeerLink } from './source/peer-link.ts';
 import { PeerManifests } from './source/peer-manifests.ts';
 import type { DirectorCondition } from './status/director-status.ts';
 import { openActiveDirector, type DirectorOptions, type ActiveDirector } from './loop/active-director.ts';
@@ -26,6 +28,8 @@ export interface RunningDirector {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
     setMaintenance(maintenance: DirectorMaintenance | undefined): void;
     conditions(): readonly DirectorCondition[];
+    /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
+    explainWeights(key: string): WeightsExplanation | undefined;
   };
   /** Stops the loop and every watch. The kernel keeps forwarding. */
   stop(): Promise<void>;
@@ -79,12 +83,21 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
       logger: options.logger,
       onChange: () => active?.wake(),
     });
-    const opened = openActiveDirector({ ...options, source, lastGood, metrics, references });
+    const directors = configuration.failover?.directors;
+    const link = directors && new PeerLink(directors);
+    const opened = openActiveDirector({
+      ...options,
+      source,
+      lastGood,
+      metrics,
+      references,
+      standalone: { peers: link },
+    });
     active = opened;
     source.watch(() => opened.wake());
     source.refresh();
     await opened.start();
-    const peers = watchPeers(options, source, () => opened.wake());
+    const peers = link && watchPeers(options, link, source, () => opened.wake());
     return {
       reload: () => {
         source.refresh();
@@ -96,9 +109,11 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
           opened.wake();
         },
         conditions: () => opened.snapshot().conditions,
+        explainWeights: (key) => opened.explainWeights(key),
       },
       stop: async () => {
         peers?.close();
+        link?.close();
         source.close();
         await opened.stop();
         await close();
@@ -111,22 +126,19 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
 }
 
 function watchPeers(
-  { configuration, version, timers }: RunDirectorOptions,
+  { version, timers }: RunDirectorOptions,
+  link: PeerLink,
   source: ManifestSource,
   wake: () => void,
-): PeerManifests | undefined {
-  const directors = configuration.failover?.directors;
-  return (
-    directors &&
-    new PeerManifests({
-      directors,
-      version,
-      timers,
-      read: () => (source.current().isComplete ? source.current().resources : undefined),
-      onChange: (problems) => {
-        source.setPeerProblems(problems);
-        wake();
-      },
-    })
-  );
+): PeerManifests {
+  return new PeerManifests({
+    link,
+    version,
+    timers,
+    read: () => (source.current().isComplete ? source.current().resources : undefined),
+    onChange: (problems) => {
+      source.setPeerProblems(problems);
+      wake();
+    },
+  });
 }

@@ -73,6 +73,16 @@ export class ReportPoller {
     });
   }
 
+  /** Why the last request failed, for each VirtualService of which no server reports. */
+  get failures(): ReadonlyMap<string, string> {
+    const failures = new Map<string, string>();
+    for (const [name, targets] of Map.groupBy(this.#targets, ({ virtualService }) => virtualService)) {
+      const [first, ...others] = targets.map((target) => this.#conversations.get(keyOf(target))?.failure);
+      if (first !== undefined && !others.includes(undefined)) failures.set(name, first);
+    }
+    return failures;
+  }
+
   close(): void {
     this.#offered = this.#targets = [];
     this.#conversations.clear();

@@ -1,9 +1,11 @@
 import {
   hasAdvisedWeights,
+  metricsOf,
   objectRefOf,
   type AddressPoolResource,
   type RealServerResource,
   type VirtualServiceResource,
+  type VirtualServiceSpec,
 } from '../api/index.ts';
 import type { DirectorFacts, Refusal } from './types.ts';
 
@@ -51,16 +53,38 @@ export function nodesNeedCluster(resource: VirtualServiceResource): Finding | un
   };
 }
 
-/** The controller computes weights. Without one, the configured weights apply. */
+/** Whether a standalone director computes the weights. It knows neither the CPU limits nor the metrics of pods. */
+export function followsLoadWithoutCluster(spec: Pick<VirtualServiceSpec, 'weightPolicy'>): boolean {
+  const { weightPolicy } = spec;
+  const needsPods = weightPolicy?.type === 'CPULimit' || metricsOf(weightPolicy)?.source === 'PodMetrics';
+  return hasAdvisedWeights(spec) && !needsPods;
+}
+
+/** Warns about a policy that needs pods. The configured weights apply. */
 export function weightsNeedCluster(resource: VirtualServiceResource): Finding | undefined {
-  const { weightPolicy } = resource.spec;
-  if (weightPolicy === undefined || !hasAdvisedWeights(resource.spec)) return undefined;
+  const { spec } = resource;
+  if (!hasAdvisedWeights(spec) || followsLoadWithoutCluster(spec)) return undefined;
+  const isByLimits = spec.weightPolicy?.type === 'CPULimit';
+  const [what, remedy] = isByLimits
+    ? ['CPULimit', 'Use the type InFlight, or set the weights']
+    : ['The metrics source PodMetrics, which is the default,', 'Use the source Endpoint or Prometheus'];
   return {
     object: objectRefOf(resource),
-    path: ['spec', 'weightPolicy', 'type'],
+    path: ['spec', 'weightPolicy', isByLimits ? 'type' : 'metrics'],
     reason: 'NeedsCluster',
+    message: `${what} needs a cluster; this director runs from files and uses the weights as they are written. ${remedy}.`,
+  };
+}
+
+/** Warns about a query that a standalone director has no Prometheus for. */
+export function weightsNeedPrometheus(resource: VirtualServiceResource): Finding | undefined {
+  if (metricsOf(resource.spec.weightPolicy)?.source !== 'Prometheus') return undefined;
+  return {
+    object: objectRefOf(resource),
+    path: ['spec', 'weightPolicy', 'metrics', 'source'],
+    reason: 'NoPrometheus',
     message:
-      `${weightPolicy.type} needs a cluster, where the controller computes weights; this director runs ` +
-      'from files and uses the weights as they are written.',
+      'The source Prometheus needs prometheus.url in the director configuration (--config); without it, weights ' +
+      'follow no metrics.',
   };
 }

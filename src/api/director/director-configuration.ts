@@ -138,6 +138,24 @@ export const directorConfigurationSchema = fields({
       'Who runs keepalived. With Start, the director starts it when failover is in use. With Wait, another ' +
         'container runs it with the configuration that the director writes.',
     ),
+  prometheus: fields({
+    url: text(
+      'a URL such as http://192.0.2.9:9090, without user, query or fragment',
+      /^https?:\/\/[^\s@?#]+$/,
+      2048,
+    ).describe('Base URL of Prometheus. It may have a path.'),
+    tokenFile: text('an absolute path', /^\/./, 4096)
+      .optional()
+      .describe('File with a bearer token, read for each query. Requires https.'),
+    caFile: text('an absolute path', /^\/./, 4096)
+      .optional()
+      .describe('CA certificates of Prometheus, in PEM. Requires https. Default: those of Node.js.'),
+  })
+    .optional()
+    .describe(
+      'The Prometheus that a standalone director queries for a weightPolicy with the source Prometheus. In a ' +
+        'cluster, the controller queries it, and has flags for it.',
+    ),
   massRemoval: fields({
     fraction: decimal(0, 1).default(0.5).describe('Limit as a fraction of all objects.'),
     entries: integer(0, 1_000_000).default(10).describe('Limit as a number of objects.'),
@@ -182,6 +200,18 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
             },
           ]
         : [],
+  },
+  {
+    name: 'PrometheusUrl',
+    promise: 'prometheus.url is a valid URL, and uses https if there is a tokenFile or a caFile.',
+    violations: ({ prometheus }) => {
+      if (prometheus === undefined) return [];
+      const { url, tokenFile, caFile } = prometheus;
+      const path = ['prometheus', 'url'];
+      if (!URL.canParse(url)) return [{ path, message: 'is not a URL; write an IPv6 address in brackets' }];
+      const needsTls = (tokenFile ?? caFile) !== undefined && !url.startsWith('https:');
+      return needsTls ? [{ path, message: 'must use https with a tokenFile or a caFile' }] : [];
+    },
   },
   {
     name: 'CheckOrder',

@@ -19,7 +19,8 @@ const prometheusSchema = fields({
   query: words('a PromQL query', 2048).describe(
     'PromQL instant query. It must return one sample for each pod, with the label `pod` and optionally ' +
       '`namespace`, or one for each static address, with the label `instance`. Several samples of a pod must ' +
-      'differ in the label `container`. A controller flag sets the URL of Prometheus.',
+      'differ in the label `container`. A controller flag sets the URL of Prometheus, or without a cluster the ' +
+      'director configuration.',
   ),
   windowSeconds: integer(5, 120).describe(
     'Averaging window of a sample. It is the range of rate() in the query, and must hold two scrapes.',
@@ -103,7 +104,7 @@ export const weightPolicySchema = fields({
       'Static uses the configured weights of the RealServers. CPULimit weighs pods in proportion to their CPU ' +
         'limits. CapacityEstimate uses the connections that each server completes per CPU, and its backlog. ' +
         'InFlight uses connection counts alone. LVSDynamicFeedback is the formula published by the authors of LVS. ' +
-        'All types except Static require a cluster and one of the schedulers ' +
+        'CPULimit and the source PodMetrics require a cluster. All types except Static require one of the schedulers ' +
         `${listSchedulersWithout(loadObstacles)}.`,
     ),
   base: choice(['Prior', 'Policy'])
@@ -146,7 +147,7 @@ export type WeightMetricsSpec = NonNullable<WeightPolicySpec['metrics']>;
 export type PrometheusMetricsSpec = NonNullable<WeightMetricsSpec['prometheus']>;
 export type EndpointMetricsSpec = NonNullable<WeightMetricsSpec['endpoint']>;
 
-/** Whether the controller computes the weights, instead of using the configured ones. */
+/** Whether the weights are computed, instead of being the configured ones. */
 export function hasAdvisedWeights({
   weightPolicy,
 }: {

@@ -5,6 +5,7 @@ import type { ClusterConnection } from '../../cluster/index.ts';
 import { defaultLeaseName } from '../../controller/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { clusterFlags, connectAsPerson } from '../flags/cluster-flags.ts';
+import { stateDirFlag } from '../flags/common-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
 import { foldText } from '../fold-text.ts';
@@ -27,8 +28,9 @@ export const weightsCommand: Command = {
 Prints the configured, advised and effective weight of each real server, with the reason. It changes nothing. Without
 a NAME, it prints advice on choosing a scheduler and a weightPolicy.
 
-Only the leading controller has the measurements and the steps of the computation. To see them, run the command in its
-pod:
+Without a cluster, run it as root on a director. The VRRP master has the measurements and the steps of the computation.
+
+In a cluster, only the leading controller has them. To see them, run the command in its pod:
 
   kubectl -n lvs-system exec POD -- lvs-operator weights explain NAME --namespace NS
 
@@ -46,7 +48,7 @@ With --json, it runs the line itself, which requires the same permissions as "ku
     {
       name: 'json',
       type: 'boolean',
-      description: 'Print measurements and steps from the leading controller as JSON.',
+      description: 'Print measurements and steps as JSON.',
     },
     {
       name: 'controller-namespace',
@@ -67,6 +69,12 @@ With --json, it runs the line itself, which requires the same permissions as "ku
       type: 'string',
       placeholder: 'DIR',
       description: `Directory of the control socket of the controller. Default: ${usualFolder}.`,
+    },
+    {
+      name: stateDirFlag.name,
+      type: 'string',
+      placeholder: 'DIR',
+      description: `State directory of a standalone director. Default: ${stateDirFlag.default}.`,
     },
     ...clusterFlags,
   ],
@@ -89,18 +97,26 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
   }
   const question = readQuestion(input);
   const isJson = input.booleans['json'] === true;
-  const folder = input.strings['control-dir'];
-  const answer = await askController(folder ?? usualFolder, question);
+  const folder = input.strings['control-dir'] ?? input.strings[stateDirFlag.name];
+  const answer = await askProcess(folder ?? findLocalFolder(input), question);
   if (answer.explanation !== undefined) {
     const { explanation } = answer;
     io.out(isJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatExplanation(explanation));
     return 0;
   }
-  if (folder !== undefined) {
+  if (folder !== undefined || answer.isFinal === true) {
     io.err(`lvs-operator weights: ${answer.why}.\n`);
     return 1;
   }
   return explainFromStatuses(question, isJson, input, io);
+}
+
+/** The controller's folder in its pod. Elsewhere that of a director, unless a flag names a cluster. */
+function findLocalFolder({ strings }: CommandInput): string {
+  const isOfCluster = clusterFlags.some(({ name }) => strings[name] !== undefined);
+  return isOfCluster || existsSync(controlSocketFile(usualFolder))
+    ? usualFolder
+    : String(stateDirFlag.default);
 }
 
 /** @throws UsageError */
@@ -111,16 +127,18 @@ function readQuestion({ positionals, strings }: CommandInput): Question {
   return { namespace: strings['namespace'] ?? 'default', name, addresses };
 }
 
-type ControllerResponse =
-  { readonly explanation: WeightsExplanation } | { readonly explanation?: undefined; readonly why: string };
+type ProcessResponse =
+  | { readonly explanation: WeightsExplanation }
+  /** With `isFinal`, a standalone director has responded, so there is no cluster to ask. */
+  | { readonly explanation?: undefined; readonly why: string; readonly isFinal?: true };
 
-/** Queries the controller through the control socket in this directory. Never rejects. */
-async function askController(
+/** Queries a controller or a standalone director through the control socket in this directory. Never rejects. */
+async function askProcess(
   folder: string,
   { namespace, name, addresses }: Question,
-): Promise<ControllerResponse> {
+): Promise<ProcessResponse> {
   const file = controlSocketFile(folder);
-  if (!existsSync(file)) return { why: `no controller runs here: there is no ${file}` };
+  if (!existsSync(file)) return { why: `no controller or director runs here: there is no ${file}` };
   const key = `${namespace}/${name}`;
   const question: WeightsQuestion = { weights: key };
   let answer: WeightsResponse | { readonly problem: string };
@@ -130,8 +148,13 @@ async function askController(
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     return { why: `no response at ${file} (${reason})` };
   }
-  if ('problem' in answer) return { why: `the process at ${file} is not a controller of this version` };
+  if ('problem' in answer)
+    return { why: `the process at ${file} is not a controller or a standalone director of this version` };
   const { explanation } = answer;
+  if (explanation === undefined && answer.isDirector === true) {
+    const why = `the director computes no weights for ${key}: it is not served, or has the weights of the manifests; see "lvs-operator status"`;
+    return { why, isFinal: true };
+  }
   if (explanation === undefined)
     return {
       why: answer.isLeading
@@ -155,7 +178,7 @@ async function explainFromStatuses(
   const connection = connectAsPerson(
     input,
     io,
-    'Without a cluster, weights are those of the manifests: see "lvs-operator status".',
+    'Without a cluster, run this as root on a director, with its --state-dir.',
   );
   try {
     const { virtualService, realServers } = await readWeightsSubject(connection.client, { namespace, name });

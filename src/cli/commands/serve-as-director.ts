@@ -18,6 +18,7 @@ import { takeServiceManager } from '../process/service-manager.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
+import { answerAsDirector } from './weights-question.ts';
 
 /** The delay before memory is returned. By then the first reconcile's state is on disk, and less memory is needed. */
 const settledMs = 10_000;
@@ -63,8 +64,11 @@ export async function serveAsDirector(
     restoredVips: await finishRestoring(restored, logger),
   };
   let running: RunningDirector | undefined = undefined;
-  const logLevelSwitch = await openLogLevelSwitch(stateDirectory, log, systemTimers, (line) =>
-    answerDrainRequest(line, running),
+  const logLevelSwitch = await openLogLevelSwitch(
+    stateDirectory,
+    log,
+    systemTimers,
+    (line) => answerDrainRequest(line, running) ?? answerAsDirector(line, running),
   );
   const director =
     objectSource.kind === 'manifests'

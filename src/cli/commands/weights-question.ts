@@ -1,7 +1,8 @@
 import type { Controller } from '../../controller/index.ts';
+import type { RunningDirector } from '../../director/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 
-/** A weights query, sent to the control socket of a controller. */
+/** A weights query, sent to the control socket of a controller or a standalone director. */
 export interface WeightsQuestion {
   /** `namespace/name` of a VirtualService. */
   readonly weights: string;
@@ -9,8 +10,8 @@ export interface WeightsQuestion {
 
 export type WeightsResponse =
   | { readonly explanation: WeightsExplanation }
-  /** Only the controller that leads computes weights. */
-  | { readonly isLeading: boolean; readonly explanation?: never };
+  /** Of the controllers, only the leader computes weights. */
+  | { readonly isLeading: boolean; readonly isDirector?: true; readonly explanation?: never };
 
 /** @returns the response, or undefined if the line is not a weights query */
 export function answerWeightsQuestion(
@@ -22,6 +23,16 @@ export function answerWeightsQuestion(
   const explanation = controller?.explainWeights(key);
   const answer: WeightsResponse =
     explanation === undefined ? { isLeading: controller?.isLeading === true } : { explanation };
+  return JSON.stringify(answer);
+}
+
+/** @returns undefined if the line is not a weights query, or if the director is part of a cluster */
+export function answerAsDirector(line: string, director: RunningDirector | undefined): string | undefined {
+  const key = readKey(line);
+  if (key === undefined || director?.local === undefined) return undefined;
+  const explanation = director.local.explainWeights(key);
+  const answer: WeightsResponse =
+    explanation === undefined ? { isLeading: false, isDirector: true } : { explanation };
   return JSON.stringify(answer);
 }
 

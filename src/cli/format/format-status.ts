@@ -1,6 +1,7 @@
 import { formatObjectRef } from '../../api/index.ts';
 import { formatCount } from '../../base/index.ts';
 import { otherFirewall, type DirectorStatus } from '../../director/index.ts';
+import { foldText } from '../fold-text.ts';
 
 /** How fresh a status is. It is `old` if the director has not confirmed it for `sinceMs`. */
 export type StatusAge =
@@ -36,6 +37,7 @@ export function formatStatus(status: DirectorStatus, age: StatusAge, nowMs: numb
     formatHead(status, age, ageOf),
     formatConditions(status, ageOf),
     formatVirtualServices(status),
+    ...status.virtualServices.map(formatWeights),
     formatFailing(status, ageOf),
     formatDrains(status, nowMs),
     formatProblems(status),
@@ -134,6 +136,27 @@ function formatRealServers({
     ...(failing > 0 ? [`${failing} failing`] : []),
     ...(quiesced > 0 ? [`${quiesced} quiesced`] : []),
   ].join(', ');
+}
+
+const shownWeights = 12;
+
+/** Formats weights that follow the load, with the reason. */
+function formatWeights({ object, weights }: DirectorStatus['virtualServices'][number]): string {
+  if (weights === undefined) return '';
+  const { policy, reason, message, servers, count } = weights;
+  const shown = servers
+    .slice(0, shownWeights)
+    .map(({ address, effectiveWeight }) => `${address}=${effectiveWeight}`);
+  return (
+    [
+      `Weights of ${object.namespace}/${object.name}: ${policy} (${reason})`,
+      foldText(
+        message.replace(/^Weights: (.)/, (_all, first: string) => first.toUpperCase()),
+        '  ',
+      ),
+      ...(shown.length === 0 ? [] : [foldText(shown.join(' '), '  ')]),
+    ].join('\n') + more(shown.length, count)
+  );
 }
 
 function formatFailing({ failing, counts }: DirectorStatus, ageOf: (instant: string) => string): string {

@@ -146,7 +146,7 @@ function formatTable(servers: readonly Row[]): string {
         reason,
       ]),
     );
-  const whole = rows(true);
+  const whole = rows(servers.some(({ podName }) => podName !== undefined));
   return whole.split('\n').every((line) => line.length <= pageWidth) ? whole : rows(false);
 }
 

@@ -4,6 +4,7 @@ import type { ListenAddress } from '../../http-server/index.ts';
 import { ReportPoller } from '../../load-sources/index.ts';
 import type { VipBinding } from '../../host-network/index.ts';
 import type { Libc } from '../../netlink/index.ts';
+import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { DirectorAgent } from './agent.ts';
 import type { DirectorReadings } from '../endpoint/director-readings.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
@@ -18,6 +19,8 @@ import { listReportTargets } from '../endpoint/report-targets.ts';
 import { StatusReporter, type StatusReporterOptions } from '../status/status-reporter.ts';
 import { StatusFile } from '../status/status-file.ts';
 import { TrafficReader } from '../endpoint/traffic-reader.ts';
+import type { PeerLink } from '../source/peer-link.ts';
+import { DirectorWeights } from '../weights/director-weights.ts';
 
 /** Options of every director, with manifests and in a cluster. */
 export interface DirectorOptions {
@@ -51,6 +54,8 @@ export interface ActiveDirectorOptions extends DirectorOptions {
   readonly reporting?: Pick<StatusReporterOptions, 'publish' | 'answersForObjects'>;
   /** Reads the Secrets and ConfigMaps of health checks. @default checks have no references */
   readonly references?: CheckReferences | undefined;
+  /** Present without a cluster, where the director computes weights itself. */
+  readonly standalone?: { readonly peers: PeerLink | undefined };
 }
 
 /** The longest time that a reply from the host itself, such as a TCP reset, waits for its NFQUEUE verdict. */
@@ -64,6 +69,8 @@ export interface ActiveDirector extends DirectorReadings {
   wake(): void;
   /** Schedulers that the kernel has or can load. Loading takes tens of milliseconds each, the first time. */
   listSchedulers(): readonly string[];
+  /** @param key `namespace/name` of a VirtualService @returns undefined unless this director computes its weights */
+  explainWeights(key: string): WeightsExplanation | undefined;
   /** Stops the loop. The kernel keeps forwarding, and the source stays open. */
   stop(): Promise<void>;
 }
@@ -80,17 +87,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     if (configuration.failover === undefined) host.endFailover(options, 'Director');
     const kernel = host.readKernelFacts();
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
-    const statusFile = new StatusFile(options.stateDirectory, logger, clock);
-    const statusReporter = new StatusReporter({
-      version,
-      pid,
-      kernel,
-      clock,
-      write: (status) => statusFile.write(status),
-      confirm: () => statusFile.confirm(),
-      passSeconds: configuration.driftCheckSeconds,
-      ...options.reporting,
-    });
+    const statusReporter = openStatusReporter(options, kernel, (key) => weights?.explain(key));
     const health = openDirectorHealth({
       clock,
       timers: options.timers,
@@ -98,6 +95,14 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       onVerdicts: () => agent.wake(),
       references: options.references,
     });
+    const running = options.standalone && {
+      ...options.standalone,
+      timers: options.timers,
+      onWeights: () => agent.wake(),
+      onVerdict: () => statusReporter.refresh(),
+    };
+    const weights: DirectorWeights | undefined =
+      running && new DirectorWeights({ ...options, host, health, running });
     const agent: DirectorAgent = new DirectorAgent({
       source,
       host,
@@ -105,6 +110,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       lastGood,
       tableStore: openTableStore(options, backendOf(configuration)),
       health,
+      weights,
       statusReporter,
       configuration,
       clock,
@@ -153,9 +159,11 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       },
       wake: () => agent.wake(),
       listSchedulers: () => schedulerNames.filter((name) => host.isSchedulerAvailable(name)),
+      explainWeights: (key) => weights?.explain(key),
       stop: async () => {
         stopFiltering();
         await agent.stop();
+        weights?.close();
         reports.close();
         await health.close();
         await lastGood.flush();
@@ -166,4 +174,23 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     host.close();
     throw error;
   }
+}
+
+function openStatusReporter(
+  { stateDirectory, configuration, clock, logger, version, pid, reporting }: ActiveDirectorOptions,
+  kernel: StatusReporterOptions['kernel'],
+  explainWeights: ActiveDirector['explainWeights'],
+): StatusReporter {
+  const statusFile = new StatusFile(stateDirectory, logger, clock);
+  return new StatusReporter({
+    version,
+    pid,
+    kernel,
+    clock,
+    write: (status) => statusFile.write(status),
+    confirm: () => statusFile.confirm(),
+    passSeconds: configuration.driftCheckSeconds,
+    explainWeights,
+    ...reporting,
+  });
 }

@@ -34,6 +34,7 @@ import type { TableStore } from '../state/table-store.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
+import type { DirectorWeights } from '../weights/director-weights.ts';
 import { ReconcilePlanner, type Look, type PlannedReconcile } from './reconcile-planner.ts';
 
 export interface DirectorAgentOptions {
@@ -45,6 +46,8 @@ export interface DirectorAgentOptions {
   readonly tableStore?: TableStore | undefined;
   /** Without it, every real server counts as up. */
   readonly health?: DirectorHealth | undefined;
+  /** Undefined in a cluster, where the controller computes weights. */
+  readonly weights?: DirectorWeights | undefined;
   readonly statusReporter: StatusReporter;
   readonly configuration: DirectorConfiguration;
   readonly clock: Clock;

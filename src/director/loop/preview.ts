@@ -14,6 +14,7 @@ import { watchOwnDirector } from '../source/own-director.ts';
 import { LastGoodStore } from '../state/last-good.ts';
 import { readLedgerOnly } from '../state/ledger.ts';
 import { collectProblems } from '../status/status-parts.ts';
+import { DirectorWeights } from '../weights/director-weights.ts';
 import { ReconcilePlanner } from './reconcile-planner.ts';
 
 export interface PreviewOptions {
@@ -117,7 +118,11 @@ async function previewReconcile(
       nowMs: () => options.clock.wallMs(),
       wallMs: () => options.clock.wallMs(),
     });
-    const planner = new ReconcilePlanner({ ...options, source, host, lastGood, health });
+    const weights =
+      source.current().cluster === undefined
+        ? new DirectorWeights({ ...options, host, health, running: undefined })
+        : undefined;
+    const planner = new ReconcilePlanner({ ...options, source, host, lastGood, health, weights });
     const { ledger, damage } = readLedgerOnly(options.stateDirectory);
     if (damage !== undefined) warnUnusable(options.logger, damage);
     const pass = await planner.plan(ledger, { isFull: true, isLook: true });

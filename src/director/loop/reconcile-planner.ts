@@ -17,6 +17,7 @@ import { UplinkWatch } from '../host/uplink-watch.ts';
 import type { DesiredSource, DesiredView } from '../source/desired-source.ts';
 import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
+import type { DirectorWeights } from '../weights/director-weights.ts';
 import { DesiredStateCache, type DesiredStateCacheOptions } from './desired-state-cache.ts';
 
 /**
@@ -49,6 +50,8 @@ export interface ReconcilePlannerOptions extends DesiredStateCacheOptions {
   readonly source: Pick<DesiredSource, 'current' | 'ownDirector'>;
   /** Without it, every real server counts as up. */
   readonly health?: DirectorHealth | undefined;
+  /** Undefined in a cluster, where the controller computes weights. */
+  readonly weights?: Pick<DirectorWeights, 'apply'> | undefined;
   readonly clock: Clock;
 }
 
@@ -128,7 +131,7 @@ export class ReconcilePlanner {
   }
 
   async plan(ledger: Ledger, look: Look): Promise<PlannedReconcile> {
-    const { host, source, clock } = this.#options;
+    const { host, source, clock, weights } = this.#options;
     const startMs = clock.monotonicMs();
     if (look.isFull) this.#stateCache.forgetMissingSchedulers();
     const view = source.current();
@@ -147,8 +150,9 @@ export class ReconcilePlanner {
     if (mustCount) await host.countDraining(this.#drainCounts.take(ledger.drains, true));
     const nowMs = clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
+    const declared = this.#stateCache.compute(view, ledger);
     const { desired, health, hasHealthyServers } = this.#evaluate(
-      this.#stateCache.compute(view, ledger),
+      weights === undefined ? declared : await weights.apply(declared),
       ledger,
       maintenance,
     );

@@ -77,6 +77,23 @@ export interface VirtualServiceStatus {
   readonly reason: string;
   readonly message: string;
   readonly realServers: { readonly serving: number; readonly quiesced: number; readonly failing: number };
+  /** Present if a standalone director computes the weights from the load, or copies them. */
+  readonly weights?: WeightsStatus | undefined;
+}
+
+export interface WeightsStatus {
+  /** The type of the weightPolicy. */
+  readonly policy: string;
+  readonly isFromLoad: boolean;
+  readonly reason: string;
+  readonly message: string;
+  /** The number of servers, of which `servers` has the first `listCap`. */
+  readonly count: number;
+  readonly servers: readonly {
+    readonly address: string;
+    readonly configuredWeight: number;
+    readonly effectiveWeight: number;
+  }[];
 }
 
 export interface DrainStatus {

@@ -9,6 +9,7 @@ import type {
   FailingStatus,
   StatusCounts,
   VirtualServiceStatus,
+  WeightsStatus,
 } from './director-status.ts';
 
 const { flag, list, name, number, object, oneOf, optional, text } = stored;
@@ -22,6 +23,15 @@ const condition = object<DirectorCondition>({
   observedGeneration: optional(number),
 });
 
+const weights = object<WeightsStatus>({
+  policy: text,
+  isFromLoad: flag,
+  reason: text,
+  message: text,
+  count: number,
+  servers: list(object({ address: text, configuredWeight: number, effectiveWeight: number })),
+});
+
 const virtualService = object<VirtualServiceStatus>({
   object: object<ObjectRef>({ kind: text, namespace: optional(text), name: text }),
   addresses: list(text),
@@ -31,6 +41,7 @@ const virtualService = object<VirtualServiceStatus>({
   reason: text,
   message: text,
   realServers: object({ serving: number, quiesced: number, failing: number }),
+  weights: optional(weights),
 });
 
 const drain = object<DrainStatus>({

@@ -2,6 +2,7 @@ import { mergeCondition, type ConditionVerdict } from '../../api/index.ts';
 import { formatErrorForPeople, formatTime, type Clock } from '../../base/index.ts';
 import type { Isolation } from '../../health/index.ts';
 import { hasOwnerFlag, isRepair } from '../../plan/index.ts';
+import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import type { ChangeFailure } from '../host/apply.ts';
 import type { HostState, KernelFacts } from '../host/host-state.ts';
 import {
@@ -26,7 +27,7 @@ import {
   type DirectorConditionType,
   type DirectorStatus,
 } from './director-status.ts';
-import { describeVirtualServices } from './virtual-service-status.ts';
+import { describeVirtualServices, withWeights } from './virtual-service-status.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
 import { describeOwner } from './owner-condition.ts';
 import { readPidNamespace } from './pid-namespace.ts';
@@ -51,6 +52,8 @@ export interface StatusReporterOptions {
    * @default true
    */
   readonly answersForObjects?: boolean;
+  /** Explains the load-based weights of a VirtualService, by `namespace/name`. @default there are none */
+  readonly explainWeights?: (key: string) => WeightsExplanation | undefined;
 }
 
 const pidNamespace = readPidNamespace();
@@ -111,6 +114,11 @@ export class StatusReporter {
             message: heldMessage,
           };
     this.#setConditions(pass);
+    this.#schedule();
+  }
+
+  /** Writes the status again, because something has changed that no reconcile reports. */
+  refresh(): void {
     this.#schedule();
   }
 
@@ -296,7 +304,12 @@ export class StatusReporter {
       kernel: this.#options.kernel,
       conditions: this.#conditions,
       source: view.status,
-      virtualServices: describeVirtualServices(pass, listed),
+      virtualServices: describeVirtualServices(pass, listed).map((status) =>
+        withWeights(
+          status,
+          this.#options.explainWeights?.(`${status.object.namespace}/${status.object.name}`),
+        ),
+      ),
       drains: describeDrains(pass),
       failing: describeFailing(pass),
       problems: problems.slice(0, listCap),

@@ -6,10 +6,11 @@ import {
 } from '../../api/index.ts';
 import { formatErrorForPeople, type IpAddress } from '../../base/index.ts';
 import { vipsByMark, type TroubledService } from '../../plan/index.ts';
+import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
 import { findDeadLinkIn } from '../host/uplink-watch.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
-import type { VirtualServiceStatus } from './director-status.ts';
+import { listCap, type VirtualServiceStatus } from './director-status.ts';
 import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
 /** Returns the status of each of these VirtualServices after a reconcile. */
@@ -21,6 +22,21 @@ export function describeVirtualServices(
   return resources.map((resource) =>
     describeVirtualService(resource, byOwner, pass.maintenance !== undefined),
   );
+}
+
+/** Adds the load-based weights of a standalone director. */
+export function withWeights(
+  status: VirtualServiceStatus,
+  explanation: WeightsExplanation | undefined,
+): VirtualServiceStatus {
+  if (explanation === undefined) return status;
+  const { policy, verdict, servers: all } = explanation;
+  const servers = all.slice(0, listCap).map(({ address, configuredWeight, effectiveWeight }) => ({
+    address,
+    configuredWeight,
+    effectiveWeight,
+  }));
+  return { ...status, weights: { policy: policy.type, ...verdict, count: all.length, servers } };
 }
 
 /** The parts of the status of one object, collected in one go for all objects. */

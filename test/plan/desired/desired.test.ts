@@ -547,8 +547,8 @@ describe('what is programmed', () => {
     );
   });
 
-  it('weights that follow the load need a controller: from files they stay as written, and that is told', () => {
-    const spec = { weightPolicy: { type: 'InFlight' }, scheduler: 'wrr' };
+  it('weights by CPU limits need pods: from files they stay as written, and that is told', () => {
+    const spec = { weightPolicy: { type: 'CPULimit' }, scheduler: 'wrr' };
     const state = desire({
       virtualServices: [virtualService('web', spec)],
       realServers: [realServer('a', 'web', ['10.0.0.5'], { weight: 70 })],

@@ -1766,8 +1766,9 @@ spec:
                       description: "Static uses the configured weights of the RealServers. CPULimit weighs pods in proportion to
                         their CPU limits. CapacityEstimate uses the connections that each server completes per
                         CPU, and its backlog. InFlight uses connection counts alone. LVSDynamicFeedback is the
-                        formula published by the authors of LVS. All types except Static require a cluster and
-                        one of the schedulers wrr, wlc, sed, nq and twos. Default: Static."
+                        formula published by the authors of LVS. CPULimit and the source PodMetrics require a
+                        cluster. All types except Static require one of the schedulers wrr, wlc, sed, nq and
+                        twos. Default: Static."
                       type: string
                       default: Static
                       enum:
@@ -1828,7 +1829,8 @@ spec:
                               description: PromQL instant query. It must return one sample for each pod, with the label `pod` and optionally
                                 `namespace`, or one for each static address, with the label `instance`.
                                 Several samples of a pod must differ in the label `container`. A controller
-                                flag sets the URL of Prometheus.
+                                flag sets the URL of Prometheus, or without a cluster the director
+                                configuration.
                               type: string
                               maxLength: 2048
                             windowSeconds:

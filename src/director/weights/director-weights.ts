@@ -1,0 +1,43 @@
+import { followsLoadWithoutCluster, type DesiredState } from '../../plan/index.ts';
+import type { WeightsExplanation } from '../../weight-pools/index.ts';
+import type { WeightLoop, WeightLoopOptions } from './weight-loop.ts';
+
+/** The load-based weights of a standalone director. Their code is loaded when the first VirtualService needs it. */
+export class DirectorWeights {
+  readonly #options: WeightLoopOptions;
+  #loop: WeightLoop | undefined;
+  #checked: DesiredState | undefined;
+
+  constructor(options: WeightLoopOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the declared state with computed weights. It is the same object if no VirtualService has any. */
+  async apply(declared: DesiredState): Promise<DesiredState> {
+    if (this.#loop === undefined && declared !== this.#checked) {
+      this.#checked = declared;
+      if (declared.accepted.virtualServices.some(({ spec }) => followsLoadWithoutCluster(spec)))
+        await this.#load();
+    }
+    return this.#loop?.apply(declared) ?? declared;
+  }
+
+  /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
+  explain(key: string): WeightsExplanation | undefined {
+    return this.#loop?.explain(key);
+  }
+
+  close(): void {
+    this.#loop?.close();
+  }
+
+  async #load(): Promise<void> {
+    try {
+      const code = await import('./weight-loop.ts');
+      this.#loop = new code.WeightLoop(this.#options);
+    } catch (error) {
+      // An upgrade may have replaced the files of the running program.
+      this.#options.logger.error('weights cannot follow the load until the director is restarted', { error });
+    }
+  }
+}

@@ -1,0 +1,148 @@
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { metricsOf, type DirectorConfiguration } from '../../api/index.ts';
+import { formatErrorForPeople, isSameList, type Clock, type Logger } from '../../base/index.ts';
+import type { IpvsTable } from '../../ipvs/index.ts';
+import {
+  parseCounters,
+  PrometheusClient,
+  ReportPoller,
+  type CountersDocument,
+} from '../../load-sources/index.ts';
+import type { DesiredState } from '../../plan/index.ts';
+import {
+  indexPools,
+  readingsOf,
+  reportedSamples,
+  WeightMetrics,
+  type PoolsByAddress,
+  type WeightPool,
+} from '../../weight-pools/index.ts';
+import { computeCounters, type CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
+import { listReportTargets } from '../endpoint/report-targets.ts';
+import { TrafficReader, type TrafficReaderOptions } from '../endpoint/traffic-reader.ts';
+import type { HealthNumbers } from '../health/director-health.ts';
+
+export interface LoadReaderOptions {
+  readonly host: {
+    readonly state: { readonly table: IpvsTable };
+    readonly traffic: TrafficReaderOptions['host'];
+  };
+  readonly health: { numbers(): Pick<HealthNumbers, 'memory' | 'recordOf'> };
+  readonly configuration: Pick<DirectorConfiguration, 'prometheus'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export const thisDirector = 'this director';
+
+/** Reads the kernel's counters and the metrics sources, and passes them to the pools. It never waits for a source. */
+export class LoadReader {
+  readonly #options: LoadReaderOptions;
+  readonly #traffic: TrafficReader;
+  readonly #reports: ReportPoller;
+  #prometheus: { readonly client: PrometheusClient; readonly metrics: WeightMetrics } | undefined;
+  /** The desired state with only those services that share a server with a pool. */
+  #counted: DesiredState | undefined;
+  #pools: readonly WeightPool[] = [];
+  #index: PoolsByAddress = new Map();
+  #targets: ReturnType<typeof listReportTargets> = [];
+
+  constructor(options: LoadReaderOptions) {
+    this.#options = options;
+    const { host, clock, logger } = options;
+    const current = () => ({ table: host.state.table, desired: this.#counted });
+    this.#traffic = new TrafficReader({ host: host.traffic, clock, current });
+    this.#reports = new ReportPoller({ clock, logger });
+  }
+
+  /** Limits the reading of counters to the services that have one of these servers, because it costs CPU time. */
+  setDesired(desired: DesiredState, addresses: ReadonlySet<string>): void {
+    const services = [...desired.services].filter(([, { realServers }]) =>
+      [...realServers.values()].some(({ key }) => addresses.has(key.rip)),
+    );
+    this.#counted = { ...desired, services: new Map(services) };
+  }
+
+  /**
+   * Starts the requests that are due, and passes on what is known.
+   * @param pools those that are computed here
+   * @returns this director's counters
+   * @throws LvsError when the kernel cannot be read
+   */
+  async read(pools: readonly WeightPool[]): Promise<OwnCounters> {
+    const { health, clock } = this.#options;
+    this.#pools = pools;
+    this.#index = indexPools(pools);
+    this.#askPrometheus(pools.filter(({ spec }) => metricsOf(spec.weightPolicy)?.source === 'Prometheus'));
+    this.#askServers(pools);
+    const traffic = await this.#traffic.read();
+    const { recordOf } = health.numbers();
+    const counters = computeCounters('', { traffic, reports: this.#reports.reports, recordOf });
+    const document = parseCounters(thisDirector, JSON.stringify(counters));
+    this.#pass(thisDirector, document, clock.wallMs() - clock.monotonicMs());
+    return counters;
+  }
+
+  /** Takes the counters of another director, which it has read a moment ago. */
+  hear(director: string, document: CountersDocument): void {
+    this.#pass(director, { ...document, reports: [] }, this.#options.clock.wallMs() - document.monotonicMs);
+  }
+
+  close(): void {
+    this.#reports.close();
+    this.#prometheus?.metrics.close();
+    this.#prometheus?.client.close();
+  }
+
+  #pass(director: string, document: CountersDocument, offsetMs: number): void {
+    const report = { director, document, offsetMs, takenAtMs: document.monotonicMs + offsetMs };
+    for (const [pool, readings] of readingsOf(report, this.#index)) pool.observeConnections(readings);
+    if (document.reports.length === 0) return;
+    for (const pool of this.#pools) pool.observeMetrics(reportedSamples(report, pool));
+  }
+
+  #askServers(pools: readonly WeightPool[]): void {
+    const keys = new Set(pools.map(({ key }) => key));
+    const targets = listReportTargets(this.#counted).filter(({ virtualService }) => keys.has(virtualService));
+    if (!isSameList(targets, this.#targets)) this.#targets = targets;
+    this.#reports.turn(this.#targets);
+    const { failures } = this.#reports;
+    for (const pool of pools) {
+      const failure = failures.get(pool.key);
+      if (failure !== undefined) pool.observeMetricsFailure(failure.replace(/\.$/, ''));
+    }
+  }
+
+  #askPrometheus(pools: readonly WeightPool[]): void {
+    const { configuration, clock, logger } = this.#options;
+    let failure = 'the director configuration has no prometheus.url';
+    try {
+      if (pools.length > 0 && this.#prometheus === undefined && configuration.prometheus !== undefined) {
+        const client = connectPrometheus(configuration.prometheus);
+        const options = { transport: undefined, prometheus: client, clock, logger, onFailure: () => {} };
+        this.#prometheus = { client, metrics: new WeightMetrics(options) };
+      }
+    } catch (error) {
+      failure = `prometheus.caFile cannot be read: ${formatErrorForPeople(error).replace(/\.$/, '')}`;
+    }
+    if (this.#prometheus !== undefined) this.#prometheus.metrics.ask(pools);
+    else for (const pool of pools) pool.observeMetricsFailure(failure);
+  }
+}
+
+/** The token is read for each query, so that it can be renewed. */
+function connectPrometheus({
+  url,
+  tokenFile,
+  caFile,
+}: NonNullable<DirectorConfiguration['prometheus']>): PrometheusClient {
+  return new PrometheusClient({
+    url: new URL(url),
+    authorization:
+      tokenFile === undefined
+        ? undefined
+        : async () => `Bearer ${(await readFile(tokenFile, 'utf8')).trim()}`,
+    ca: caFile === undefined ? undefined : readFileSync(caFile, 'utf8'),
+  });
+}

@@ -1,0 +1,188 @@
+import { isSameMap, type IpAddress } from '../../base/index.ts';
+import type { IpvsTable } from '../../ipvs/index.ts';
+import {
+  advisedWeightUnit,
+  effectiveWeightOf,
+  type AdvisedWeights,
+  type HealthMemory,
+} from '../../plan/index.ts';
+import { weightReasons } from '../../weight/index.ts';
+import { explainPool, WeightPool, type WeightsExplanation } from '../../weight-pools/index.ts';
+import type { WeightsMessage } from './peer-messages.ts';
+import { listServers, type ListedServer, type WeighedService } from './weighed-services.ts';
+
+/** A server that has no weight yet, or has none while it fails, returns with this part of its share, as in a ramp. */
+const firstShare = 0.5;
+const usualWeight = 100;
+const largestKernelWeight = 65_535;
+
+/**
+ * The weights of one VirtualService on a standalone director. They are computed here or copied from another director.
+ * Each new pool continues with the last weights, as a new leader of the controllers does.
+ */
+export class ServiceWeights {
+  #service: WeighedService;
+  #servers: readonly ListedServer[];
+  #health: HealthMemory | undefined;
+  /** The advised weights of the servers that serve, by address. */
+  readonly #advised = new Map<string, number>();
+  /** Undefined until weights are computed, and while they are copied. */
+  #pool: WeightPool | undefined;
+  #copied: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
+  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1 };
+
+  /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
+  constructor(service: WeighedService, table: IpvsTable) {
+    const inKernel = (name: string, server: string): number | undefined =>
+      table.get(name)?.realServers.get(server)?.config.weight;
+    this.#service = service;
+    this.#servers = listServers(service, (name, server) => inKernel(name, server) !== 0);
+    const unit = advisedWeightUnit(service.spec.scheduler);
+    for (const [name, { realServers }] of service.services) {
+      for (const [server, { key, isSorry, refuses }] of realServers) {
+        const weight = inKernel(name, server) ?? 0;
+        if (weight > 0 && !isSorry && !refuses) this.#advised.set(key.rip, weight * unit);
+      }
+    }
+  }
+
+  get service(): WeighedService {
+    return this.#service;
+  }
+
+  get pool(): WeightPool | undefined {
+    return this.#pool;
+  }
+
+  get hasWeights(): boolean {
+    return this.#advised.size > 0;
+  }
+
+  /** A text that changes whenever the reason for the weights does. */
+  get summary(): string {
+    return this.#pool?.verdict?.message ?? `${this.#copied?.from} ${this.#copied?.reason}`;
+  }
+
+  /** When another director last sent weights, on the monotonic clock. */
+  get copiedAtMs(): number {
+    return this.#copied?.atMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** The weights for the kernel as of the last `settle`. The object keeps its identity while they are the same. */
+  get forKernel(): AdvisedWeights {
+    return this.#forKernel;
+  }
+
+  /** Takes edits and the results of health checks. A server that recovers counts as new, so its weight rises slowly. */
+  update(service: WeighedService, health: HealthMemory): void {
+    if (service === this.#service && health === this.#health) return;
+    this.#service = service;
+    this.#health = health;
+    this.#servers = listServers(
+      service,
+      (name, server) => health.services.get(name)?.effective.realServers.get(server)?.config.weight !== 0,
+    );
+    const listed = new Set<string>(this.#servers.map(({ address }) => address));
+    for (const address of this.#advised.keys()) if (!listed.has(address)) this.#advised.delete(address);
+    if (this.#pool?.fits(service.spec) === true) this.#fill(this.#pool, this.#advised);
+    else this.#pool = undefined;
+  }
+
+  /** Forgets all measurements, and keeps the weights. */
+  forgetLoad(): void {
+    this.#pool = undefined;
+  }
+
+  compute(nowMs: number): void {
+    this.#copied = undefined;
+    this.#pool ??= this.#createPool(nowMs);
+    this.#pool.tick(nowMs);
+    for (const { server, weight, advised } of this.#pool.states()) {
+      if (advised === undefined || !server.isServing) this.#advised.delete(server.address);
+      else this.#advised.set(server.address, weight.advisedWeight ?? usualWeight);
+    }
+  }
+
+  copy(message: WeightsMessage, from: IpAddress, atMs: number): void {
+    this.#pool = undefined;
+    this.#copied = { ...message, from, atMs };
+    const listed = new Set(this.#servers.map(({ address }) => address));
+    for (const [address, weight] of message.weights) {
+      if (weight > 0 && listed.has(address)) this.#advised.set(address, weight);
+      else this.#advised.delete(address);
+    }
+  }
+
+  /** The message for the other directors, or undefined if the weights are not computed here. */
+  toMessage(): WeightsMessage | undefined {
+    const { isFromLoad, reason } = this.#pool?.advice?.verdict ?? {};
+    if (isFromLoad === undefined || reason === undefined) return undefined;
+    const weights = this.#servers.map(({ address }) => [address, this.#advised.get(address) ?? 0] as const);
+    return { virtualService: this.#service.key, isFromLoad, reason, weights };
+  }
+
+  /** Updates `forKernel`. @returns whether it has changed */
+  settle(): boolean {
+    const { scheduler } = this.#service.spec;
+    const { weights, scale } = this.#completeWeights();
+    const byAddress = new Map<string, number>();
+    for (const [address, weight] of weights)
+      byAddress.set(address, Math.min(largestKernelWeight, effectiveWeightOf(scheduler, weight)));
+    const next = { byAddress, scale: scale / advisedWeightUnit(scheduler) };
+    if (next.scale === this.#forKernel.scale && isSameMap(byAddress, this.#forKernel.byAddress)) return false;
+    this.#forKernel = next;
+    return true;
+  }
+
+  /** @param directors those whose connections are counted here */
+  explain(directors: Parameters<typeof explainPool>[1]): WeightsExplanation {
+    const explanation = explainPool(this.#pool ?? this.#createPool(0), directors);
+    if (this.#copied === undefined) return explanation;
+    const { from, isFromLoad, reason } = this.#copied;
+    const message = `Weights: ${weightReasons[reason]}. They are copied from the director ${from}, which has the measurements.`;
+    const because = `copied from the director ${from}`;
+    return {
+      ...explanation,
+      directors: [{ name: from }],
+      verdict: { isFromLoad, reason, message },
+      servers: explanation.servers.map((server) =>
+        server.reason === 'StartWeight' ? { ...server, reason, because, steps: [] } : server,
+      ),
+    };
+  }
+
+  /** An advised weight for every server, and the ratio of advised to configured weights. */
+  #completeWeights(): { readonly weights: ReadonlyMap<string, number>; readonly scale: number } {
+    const weighted = this.#servers.filter(({ startWeight }) => startWeight > 0);
+    const known = weighted.filter(({ address }) => this.#advised.has(address));
+    let advised = 0;
+    let configured = 0;
+    for (const { address, startWeight } of known.length > 0 ? known : weighted) {
+      advised += this.#advised.get(address) ?? usualWeight;
+      configured += startWeight;
+    }
+    const scale = configured === 0 ? 1 : advised / configured;
+    const factor = known.length > 0 ? firstShare * scale : scale;
+    const weights = weighted.map(
+      ({ address, startWeight }) => [address, this.#advised.get(address) ?? factor * startWeight] as const,
+    );
+    return { weights: new Map(weights), scale };
+  }
+
+  #createPool(nowMs: number): WeightPool {
+    const pool = new WeightPool(this.#service.key, this.#service.spec, nowMs);
+    // A pool continues with stored weights only if each of its first servers has one.
+    this.#fill(pool, this.hasWeights ? this.#completeWeights().weights : this.#advised);
+    return pool;
+  }
+
+  #fill(pool: WeightPool, stored: ReadonlyMap<string, number>): void {
+    const servers = this.#servers.map((server) => {
+      const weight = stored.get(server.address);
+      return { ...server, storedWeight: weight && Math.ceil(weight), isKnown: weight !== undefined };
+    });
+    const gone = [...pool.realServerKeys].map((key) => [key, []] as const);
+    const lists = Map.groupBy(servers, ({ realServer }) => realServer);
+    pool.setServersOfMany(new Map<string, Readonly<typeof servers>>([...gone, ...lists]));
+  }
+}

@@ -1,0 +1,91 @@
+/** Finds, in a desired state, the VirtualServices whose weights follow the load, and their servers. */
+import type { RealServerResource, VirtualServiceSpec } from '../../api/index.ts';
+import { ipFamily, type IpAddress } from '../../base/index.ts';
+import { routedVipDevice } from '../../host-network/index.ts';
+import {
+  followsLoadWithoutCluster,
+  vipsByMark,
+  type DesiredState,
+  type DesiredVirtualService,
+} from '../../plan/index.ts';
+import type { PoolServer } from '../../weight-pools/index.ts';
+
+export interface WeighedService {
+  /** `namespace/name` */
+  readonly key: string;
+  readonly spec: VirtualServiceSpec;
+  /** Its IPVS services, by name. */
+  readonly services: ReadonlyMap<string, DesiredVirtualService>;
+  readonly realServers: readonly RealServerResource[];
+  /** How clients find a director: by a VIP that one director holds, by routes, or by another program's addresses. */
+  readonly reach: 'OnLink' | 'Routed' | 'Elsewhere';
+}
+
+/** A server of a pool, before its weight is known. */
+export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isKnown'> {
+  /** `namespace/name` of its RealServer. */
+  readonly realServer: string;
+}
+
+export function listWeighedServices(desired: DesiredState): readonly WeighedService[] {
+  const { accepted, vips, allocations } = desired;
+  const owned = Map.groupBy(desired.services, ([, { owner, isForProbes }]) =>
+    isForProbes === true ? undefined : `${owner.namespace}/${owner.name}`,
+  );
+  const members = Map.groupBy(
+    accepted.realServers,
+    ({ metadata, spec }) => `${metadata.namespace}/${spec.virtualServiceRef?.name}`,
+  );
+  const devices = new Map(vips.map(({ vip, device }) => [vip, device]));
+  const vipsOfMark = vipsByMark(allocations.marks);
+  return accepted.virtualServices.flatMap(({ metadata, spec }) => {
+    if (!followsLoadWithoutCluster(spec)) return [];
+    const key = `${metadata.namespace}/${metadata.name}`;
+    const services = new Map(owned.get(key));
+    const bound = [...services.values()]
+      .flatMap((one) => (one.key.kind === 'address' ? [one.key.vip] : (vipsOfMark.get(one.key.mark) ?? [])))
+      .map((vip) => devices.get(vip));
+    const reach = bound.includes(routedVipDevice)
+      ? 'Routed'
+      : bound.includes(undefined)
+        ? 'Elsewhere'
+        : 'OnLink';
+    return [{ key, spec, services, realServers: members.get(key) ?? [], reach }];
+  });
+}
+
+/**
+ * Lists each address once. It serves if it takes clients on any port.
+ * @param isUp whether a real server of an IPVS service passes its health check, both by name
+ */
+export function listServers(
+  { services, realServers }: WeighedService,
+  isUp: (service: string, server: string) => boolean,
+): readonly ListedServer[] {
+  const entries = new Map<IpAddress, { readonly owner: string; readonly isServing: boolean }>();
+  for (const [service, { realServers: servers }] of services) {
+    for (const [name, { key, config, owner, isSorry, refuses }] of servers) {
+      if (isSorry || refuses || entries.get(key.rip)?.isServing === true) continue;
+      entries.set(key.rip, { owner: owner.name, isServing: config.weight > 0 && isUp(service, name) });
+    }
+  }
+  return realServers.flatMap(({ metadata, spec: { addresses = [], weight, weightOf } }) => {
+    const own = addresses.filter((address) => entries.get(address)?.owner === metadata.name);
+    const isServing = (address: IpAddress): boolean => entries.get(address)?.isServing === true;
+    const serving = Map.groupBy(own.filter(isServing), ipFamily);
+    // One address of each family at most is one host, whose addresses share its CPU.
+    const isOneHost = new Set(addresses.map(ipFamily)).size === addresses.length;
+    return own.map((address) => ({
+      realServer: `${metadata.namespace}/${metadata.name}`,
+      address,
+      name: (isOneHost ? addresses[0] : undefined) ?? address,
+      podName: undefined,
+      hostName: isOneHost ? metadata.name : undefined,
+      resources: undefined,
+      isServing: isServing(address),
+      configuredWeight: weight,
+      startWeight: weightOf === 'Group' ? weight / (serving.get(ipFamily(address))?.length ?? 1) : weight,
+      isShared: false,
+    }));
+  });
+}

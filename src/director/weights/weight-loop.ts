@@ -1,0 +1,216 @@
+import { formatErrorForPeople, type IpAddress, type Timers } from '../../base/index.ts';
+import type { Failover } from '../../failover/index.ts';
+import { applyAdvisedWeights, type DesiredState } from '../../plan/index.ts';
+import type { WeightsExplanation } from '../../weight-pools/index.ts';
+import type { PeerLink } from '../source/peer-link.ts';
+import { LoadReader, thisDirector, type LoadReaderOptions } from './load-reader.ts';
+import { decodeCounters, decodeWeights, encodeCounters, encodeWeights } from './peer-messages.ts';
+import { ServiceWeights } from './service-weights.ts';
+import { listWeighedServices } from './weighed-services.ts';
+
+export interface WeightLoopOptions extends LoadReaderOptions {
+  readonly host: LoadReaderOptions['host'] & {
+    readonly failover: Pick<Failover, 'isOwner' | 'isLastWithRouted'> | undefined;
+  };
+  /** Undefined in a preview, which measures nothing and leaves computed weights as they are in the kernel. */
+  readonly running:
+    | {
+        readonly timers: Timers;
+        /** Undefined if there are no other directors. */
+        readonly peers: Pick<PeerLink, 'listen' | 'send'> | undefined;
+        /** Called when the kernel needs other weights. */
+        readonly onWeights: () => void;
+        /** Called when the reason for the weights of a VirtualService has changed. */
+        readonly onVerdict: () => void;
+      }
+    | undefined;
+}
+
+/** The kernel updates its counters every two seconds. */
+const intervalMs = 1000;
+/** Another director counts as gone after this time without a datagram. */
+const silentMs = 5000;
+/** After a larger step of the wall clock, earlier measurements do not fit later ones. */
+const clockJumpMs = 2000;
+
+/**
+ * Weights that follow the load, on a standalone director.
+ *
+ *   counters of the kernel and of other directors ─┐
+ *   servers' reports, Prometheus ──────────────────┤► ServiceWeights ─► desired state, and the other directors
+ *   servers and their health ──────────────────────┘
+ *
+ * The VRRP master computes the weights, and the others copy them: a standby sees no load, and directors that share
+ * routed VIPs would drift apart. A director that hears no master computes them itself. A reconcile never waits for a
+ * source.
+ */
+export class WeightLoop {
+  readonly #options: WeightLoopOptions;
+  readonly #reader: LoadReader;
+  #services = new Map<string, ServiceWeights>();
+  #declared: DesiredState | undefined;
+  /** The declared state with the present weights; undefined after either has changed. */
+  #advised: DesiredState | undefined;
+  /** When each other director last sent counters, on the monotonic clock. */
+  readonly #heardMs = new Map<IpAddress, number>();
+  #nowMs = Number.NEGATIVE_INFINITY;
+  #clockOffsetMs: number | undefined;
+  #verdicts = '';
+  #failure: string | undefined;
+  #cancel: (() => void) | undefined;
+
+  constructor(options: WeightLoopOptions) {
+    this.#options = options;
+    this.#reader = new LoadReader(options);
+    options.running?.peers?.listen('LW', (bytes, from) => this.#hearWeights(bytes, from));
+    options.running?.peers?.listen('LC', (bytes, from) => this.#hearCounters(bytes, from));
+    this.#schedule();
+  }
+
+  /** Returns the same object while the declared state and the weights are the same. */
+  apply(declared: DesiredState): DesiredState {
+    if (declared !== this.#declared) this.#declare(declared);
+    if (this.#services.size === 0) return declared;
+    this.#advised ??= applyAdvisedWeights(
+      declared,
+      new Map(
+        [...this.#services.values()].flatMap(({ service, forKernel }) =>
+          [...service.services.keys()].map((name) => [name, forKernel] as const),
+        ),
+      ),
+    );
+    return this.#advised;
+  }
+
+  /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
+  explain(key: string): WeightsExplanation | undefined {
+    const weights = this.#services.get(key);
+    if (weights === undefined) return undefined;
+    const peers = [...this.#heardMs].filter(
+      ([, atMs]) => weights.service.reach !== 'OnLink' && this.#isRecent(atMs),
+    );
+    return weights.explain([
+      { name: thisDirector, failure: this.#failure },
+      ...peers.map(([name]) => ({ name, failure: undefined })),
+    ]);
+  }
+
+  close(): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+    this.#services.clear();
+    this.#reader.close();
+  }
+
+  #declare(declared: DesiredState): void {
+    const { host, health, running } = this.#options;
+    const { memory } = health.numbers();
+    const known = this.#services;
+    this.#declared = declared;
+    this.#advised = undefined;
+    this.#services = new Map();
+    const addresses = new Set<string>();
+    for (const service of listWeighedServices(declared)) {
+      known.get(service.key)?.update(service, memory);
+      const weights = known.get(service.key) ?? new ServiceWeights(service, host.state.table);
+      this.#services.set(service.key, weights);
+      if (running === undefined ? !weights.hasWeights : !this.#isCopying(weights))
+        weights.compute(this.#advance());
+      weights.settle();
+      for (const { spec } of service.realServers)
+        for (const address of spec.addresses ?? []) addresses.add(address);
+    }
+    this.#reader.setDesired(declared, addresses);
+  }
+
+  #schedule(): void {
+    this.#cancel = this.#options.running?.timers.after(intervalMs, () => {
+      this.#schedule();
+      this.#turn().then(
+        () => (this.#failure = undefined),
+        (error: unknown) => this.#noteFailure(error),
+      );
+    });
+  }
+
+  async #turn(): Promise<void> {
+    const { health, running } = this.#options;
+    const all = [...this.#services.values()];
+    const nowMs = this.#advance();
+    const { memory } = health.numbers();
+    for (const weights of all) {
+      weights.update(weights.service, memory);
+      if (!this.#isCopying(weights)) weights.compute(nowMs);
+      this.#settle(weights);
+      const message = this.#isMaster(weights) ? weights.toMessage() : undefined;
+      if (message !== undefined) this.#send(() => encodeWeights(message));
+    }
+    const verdicts = all.map(({ summary }) => summary).join();
+    if (verdicts !== this.#verdicts) running?.onVerdict();
+    this.#verdicts = verdicts;
+    const counters = await this.#reader.read(all.flatMap(({ pool }) => pool ?? []));
+    // Only the master has clients of a VIP that it holds, so the others have nothing to add.
+    const services = counters.services.filter(({ virtualService }) => {
+      const weights = this.#services.get(virtualService);
+      return weights !== undefined && weights.service.reach !== 'OnLink' && !this.#isMaster(weights);
+    });
+    this.#send(() => encodeCounters({ ...counters, services }));
+  }
+
+  #settle(weights: ServiceWeights): void {
+    if (!weights.settle()) return;
+    this.#advised = undefined;
+    this.#options.running?.onWeights();
+  }
+
+  #send(encode: () => readonly Buffer[]): void {
+    const peers = this.#options.running?.peers;
+    if (peers !== undefined) for (const datagram of encode()) peers.send(datagram);
+  }
+
+  #hearWeights(bytes: Buffer, from: IpAddress): void {
+    const message = decodeWeights(bytes);
+    const weights = message && this.#services.get(message.virtualService);
+    if (message === undefined || weights === undefined || this.#isMaster(weights)) return;
+    weights.copy(message, from, this.#options.clock.monotonicMs());
+  }
+
+  #hearCounters(bytes: Buffer, from: IpAddress): void {
+    const document = decodeCounters(bytes);
+    if (document === undefined) return;
+    this.#heardMs.set(from, this.#options.clock.monotonicMs());
+    this.#reader.hear(from, document);
+  }
+
+  #isMaster({ service: { reach } }: ServiceWeights): boolean {
+    const { failover } = this.#options.host;
+    return (reach === 'Routed' ? failover?.isLastWithRouted : failover?.isOwner) === true;
+  }
+
+  #isCopying(weights: ServiceWeights): boolean {
+    return !this.#isMaster(weights) && this.#isRecent(weights.copiedAtMs);
+  }
+
+  #isRecent(atMs: number): boolean {
+    return this.#options.clock.monotonicMs() - atMs < silentMs;
+  }
+
+  /** The wall-clock time, later at each call: a pool gives a new server its weight only at a new time. */
+  #advance(): number {
+    const { clock } = this.#options;
+    const wallMs = clock.wallMs();
+    const offsetMs = wallMs - clock.monotonicMs();
+    const isJump = Math.abs(offsetMs - (this.#clockOffsetMs ?? offsetMs)) >= clockJumpMs;
+    this.#clockOffsetMs = offsetMs;
+    if (isJump) for (const weights of this.#services.values()) weights.forgetLoad();
+    this.#nowMs = isJump ? wallMs : Math.max(wallMs, this.#nowMs + 0.01);
+    return this.#nowMs;
+  }
+
+  #noteFailure(error: unknown): void {
+    const failure = formatErrorForPeople(error);
+    if (failure !== this.#failure)
+      this.#options.logger.warn('the load cannot be read; weights stay as they are', { error });
+    this.#failure = failure;
+  }
+}

@@ -1,0 +1,50 @@
+import { acceptedServicesOf, rememberAcceptedServices } from '../desired/accepted-services.ts';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
+
+/** The weights that a standalone director has computed for one VirtualService, in the unit of the kernel. */
+export interface AdvisedWeights {
+  readonly byAddress: ReadonlyMap<string, number>;
+  /** The kernel weight for a configured weight of 1. It keeps the share of refused clients as configured. */
+  readonly scale: number;
+}
+
+const lastResults = new WeakMap<DesiredVirtualService, readonly [AdvisedWeights, DesiredVirtualService]>();
+
+/**
+ * Replaces the configured weights by computed ones. Weight 0 stays 0, and sorry servers stay as they are. A service
+ * keeps its identity while its weights do.
+ *
+ * @param advice by the name of the IPVS service
+ */
+export function applyAdvisedWeights(
+  declared: DesiredState,
+  advice: ReadonlyMap<string, AdvisedWeights>,
+): DesiredState {
+  const services = new Map(declared.services);
+  for (const [name, weights] of advice) {
+    const service = services.get(name);
+    if (service === undefined) continue;
+    const [lastWeights, last] = lastResults.get(service) ?? [];
+    const result = lastWeights === weights && last !== undefined ? last : reweigh(service, weights);
+    lastResults.set(service, [weights, result]);
+    services.set(name, result);
+  }
+  const accepted = acceptedServicesOf(declared);
+  if (accepted !== undefined) rememberAcceptedServices(services, accepted);
+  return { ...declared, services };
+}
+
+function reweigh(
+  service: DesiredVirtualService,
+  { byAddress, scale }: AdvisedWeights,
+): DesiredVirtualService {
+  const realServers = new Map<string, DesiredRealServer>();
+  // The computed weights include `weightOf` already.
+  for (const [name, { hasGroupWeight: _divided, ...server }] of service.realServers) {
+    const { key, config, configuredWeight, isSorry, refuses } = server;
+    const advised = refuses ? Math.max(1, Math.round(configuredWeight * scale)) : byAddress.get(key.rip);
+    const weight = isSorry || config.weight === 0 ? config.weight : (advised ?? config.weight);
+    realServers.set(name, { ...server, config: { ...config, weight } });
+  }
+  return { ...service, realServers };
+}
