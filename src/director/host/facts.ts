@@ -180,15 +180,6 @@ function subnetsOf(device: string, addresses: readonly ObservedAddress[]): reado
 const linkLocal4 = { address: '169.254.0.0', prefixLength: 16 } as Cidr;
 const linkLocal6 = { address: 'fe80::', prefixLength: 10 } as Cidr;
 
-/** Returns the number of pages that the kernel keeps free for itself. Almost all machines have 4 KiB pages. */
-export function readReservedPages(): number | undefined {
-  try {
-    return Math.ceil(Number(readFileSync('/proc/sys/vm/min_free_kbytes', 'utf8')) / 4) || undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Returns the ports on which `ip_vs_ftp` listens, or none if the module is not loaded. */
 export function readFtpPorts(): readonly number[] {
   try {

@@ -12,7 +12,8 @@ import {
   type DesiredStateInput,
   type DirectorFacts,
 } from '../../plan/index.ts';
-import { computeFacts, readFtpPorts, readReservedPages } from '../host/facts.ts';
+import { computeFacts, readFtpPorts } from '../host/facts.ts';
+import { ReservedPages } from '../host/reserved-pages.ts';
 import type { Host } from '../host/host.ts';
 import type { HostState } from '../host/host-state.ts';
 import { SchedulerCatalogue } from '../host/scheduler-catalogue.ts';
@@ -29,6 +30,7 @@ export interface DesiredStateCacheOptions {
 /** Computes the desired state from the objects, and recomputes it only when an input has changed. */
 export class DesiredStateCache {
   readonly #options: DesiredStateCacheOptions;
+  readonly #reservedPages = new ReservedPages();
   readonly #schedulers: SchedulerCatalogue;
   #declared: DesiredState | undefined;
   #madeFrom:
@@ -152,7 +154,7 @@ export class DesiredStateCache {
       denyingChains,
       isFlooded,
       hasNodePaths,
-      reservedPages: readReservedPages(),
+      reservedPages: this.#reservedPages.read(),
       synchronizesConnections,
       ftpPorts,
       vrrpPeers,
