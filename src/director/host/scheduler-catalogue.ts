@@ -25,7 +25,7 @@ export class SchedulerCatalogue {
    */
   unavailable(virtualServices: readonly VirtualServiceResource[]): readonly string[] {
     const named = new Set<string>(virtualServices.map(({ spec }) => spec.scheduler));
-    for (const name of named.difference(this.#named)) this.#forgetMiss(name);
+    for (const name of named) if (!this.#named.has(name)) this.#forgetMiss(name);
     this.#named = named;
     if ([...named].every((name) => this.#has(name))) return [];
     return schedulerNames.filter((name) => !this.#has(name));
