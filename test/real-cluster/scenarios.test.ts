@@ -9,6 +9,7 @@ import { checkHealth, routeHttps, serveClusterService, serveLocalService } from 
 import { installShop } from './scenarios/shop.ts';
 import { uninstall } from './scenarios/uninstall.ts';
 import { upgrade } from './scenarios/upgrade.ts';
+import { followRealMetrics } from './scenarios/weights.ts';
 
 const scenario = useCluster();
 
@@ -29,6 +30,8 @@ describe('side by side', { concurrency: true }, () => {
   scenario('a rolling update of the application loses no request', updateApplication);
   scenario('an update that ends the only pod first does lose requests', recreateApplication);
 });
+
+scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
 
 scenario('a planned move breaks no open connection', movePlanned);
 scenario('after a power cut of the owner, connections with direct return go on', cutPowerOfOwner);

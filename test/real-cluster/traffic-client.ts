@@ -1,10 +1,12 @@
 /**
  * `node traffic-client.ts JOB`: sends requests until its standard input ends, and prints each outcome as a line of JSON.
- * Each open connection has one request under way at a time, and so have all new connections together.
+ * Each open connection has one request under way at a time, and so have all new connections together, unless the job
+ * has a rate.
  */
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createRandom, exponential } from '../../bench/weights/random.ts';
 
 export interface TrafficJob {
   readonly url: string;
@@ -16,6 +18,8 @@ export interface TrafficJob {
   readonly connections?: number;
   /** Also sends requests that each have a connection of their own. @default true */
   readonly hasNewConnections?: boolean;
+  /** New connections arrive at random at this mean rate, however slow the responses are, as those of many users do. */
+  readonly perSecond?: number;
 }
 
 export interface Outcome {
@@ -59,13 +63,30 @@ function ask(agent: http.Agent | false, mustReuse: boolean): Promise<Pick<Outcom
   });
 }
 
+async function report(
+  connection: number | undefined,
+  request: () => ReturnType<typeof ask>,
+): Promise<Outcome> {
+  const startMs = performance.now();
+  const result = await request();
+  const outcome = { connection, milliseconds: Math.round(performance.now() - startMs), ...result };
+  console.log(JSON.stringify(outcome));
+  return outcome;
+}
+
+/** Every run has the same arrival times, so that runs can be compared. */
+async function arrive(perSecond: number): Promise<void> {
+  const random = createRandom(1);
+  for (let dueMs = performance.now(); !isStopping; dueMs += (1000 * exponential(random)) / perSecond) {
+    await sleep(Math.max(0, dueMs - performance.now()));
+    void report(undefined, () => ask(false, false));
+  }
+}
+
 async function keepAsking(connection: number | undefined, onOutcome?: () => void): Promise<void> {
   const agent = connection !== undefined && new Agent({ keepAlive: true, maxSockets: 1 });
   for (let isFirst = true; !isStopping; isFirst = false) {
-    const startMs = performance.now();
-    const result = await ask(agent, agent !== false && !isFirst);
-    const outcome: Outcome = { connection, milliseconds: Math.round(performance.now() - startMs), ...result };
-    console.log(JSON.stringify(outcome));
+    const result = await report(connection, () => ask(agent, agent !== false && !isFirst));
     onOutcome?.();
     if (agent !== false && result.error !== undefined) break;
     await sleep(agent === false ? 400 : 1000);
@@ -77,6 +98,7 @@ async function keepAsking(connection: number | undefined, onOutcome?: () => void
 const clients: Promise<void>[] = [];
 for (let number = 0; number < (job.connections ?? 0) && !isStopping; number++)
   await new Promise<void>((resolve) => void clients.push(keepAsking(number, resolve)));
-if (job.hasNewConnections !== false) clients.push(keepAsking(undefined));
+if (job.perSecond !== undefined) clients.push(arrive(job.perSecond));
+else if (job.hasNewConnections !== false) clients.push(keepAsking(undefined));
 await Promise.all(clients);
 process.stdin.destroy();

@@ -70,4 +70,4 @@ supervise busybox nc -ll -p 2323 -e /bin/sh &
 supervise containerd --config /cluster/node/containerd.toml &
 until [ -S /run/containerd/containerd.sock ]; do sleep 0.5; done
 supervise kubelet --config=/cluster/node/kubelet.yaml --kubeconfig="/cluster/pki/$name.conf" --node-ip="$address" \
-  --tls-cert-file="/cluster/pki/$name.crt" --tls-private-key-file="/cluster/pki/$name.key" --housekeeping-interval=60s
+  --tls-cert-file="/cluster/pki/$name.crt" --tls-private-key-file="/cluster/pki/$name.key"

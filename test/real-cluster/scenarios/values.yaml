@@ -9,3 +9,5 @@ switch:
 controller:
   # For the same reason.
   lease: { durationSeconds: 30, renewDeadlineSeconds: 25, retryPeriodSeconds: 5 }
+  # See monitoring.ts.
+  extraArgs: ['--prometheus-url=http://192.0.2.1:9090']

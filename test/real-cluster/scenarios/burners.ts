@@ -1,0 +1,141 @@
+/** An application whose pods burn CPU under a limit, behind a Service with a weight policy. */
+import { parse } from 'yaml';
+import type { Cluster } from '../cluster.ts';
+import { readCodeBlock } from '../manual.ts';
+import { perlImage } from '../perl-image.ts';
+import { until } from '../until.ts';
+
+/** The CPU time of a request in each pod. `slow` stands for an old processor or a busy neighbour. */
+export const costsMs = { plain: 20, sidecar: 20, slow: 60 } as const;
+export type BurnerName = keyof typeof costsMs;
+const limitCores = 0.1;
+
+/** The requests a second that all pods together can serve. */
+export const capacityPerSecond = Object.values(costsMs).reduce(
+  (sum, ms) => sum + (1000 * limitCores) / ms,
+  0,
+);
+
+/** Each has pods of its own, whose names begin with its name. */
+export const burnerServices = {
+  'pod-metrics': '192.0.2.124',
+  prometheus: '192.0.2.125',
+  equal: '192.0.2.126',
+} as const;
+export type BurnerService = keyof typeof burnerServices;
+
+const label = 'burners';
+
+/** cAdvisor samples every 10 to 20 s, and the range of a query must hold two samples. */
+const windowSeconds = 40;
+
+function weightPolicyOf(service: BurnerService): object {
+  if (service === 'equal') return { type: 'Static' };
+  if (service === 'pod-metrics') return { type: 'CapacityEstimate' };
+  // The policy of the manual, with a shorter range.
+  const policy = readCodeBlock('docs/weights.md', 'container_cpu_usage_seconds_total')
+    .replace(/\[\d+[ms]\]/, `[${windowSeconds}s]`)
+    .replace(/windowSeconds: \d+/, `windowSeconds: ${windowSeconds}`);
+  return parse(policy).spec.weightPolicy;
+}
+
+function describePod(service: BurnerService, name: string, costMs: number): object {
+  const application = {
+    name: 'application',
+    image: 'perl',
+    args: ['/programs/burner.pl'],
+    env: [{ name: 'MILLISECONDS', value: `${costMs}` }],
+    ports: [{ containerPort: 80 }],
+    resources: { requests: { cpu: '10m' }, limits: { cpu: limitCores } },
+  };
+  // It comes first, has a far higher limit than the application, and is busy with work of its own.
+  const sidecar = {
+    name: 'agent',
+    image: 'perl',
+    args: ['/programs/agent.pl'],
+    resources: { requests: { cpu: '10m' }, limits: { cpu: 2 } },
+  };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: `${service}-${name}`, labels: { [label]: service } },
+    spec: {
+      // The same for every Service, so that they can be compared.
+      nodeName: name === 'sidecar' ? 'node2' : 'node1',
+      automountServiceAccountToken: false,
+      containers: name === 'sidecar' ? [sidecar, application] : [application],
+    },
+  };
+}
+
+function describeService(name: BurnerService, scheduler: string): object[] {
+  const metadata = { name, labels: { [label]: name } };
+  const annotations = {
+    'networking.lvs-operator.io/addresses': burnerServices[name],
+    'networking.lvs-operator.io/policy': name,
+  };
+  return [
+    {
+      apiVersion: 'networking.lvs-operator.io/v1alpha1',
+      kind: 'BalancingPolicy',
+      metadata,
+      spec: { scheduler, weightPolicy: weightPolicyOf(name) },
+    },
+    {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { ...metadata, annotations },
+      spec: {
+        type: 'LoadBalancer',
+        loadBalancerClass: 'networking.lvs-operator.io/lvs',
+        selector: { [label]: name },
+        ports: [{ port: 80 }],
+      },
+    },
+  ];
+}
+
+/** Returns when every pod responds at its Service. It needs the shop's pool. */
+export async function deployBurners(
+  cluster: Cluster,
+  services: readonly BurnerService[],
+  scheduler = 'sed',
+): Promise<void> {
+  const apply = (items: readonly object[]) =>
+    cluster.apply(JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  await cluster.images.push(perlImage);
+  await apply(
+    services.flatMap((service) =>
+      Object.entries(costsMs).map(([name, ms]) => describePod(service, name, ms)),
+    ),
+  );
+  await cluster.wait(`--for=condition=Ready pods --selector=${label}`);
+  await apply(services.flatMap((service) => describeService(service, scheduler)));
+  for (const service of services)
+    await until(`the Service ${service} responds`, () =>
+      cluster.run(`curl --silent --show-error --fail --max-time 10 http://${burnerServices[service]}/`),
+    );
+}
+
+export async function removeBurners(cluster: Cluster): Promise<void> {
+  await cluster.run(`kubectl delete services,balancingpolicies,pods --selector=${label}`);
+}
+
+interface BurnerWeight {
+  readonly address?: string;
+  readonly effectiveWeight?: number;
+  readonly weightReason?: string;
+}
+
+/** From the status of the RealServer. */
+export async function readWeights(
+  cluster: Cluster,
+  service: BurnerService,
+): Promise<Record<BurnerName, BurnerWeight>> {
+  const { status } = await cluster.get<{ status: { endpoints: (BurnerWeight & { podName: string })[] } }>(
+    `lvsrs/${service}`,
+  );
+  const of = (name: BurnerName) =>
+    status.endpoints.find(({ podName }) => podName === `${service}-${name}`) ?? {};
+  return { plain: of('plain'), sidecar: of('sidecar'), slow: of('slow') };
+}
