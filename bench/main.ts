@@ -4,6 +4,7 @@
  * `programming`, `director`, `traffic`, `health`, `failover`) runs one part; `-- health --aspect cpu` a part of that. `-- weights` is
  * another benchmark: weights that follow the load, on simulated servers, without the lab; `-- weights --plot FILE` draws it,
  * and `-- weights --aspect loads` (or `hardships`, `troubles`, `steadiness`) runs a part.
+ * `-- real-weights` measures them with real pods, on the real cluster.
  * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
  * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
  * only its own work, so that a busy machine matters less.
@@ -17,6 +18,7 @@ import { ensureLabPackages, LabUnavailable } from '../test/lab/packages.ts';
 import { buildProduct } from '../tools/build.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
+import { benchmarkRealWeights } from './real-weights.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
 import { benchmarkWeights, weightsAspects } from './weights/benchmark.ts';
@@ -70,10 +72,18 @@ async function main(argv: readonly string[]): Promise<number> {
     process.stdout.write(`${await benchmarkSwitch(size)}\n`);
     return 0;
   }
+  if (asked.includes('real-weights')) {
+    if (asked.length > 1)
+      throw new Error('"real-weights" is a benchmark of its own: name no part beside it.');
+    process.stdout.write(`${await benchmarkRealWeights(values.quick === true, console.error)}\n`);
+    return 0;
+  }
   if (values.plot !== undefined) throw new Error('--plot belongs to "weights".');
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
-    throw new Error(`There is no part "${unknown}": ${parts.join(', ')}, weights, scrape, switch.`);
+    throw new Error(
+      `There is no part "${unknown}": ${parts.join(', ')}, weights, real-weights, scrape, switch.`,
+    );
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   ensureLabPackages(progress);
   const inside = await buildProduct({ entry: 'bench/inside.ts', outfile: 'build/bench/inside.mjs' });
