@@ -81,6 +81,8 @@ export interface DirectorFacts {
   readonly unservableAddresses?: readonly IpAddress[] | undefined;
   /** False if netfilter is disabled: everything that needs iptables rules is then rejected. @default true */
   readonly hasPacketRules?: boolean;
+  /** Whether the configuration names a Prometheus for load-based weights. @default true */
+  readonly hasPrometheus?: boolean;
   /** Whether directors that share VIPs synchronize their connections. @default false */
   readonly synchronizesConnections?: boolean | undefined;
   /** Whether they also synchronize SNAT state, which needs the VIP as source address. @default false */

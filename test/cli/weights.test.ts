@@ -247,7 +247,7 @@ describe('lvs-operator weights explain', () => {
       'a folder without a controller',
       ['weights', 'explain', 'web', '--control-dir', '/nonexistent'],
       1,
-      /no controller runs here/,
+      /no controller or director runs here/,
     ],
   ];
   for (const [scenario, args, code, stderr] of mistakes) {

@@ -68,6 +68,7 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     unavailableSchedulers: input.unavailableSchedulers,
     reservedCidrs: configuration.reservedCIDRs,
     hasPacketRules: configuration.netfilter !== 'Off',
+    hasPrometheus: configuration.prometheus !== undefined,
     cluster: input.cluster,
   };
 }

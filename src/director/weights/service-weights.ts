@@ -23,6 +23,8 @@ const largestKernelWeight = 65_535;
 export class ServiceWeights {
   #service: WeighedService;
   #servers: readonly ListedServer[];
+  /** The addresses of `#servers`. */
+  #listed: ReadonlySet<string>;
   #health: HealthMemory | undefined;
   /** The advised weights of the servers that serve, by address. */
   readonly #advised = new Map<string, number>();
@@ -37,6 +39,7 @@ export class ServiceWeights {
       table.get(name)?.realServers.get(server)?.config.weight;
     this.#service = service;
     this.#servers = listServers(service, (name, server) => inKernel(name, server) !== 0);
+    this.#listed = addressesOf(this.#servers);
     const unit = advisedWeightUnit(service.spec.scheduler);
     for (const [name, { realServers }] of service.services) {
       for (const [server, { key, isSorry, refuses }] of realServers) {
@@ -82,8 +85,8 @@ export class ServiceWeights {
       service,
       (name, server) => health.services.get(name)?.effective.realServers.get(server)?.config.weight !== 0,
     );
-    const listed = new Set<string>(this.#servers.map(({ address }) => address));
-    for (const address of this.#advised.keys()) if (!listed.has(address)) this.#advised.delete(address);
+    this.#listed = addressesOf(this.#servers);
+    for (const address of this.#advised.keys()) if (!this.#listed.has(address)) this.#advised.delete(address);
     if (this.#pool?.fits(service.spec) === true) this.#fill(this.#pool, this.#advised);
     else this.#pool = undefined;
   }
@@ -106,9 +109,8 @@ export class ServiceWeights {
   copy(message: WeightsMessage, from: IpAddress, atMs: number): void {
     this.#pool = undefined;
     this.#copied = { ...message, from, atMs };
-    const listed = new Set(this.#servers.map(({ address }) => address));
     for (const [address, weight] of message.weights) {
-      if (weight > 0 && listed.has(address)) this.#advised.set(address, weight);
+      if (weight > 0 && this.#listed.has(address)) this.#advised.set(address, weight);
       else this.#advised.delete(address);
     }
   }
@@ -185,4 +187,8 @@ export class ServiceWeights {
     const lists = Map.groupBy(servers, ({ realServer }) => realServer);
     pool.setServersOfMany(new Map<string, Readonly<typeof servers>>([...gone, ...lists]));
   }
+}
+
+function addressesOf(servers: readonly ListedServer[]): ReadonlySet<string> {
+  return new Set(servers.map(({ address }) => address));
 }

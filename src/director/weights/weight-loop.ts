@@ -148,6 +148,7 @@ export class WeightLoop {
     const verdicts = all.map(({ summary }) => summary).join();
     if (verdicts !== this.#verdicts) running?.onVerdict();
     this.#verdicts = verdicts;
+    if (all.length === 0) return;
     const counters = await this.#reader.read(all.flatMap(({ pool }) => pool ?? []));
     // Only the master has clients of a VIP that it holds, so the others have nothing to add.
     const services = counters.services.filter(({ virtualService }) => {

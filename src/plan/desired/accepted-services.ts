@@ -37,7 +37,7 @@ import { MarkAllocator } from '../addresses/mark-allocation.ts';
 import { compilePools, selectorAdmissions, type Pools } from '../addresses/pools.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
-import { hasCluster, poolNeedsCluster, weightsNeedCluster } from '../needs-cluster.ts';
+import { hasCluster, poolNeedsCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
 import { RefusalList } from '../refusals.ts';
 import { draftServices, type VirtualServiceDraft } from '../services/service-draft.ts';
 import type {
@@ -165,6 +165,8 @@ export class AcceptedServices {
     this.resources = [...drafts.values()].map(({ resource }) => resource);
     warnOf(this.resources.flatMap(warnOfVirtualService), refusals);
     if (isFromFiles) warnOf(this.resources.map(weightsNeedCluster), refusals);
+    if (isFromFiles && facts.hasPrometheus === false)
+      warnOf(this.resources.map(weightsNeedPrometheus), refusals);
     this.bindings = allVips
       .filter((vip) => !pools.isManagedElsewhere(vip))
       .map((vip) => computeVipBinding(vip, facts.uplinks, pools.isRouted(vip)));
