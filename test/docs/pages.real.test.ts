@@ -11,8 +11,9 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
 
-/** Blocks that other tests run: in the lab (test/scenarios/docs-standalone.test.ts), and with an older release. */
-const elsewhere = /^docs\/(?:standalone\.md|upgrade\.md|concepts\.md: (?:DR|TUN)$)/;
+/** Blocks that other tests run: in the lab (test/scenarios/docs-*.test.ts), and with an older release. */
+const elsewhere =
+  /^docs\/(?:standalone\.md|upgrade\.md|concepts\.md: (?:DR|TUN)$|migrating\.md: (?:Take over an? |Go back to ))/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -143,7 +144,7 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
   it('moves a Service of another load balancer, with its address', async () => {
     await reader.run('kubectl delete service/web lvsvs/web lvsrs/web virtualaddress/192.0.2.10');
     await reader.run('kubectl create service loadbalancer web --tcp=80:8080');
-    await follow('docs/migrating.md');
+    await follow('docs/migrating.md', 'Move a Service');
     await expectField('service/web', '.status.loadBalancer.ingress[0].ip', '192.0.2.10');
   });
 
