@@ -146,9 +146,10 @@ export {
   type DirectorStatus,
   type DirectorTroubledService,
 } from './director/director-status.ts';
+export { readForeignObject, type ForeignObject } from './foreign-object.ts';
 export {
-  isResourceList,
   parseResource,
+  readListItems,
   readObjectRef,
   resourceKinds,
   type Resource,

@@ -195,10 +195,9 @@ const readers: { readonly [Kind in ResourceKind]: KindReader<Extract<Resource, {
   Secret: { versions: ['v1'], scope: 'Namespaced', parse: parseSecret },
 };
 
+export const readableKinds = Object.keys(readers) as readonly ResourceKind[];
 /** Kinds of other groups, which the L7 switch reads. */
-const foreignKinds = (Object.keys(readers) as ResourceKind[]).filter(
-  (kind) => readers[kind].versions !== own,
-);
+const foreignKinds = readableKinds.filter((kind) => readers[kind].versions !== own);
 
 /**
  * Parses one object: validates its structure and limits, applies defaults, and checks every rule that concerns only
@@ -224,13 +223,18 @@ export function readObjectRef(value: unknown): ObjectRef | undefined {
   return { kind, namespace: typeof namespace === 'string' ? namespace : defaultNamespace, name };
 }
 
-/** Whether the value is a `kind: List`, as `kubectl get -o yaml` prints. Its items are separate objects. */
-export function isResourceList(value: unknown): value is { readonly items: readonly unknown[] } {
-  if (!isRecord(value) || !Array.isArray(value['items'])) return false;
-  const { apiVersion: version, kind } = value;
-  if (version === 'v1') return kind === 'List';
-  return Object.entries(readers).some(
-    ([known, { versions }]) => kind === `${known}List` && versions.some((one) => one === version),
+/**
+ * Returns the items of a `kind: List`, as `kubectl get -o yaml` prints it, or of a list of one kind, whose items need
+ * not repeat it. Returns undefined for any other value.
+ */
+export function readListItems(value: unknown): readonly unknown[] | undefined {
+  if (!isRecord(value)) return undefined;
+  const { apiVersion: version, kind, items } = value;
+  if (typeof kind !== 'string' || !kind.endsWith('List') || typeof version !== 'string') return undefined;
+  if (!Array.isArray(items)) return items === null ? [] : undefined;
+  const head = { apiVersion: version, kind: kind.slice(0, -'List'.length) };
+  return (items as readonly unknown[]).map((item) =>
+    kind !== 'List' && isRecord(item) && item['kind'] === undefined ? { ...head, ...item } : item,
   );
 }
 
@@ -284,9 +288,12 @@ function reader<Kind extends string, Version extends string, Of extends Scope, S
 /** Returns the kind if we support it in this API version, and otherwise the problem. */
 function readKind(value: unknown): ResourceKind | ResourceProblem {
   if (!isRecord(value)) {
+    const advice = Array.isArray(value)
+      ? '; write several objects one after another, or as items of a kind: List'
+      : '';
     return problem(
       [],
-      `must be a mapping with apiVersion, kind, metadata and spec, not ${describeValue(value)}`,
+      `must be a mapping with apiVersion, kind, metadata and spec, not ${describeValue(value)}${advice}`,
       'InvalidValue',
     );
   }
@@ -309,7 +316,9 @@ function readKind(value: unknown): ResourceKind | ResourceProblem {
   }
   if (!version.startsWith(`${apiGroup}/`)) {
     const isOurKind = resourceKinds.some((known) => known === kind);
-    const advice = isOurKind ? `write apiVersion: ${apiVersion}` : 'move it to another folder';
+    const nearest = nearestWord(kind, readableKinds);
+    const other = nearest === undefined ? 'correct them, or remove the object' : `did you mean "${nearest}"?`;
+    const advice = isOurKind ? `write apiVersion: ${apiVersion}` : other;
     return problem(
       ['apiVersion'],
       `${describeValue(version)} with kind ${describeValue(kind)} is not one of ours; ${advice}`,

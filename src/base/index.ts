@@ -49,4 +49,4 @@ export {
 } from './mass-removal.ts';
 export { greatestCommonDivisor } from './number.ts';
 export { isSameList, isSameMap } from './same.ts';
-export { compareText, formatCount } from './text.ts';
+export { compareText, formatCount, formatNumber } from './text.ts';

@@ -1,20 +1,23 @@
-import { formatObjectRef, type DirectorConfiguration } from '../api/index.ts';
-import { formatCount } from '../base/index.ts';
+import { defaultDirectorConfiguration, formatObjectRef, type DirectorConfiguration } from '../api/index.ts';
+import { formatCount, isEqualJson } from '../base/index.ts';
 import {
   formatPosition,
   groupResources,
   readManifestPaths,
+  Shortlist,
+  type Counts,
   type ManifestReading,
 } from '../manifests/index.ts';
 import { computeDesiredState, type DesiredState } from '../plan/index.ts';
 import { describeFailover } from './host/facts.ts';
 import { findSettingProblems } from './host/settings-watch.ts';
 import { emptyLedger } from './state/ledger.ts';
-import { describeProblem } from './source/manifest-source.ts';
-import type { ProblemStatus } from './source/desired-source.ts';
+import { describeProblem, type Finding } from './source/manifest-source.ts';
 
 export interface Validation {
-  readonly problems: readonly ProblemStatus[];
+  readonly problems: readonly Finding[];
+  /** How many more problems there are. */
+  readonly omitted: Counts;
   /** A summary such as `12 objects in 3 files`. */
   readonly summary: string;
   /** The parsed manifests, for validating objects that a director does not serve. */
@@ -24,13 +27,17 @@ export interface Validation {
 /**
  * Checks manifests one by one and together, without a kernel. Problems that depend on the host (its own addresses,
  * missing schedulers, the MTU of its uplink) are not found here.
+ * @param given the configuration of `--config`. Without it, a single DirectorConfiguration among the manifests applies.
  * @throws LvsError LVS_MANIFEST_FOLDER when a folder is missing or empty.
  */
 export function validateManifests(
   paths: readonly string[],
-  configuration: DirectorConfiguration,
+  given: DirectorConfiguration | undefined,
 ): Validation {
   const reading = readManifestPaths(paths);
+  const written = reading.configurations;
+  const configuration =
+    given ?? (written.length === 1 ? written[0]?.value : undefined) ?? defaultDirectorConfiguration();
   const desired = computeDesiredState({
     ...groupResources(reading.objects.values(), reading.brokenObjects.values()),
     facts: {
@@ -43,31 +50,42 @@ export function validateManifests(
     },
     allocations: emptyLedger.allocations,
   });
+  const refusals = listRefusals(desired, reading);
+  refusals.addOmitted(reading.omitted);
+  const objects = formatCount(reading.objects.size + written.length, 'object');
   return {
     problems: [
-      ...reading.problems.map(describeProblem),
-      ...describeRefusals(desired, reading),
-      ...findSettingProblems(configuration),
+      ...[...reading.problems, ...reading.notices].map(describeProblem),
+      ...refusals.listed,
+      ...(given === undefined ? [] : findSettingProblems(given)),
+      ...written
+        .filter(({ value }) => !isEqualJson(value, given))
+        .flatMap(({ position, value }) =>
+          findSettingProblems(value).map((problem) => ({ ...problem, where: formatPosition(position) })),
+        ),
     ].toSorted(byPlace),
-    summary: `${formatCount(reading.objects.size, 'object')} in ${formatCount(reading.files.length, 'file')}`,
+    omitted: refusals.omitted,
+    summary: `${objects} in ${formatCount(reading.files.length, 'file')}`,
     reading,
   };
 }
 
-function describeRefusals(desired: DesiredState, reading: ManifestReading): readonly ProblemStatus[] {
-  return desired.refusals.map(({ object, path, severity, reason, message }) => {
+function listRefusals(desired: DesiredState, reading: ManifestReading): Shortlist<Finding> {
+  const list = new Shortlist<Finding>();
+  for (const { object, path, severity, reason, message } of desired.refusals) {
     const name = formatObjectRef(object);
     const found = reading.objects.get(name);
-    return {
+    list.add(severity, found?.file ?? name, () => ({
       where: found === undefined ? name : formatPosition(found.locate(path)),
       object: name,
       severity,
       reason,
       message: `${name}: ${message}`,
-    };
-  });
+    }));
+  }
+  return list;
 }
 
-function byPlace(a: ProblemStatus, b: ProblemStatus): number {
+function byPlace(a: Finding, b: Finding): number {
   return a.where.localeCompare(b.where, 'en', { numeric: true });
 }

@@ -1,35 +1,66 @@
 import { parseDirectorConfiguration, type DirectorConfiguration } from '../api/index.ts';
 import { LvsError } from '../base/index.ts';
-import { formatPosition, positionOfOffset } from './position.ts';
-import { readTextFile } from './read-file.ts';
+import { parseAsKubectl } from './kubectl-forms.ts';
+import { maxListed } from './limits.ts';
+import { isConfiguration } from './manifest-entry.ts';
+import { formatPosition, positionInDocument, type DocumentText } from './position.ts';
+import { nameOfInput, readInput } from './read-file.ts';
+import { formatOmitted, Shortlist } from './shortlist.ts';
+import { splitDocuments } from './split-documents.ts';
 import { locateInYaml, parseYaml } from './yaml.ts';
 
 /**
- * Reads the director's configuration file.
+ * Reads the director's configuration file, which may contain manifests too.
  * @throws LvsError LVS_CONFIG_INVALID with one line `file:line:column: what to correct` per mistake.
  */
-export function readDirectorConfiguration(file: string): DirectorConfiguration {
-  const read = readTextFile(file);
+export function readDirectorConfiguration(path: string): DirectorConfiguration {
+  const file = nameOfInput(path);
+  const read = readInput(path);
   if (!read.ok) throw refuse(file, [`${formatPosition({ file, ...read })}: ${read.message}`]);
-  const { text } = read;
-  const at = (offset: number) => formatPosition({ file, ...positionOfOffset(text, offset, 1) });
-  const [document, ...others] = parseYaml(text);
-  if (document === undefined)
-    throw refuse(file, [`${at(0)}: the file is empty; omit the option for the defaults`]);
-  const problems = [document, ...others].flatMap((each) => each.problems);
-  if (problems.length > 0)
-    throw refuse(
-      file,
-      problems.map(({ offset, message }) => `${at(offset)}: ${message}`),
-    );
-  if (others.length > 0)
-    throw refuse(file, [`${at(0)}: holds ${others.length + 1} documents; a configuration is one`]);
-  const parsed = parseDirectorConfiguration(document.value);
-  if (parsed.ok) return parsed.value;
-  throw refuse(
-    file,
-    parsed.problems.map(({ path, message }) => `${at(locateInYaml(text, 0, path))}: ${message}`),
+  const whole = { text: read.text, firstLine: 1, firstColumn: 1 };
+  const refuseAt = (piece: DocumentText, problems: readonly Problem[]): LvsError => {
+    const lines = new Shortlist<string>();
+    for (const { offset, message } of problems) {
+      const at = () => positionInDocument(piece, typeof offset === 'number' ? offset : offset());
+      lines.add('error', file, () => `${formatPosition({ file, ...at() })}: ${message}`);
+    }
+    return refuse(file, [...lines.listed, ...formatOmitted(lines.omitted)]);
+  };
+  // A mistake in a manifest must not keep the director from starting.
+  const candidates =
+    splitDocuments(whole.text)?.filter(({ text }) => text.includes('DirectorConfiguration')) ?? [];
+  const documents = (candidates.length === 0 ? [whole] : candidates.slice(0, maxListed.total)).flatMap(
+    (piece) => parseYaml(piece.text).map((document, index) => ({ ...document, piece, index })),
   );
+  for (const { piece, problem } of documents) if (problem !== undefined) throw refuseAt(piece, [problem]);
+  const [document, ...others] =
+    documents.length === 1 ? documents : documents.filter(({ value }) => isConfiguration(value));
+  if (document === undefined || others.length > 0) {
+    const count = document === undefined ? 'none' : others.length + 1;
+    const message =
+      documents.length === 0
+        ? 'the file is empty; omit the option for the defaults'
+        : `needs one document of kind DirectorConfiguration, and has ${count}`;
+    throw refuseAt(whole, [{ offset: 0, message }]);
+  }
+  const { piece, index, value, warnings, ambiguous } = document;
+  // kubectl never reads a configuration, so a duplicate key or an unknown tag need not be tolerated.
+  const mistakes = warnings.filter(({ isMistake }) => isMistake);
+  if (mistakes.length > 0) throw refuseAt(piece, mistakes);
+  const { result } = parseAsKubectl(value, ambiguous, parseDirectorConfiguration);
+  if (result.ok) return result.value;
+  throw refuseAt(
+    piece,
+    result.problems.map(({ path: field, message }) => ({
+      message,
+      offset: () => locateInYaml(piece.text, index, field),
+    })),
+  );
+}
+
+interface Problem {
+  readonly offset: number | (() => number);
+  readonly message: string;
 }
 
 function refuse(file: string, lines: readonly string[]): LvsError {

@@ -8,9 +8,10 @@ import {
   type RemovalLimits,
   type Timers,
 } from '../base/index.ts';
+import { FindingList, type ManifestFindings } from './findings.ts';
 import { keepLastGood, keepRejected } from './last-good.ts';
 import type { ManifestFolder } from './manifest-folder.ts';
-import type { ManifestObject, ManifestProblem, ManifestReading } from './reading.ts';
+import type { ManifestObject, ManifestReading } from './reading.ts';
 
 /** Objects, keyed by `formatObjectRef`. */
 type Objects = ReadonlyMap<string, ManifestObject>;
@@ -27,12 +28,11 @@ export interface FolderSourceOptions {
 }
 
 /** The objects in effect after the folder has been read. */
-export interface FolderState {
+export interface FolderState extends ManifestFindings {
   readonly objects: Objects;
   /** Objects that are present in a file but invalid. */
   readonly brokenObjects: ManifestReading['brokenObjects'];
   readonly rejected: ManifestReading['rejected'];
-  readonly problems: readonly ManifestProblem[];
   /** Why the folder itself cannot be read. */
   readonly error: LvsError | undefined;
   /** The number of missing objects that are kept until a second read confirms their removal. */
@@ -101,11 +101,15 @@ export class FolderSource {
     const before = last?.objects ?? this.#loadLastGood(reading);
     const objects =
       reading === undefined ? before : this.#holdMassRemoval(before, keepLastGood(before, reading), askedMs);
+    const { problems, notices, omitted, configurations } = reading ?? new FindingList().finish();
     this.#state = {
       objects,
       brokenObjects: reading?.brokenObjects ?? last?.brokenObjects ?? new Map(),
       rejected: reading === undefined ? (last?.rejected ?? []) : keepRejected(last?.rejected ?? [], reading),
-      problems: reading?.problems ?? [],
+      problems,
+      notices,
+      omitted,
+      configurations,
       error,
       heldRemovals: this.#held?.keys.size ?? 0,
       isComplete: (last?.isComplete ?? before.size > 0) || reading?.isComplete === true,

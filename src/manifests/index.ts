@@ -8,6 +8,7 @@
  * object, and to `plan` across objects.
  */
 export { readDirectorConfiguration } from './configuration-file.ts';
+export { formatManifestProblem, type ManifestProblem } from './findings.ts';
 export { FolderSource, type FolderSourceOptions, type FolderState } from './folder-source.ts';
 export { formatYaml } from './format-yaml.ts';
 export { keepLastGood } from './last-good.ts';
@@ -21,12 +22,11 @@ export {
 export { formatPosition, type SourcePosition } from './position.ts';
 export { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
 export {
-  formatManifestProblem,
   groupResources,
   type GroupedResources,
   type ManifestObject,
-  type ManifestProblem,
   type ManifestReading,
 } from './reading.ts';
 export { readSavedObjects } from './saved-objects.ts';
+export { formatOmitted, Shortlist, type Counts, type Severity } from './shortlist.ts';
 export { withStandIns } from './stand-ins.ts';

@@ -1,4 +1,29 @@
-/** The limits on input, as in docs/reference/limits.md. */
+/** The limits on input, as in docs/reference/limits.md. Each is checked before the work that it bounds. */
+
+const mebibyte = 1024 * 1024;
+
+export const maxFolderDepth = 16;
+export const maxFiles = 20_000;
+/** Directory entries of any kind. A symbolic link to `/` leads to millions, each costing a system call. */
+export const maxNames = 100_000;
 
 /** 10,000 services fit, even as `kubectl get -o yaml` prints them. */
-export const maxFileBytes = 64 * 1024 * 1024;
+export const maxFileBytes = 64 * mebibyte;
+export const maxTotalBytes = 128 * mebibyte;
+/** Each item of a long List counts as a document. */
+export const maxFileDocuments = 100_000;
+export const maxTotalDocuments = 200_000;
+/** A file with more documents that are no objects, or with more text in them, is not read to its end. */
+export const maxUnreadable = { documents: 1000, characters: 4 * mebibyte };
+
+/** No valid object is nested this deep. Deeper nesting could make the parser exhaust memory. */
+export const maxNesting = 100;
+/** The parser needs a few hundred bytes for each token. The largest CRDs have about 150,000. */
+export const maxObjectTokens = 400_000;
+/** A List that cannot be split, because its items share anchors. One of 4 MiB fits. */
+export const maxDocumentTokens = 2_500_000;
+/** The values that aliases may add to a document. */
+export const maxAliasValues = { perCharacter: 50, total: 2_000_000 };
+
+/** How many problems of one severity are listed. The others are counted. */
+export const maxListed = { perFile: 20, total: 100 };

@@ -1,35 +1,11 @@
 import { createHash } from 'node:crypto';
-import {
-  formatObjectRef,
-  isResourceList,
-  objectRefOf,
-  parseResource,
-  readObjectRef,
-  readStandInRef,
-  type FieldPath,
-  type ObjectRef,
-  type Resource,
-  type ResourceResult,
-} from '../api/index.ts';
-import { locateInYaml, parseYaml, type YamlProblem } from './yaml.ts';
+import { readObjectRef, type FieldPath, type ObjectRef, type Resource } from '../api/index.ts';
+import { append } from '../base/index.ts';
+import { parseEntries, type ManifestEntry } from './manifest-entry.ts';
+import type { YamlProblem } from './yaml-value.ts';
+import { locateInYaml, parseYaml } from './yaml.ts';
 
-/** One object in a document: either valid, or rejected with its problems. */
-export interface ManifestEntry {
-  readonly ref: ObjectRef | undefined;
-  /** `formatObjectRef(ref)`, computed once because every reading needs it. */
-  readonly key: string | undefined;
-  readonly resource: Resource | undefined;
-  /** A rejected object as it was written, if it needs a stand-in. */
-  readonly rejected: unknown;
-  readonly problems: readonly {
-    readonly path: FieldPath;
-    readonly message: string;
-    readonly reason: string;
-  }[];
-  /** The index of the document in the text. `prefix` is the object's path in it, because a List holds several. */
-  readonly documentIndex: number;
-  readonly prefix: FieldPath;
-}
+type ObjectYamlProblem = YamlProblem & { readonly ref: ObjectRef | undefined };
 
 /**
  * The result of parsing one piece of YAML text. It is cached as long as the text occurs in a file, so its `resource`
@@ -39,7 +15,8 @@ export interface ManifestDocument {
   readonly text: string;
   readonly entries: readonly ManifestEntry[];
   /** The text is not valid YAML, so its objects are unknown. */
-  readonly yamlProblems: readonly (YamlProblem & { readonly ref: ObjectRef | undefined })[];
+  readonly yamlProblems: readonly ObjectYamlProblem[];
+  readonly warnings: readonly ObjectYamlProblem[];
 }
 
 /**
@@ -87,27 +64,46 @@ export function parseManifestDocument(text: string, known?: KnownDocuments): Man
 /** Returns undefined if the text is new or the object is now rejected. Parsing the text then locates the mistake. */
 function recallDocument(text: string, known: KnownDocuments | undefined): ManifestDocument | undefined {
   const value = known === undefined || known.size === 0 ? undefined : known.get(digestOf(text));
-  if (value === undefined) return undefined;
-  const entries = parseObjects(value, 0, []);
+  // Earlier releases also saved documents with octal numbers, which need a warning.
+  if (value === undefined || /:\s+0\d/.test(text)) return undefined;
+  const entries = parseEntries(value, [], { documentIndex: 0, prefix: [] });
   if (entries.some(({ resource }) => resource === undefined)) return undefined;
   rememberSource(text, value, entries);
-  return { text, entries, yamlProblems: [] };
+  return { text, entries, yamlProblems: none, warnings: none };
 }
+
+const none: readonly ObjectYamlProblem[] = [];
 
 function parseDocument(text: string): ManifestDocument {
   const entries: ManifestEntry[] = [];
-  const yamlProblems: (YamlProblem & { readonly ref: ObjectRef | undefined })[] = [];
+  const yamlProblems: ObjectYamlProblem[] = [];
+  const warnings: ObjectYamlProblem[] = [];
   const documents = parseYaml(text);
-  documents.forEach(({ value, problems }, documentIndex) => {
-    if (problems.length > 0) {
-      const ref = readObjectRef(value);
-      yamlProblems.push(...problems.map((problem) => ({ ...problem, ref })));
-    } else {
-      entries.push(...parseObjects(value, documentIndex, []));
+  for (const [documentIndex, { value, problem, ambiguous, warnings: general }] of documents.entries()) {
+    if (problem !== undefined) {
+      yamlProblems.push({ ...problem, ref: readObjectRef(value) });
+      continue;
     }
-  });
-  if (documents.length === 1) rememberSource(text, documents[0]?.value, entries);
-  return { text, entries, yamlProblems };
+    const found = parseEntries(value, ambiguous, { documentIndex, prefix: [] });
+    append(entries, found);
+    if (found.every(({ foreign }) => foreign !== undefined)) continue;
+    for (const warning of general) warnings.push({ ...warning, ref: readObjectRef(value) });
+    for (const { ref, warnings: own = [] } of found)
+      for (const { offset, message } of own) warnings.push({ offset, message, ref });
+  }
+  if (documents.length === 1 && warnings.length === 0) rememberSource(text, documents[0]?.value, entries);
+  return { text, entries, yamlProblems, warnings: warnings.length === 0 ? none : warnings };
+}
+
+/** Whether the text is far from being an object. */
+export function isUnreadable({ yamlProblems, entries }: ManifestDocument): boolean {
+  return (
+    yamlProblems.length > 0 ||
+    entries.some(
+      ({ ref, problems, moreProblems = 0 }) =>
+        moreProblems > 100 || (ref === undefined && problems.length > 0),
+    )
+  );
 }
 
 function rememberSource(text: string, value: unknown, entries: readonly ManifestEntry[]): void {
@@ -119,36 +115,4 @@ function rememberSource(text: string, value: unknown, entries: readonly Manifest
 /** Offset of the field at `path` of an entry. */
 export function locateInDocument(document: ManifestDocument, entry: ManifestEntry, path: FieldPath): number {
   return locateInYaml(document.text, entry.documentIndex, [...entry.prefix, ...path]);
-}
-
-function parseObjects(value: unknown, documentIndex: number, prefix: FieldPath): readonly ManifestEntry[] {
-  if (prefix.length === 0 && isResourceList(value)) {
-    return value.items.flatMap((item, index) => parseObjects(item, documentIndex, ['items', index]));
-  }
-  const result = refuseInternalKinds(parseResource(value));
-  const ref = result.ok ? objectRefOf(result.resource) : result.object;
-  return [
-    {
-      ref,
-      key: ref === undefined ? undefined : formatObjectRef(ref),
-      resource: result.ok ? result.resource : undefined,
-      rejected: result.ok || readStandInRef(value) === undefined ? undefined : value,
-      problems: result.ok ? [] : result.problems,
-      documentIndex,
-      prefix,
-    },
-  ];
-}
-
-/** Rejects kinds that only the operator writes in a cluster, so that the user learns they mean nothing in a file. */
-function refuseInternalKinds(result: ResourceResult): ResourceResult {
-  if (!result.ok || !['RealServerSlice', 'VirtualAddress', 'Director'].includes(result.resource.kind))
-    return result;
-  const { kind } = result.resource;
-  const message = `kind ${kind} belongs to a cluster, where the operator writes it; remove it from the file`;
-  return {
-    ok: false,
-    object: objectRefOf(result.resource),
-    problems: [{ path: ['kind'], message, reason: 'NeedsCluster' }],
-  };
 }

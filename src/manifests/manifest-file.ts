@@ -1,7 +1,15 @@
-import { parseManifestDocument, type KnownDocuments, type ManifestDocument } from './manifest-document.ts';
+import { formatCount, formatNumber } from '../base/index.ts';
+import { maxFileDocuments, maxUnreadable } from './limits.ts';
+import {
+  isUnreadable,
+  parseManifestDocument,
+  type KnownDocuments,
+  type ManifestDocument,
+} from './manifest-document.ts';
+import type { DocumentText } from './position.ts';
 import { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
 import type { ScannedFile } from './scan-folder.ts';
-import { splitDocuments, type DocumentText } from './split-documents.ts';
+import { splitDocuments } from './split-documents.ts';
 
 /** One file, as it was last read. */
 export interface ManifestFile {
@@ -14,13 +22,20 @@ export interface ManifestFile {
   readonly documents: readonly LocatedDocument[];
   /** `formatObjectRef` of the objects in the file, as far as they can be read. */
   readonly keys: ReadonlySet<string>;
-  /** Why there are no documents: the file could not be read, or is empty. */
+  /** Why the file, or the rest of it, is not read. */
   readonly failure: { readonly message: string; readonly line: number; readonly column: number } | undefined;
 }
 
-export interface LocatedDocument {
+export interface LocatedDocument extends Omit<DocumentText, 'text'> {
   readonly document: ManifestDocument;
-  readonly firstLine: number;
+}
+
+/** A file that is split but not parsed, so that the limits of all files together can be checked first. */
+export interface LoadedFile {
+  readonly path: string;
+  readonly characters: number;
+  readonly documentCount: number;
+  parse(known?: KnownDocuments): ManifestFile;
 }
 
 /**
@@ -30,68 +45,94 @@ export interface LocatedDocument {
 const signatureStepMs = 2000;
 
 /**
- * Reads a file again, or returns the known content if its signature proves that nothing has changed. Unchanged
+ * Reads a file again, or keeps the known content if its signature proves that nothing has changed. Unchanged
  * documents stay the same objects.
  */
-export function readManifestFile(
-  path: string,
-  scanned: ScannedFile | undefined,
+export function loadManifestFile(
+  scanned: ScannedFile,
   previous: ManifestFile | undefined,
   nowMs: number | undefined,
-  known?: KnownDocuments,
-): ManifestFile {
-  if (previous !== undefined && scanned !== undefined && isUnchanged(scanned, previous)) return previous;
-  return parseFile(path, readTextFile(path), { previous, nowMs, known });
+): LoadedFile {
+  if (previous !== undefined && isUnchanged(scanned, previous)) return asLoaded(previous);
+  return load(scanned.path, readTextFile(scanned.path), previous, nowMs);
 }
 
 /** Reads a file that the command line names, which may be standard input. */
-export function readManifestInput(path: string): ManifestFile {
-  return parseFile(nameOfInput(path), readInput(path), {});
+export function loadManifestInput(path: string): LoadedFile {
+  return load(nameOfInput(path), readInput(path), undefined, undefined);
 }
 
-function parseFile(
+export function asLoaded(file: ManifestFile): LoadedFile {
+  const { path, documents, scanned } = file;
+  const characters = documents.length === 0 ? 0 : (scanned?.sizeBytes ?? 0);
+  return { path, characters, documentCount: documents.length, parse: () => file };
+}
+
+function load(
   path: string,
   read: FileText,
-  {
-    previous,
-    nowMs,
-    known,
-  }: { previous?: ManifestFile | undefined; nowMs?: number | undefined; known?: KnownDocuments | undefined },
-): ManifestFile {
-  if (!read.ok) {
-    const { message, line, column } = read;
-    return { path, scanned: undefined, readAtMs: nowMs, ...nothing, failure: { message, line, column } };
-  }
-  const { text, file } = read;
-  if (text.trim() === '') {
-    // Many editors empty a file before they write it. An empty file must not remove its services.
-    const failure = { message: 'the file is empty; delete it to remove its objects', line: 1, column: 1 };
-    return { path, scanned: file, readAtMs: nowMs, ...nothing, failure };
-  }
-  return { path, scanned: file, readAtMs: nowMs, ...documentsOf(text, previous, known), failure: undefined };
+  previous: ManifestFile | undefined,
+  readAtMs: number | undefined,
+): LoadedFile {
+  const head = { path, scanned: read.ok ? read.file : undefined, readAtMs };
+  const refuse = (message: string, { line, column } = { line: 1, column: 1 }) =>
+    asLoaded({ ...head, documents: noDocuments, keys: noKeys, failure: { message, line, column } });
+  if (!read.ok) return refuse(read.message, read);
+  // Many editors empty a file before they write it. An empty file must not remove its services.
+  if (read.text.trim() === '')
+    return refuse(
+      path === nameOfInput('-') ? 'is empty' : 'the file is empty; delete it to remove its objects',
+    );
+  const pieces = splitDocuments(read.text);
+  if (pieces === undefined)
+    return refuse(
+      `holds more than ${formatNumber(maxFileDocuments)} documents; divide it into several files`,
+    );
+  return {
+    path,
+    characters: read.text.length,
+    documentCount: pieces.length,
+    parse: (known) => ({ ...head, ...parsePieces(pieces, previous, known) }),
+  };
 }
 
-const nothing: Pick<ManifestFile, 'documents' | 'keys'> = { documents: [], keys: new Set() };
+const noDocuments: ManifestFile['documents'] = [];
+const noKeys: ManifestFile['keys'] = new Set();
 
-function documentsOf(
-  text: string,
+function parsePieces(
+  pieces: readonly DocumentText[],
   previous: ManifestFile | undefined,
   recalled: KnownDocuments | undefined,
-): Pick<ManifestFile, 'documents' | 'keys'> {
-  const pieces = splitDocuments(text);
+): Pick<ManifestFile, 'documents' | 'keys' | 'failure'> {
   const before = previous?.documents ?? [];
-  const isSame = (piece: DocumentText, index: number) => before[index]?.document.text === piece.text;
-  if (previous !== undefined && pieces.length === before.length && pieces.every(isSame)) {
-    const { documents, keys } = previous;
-    return { documents, keys };
-  }
+  const isSame = ({ text, firstLine, firstColumn }: DocumentText, index: number) => {
+    const old = before[index];
+    return old?.document.text === text && old.firstLine === firstLine && old.firstColumn === firstColumn;
+  };
+  if (previous !== undefined && pieces.length === before.length && pieces.every(isSame))
+    return { documents: before, keys: previous.keys, failure: undefined };
   const known = new Map(before.map(({ document }) => [document.text, document]));
-  const documents = pieces.map(({ text: piece, firstLine }) => ({
-    document: known.get(piece) ?? parseManifestDocument(detach(piece), recalled),
-    firstLine,
-  }));
+  const documents: LocatedDocument[] = [];
+  const unreadable = { documents: 0, characters: 0 };
+  let failure: ManifestFile['failure'];
+  for (const { text, firstLine, firstColumn } of pieces) {
+    if (unreadable.documents > maxUnreadable.documents || unreadable.characters > maxUnreadable.characters) {
+      const rest = formatCount(pieces.length - documents.length, 'more document');
+      failure = {
+        message: `too much above is unreadable, so reading stops here, before ${rest}`,
+        line: firstLine,
+        column: firstColumn,
+      };
+      break;
+    }
+    const document = known.get(text) ?? parseManifestDocument(detach(text), recalled);
+    documents.push({ document, firstLine, firstColumn });
+    if (!isUnreadable(document)) continue;
+    unreadable.documents++;
+    unreadable.characters += text.length;
+  }
   const keys = documents.flatMap(({ document }) => document.entries.flatMap(({ key }) => key ?? []));
-  return { documents, keys: new Set(keys) };
+  return { documents, keys: new Set(keys), failure };
 }
 
 function isUnchanged(scanned: ScannedFile, previous: ManifestFile): boolean {

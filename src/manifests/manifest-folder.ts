@@ -1,15 +1,23 @@
 import { statSync } from 'node:fs';
-import { compareText, formatCount, isEqualJson, LvsError, type Clock } from '../base/index.ts';
+import { resolve } from 'node:path';
+import { compareText, formatCount, formatNumber, isEqualJson, LvsError, type Clock } from '../base/index.ts';
+import { maxFiles, maxTotalBytes, maxTotalDocuments } from './limits.ts';
 import type { KnownDocuments } from './manifest-document.ts';
-import { readManifestFile, readManifestInput, type ManifestFile } from './manifest-file.ts';
+import {
+  asLoaded,
+  loadManifestFile,
+  loadManifestInput,
+  type LoadedFile,
+  type ManifestFile,
+} from './manifest-file.ts';
 import { combineFiles, type ManifestReading, type ReadingInput } from './reading.ts';
 import {
   describeFileError,
   isManifestPath,
-  maxFiles,
   scanFile,
   scanFolder,
   type FolderScan,
+  type ScannedFile,
 } from './scan-folder.ts';
 import { watchFolder, type FolderChanges, type FolderWatch } from './watch-folder.ts';
 
@@ -23,8 +31,8 @@ export interface ManifestFolder {
   /**
    * Reads all files, and parses only the documents that have changed since the last call. Returns the same reading if
    * nothing has changed. Synchronous, so that a reading shows the folder at one moment.
-   * @throws LvsError LVS_MANIFEST_FOLDER when the folder is missing, unreadable, or contains no object. None of these
-   *   may remove everything.
+   * @throws LvsError LVS_MANIFEST_FOLDER when the folder is missing, unreadable, too large, or contains no object.
+   *   None of these may remove everything.
    */
   read(): ManifestReading;
   /**
@@ -112,12 +120,11 @@ class FolderMemory {
     const scan = scanOrRefuse(folder);
     const known = this.#recall?.();
     this.#recall = undefined;
-    const files = scan.files.map((file) =>
-      readManifestFile(file.path, file, this.#files.get(file.path), nowMs, known),
-    );
+    const loaders = scan.files.map((file) => () => loadManifestFile(file, this.#files.get(file.path), nowMs));
+    const files = loadWithinLimits(loaders).map((file) => file.parse(known));
     if (scan.problems.length === 0) this.#sharedPaths = new Set(scan.sharedPaths);
     this.#files = byPath(files);
-    return this.#accept(folder, { files, unreadable: scan.problems, nowMs });
+    return this.#accept(folder, { files, unreadable: scan.problems, skipped: scan.skipped, nowMs });
   }
 
   /**
@@ -129,40 +136,45 @@ class FolderMemory {
     if (shared === undefined || this.#last === undefined) return this.read(folder);
     const nowMs = this.#clock?.wallMs();
     const files = this.#files;
-    let hasNewName = false;
+    const found = new Map<string, ScannedFile>();
     for (const path of new Set([...paths, ...shared])) {
       if (!isManifestPath(path)) continue;
-      const found = scanFile(path);
-      if (found === 'unclear') return this.read(folder);
-      if (found === 'gone') {
+      const file = scanFile(path);
+      if (file === 'unclear') return this.read(folder);
+      if (file === 'gone') {
         files.delete(path);
         shared.delete(path);
         continue;
       }
-      if (found.isShared) shared.add(path);
+      if (file.isShared) shared.add(path);
       else shared.delete(path);
-      hasNewName ||= !files.has(path);
-      files.set(path, readManifestFile(path, found, files.get(path), nowMs));
+      found.set(path, file);
     }
-    if (files.size === 0 || files.size > maxFiles) return this.read(folder);
+    const added = [...found.keys()].filter((path) => !files.has(path)).length;
+    if (files.size + added === 0 || files.size + added > maxFiles) return this.read(folder);
+    const unchanged = [...files.values()].filter(({ path }) => !found.has(path)).map(asLoaded);
+    const loaders = [...found.values()].map(
+      (file) => () => loadManifestFile(file, files.get(file.path), nowMs),
+    );
+    for (const file of loadWithinLimits(loaders, unchanged)) files.set(file.path, file.parse());
     const list = [...files.values()];
     // Restore the order of a scan, by code point. Only new names can be out of order.
-    if (hasNewName) this.#files = byPath(list.sort((a, b) => compareText(a.path, b.path)));
-    return this.#accept(folder, { files: list, unreadable: [], nowMs });
+    if (added > 0) this.#files = byPath(list.sort((a, b) => compareText(a.path, b.path)));
+    return this.#accept(folder, { files: list, unreadable: [], skipped: this.#last.input.skipped, nowMs });
   }
 
   #accept(
     folder: string,
-    found: Pick<ReadingInput, 'files' | 'unreadable'> & { readonly nowMs: number | undefined },
+    found: Pick<ReadingInput, 'files' | 'unreadable' | 'skipped'> & { readonly nowMs: number | undefined },
   ): ManifestReading {
-    const { files, unreadable, nowMs } = found;
+    const { files, unreadable, skipped, nowMs } = found;
     const unsettledPaths = nowMs === undefined ? [] : this.#settle(files, nowMs);
-    const input = { files, unreadable, unsettledPaths };
+    const input = { files, unreadable, skipped, unsettledPaths };
     const last = this.#last;
     const reading =
       last !== undefined && isSameInput(last.input, input) ? last.reading : combineFiles(input, last);
     this.#last = { input, reading };
-    if (reading.objects.size === 0 && reading.isComplete) throw noObjects(folder, files.length);
+    if (reading.objects.size === 0 && reading.isComplete) throw noObjects(folder, files.length, skipped);
     return reading;
   }
 
@@ -200,22 +212,60 @@ export function readManifestFolder(folder: string): ManifestReading {
 /**
  * Reads the files and folders of a command line as one set of objects. Files may have any name, and `-` is
  * standard input.
- * @throws LvsError LVS_MANIFEST_FOLDER when a folder is missing, unreadable or without manifests.
+ * @throws LvsError LVS_MANIFEST_FOLDER when a folder is missing, unreadable or without manifests, or the
+ *   files together exceed a limit.
  */
 export function readManifestPaths(paths: readonly string[]): ManifestReading {
-  const files = new Map<string, ManifestFile>();
-  const unreadable: { readonly path: string; readonly message: string }[] = [];
-  for (const path of new Set(paths)) {
-    if (path !== '-' && isFolder(path)) {
-      const scan = scanOrRefuse(path);
-      unreadable.push(...scan.problems);
-      for (const file of scan.files)
-        files.set(file.path, readManifestFile(file.path, file, undefined, undefined));
-    } else {
-      files.set(path, readManifestInput(path));
-    }
+  const scans = new Map(
+    paths.map((path) => [path, path !== '-' && isFolder(path) ? scanOrRefuse(path) : undefined]),
+  );
+  const folders = [...scans.values()].filter((scan) => scan !== undefined);
+  const unreadable = folders.flatMap(({ problems }) => problems);
+  // A director serves the part that it has found, but checking a part would take long and prove nothing.
+  if (folders.some(({ isCut }) => isCut))
+    return combineFiles({ files: [], unreadable, skipped: [], unsettledPaths: [] });
+  const loaders = new Map<string, () => LoadedFile>();
+  for (const [path, scan] of scans) {
+    if (scan === undefined) loaders.set(resolve(path), () => loadManifestInput(path));
+    for (const file of scan?.files ?? [])
+      loaders.set(resolve(file.path), () => loadManifestFile(file, undefined, undefined));
   }
-  return combineFiles({ files: [...files.values()], unreadable, unsettledPaths: [] });
+  return combineFiles({
+    files: loadWithinLimits(loaders.values()).map((file) => file.parse()),
+    unreadable,
+    skipped: folders.flatMap(({ skipped }) => skipped).filter(({ path }) => !loaders.has(resolve(path))),
+    unsettledPaths: [],
+  });
+}
+
+/**
+ * Loads files as long as they stay within the limits, together with the `others`.
+ * @throws LvsError LVS_MANIFEST_FOLDER
+ */
+function loadWithinLimits(
+  loaders: Iterable<() => LoadedFile>,
+  others: readonly LoadedFile[] = [],
+): readonly LoadedFile[] {
+  let [characters, documents] = [0, 0];
+  const count = (file: LoadedFile): LoadedFile => {
+    characters += file.characters;
+    documents += file.documentCount;
+    if (characters <= maxTotalBytes && documents <= maxTotalDocuments) return file;
+    const limit =
+      characters > maxTotalBytes
+        ? `${maxTotalBytes / 1024 / 1024} MiB`
+        : `${formatNumber(maxTotalDocuments)} documents`;
+    throw new LvsError(
+      'LVS_MANIFEST_FOLDER',
+      `With ${file.path}, the manifests have more than ${limit}, so none is read.`,
+      {
+        subject: file.path,
+        hint: 'Remove files that are not needed, or divide the services among several groups of directors.',
+      },
+    );
+  };
+  for (const other of others) count(other);
+  return Array.from(loaders, (load) => count(load()));
 }
 
 function byPath(files: readonly ManifestFile[]): Map<string, ManifestFile> {
@@ -236,16 +286,18 @@ function scanOrRefuse(folder: string): FolderScan {
       subject: folder,
     });
   }
-  if (scan.files.length === 0 && scan.problems.length === 0) throw noObjects(folder, 0);
+  if (scan.files.length === 0 && scan.problems.length === 0) throw noObjects(folder, 0, scan.skipped);
   return scan;
 }
 
-function noObjects(folder: string, fileCount: number): LvsError {
+function noObjects(folder: string, fileCount: number, skipped: FolderScan['skipped']): LvsError {
   const found =
     fileCount === 0
       ? 'no *.yaml, *.yml or *.json file'
       : `no object in its ${formatCount(fileCount, 'file')}`;
-  return new LvsError('LVS_MANIFEST_FOLDER', `The manifest folder ${folder} holds ${found}.`, {
+  const meant = skipped.find(({ severity }) => severity === 'warning');
+  const cause = meant === undefined ? '' : ` ${meant.path} ${meant.message}.`;
+  return new LvsError('LVS_MANIFEST_FOLDER', `The manifest folder ${folder} holds ${found}.${cause}`, {
     subject: folder,
     hint: 'An empty folder does not remove anything. To remove what a director set up, run lvs-operator cleanup.',
   });
@@ -261,7 +313,7 @@ function isSameInput(a: ReadingInput, b: ReadingInput): boolean {
   return (
     a.files.length === b.files.length &&
     a.files.every((file, index) => isSameFile(file, b.files[index])) &&
-    isEqualJson([a.unreadable, a.unsettledPaths], [b.unreadable, b.unsettledPaths])
+    isEqualJson([a.unreadable, a.skipped, a.unsettledPaths], [b.unreadable, b.skipped, b.unsettledPaths])
   );
 }
 

@@ -32,3 +32,20 @@ export function positionOfOffset(
   }
   return { line, column: end - lineStart + 1 };
 }
+
+/** A part of a YAML file that can be parsed by itself. */
+export interface DocumentText {
+  readonly text: string;
+  /** Number of its first line in the file, from 1. */
+  readonly firstLine: number;
+  /** The column at which it begins in that line, from 1. */
+  readonly firstColumn: number;
+}
+
+export function positionInDocument(
+  { text, firstLine, firstColumn }: DocumentText,
+  offset: number,
+): Omit<SourcePosition, 'file'> {
+  const { line, column } = positionOfOffset(text, offset, firstLine);
+  return { line, column: line === firstLine ? column + firstColumn - 1 : column };
+}

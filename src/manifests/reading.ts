@@ -7,20 +7,11 @@ import {
   type RequestRoute,
   type Resource,
 } from '../api/index.ts';
-import { withEdits } from '../base/index.ts';
-import { locateInDocument, type ManifestEntry } from './manifest-document.ts';
+import { append, isEqualJson, withEdits } from '../base/index.ts';
+import { FindingList, WrittenObject, type ManifestFindings } from './findings.ts';
 import type { ManifestFile, LocatedDocument } from './manifest-file.ts';
-import { formatPosition, positionOfOffset, type SourcePosition } from './position.ts';
-
-/** A mistake in a file that a user must correct. */
-export interface ManifestProblem extends SourcePosition {
-  /** The message without the position, which `formatManifestProblem` adds. */
-  readonly message: string;
-  /** A stable CamelCase reason. */
-  readonly reason: string;
-  /** The rejected object, or undefined if it cannot be named. */
-  readonly object: ObjectRef | undefined;
-}
+import type { SourcePosition } from './position.ts';
+import type { SkippedFile } from './scan-folder.ts';
 
 /** One object of a file. */
 export interface ManifestObject {
@@ -39,12 +30,11 @@ export interface RejectedObject {
 }
 
 /** The result of reading all files. */
-export interface ManifestReading {
+export interface ManifestReading extends ManifestFindings {
   /** Files that were read or tried, sorted. */
   readonly files: readonly string[];
   /** Valid and unique objects, by `formatObjectRef`. */
   readonly objects: ReadonlyMap<string, ManifestObject>;
-  readonly problems: readonly ManifestProblem[];
   /** Rejected objects, keyed by `formatObjectRef`. They are in a file, but cannot be used. */
   readonly brokenObjects: ReadonlyMap<string, ObjectRef>;
   readonly rejected: readonly RejectedObject[];
@@ -55,12 +45,6 @@ export interface ManifestReading {
   readonly incompletePaths: readonly string[];
   /** Whether there is no broken object and no incomplete path. Then every missing object was removed by a user. */
   readonly isComplete: boolean;
-}
-
-/** Returns a line such as `web.yaml:12:5: VirtualService default/web: spec.scheduler must be one of …`. */
-export function formatManifestProblem(problem: ManifestProblem): string {
-  const subject = problem.object === undefined ? '' : `${formatObjectRef(problem.object)}: `;
-  return `${formatPosition(problem)}: ${subject}${problem.message}`;
 }
 
 type ListOf<Kind extends Resource['kind']> = readonly Extract<Resource, { kind: Kind }>[];
@@ -125,6 +109,7 @@ export interface ReadingInput {
   readonly files: readonly ManifestFile[];
   /** Other paths that could not be read. */
   readonly unreadable: readonly { readonly path: string; readonly message: string }[];
+  readonly skipped: readonly SkippedFile[];
   /** Paths that may be partly saved. */
   readonly unsettledPaths: readonly string[];
 }
@@ -153,10 +138,13 @@ function replaceFiles(
   const { reading, input: before } = last;
   const isFlawless = reading.isComplete && reading.problems.length === 0;
   if (!isFlawless || files.length !== before.files.length) return undefined;
-  if (unreadable.length > 0 || unsettledPaths.length > 0) return undefined;
+  if (unreadable.length > 0 || unsettledPaths.length > 0 || !isEqualJson(input.skipped, before.skipped))
+    return undefined;
   const isReplaceable = (file: ManifestFile, old: ManifestFile | undefined): boolean =>
     old === file ||
-    (old?.path === file.path && holdsSameNames(old, file) && file.documents.every(isFullyValid));
+    (old?.path === file.path &&
+      holdsSameNames(old, file) &&
+      [old, file].every(({ documents }) => documents.every(isFullyValid)));
   if (!files.every((file, index) => isReplaceable(file, before.files[index]))) return undefined;
   const replaced = files.filter((file, index) => file !== before.files[index]);
   const edits = new Map<string, ManifestObject>();
@@ -186,69 +174,79 @@ function holdsSameNames(a: ManifestFile, b: ManifestFile): boolean {
 function isFullyValid({ document }: LocatedDocument): boolean {
   return (
     document.yamlProblems.length === 0 &&
+    document.warnings.length === 0 &&
     document.entries.every(
       ({ key, resource, problems }) => key !== undefined && resource !== undefined && problems.length === 0,
     )
   );
 }
 
-function combineAll({ files, unreadable, unsettledPaths }: ReadingInput): ManifestReading {
-  const problems: ManifestProblem[] = unreadable.map(({ path, message }) =>
-    failureProblem(path, { message, line: 1, column: 1 }),
-  );
-  const incompletePaths = new Set([...unsettledPaths, ...unreadable.map(({ path }) => path)]);
-  const written = new Map<string, WrittenObject[]>();
-  const rejected: RejectedObject[] = [];
-  for (const file of files) {
-    if (file.failure !== undefined) {
-      problems.push(failureProblem(file.path, file.failure));
-      incompletePaths.add(file.path);
-    }
-    for (const placed of file.documents) {
-      for (const { offset, message, ref } of placed.document.yamlProblems) {
-        const position = positionOfOffset(placed.document.text, offset, placed.firstLine);
-        problems.push({ file: file.path, ...position, message, reason: 'InvalidYaml', object: ref });
-        incompletePaths.add(file.path);
-      }
-      for (const entry of placed.document.entries) {
-        const object = new WrittenObject(file.path, placed, entry);
-        problems.push(...object.problems());
-        const { key } = entry;
-        if (key === undefined) {
-          incompletePaths.add(file.path);
-          rejected.push(...describeRejected(object, false));
-        } else {
-          const copies = written.get(key);
-          if (copies === undefined) written.set(key, [object]);
-          else copies.push(object);
-        }
-      }
-    }
-  }
+function combineAll({ files, unreadable, skipped, unsettledPaths }: ReadingInput): ManifestReading {
+  const findings = new FindingList();
+  for (const { path, message } of unreadable) findings.addFailure(path, { message, line: 1, column: 1 });
+  const { named, unnamed, others, incomplete } = sortObjects(files, findings);
   const objects = new Map<string, ManifestObject>();
   const brokenObjects = new Map<string, ObjectRef>();
-  for (const [key, copies] of written) {
-    const [first, ...others] = copies;
+  const rejected = unnamed.flatMap((object) => describeRejected(object, false));
+  for (const [key, copies] of named) {
+    const [first, ...more] = copies;
     const ref = first?.entry.ref;
     if (first === undefined || ref === undefined) continue;
-    const object = others.length === 0 ? describeObject(first) : undefined;
+    const object = more.length === 0 ? describeObject(first) : undefined;
     if (object !== undefined) objects.set(key, object);
     else {
       brokenObjects.set(key, ref);
-      rejected.push(...copies.flatMap((copy) => describeRejected(copy, others.length > 0)));
-      problems.push(...others.map((copy) => duplicateProblem(ref, first, copy)));
+      append(
+        rejected,
+        copies.flatMap((copy) => describeRejected(copy, more.length > 0)),
+      );
+      for (const copy of more) findings.addDuplicate(first, copy);
     }
   }
-  problems.sort(compareProblems);
+  // A name that is in doubt must not harm the object that really has it.
+  for (const { ref } of unnamed.map(({ entry }) => entry))
+    if (ref !== undefined && !named.has(formatObjectRef(ref))) brokenObjects.set(formatObjectRef(ref), ref);
+  for (const other of others) findings.addOther(other, (key) => named.has(key));
+  for (const file of skipped) findings.addSkippedFile(file);
+  const incompletePaths = new Set([...unsettledPaths, ...unreadable.map(({ path }) => path), ...incomplete]);
   return {
+    ...findings.finish(),
     files: files.map(({ path }) => path),
     objects,
-    problems,
     brokenObjects,
     rejected,
     incompletePaths: [...incompletePaths].sort(),
     isComplete: incompletePaths.size === 0 && brokenObjects.size === 0,
   };
+}
+
+/** Sorts the objects into ours by key, those whose key is unknown, and others. Reports what is wrong with ours. */
+function sortObjects(files: readonly ManifestFile[], findings: FindingList) {
+  const named = new Map<string, WrittenObject[]>();
+  const unnamed: WrittenObject[] = [];
+  const others: WrittenObject[] = [];
+  const incomplete = new Set<string>();
+  const sort = (object: WrittenObject): void => {
+    if (object.isOther) return void others.push(object);
+    findings.addObject(object);
+    const { key } = object.entry;
+    if (key === undefined) {
+      incomplete.add(object.file);
+      unnamed.push(object);
+    } else if (named.get(key)?.push(object) === undefined) named.set(key, [object]);
+  };
+  for (const { path, failure, documents } of files) {
+    if (failure !== undefined) {
+      findings.addFailure(path, failure);
+      incomplete.add(path);
+    }
+    for (const placed of documents) {
+      findings.addDocument(path, placed);
+      if (placed.document.yamlProblems.length > 0) incomplete.add(path);
+      for (const entry of placed.document.entries) sort(new WrittenObject(path, placed, entry));
+    }
+  }
+  return { named, unnamed, others, incomplete };
 }
 
 function describeObject(written: WrittenObject): ManifestObject | undefined {
@@ -260,49 +258,4 @@ function describeObject(written: WrittenObject): ManifestObject | undefined {
 function describeRejected({ file, entry }: WrittenObject, isDuplicate: boolean): readonly RejectedObject[] {
   const value = entry.rejected ?? entry.resource;
   return readStandInRef(value) === undefined ? [] : [{ file, value, isDuplicate }];
-}
-
-class WrittenObject {
-  readonly file: string;
-  readonly placed: LocatedDocument;
-  readonly entry: ManifestEntry;
-
-  constructor(file: string, placed: LocatedDocument, entry: ManifestEntry) {
-    this.file = file;
-    this.placed = placed;
-    this.entry = entry;
-  }
-
-  locate(path: FieldPath): SourcePosition {
-    const { document, firstLine } = this.placed;
-    const offset = locateInDocument(document, this.entry, path);
-    return { file: this.file, ...positionOfOffset(document.text, offset, firstLine) };
-  }
-
-  problems(): readonly ManifestProblem[] {
-    return this.entry.problems.map(({ path, message, reason }) => ({
-      ...this.locate(path),
-      message,
-      reason,
-      object: this.entry.ref,
-    }));
-  }
-}
-
-/** It is unknown which copy is right, so none is used and the last good version stays in force. */
-function duplicateProblem(object: ObjectRef, first: WrittenObject, copy: WrittenObject): ManifestProblem {
-  const message = `is written at ${formatPosition(first.locate(['metadata', 'name']))} already; keep one of them`;
-  return { ...copy.locate(['metadata', 'name']), message, reason: 'DuplicateObject', object };
-}
-
-function failureProblem(
-  file: string,
-  failure: { readonly message: string; readonly line: number; readonly column: number },
-): ManifestProblem {
-  return { file, ...failure, reason: 'FileUnreadable', object: undefined };
-}
-
-function compareProblems(a: ManifestProblem, b: ManifestProblem): number {
-  if (a.file !== b.file) return a.file < b.file ? -1 : 1;
-  return a.line - b.line || a.column - b.column;
 }

@@ -1,12 +1,9 @@
 import { lstatSync, readdirSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { compareText } from '../base/index.ts';
+import { maxFiles, maxFolderDepth, maxNames } from './limits.ts';
 import { NetworkMounts } from './network-mounts.ts';
 
-const maxFolderDepth = 16;
-export const maxFiles = 20_000;
-/** The limit on directory entries of any kind. A symbolic link to `/` leads to millions, each costing a system call. */
-const maxNames = 100_000;
 /** The scan yields after this many entries, which take a millisecond or two. */
 const namesOfPart = 50;
 
@@ -30,12 +27,20 @@ export interface ScanProblem {
   readonly message: string;
 }
 
+/** A file or folder that is not read because of its name. */
+export interface SkippedFile extends ScanProblem {
+  readonly severity: 'warning' | 'note';
+}
+
 export interface FolderScan {
   /** Sorted by path. */
   readonly files: readonly ScannedFile[];
   /** The folder itself and all folders below it that were read. */
   readonly folders: readonly ScannedFolder[];
   readonly problems: readonly ScanProblem[];
+  readonly skipped: readonly SkippedFile[];
+  /** Whether the scan stopped at a limit. */
+  readonly isCut: boolean;
   /** Files with several names (hard links). Their content may change without an event for this name. */
   readonly sharedPaths: readonly string[];
   /** Whether other hosts can change the files, which causes no event here. */
@@ -78,6 +83,7 @@ export function* scanFolderInParts(
     files: [],
     folders: [],
     problems: [],
+    skipped: [],
     sharedPaths: [],
     hasLinks,
     names: 0,
@@ -100,7 +106,9 @@ export function* scanFolderInParts(
   }
   // By code point and not by locale, so that the order is the same on every host.
   scan.files.sort((a, b) => compareText(a.path, b.path));
-  return { ...scan, isOnNetwork: own !== undefined };
+  scan.skipped.sort((a, b) => compareText(a.path, b.path));
+  const isCut = scan.names > maxNames || scan.files.length > maxFiles;
+  return { ...scan, isCut, isOnNetwork: own !== undefined };
 }
 
 /** Whether a file with this name can be a manifest. */
@@ -129,6 +137,7 @@ interface Collected {
   readonly files: ScannedFile[];
   readonly folders: ScannedFolder[];
   readonly problems: ScanProblem[];
+  readonly skipped: SkippedFile[];
   readonly sharedPaths: string[];
   hasLinks: boolean;
   names: number;
@@ -159,8 +168,11 @@ function* enterFolder(
     if (++scan.names > maxNames || scan.files.length > maxFiles) return;
     if (scan.names % namesOfPart === 0) yield;
     const { name } = entry;
-    if (name.startsWith('.')) continue;
     const path = join(folder, name);
+    if (name.startsWith('.')) {
+      if (!name.startsWith('..')) scan.skipped.push(describeSkipped(path, name));
+      continue;
+    }
     const isManifest = isManifestPath(name);
     scan.hasLinks ||= entry.isSymbolicLink();
     try {
@@ -173,13 +185,27 @@ function* enterFolder(
       } else if (isManifest) {
         addFile(path, stats, scan);
         if (entry.isSymbolicLink() || stats.nlink > 1n) scan.sharedPaths.push(path);
-      }
+      } else scan.skipped.push(describeSkipped(path, name));
     } catch (error) {
-      // The file was removed since the folder was listed. Files with other names do not count.
-      if (isGone(path) || (!isManifest && isDangling(error))) continue;
-      scan.problems.push({ path, message: describeFileError(error) });
+      // The file was removed since the folder was listed.
+      if (isGone(path)) continue;
+      const problem = { path, message: describeFileError(error) };
+      if (!isManifest && isDangling(error)) scan.skipped.push({ ...problem, severity: 'note' });
+      else scan.problems.push(problem);
     }
   }
+}
+
+/** Warns if the name suggests that the file was meant to be read, as Windows and its editors spell it. */
+function describeSkipped(path: string, name: string): SkippedFile {
+  const isHidden = name.startsWith('.');
+  const isMeant = (isHidden ? /^\.[^_#].*\.(ya?ml|json)$/ : /\.(ya?ml|json)(\.txt|[ .]+)?$/i).test(name);
+  const why = isHidden ? 'its name begins with a dot' : 'its name does not end in .yaml, .yml or .json';
+  return {
+    path,
+    severity: isMeant ? 'warning' : 'note',
+    message: `is skipped: ${why}${isMeant ? '; rename it to have it read' : ''}`,
+  };
 }
 
 function addFile(path: string, stats: BigIntStats, scan: Collected): void {

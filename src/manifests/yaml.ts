@@ -2,47 +2,40 @@ import {
   Composer,
   Lexer,
   Parser,
-  YAMLParseError,
   isAlias,
   isMap,
   isScalar,
   isSeq,
-  visit,
   type Document,
   type Node,
   type YAMLError,
 } from 'yaml';
 import type { FieldPath } from '../api/index.ts';
+import { formatNumber } from '../base/index.ts';
+import { maxDocumentTokens, maxNesting, maxObjectTokens } from './limits.ts';
+import {
+  convertDocument,
+  nestingMessage,
+  YamlFailure,
+  type YamlProblem,
+  type YamlValue,
+} from './yaml-value.ts';
 
-/** No valid object is nested this deep. Deeper nesting could make the parser exhaust memory. */
-const maxNesting = 100;
-/** Anchors and aliases are limited, because the time to resolve an alias grows with their number. */
-const maxReferences = 1000;
-/** One mistake often leads to errors in everything that follows, so only a few are reported. */
-const maxErrors = 10;
-
-export interface YamlProblem {
-  /** UTF-16 offset into the text. */
-  readonly offset: number;
-  readonly message: string;
-}
-
-export interface YamlDocument {
-  /** Plain data. If there are problems, it contains only what could be read, and serves only to name the object. */
-  readonly value: unknown;
-  /** If not empty, `value` must not be used. */
-  readonly problems: readonly YamlProblem[];
+export interface YamlDocument extends YamlValue {
+  /** The first mistake. With one, `value` contains only what could be read, and serves only to name the object. */
+  readonly problem: YamlProblem | undefined;
 }
 
 /**
- * Parses YAML 1.2 (and so JSON) with merge keys. Rejects deep nesting, excessive alias expansion, duplicate keys and
- * unknown tags. Documents without content are omitted. Never throws for mistakes in the text.
+ * Parses YAML 1.2 (and so JSON) with merge keys, within the limits. Like kubectl, it tolerates duplicate keys, unknown
+ * tags, a comment directly after a quote, and missing indentation inside brackets and quotes. Documents without content
+ * are omitted. Never throws for mistakes in the text.
  */
 export function parseYaml(text: string): readonly YamlDocument[] {
   try {
-    return composeDocuments(text).flatMap((document) => readDocument(document, text));
+    return composeDocuments(text).map((document) => readDocument(document, text));
   } catch (error) {
-    return [{ value: undefined, problems: [describeFailure(error)] }];
+    return [unreadable(describeFailure(error))];
   }
 }
 
@@ -73,7 +66,7 @@ function composeForPlaces(text: string): readonly Document[] {
   if (known !== undefined) return known;
   let documents: readonly Document[] = [];
   try {
-    documents = composeDocuments(text).filter(hasContent);
+    documents = composeDocuments(text);
   } catch {
     // The error was reported when the text was parsed.
   }
@@ -93,7 +86,8 @@ function findStep(node: Node | null | undefined, step: string | number): Found |
     return offset === undefined ? undefined : { offset, node: item };
   }
   if (isMap<Node, Node | null>(node)) {
-    for (const { key, value } of node.items) {
+    // Of duplicate keys, the last one counts.
+    for (const { key, value } of node.items.toReversed()) {
       const offset = key.range?.[0];
       if (isScalar(key) && String(key.value) === String(step) && offset !== undefined) {
         return { offset, node: value ?? undefined };
@@ -103,79 +97,97 @@ function findStep(node: Node | null | undefined, step: string | number): Found |
   return undefined;
 }
 
-class ReferencesError extends Error {
-  readonly offset: number;
-  constructor(offset: number) {
-    super('too many aliases');
-    this.offset = offset;
-  }
-}
-
-class NestingError extends Error {
-  readonly offset: number;
-  constructor(offset: number) {
-    super('nested too deeply');
-    this.offset = offset;
-  }
-}
-
 function composeDocuments(text: string): readonly Document[] {
-  // `uniqueKeys` is off, because the parser's own check compares each key with all keys before it.
-  const composer = new Composer({ merge: true, prettyErrors: false, logLevel: 'silent', uniqueKeys: false });
-  const documents = Array.from(composer.compose(parseGuarded(text)));
-  for (const document of documents) findDuplicateKeys(document);
-  return documents;
+  checkSize(text);
+  const strict = compose(text, new Lexer());
+  if (strict.every(isFlawless) || text.length > maxObjectTokens) return strict;
+  // The strict result has the better message for a bracket or quote that was left open.
+  const lenient = compose(text, createLenientLexer());
+  return lenient.every(isFlawless) ? lenient : strict;
 }
 
-function findDuplicateKeys(document: Document): void {
-  visit(document, {
-    Map(_key, map) {
-      const known = new Set<unknown>();
-      for (const { key } of map.items) {
-        if (!isScalar(key)) continue;
-        const offset = key.range?.[0] ?? 0;
-        if (known.has(key.value))
-          document.errors.push(
-            new YAMLParseError([offset, offset + 1], 'DUPLICATE_KEY', 'Map keys must be unique'),
-          );
-        known.add(key.value);
-      }
+function isFlawless({ errors }: Document): boolean {
+  return errors.length === 0;
+}
+
+function compose(text: string, lexer: Lexer): readonly Document[] {
+  // `uniqueKeys` is off, because the parser's own check compares each key with all keys before it.
+  const composer = new Composer({ prettyErrors: false, logLevel: 'silent', uniqueKeys: false });
+  const { stackTraceLimit } = Error;
+  // The composer creates an Error for every bad token, and their stack traces would take most of the time.
+  Error.stackTraceLimit = 0;
+  try {
+    const documents = Array.from(composer.compose(parseGuarded(text, lexer)));
+    for (const document of documents)
+      document.errors = document.errors.filter(
+        ({ message }) => !message.startsWith('Comments must be separated'),
+      );
+    return documents.filter(hasContent);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+/** The library has no option for this, so the indentation that its lexer expects is overridden. */
+function createLenientLexer(): Lexer {
+  let expected = 0;
+  return Object.defineProperty(new Lexer(), 'indentNext', {
+    get(this: { readonly flowLevel: number; readonly buffer: string; readonly pos: number }) {
+      return this.flowLevel > 0 || /["']/.test(this.buffer.charAt(this.pos)) ? 0 : expected;
+    },
+    set(indent: number) {
+      expected = indent;
     },
   });
 }
 
-/**
- * Passes tokens to the parser and checks the nesting one lexeme at a time, because the parser itself reads to the end
- * of the text before it reports an error. Nesting by indentation needs no check, since its text grows with the square
- * of the depth.
- */
-function* parseGuarded(text: string) {
-  const parser = new Parser();
-  let flowDepth = 0;
-  let indicatorsInARow = 0;
-  let references = 0;
+/** Counts tokens with the lexer alone, which is ten times faster than the parser and needs no memory. */
+function checkSize(text: string): void {
+  if (text.length <= maxObjectTokens) return;
+  let total = 0;
+  let object = { tokens: 0, offset: 0 };
   let offset = 0;
+  const nesting = new Nesting();
   for (const lexeme of new Lexer().lex(text)) {
-    switch (lexeme) {
-      case '[':
-      case '{':
-        flowDepth++;
-        break;
-      case ']':
-      case '}':
-        flowDepth--;
-        break;
-      case '-':
-      case '?':
-      case ':':
-        indicatorsInARow++;
-        break;
-      default:
-        if (lexeme.trim() !== '' || lexeme.includes('\n')) indicatorsInARow = 0;
+    if (isControlLexeme(lexeme)) continue;
+    nesting.check(lexeme, offset);
+    // Each object of a List has this key.
+    if (lexeme === 'metadata' || lexeme === '"metadata"') object = { tokens: 0, offset };
+    if (++object.tokens > maxObjectTokens) {
+      const message = `the object has more than ${formatNumber(maxObjectTokens)} YAML tokens; divide its longest list among several objects`;
+      throw new YamlFailure(object.offset, message);
     }
-    if (lexeme.startsWith('*') || lexeme.startsWith('&')) references++;
-    if (references > maxReferences) throw new ReferencesError(offset);
-    if (flowDepth + indicatorsInARow > maxNesting) throw new NestingError(offset);
+    if (++total > maxDocumentTokens) {
+      const message = `the document has more than ${formatNumber(maxDocumentTokens)} YAML tokens; divide it with lines ---`;
+      throw new YamlFailure(0, message);
+    }
+    offset += lexeme.length;
+  }
+}
+
+/**
+ * Checks the nesting one lexeme at a time, because the parser reads to the end of the text before it reports an error.
+ * Nesting by indentation can wait, since its text grows with the square of the depth.
+ */
+class Nesting {
+  #flowDepth = 0;
+  #indicatorsInARow = 0;
+
+  check(lexeme: string, offset: number): void {
+    if (lexeme === '[' || lexeme === '{') this.#flowDepth++;
+    else if (lexeme === ']' || lexeme === '}') this.#flowDepth = Math.max(0, this.#flowDepth - 1);
+    else if (lexeme === '-' || lexeme === '?' || lexeme === ':') this.#indicatorsInARow++;
+    else if (lexeme.trim() !== '' || lexeme.includes('\n')) this.#indicatorsInARow = 0;
+    if (this.#flowDepth + this.#indicatorsInARow > maxNesting) throw new YamlFailure(offset, nestingMessage);
+  }
+}
+
+function* parseGuarded(text: string, lexer: Lexer) {
+  const parser = new Parser();
+  const nesting = new Nesting();
+  let offset = 0;
+  for (const lexeme of lexer.lex(text)) {
+    nesting.check(lexeme, offset);
     yield* parser.next(lexeme);
     offset += isControlLexeme(lexeme) ? 0 : lexeme.length;
   }
@@ -187,75 +199,49 @@ function isControlLexeme(lexeme: string): boolean {
   return lexeme === '\u0002' || lexeme === '\u0018' || lexeme === '\u001f';
 }
 
-/** Returns false for a document that is empty or has only comments. */
+/** Returns false for a document that is empty, has only comments, or is the `null` that jq prints for nothing. */
 function hasContent({ contents, errors }: Document): boolean {
-  if (errors.length > 0) return true;
-  const isEmptyScalar =
-    isScalar(contents) && contents.value === null && contents.range?.[0] === contents.range?.[1];
-  return contents !== null && !isEmptyScalar;
+  return errors.length > 0 || (contents !== null && !(isScalar(contents) && contents.value === null));
 }
 
-function readDocument(document: Document, text: string): readonly YamlDocument[] {
-  if (!hasContent(document)) return [];
-  const problems = [...document.errors, ...document.warnings]
-    .slice(0, maxErrors)
-    .map((error) => describeError(error, text));
+function readDocument(document: Document, text: string): YamlDocument {
+  const [error] = document.errors;
+  const problem = error && describeError(error, text);
   try {
-    return [{ value: document.toJS(), problems: firstOrDuplicates(document, problems) }];
-  } catch (error) {
-    const failure = describeFailure(error, unresolvedAliasOffset(document));
-    return [{ value: undefined, problems: problems.length > 0 ? problems : [failure] }];
+    const { value, warnings, ambiguous } = convertDocument(document);
+    const tags = document.warnings
+      .filter(({ code }) => code !== 'BAD_INDENT')
+      .map((each) => ({ ...describeError(each, text), isMistake: true }));
+    return { value, warnings: [...tags, ...warnings], ambiguous, problem };
+  } catch (failure) {
+    return unreadable(problem ?? describeFailure(failure));
   }
 }
 
-function unresolvedAliasOffset(document: Document): number | undefined {
-  let offset: number | undefined;
-  const anchors = new Set<string>();
-  visit(document, {
-    Value(_key, { anchor }) {
-      if (anchor !== undefined) anchors.add(anchor);
-    },
-    Alias(_key, alias) {
-      if (anchors.has(alias.source)) return undefined;
-      offset = alias.range?.[0];
-      return visit.BREAK;
-    },
-  });
-  return offset;
-}
-
-/** Reports every duplicate key, but only the first of all other errors. */
-function firstOrDuplicates(document: Document, problems: readonly YamlProblem[]): readonly YamlProblem[] {
-  return document.errors.every(({ code }) => code === 'DUPLICATE_KEY') ? problems : problems.slice(0, 1);
+function unreadable(problem: YamlProblem): YamlDocument {
+  return { value: undefined, warnings: [], ambiguous: [], problem };
 }
 
 function describeError(error: YAMLError, text: string): YamlProblem {
   const offset = error.pos[0];
-  const excerpt = text.slice(offset, offset + 64).split(/[\n:]/, 1)[0] ?? '';
+  const word = text.slice(offset, offset + 64).split(/\s/, 1)[0] ?? '';
   const messages: Partial<Record<typeof error.code, string>> = {
     TAB_AS_INDENT: 'a tab is used as indentation; YAML allows only spaces there',
-    DUPLICATE_KEY: `the key ${excerpt.trim()} is written twice in one mapping; keep one of them`,
     RESOURCE_EXHAUSTION: nestingMessage,
-    TAG_RESOLVE_FAILED: `the tag ${excerpt.split(/\s/, 1)[0]} means nothing here; remove it`,
+    TAG_RESOLVE_FAILED: `the tag ${word} means nothing here; remove it`,
   };
-  return { offset, message: messages[error.code] ?? `not valid YAML: ${lowerFirst(error.message)}` };
+  return {
+    offset,
+    message: messages[error.code] ?? `not valid YAML: ${lowerFirst(error.message.slice(0, 200))}`,
+  };
 }
 
-const nestingMessage = `nested too deeply; no object needs more than ${maxNesting} levels`;
-
-function describeFailure(error: unknown, offset = 0): YamlProblem {
-  if (error instanceof NestingError) return { offset: error.offset, message: nestingMessage };
-  if (error instanceof ReferencesError)
-    return {
-      offset: error.offset,
-      message: `more than ${maxReferences} anchors and aliases; write the values out`,
-    };
+function describeFailure(error: unknown): YamlProblem {
+  if (error instanceof YamlFailure) return { offset: error.offset, message: error.message };
   // A stack overflow, caused by nesting through indentation.
-  if (error instanceof RangeError) return { offset, message: nestingMessage };
+  if (error instanceof RangeError) return { offset: 0, message: nestingMessage };
   const message = error instanceof Error ? error.message : String(error);
-  return /alias count/i.test(message)
-    ? { offset, message: 'its aliases expand too far; write the values out' }
-    : { offset, message: `not valid YAML: ${lowerFirst(message)}` };
+  return { offset: 0, message: `not valid YAML: ${lowerFirst(message)}` };
 }
 
 function lowerFirst(sentence: string): string {

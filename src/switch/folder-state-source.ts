@@ -2,6 +2,7 @@ import { formatErrorForPeople, type Clock } from '../base/index.ts';
 import {
   FolderSource,
   formatManifestProblem,
+  formatOmitted,
   groupResources,
   withStandIns,
   type FolderSourceOptions,
@@ -29,6 +30,11 @@ export class FolderStateSource implements DesiredStateSource {
     const lastGood = new SavedRoutes(options.lastGoodFile, options.logger);
     this.#clock = options.clock;
     this.#source = new FolderSource({ ...options, lastGood }, (state) => {
+      const logged = new Set(this.#state?.notices.map(formatManifestProblem));
+      for (const note of state.notices
+        .filter(({ severity }) => severity === 'note')
+        .map(formatManifestProblem))
+        if (!logged.has(note)) options.logger.info(note);
       this.#state = state;
       lastGood.save(state.objects);
     });
@@ -56,10 +62,13 @@ export class FolderStateSource implements DesiredStateSource {
 
   problems({ refusals }: DesiredSwitchState): readonly string[] {
     if (this.#state === undefined) return [];
-    const { problems, error, heldRemovals, objects } = this.#state;
+    const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
     return [
       ...(error === undefined ? [] : [formatErrorForPeople(error)]),
-      ...problems.map(formatManifestProblem),
+      ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map(
+        formatManifestProblem,
+      ),
+      ...formatOmitted({ ...omitted, note: 0 }),
       ...(heldRemovals === 0
         ? []
         : [`The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`]),

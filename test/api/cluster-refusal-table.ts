@@ -61,7 +61,7 @@ export const clusterRefusals: readonly RefusalRow[] = [
     'a label value that YAML made a number',
     addressPool({ namespaceSelector: { matchLabels: { tier: 1 } } }),
     'InvalidValue: spec.namespaceSelector.matchLabels.tier must be the value of a label: at most 63 ' +
-      'letters, digits, "-", "_" and ".", beginning and ending with a letter or digit, not 1',
+      'letters, digits, "-", "_" and ".", beginning and ending with a letter or digit, not 1 (put it in quotes)',
   ],
   [
     'a label key with a space',

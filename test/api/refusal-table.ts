@@ -18,7 +18,8 @@ export const refusals: readonly RefusalRow[] = [
   [
     'a list',
     [],
-    'InvalidValue: the object must be a mapping with apiVersion, kind, metadata and spec, not a list of 0',
+    'InvalidValue: the object must be a mapping with apiVersion, kind, metadata and spec, not a list of 0; ' +
+      'write several objects one after another, or as items of a kind: List',
   ],
   [
     'an object without apiVersion',
@@ -34,7 +35,7 @@ export const refusals: readonly RefusalRow[] = [
   [
     'a kind of others',
     { apiVersion: 'apps/v1', kind: 'Deployment' },
-    'ForeignKind: apiVersion "apps/v1" with kind "Deployment" is not one of ours; move it to another folder',
+    'ForeignKind: apiVersion "apps/v1" with kind "Deployment" is not one of ours; correct them, or remove the object',
   ],
   [
     'the VirtualService of others',

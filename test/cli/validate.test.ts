@@ -63,6 +63,37 @@ describe('validate', () => {
     );
   });
 
+  it('checks a DirectorConfiguration, alone or among manifests, and applies it to them', async () => {
+    const configuration = `${apiVersion}kind: DirectorConfiguration\nreservedCIDRs: [198.51.100.0/24]\n`;
+    const all = [configuration, pool, virtualService('web'), realServer('web', 'web')].join('---\n');
+    using folder = temporaryFolder({
+      'good.yaml': configuration,
+      'bad.yaml': `${configuration}netfilte: Off\n`,
+      'all.yaml': all,
+    });
+    const at = (name: string) => path.join(folder.path, name);
+    assert.equal((await runCommand(['validate', at('good.yaml')])).stdout, '1 object in 1 file: no errors\n');
+    assert.match(
+      (await runCommand(['validate', at('bad.yaml')])).stdout,
+      /bad.yaml:4:1: .*did you mean "netfilter"/,
+    );
+    for (const flags of [[], ['--config', at('all.yaml')]])
+      assert.match(
+        (await runCommand(['validate', at('all.yaml'), ...flags])).stdout,
+        /198.51.100.11 .*reserved/,
+      );
+  });
+
+  it('prints notes unless it is quiet, and counts the problems that it does not list', async () => {
+    const servers = Array.from({ length: 30 }, (_, index) => realServer(`r${index}`, 'missing'));
+    using folder = temporaryFolder({ 'a.yaml': [pool, ...servers].join('---\n'), 'README.md': 'text' });
+    const { code, stdout } = await runCommand(['validate', folder.path]);
+    assert.equal(code, 1);
+    assert.match(stdout, /README.md:1:1: note: is skipped/);
+    assert.match(stdout, /\nNot listed: 10 more errors.\n31 objects in 1 file: 30 errors\n$/);
+    assert.doesNotMatch((await runCommand(['validate', '--quiet', folder.path])).stdout, /note/);
+  });
+
   const good: [scenario: string, files: Record<string, string>, summary: string][] = [
     [
       'a pool, a service and its server in one file',
@@ -121,22 +152,6 @@ describe('validate', () => {
       { 'a.yaml': 'a:\n\t- b\n' },
       [
         'a.yaml:2:1: a tab is used as indentation; YAML allows only spaces there',
-        '0 objects in 1 file: 1 error',
-      ],
-    ],
-    [
-      'a key that is written twice',
-      { 'a.yaml': `${apiVersion}kind: VirtualService\nmetadata:\n  name: a\n  name: b\n` },
-      [
-        'a.yaml:5:3: the key name is written twice in one mapping; keep one of them',
-        '0 objects in 1 file: 1 error',
-      ],
-    ],
-    [
-      'an object of another program',
-      { 'pod.yaml': 'kind: Pod\napiVersion: v1\nmetadata: {name: x}\n' },
-      [
-        'pod.yaml:2:1: apiVersion "v1" with kind "Pod" is not one of ours; move it to another folder',
         '0 objects in 1 file: 1 error',
       ],
     ],

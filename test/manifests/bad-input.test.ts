@@ -100,16 +100,6 @@ describe('every mistake comes with file, line and what to do', () => {
       'a.yaml:4:1: a tab is used as indentation; YAML allows only spaces there',
     ],
     [
-      'a duplicate key',
-      { 'a.yaml': `${web}spec: {}\n` },
-      'a.yaml:9:1: VirtualService default/web: the key spec is written twice in one mapping; keep one of them',
-    ],
-    [
-      'a duplicate key deep inside',
-      { 'a.yaml': web.replace('- port: 80', '- port: 80\n      port: 81') },
-      'a.yaml:9:7: VirtualService default/web: the key port is written twice in one mapping; keep one of them',
-    ],
-    [
       'two megabytes of flow nesting',
       { 'a.yaml': `a: ${'['.repeat(2e6)}` },
       'a.yaml:1:103: nested too deeply; no object needs more than 100 levels',
@@ -126,31 +116,27 @@ describe('every mistake comes with file, line and what to do', () => {
     ],
     // Each of these would stop the director for minutes, and again after every restart.
     [
-      'merge keys by the thousand',
-      { 'a.yaml': `b: &b {x: 1}\n${'- {<<: *b}\n'.repeat(1e4)}` },
-      'a.yaml:1001:8: more than 1000 anchors and aliases; write the values out',
+      'a list of two million',
+      { 'a.yaml': `${web}  sourceRanges: [${'1,'.repeat(2e6)}]\n` },
+      'a.yaml:3:1: the object has more than 400,000 YAML tokens; divide its longest list among several objects',
     ],
     [
-      'a mapping with 200,000 keys, of which the last is there twice',
-      { 'a.json': `{${Array.from({ length: 2e5 }, (_, index) => `"k${index}": 1,`).join('\n')}"k0": 1}` },
-      'a.json:200000:14: the key "k0" is written twice in one mapping; keep one of them',
+      'more than 100,000 documents',
+      { 'a.yaml': '---\na: 1\n'.repeat(100_001) },
+      'a.yaml:1:1: holds more than 100,000 documents; divide it into several files',
     ],
+    ['an alias inside its anchor', { 'a.yaml': 'a: &a [*a]\n' }, 'a.yaml:1:8: the alias *a contains itself'],
     [
       'aliases that multiply',
       {
         'a.yaml': multiplyingAliases,
       },
-      'a.yaml:1:1: its aliases expand too far; write the values out',
+      'a.yaml:5:8: its aliases expand too far; write the values out',
     ],
     [
       'an alias to nowhere',
       { 'a.yaml': 'a: *b\n' },
-      'a.yaml:1:4: not valid YAML: unresolved alias (the anchor must be set before the alias): b',
-    ],
-    [
-      'an unknown tag',
-      { 'a.yaml': web.replace('wlc', '!secret wlc') },
-      'a.yaml:6:14: VirtualService default/web: the tag !secret means nothing here; remove it',
+      'a.yaml:1:4: the alias *b has no anchor &b before it in this document',
     ],
     [
       'a missing bracket',
@@ -180,9 +166,9 @@ describe('every mistake comes with file, line and what to do', () => {
       'a.yaml:1:1: the object must be a mapping with apiVersion, kind, metadata and spec, not "hello"',
     ],
     [
-      'an object of others',
-      { 'a.yaml': 'apiVersion: v1\nkind: Service\n' },
-      'a.yaml:1:1: apiVersion "v1" with kind "Service" is not one of ours; move it to another folder',
+      'a typo in a kind of another group',
+      { 'a.yaml': 'apiVersion: v1\nkind: Secrte\n' },
+      'a.yaml:1:1: apiVersion "v1" with kind "Secrte" is not one of ours; did you mean "Secret"?',
     ],
     [
       'an unknown scheduler',
@@ -199,12 +185,6 @@ describe('every mistake comes with file, line and what to do', () => {
       'onePacket on TCP',
       { 'a.yaml': `${web}  onePacket: true\n` },
       'a.yaml:9:3: VirtualService default/web: spec.onePacket works for UDP only, and port 80 is TCP; remove it',
-    ],
-    [
-      'yes for true',
-      { 'a.yaml': `${web}  onePacket: yes\n` },
-      'a.yaml:9:3: VirtualService default/web: spec.onePacket must be true or false, not "yes" (in ' +
-        'YAML 1.2 only true is true)',
     ],
     [
       'a port in quotes',

@@ -35,7 +35,11 @@ describe('readDirectorConfiguration', () => {
       `${head}timeouts:\n\tudpSeconds: 1\n`,
       'c.yaml:4:1: a tab is used as indentation; YAML allows only spaces there',
     ],
-    ['two documents', `${head}---\n${head}`, 'c.yaml:1:1: holds 2 documents; a configuration is one'],
+    [
+      'two documents',
+      `${head}---\n${head}`,
+      'c.yaml:1:1: needs one document of kind DirectorConfiguration, and has 2',
+    ],
   ];
   for (const [what, content, message] of bad) {
     it(`refuses ${what}`, () => {

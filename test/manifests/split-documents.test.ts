@@ -23,11 +23,13 @@ const line = fc.constantFrom(
 );
 const text = fc.array(line, { maxLength: 20 }).map((lines) => lines.join('\n'));
 
+const split = (whole: string) => splitDocuments(whole) ?? [];
+
 describe('splitDocuments', () => {
   it('loses nothing and counts lines right', () => {
     fc.assert(
       fc.property(text, (whole) => {
-        const pieces = splitDocuments(whole);
+        const pieces = split(whole);
         assert.equal(pieces.map((piece) => piece.text).join(''), whole);
         let offset = 0;
         for (const piece of pieces) {
@@ -43,10 +45,13 @@ describe('splitDocuments', () => {
     fc.assert(
       fc.property(text, (whole) => {
         const documents = parseYaml(whole);
-        if (documents.some(({ problems }) => problems.length > 0)) return;
+        if (documents.some(({ problem }) => problem !== undefined)) return;
         valid++;
-        const pieces = splitDocuments(whole).flatMap((piece) => parseYaml(piece.text));
-        assert.deepEqual(pieces, documents);
+        const pieces = split(whole).flatMap((piece) => parseYaml(piece.text));
+        assert.deepEqual(
+          pieces.map(({ value }) => value),
+          documents.map(({ value }) => value),
+        );
       }),
       { numRuns: 1000 },
     );
@@ -64,7 +69,7 @@ describe('splitDocuments', () => {
   for (const [what, whole, firstLines] of table) {
     it(what, () =>
       assert.deepEqual(
-        splitDocuments(whole).map((piece) => piece.firstLine),
+        split(whole).map((piece) => piece.firstLine),
         firstLines,
       ),
     );

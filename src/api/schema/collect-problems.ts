@@ -28,7 +28,10 @@ export function parseWith<Schema extends z.ZodType>(
   }
   if (result.success) return { ok: true, value: result.data };
   const problems = new Map<string, ResourceProblem>();
-  for (const issue of result.error.issues) {
+  // A list that is too long comes first, because its entries may have thousands of problems.
+  const { issues } = result.error;
+  const isTooLong = (issue: z.core.$ZodIssue) => issue.code === 'too_big' && issue.origin === 'array';
+  for (const issue of [...issues.filter(isTooLong), ...issues]) {
     for (const problem of problemsOfIssue(issue)) {
       // An integer that is far out of range fails several checks with the same message.
       problems.set(JSON.stringify([problem.path, problem.message]), problem);
@@ -67,7 +70,11 @@ function problemsOfIssue(issue: z.core.$ZodIssue): readonly ResourceProblem[] {
     );
   }
   const reason = issue.message.startsWith('is required') ? 'MissingField' : 'InvalidValue';
-  return [problem(path, issue.message, reason)];
+  const needsQuotes =
+    issue.code === 'invalid_type' &&
+    issue.expected === 'string' &&
+    /, not (\d+|true|false)$/.test(issue.message);
+  return [problem(path, needsQuotes ? `${issue.message} (put it in quotes)` : issue.message, reason)];
 }
 
 /** Returns a copy of the value without the fields that the issues report as unknown, or undefined if there are none. */

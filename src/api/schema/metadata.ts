@@ -8,10 +8,7 @@ export const apiVersion = 'networking.lvs-operator.io/v1alpha1';
 /** The namespace of objects in files that specify none, as with kubectl. */
 export const defaultNamespace = 'default';
 
-const maxMapEntries = 128;
-const stringMap = z
-  .record(z.string(), z.string({ error: () => 'must be text; put the value in quotes' }))
-  .refine((map) => Object.keys(map).length <= maxMapEntries, `must have at most ${maxMapEntries} entries`);
+const stringMap = z.record(z.string(), z.string({ error: () => 'must be text; put the value in quotes' }));
 /** A field that Kubernetes manages. It appears in files that were exported with `kubectl get -o yaml`. */
 const kept = z.unknown().optional();
 

@@ -9,6 +9,7 @@ import { createLogger } from '../process/logger.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
+import { formatProblems } from '../format/format-problems.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 
@@ -49,8 +50,7 @@ Exit status: 0 without changes, 3 with changes, 1 after an error.`,
       objectSource.kind === 'manifests'
         ? previewSwitch(objectSource.folder, { ...options, ownAddresses: listHostAddresses() })
         : { lines: [], problems: [] };
-    for (const problem of [...preview.problems, ...routes.problems])
-      io.err(`${problem.where}: ${problem.message}\n`);
+    io.err(formatProblems([...preview.problems, ...routes.problems]));
     io.out(`${[...preview.lines, ...routes.lines].join('\n')}\n`);
     return preview.hasChanges || routes.lines.length > 0 ? 3 : 0;
   },

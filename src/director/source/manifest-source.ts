@@ -3,6 +3,7 @@ import {
   formatCount,
   formatErrorForPeople,
   formatTime,
+  isEqualJson,
   isSameList,
   type Clock,
   type Logger,
@@ -10,12 +11,14 @@ import {
 } from '../../base/index.ts';
 import {
   FolderSource,
+  formatOmitted,
   formatPosition,
   groupResources,
   type FolderState,
   type ManifestFolder,
   type ManifestObject,
   type ManifestProblem,
+  type Severity,
 } from '../../manifests/index.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { OwnDirector } from '../state/maintenance.ts';
@@ -43,6 +46,7 @@ export class ManifestSource implements DesiredSource {
   #view: DesiredView;
   #peerProblems: readonly ProblemStatus[] = [];
   #reported = new Set<string>();
+  #hadErrors = false;
 
   constructor(options: ManifestSourceOptions) {
     this.#options = options;
@@ -110,7 +114,8 @@ export class ManifestSource implements DesiredSource {
       holdsSameResources(last.objects, objects) &&
       isSameList([...last.brokenObjects.keys()], [...broken.keys()]);
     this.#state = state;
-    const problems = error === undefined ? state.problems.map(describeProblem) : [folderProblem(path, error)];
+    const problems = error === undefined ? listProblems(state, this.#options) : [folderProblem(path, error)];
+    const errors = problems.filter(({ severity }) => severity === 'error');
     const held = heldRemovals === 0 ? [] : [heldProblem(path, heldRemovals, objects.size)];
     this.#view = {
       ...this.#view,
@@ -122,24 +127,31 @@ export class ManifestSource implements DesiredSource {
         readAt: formatTime(this.#options.clock.wallMs()),
         listNumber: (this.#view.status.listNumber ?? 0) + 1,
       },
-      condition: conditionOfReading([...held, ...problems], isComplete),
+      condition: conditionOfReading([...held, ...errors], isComplete, state.omitted.error),
       isComplete,
       heldRemovals,
     };
-    this.#report(problems);
+    this.#report([
+      ...problems,
+      ...state.notices.filter(({ severity }) => severity === 'note').map(describeProblem),
+    ]);
   }
 
   /** Logs each problem once, and logs when the last one is resolved. */
-  #report(problems: readonly ProblemStatus[]): void {
+  #report(problems: readonly Finding[]): void {
     const now = new Set(problems.map((problem) => `${problem.where} ${problem.message}`));
-    for (const { where, object, reason, message } of problems) {
+    for (const { where, object, severity, reason, message } of problems) {
       if (this.#reported.has(`${where} ${message}`)) continue;
-      this.#options.logger.error(`${where}: ${object === undefined ? '' : `${object}: `}${message}`, {
-        reason,
-      });
+      this.#options.logger[logLevels[severity]](
+        `${where}: ${object === undefined ? '' : `${object}: `}${message}`,
+        {
+          reason,
+        },
+      );
     }
-    if (this.#reported.size > 0 && now.size === 0)
-      this.#options.logger.info('all manifests are readable again');
+    const hasErrors = problems.some(({ severity }) => severity === 'error');
+    if (this.#hadErrors && !hasErrors) this.#options.logger.info('all manifests are readable again');
+    this.#hadErrors = hasErrors;
     this.#reported = now;
   }
 }
@@ -147,13 +159,16 @@ export class ManifestSource implements DesiredSource {
 function conditionOfReading(
   problems: readonly ProblemStatus[],
   isComplete: boolean,
+  omittedErrors = 0,
 ): DesiredView['condition'] {
   const type = 'ManifestsRead';
   if (!isComplete) {
     const message = 'Not all manifests could be read. The last good ones are used.';
     return { type, status: 'False', reason: 'Incomplete', message };
   }
-  const errors = problems.filter(({ severity }) => severity === 'error').length;
+  const errors =
+    problems.filter(({ severity, reason }) => severity === 'error' && reason !== moreProblems).length +
+    omittedErrors;
   if (errors > 0) {
     const message =
       `${formatCount(errors, 'problem')} in the manifests. ` +
@@ -171,11 +186,43 @@ function holdsSameResources(a: Objects, b: Objects): boolean {
   return isSame;
 }
 
-export function describeProblem(problem: ManifestProblem): ProblemStatus {
+/** A problem, or a note that is only logged. */
+export type Finding = Omit<ProblemStatus, 'severity'> & { readonly severity: Severity };
+
+const moreProblems = 'MoreProblems';
+const logLevels = { error: 'error', warning: 'warn', note: 'info' } as const;
+
+function listProblems(
+  state: FolderState,
+  { path, configuration }: ManifestSourceOptions,
+): readonly ProblemStatus[] {
+  const { error, warning } = state.omitted;
+  const unused = state.configurations.filter(({ value }) => !isEqualJson(value, configuration));
+  const findings: readonly Finding[] = [
+    ...[...state.problems, ...state.notices].map(describeProblem),
+    ...unused.map(({ position }) => ({
+      where: formatPosition(position),
+      object: undefined,
+      severity: 'warning' as const,
+      reason: 'ConfigurationUnused',
+      message: 'this DirectorConfiguration is not in effect; start the director with --config and its file',
+    })),
+    ...formatOmitted({ error, warning }).map((message) => ({
+      where: path,
+      object: undefined,
+      severity: error > 0 ? ('error' as const) : ('warning' as const),
+      reason: moreProblems,
+      message,
+    })),
+  ];
+  return findings.filter((finding): finding is ProblemStatus => finding.severity !== 'note');
+}
+
+export function describeProblem(problem: ManifestProblem): Finding {
   return {
     where: formatPosition(problem),
     object: problem.object === undefined ? undefined : formatObjectRef(problem.object),
-    severity: 'error',
+    severity: problem.severity,
     reason: problem.reason,
     message: problem.message,
   };

@@ -39,6 +39,9 @@ function whole(...objects: readonly ManifestObject[]): ManifestReading {
   return {
     objects: byRef(objects),
     problems: [],
+    notices: [],
+    omitted: { error: 0, warning: 0, note: 0 },
+    configurations: [],
     files: objects.map(({ file }) => file),
     incompletePaths: [],
     brokenObjects: new Set(),
@@ -52,6 +55,7 @@ function withBrokenFile(broken: string, ...objects: readonly ManifestObject[]): 
     file: broken,
     line: 3,
     column: 1,
+    severity: 'error',
     reason: 'YamlInvalid',
     message: 'a tab',
     object: undefined,

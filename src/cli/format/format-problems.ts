@@ -1,0 +1,17 @@
+import { formatOmitted, Shortlist, type Counts, type Severity } from '../../manifests/index.ts';
+
+/**
+ * Returns a line for each of the first problems, and one that counts the rest.
+ * @param omitted the problems that were left out before
+ */
+export function formatProblems(
+  problems: readonly { readonly where: string; readonly severity: Severity; readonly message: string }[],
+  label: (severity: Severity) => string = () => '',
+  omitted: Partial<Counts> = {},
+): string {
+  const lines = new Shortlist<string>();
+  lines.addOmitted(omitted);
+  for (const { where, severity, message } of problems)
+    lines.add(severity, where.replace(/:\d+:\d+$/, ''), () => `${where}: ${label(severity)}${message}`);
+  return [...lines.listed, ...formatOmitted(lines.omitted)].map((line) => `${line}\n`).join('');
+}

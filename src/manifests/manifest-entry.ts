@@ -1,0 +1,136 @@
+import {
+  apiGroup,
+  formatObjectRef,
+  objectRefOf,
+  parseDirectorConfiguration,
+  parseResource,
+  readForeignObject,
+  readListItems,
+  readStandInRef,
+  type DirectorConfiguration,
+  type FieldPath,
+  type ForeignObject,
+  type ObjectRef,
+  type Resource,
+  type ResourceProblem,
+  type ResourceResult,
+} from '../api/index.ts';
+import { isRecord } from '../base/index.ts';
+import { parseAsKubectl } from './kubectl-forms.ts';
+import { maxListed } from './limits.ts';
+import type { AmbiguousScalar, YamlProblem } from './yaml-value.ts';
+
+/** One object in a document: a resource, a configuration, a foreign object, or a rejected one with its problems. */
+export interface ManifestEntry {
+  /** The index of the document in the text. `prefix` is the object's path in it, because a List holds several. */
+  readonly documentIndex: number;
+  readonly prefix: FieldPath;
+  readonly ref?: ObjectRef | undefined;
+  /** `formatObjectRef(ref)`, computed once because every reading needs it. Missing if a typo may have changed it. */
+  readonly key?: string | undefined;
+  readonly resource?: Resource;
+  /** A rejected object as it was written, if it needs a stand-in. */
+  readonly rejected?: unknown;
+  readonly foreign?: ForeignObject;
+  readonly configuration?: DirectorConfiguration | 'rejected';
+  readonly problems: readonly ResourceProblem[];
+  /** The number of problems beyond those that can be listed. */
+  readonly moreProblems?: number;
+  readonly warnings?: readonly YamlProblem[];
+}
+
+type Place = Pick<ManifestEntry, 'documentIndex' | 'prefix'>;
+
+/**
+ * Parses an object, or the items of a List.
+ * @param ambiguous with paths from the root of `value`
+ */
+export function parseEntries(
+  value: unknown,
+  ambiguous: readonly AmbiguousScalar[],
+  place: Place,
+): readonly ManifestEntry[] {
+  const items = readListItems(value);
+  if (items === undefined) return [parseEntry(value, ambiguous, place)];
+  const byItem = Map.groupBy(ambiguous, ({ path }) => (path[0] === 'items' ? path[1] : undefined));
+  return items.flatMap((item, index) =>
+    parseEntries(
+      item,
+      (byItem.get(index) ?? []).map((scalar) => ({ ...scalar, path: scalar.path.slice(2) })),
+      { ...place, prefix: [...place.prefix, 'items', index] },
+    ),
+  );
+}
+
+function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: Place): ManifestEntry {
+  const foreign = readForeignObject(value);
+  if (foreign !== undefined) return { ...place, foreign, problems: noProblems };
+  if (isConfiguration(value)) {
+    const { result } = parseAsKubectl(value, written, parseDirectorConfiguration);
+    return result.ok
+      ? { ...place, configuration: result.value, problems: noProblems }
+      : { ...place, configuration: 'rejected', ...limitProblems(result.problems) };
+  }
+  const { result: parsed, ambiguous } = parseAsKubectl(value, written, parseResource);
+  const result = refuseInternalKinds(parsed);
+  if (result.ok) {
+    const ref = objectRefOf(result.resource);
+    const entry = {
+      ...place,
+      ref,
+      key: formatObjectRef(ref),
+      resource: result.resource,
+      problems: noProblems,
+    };
+    return ambiguous.length === 0 ? entry : { ...entry, warnings: ambiguous };
+  }
+  const ref = result.object;
+  return {
+    ...place,
+    ref,
+    key: ref === undefined || isNameInDoubt(value, result.problems) ? undefined : formatObjectRef(ref),
+    rejected: readStandInRef(value) === undefined ? undefined : value,
+    ...limitProblems(result.problems),
+  };
+}
+
+const noProblems: readonly ResourceProblem[] = [];
+
+function limitProblems(
+  problems: readonly ResourceProblem[],
+): Pick<ManifestEntry, 'problems' | 'moreProblems'> {
+  const listed = problems.slice(0, maxListed.perFile);
+  return { problems: listed, moreProblems: problems.length - listed.length };
+}
+
+export function isConfiguration(value: unknown): boolean {
+  return (
+    isRecord(value) &&
+    value['kind'] === 'DirectorConfiguration' &&
+    String(value['apiVersion']).startsWith(apiGroup)
+  );
+}
+
+/** Whether the name or namespace is invalid, or the key `namespace` may be misspelt or wrongly indented. */
+function isNameInDoubt(value: unknown, problems: readonly ResourceProblem[]): boolean {
+  const metadata = isRecord(value) ? value['metadata'] : undefined;
+  const hasNamespace = isRecord(metadata) && metadata['namespace'] !== undefined;
+  return problems.some(({ path: [first, second, ...deeper] }) => {
+    if (first === 'metadata' && (second === 'name' || second === 'namespace')) return true;
+    if (hasNamespace || deeper.length > 0) return false;
+    return first === 'metadata' || first === 'namespace' || second === 'namespace';
+  });
+}
+
+/** Rejects kinds that only the operator writes in a cluster, so that the user learns they mean nothing in a file. */
+function refuseInternalKinds(result: ResourceResult): ResourceResult {
+  if (!result.ok || !['RealServerSlice', 'VirtualAddress', 'Director'].includes(result.resource.kind))
+    return result;
+  const { kind } = result.resource;
+  const message = `kind ${kind} belongs to a cluster, where the operator writes it; remove it from the file`;
+  return {
+    ok: false,
+    object: objectRefOf(result.resource),
+    problems: [{ path: ['kind'], message, reason: 'NeedsCluster' }],
+  };
+}
