@@ -32,9 +32,9 @@ describe('import keepalived', () => {
     const peers = 'unicast_src_ip 192.0.2.2\n unicast_peer { 192.0.2.1 }';
     const text = vrrp(peers, '192.0.2.10/24\n 198.51.100.254/24 dev eth1') + service(80) + service(443);
     const { stdout, stderr } = await importConf(text, { flags: ['--strict'] });
-    assert.equal(stderr, 'Imported 4 objects with no differences.\n');
+    assert.match(stderr, /^input:\d+: note: .*other ports.*\nImported 4 objects with no differences.\n$/);
     assert.equal(
-      stdout,
+      stdout.replaceAll(/^#.*\n/gm, ''),
       `apiVersion: networking.lvs-operator.io/v1alpha1
 kind: DirectorConfiguration
 failover:
@@ -195,6 +195,21 @@ spec:
     assert.equal(imported.specs('RealServer')[0]?.['ports'], undefined);
   });
 
+  it('keeps the port of the client on port 0, as the kernel does', async () => {
+    const imported = await importConf(conf('sorry_server 198.51.100.9 81').replace('.10 80', '.10 0'));
+    assert.deepEqual(pick(serviceOf(imported), { ports: 0, persistence: 0, sorryServer: 0 }), {
+      ports: [{ port: 1, endPort: 65535 }],
+      persistence: { timeoutSeconds: 360 },
+      sorryServer: { addresses: ['198.51.100.9'] },
+    });
+    assert.deepEqual(serversOf(imported), ['198.51.100.1']);
+  });
+
+  it('names the port of an HTTP check for a UDP service', async () => {
+    const check = serviceOf(await importConf(conf('protocol UDP', http(''))))['healthCheck'];
+    assert.deepEqual(pick(check, { port: 0 }), { port: 80 });
+  });
+
   it('makes one VirtualService of a group', async () => {
     const group = 'virtual_server_group My_Sites {\n 192.0.2.10-11 80\n 192.0.2.10/31 443\n}\n';
     const imported = await importConf(
@@ -294,6 +309,7 @@ describe('the preprocessor of import keepalived', () => {
 });
 
 describe('what import keepalived cannot carry over', () => {
+  const pair = 'unicast_src_ip 198.51.100.1\n unicast_peer { 198.51.100.2 }';
   const losses: [text: string, note: RegExp][] = [
     [conf('quorum_up "/bin/up SECRET"'), /^input:3: not imported: quorum_up\. .* metrics/],
     [
@@ -313,6 +329,14 @@ describe('what import keepalived cannot carry over', () => {
     [
       conf('foreign {\n key SECRET\n}'),
       /^input:3: not imported: "foreign" is not a keyword in "virtual_server"/,
+    ],
+    [
+      vrrp(pair) + conf('lb_kind DR\n real_server 198.51.100.2 {}'),
+      /^input:\d+: changed: The real servers 198\.51\.100\.2, 198\.51\.100\.1 are directors/,
+    ],
+    [
+      vrrp(pair) + conf().replace('100.1 80', '100.1 6443'),
+      /^input:11: changed: 198\.51\.100\.1 is a director, .* port 6443/,
     ],
     [conf('', 'weight 4000'), /^input:1: changed: The weights of 192\.0\.2\.10 are scaled/],
     [conf().replace('.10 80', '.10 0'), /^input:1: changed: Port 0 of 192\.0\.2\.10/],

@@ -33,6 +33,7 @@ export function readDirector(
   vips: ReadonlySet<IpAddress>,
   options: Options,
 ): Pick<Table, 'director' | 'ownAddresses'> {
+  const given = readDirectorsFlag(options);
   const globals = root.blocks('global_defs');
   const instances = root.blocks('vrrp_instance');
   const timeoutLines = globals.flatMap((block) => block.all('lvs_timeouts'));
@@ -45,6 +46,8 @@ export function readDirector(
   if (first === undefined) {
     for (const line of syncLines)
       line.skip('lvs_sync_daemon. Directors synchronize connections only with failover.');
+    if (given !== undefined)
+      root.notes.push(remark(root.at, '--directors has no effect without a vrrp_instance.'));
     const at = timeoutLines[0]?.at;
     return { director: at && { at, configuration: { timeouts }, notes: [] } };
   }
@@ -61,7 +64,8 @@ export function readDirector(
     addresses.filter(({ ip }) => !vips.has(ip)),
     served.length > 0,
   );
-  const directors = findDirectors(instances, options);
+  const named = findDirectors(instances);
+  const directors = options.target === 'files' ? (given ?? named) : undefined;
   if (directors === undefined && options.target === 'files') {
     const message =
       'The file does not name all directors. Set failover.directors, or import with --directors.';
@@ -154,31 +158,28 @@ function readGateways(addresses: readonly VrrpAddress[], hasVips: boolean): read
   return gateways.map(({ ip }) => ip);
 }
 
-/** With multicast, or without a source address, the file lacks some. In a cluster, the directors are nodes. */
-function findDirectors(
-  instances: readonly Statement[],
-  { target, flags }: Options,
-): readonly IpAddress[] | undefined {
+/** With multicast, or without a source address, the file lacks some. */
+function findDirectors(instances: readonly Statement[]): readonly IpAddress[] | undefined {
   const lists = instances.map((instance) => {
     const own = readSourceAddress(instance);
     const peers = instance.entries('unicast_peer').map((line) => line.address(line.keyword));
     return own === undefined ? [] : [...new Set([own, ...peers])].toSorted(compareIpAddresses);
   });
+  return lists.find(({ length }) => length > 1);
+}
+
+/** @throws LvsError LVS_CONFIG_INVALID */
+function readDirectorsFlag({ target, flags }: Options): readonly IpAddress[] | undefined {
   const given = flags['directors'];
-  if (target === 'cluster') return undefined;
-  if (given === undefined) return lists.find(({ length }) => length > 1);
-  const directors = given.split(',').map((word) => tryParseIpAddress(word.trim()));
-  if (
-    directors.every((ip) => ip !== undefined) &&
-    new Set(directors).size === directors.length &&
-    directors.length > 1 &&
-    directors.length <= 16
-  )
-    return directors;
-  throw new LvsError(
-    'LVS_CONFIG_INVALID',
-    `--directors must list 2 to 16 different IP addresses, not ${quote(given)}.`,
-  );
+  if (given === undefined) return undefined;
+  const refuse = (why: string): LvsError => new LvsError('LVS_CONFIG_INVALID', `--directors ${why}.`);
+  if (target === 'cluster')
+    throw refuse('is for files. In a cluster, the directors are the nodes with their label');
+  const words = given.split(',');
+  const directors = [...new Set(words.flatMap((word) => tryParseIpAddress(word.trim()) ?? []))];
+  if (directors.length < Math.max(words.length, 2) || directors.length > 16)
+    throw refuse(`must list 2 to 16 different IP addresses, not ${quote(given)}`);
+  return directors;
 }
 
 /** The old and the new keepalived run side by side during a migration, so they must not share an ID. */

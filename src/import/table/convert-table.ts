@@ -3,6 +3,7 @@ import { groupResources } from '../../manifests/index.ts';
 import { computeDesiredState } from '../../plan/index.ts';
 import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
 import { keepValidObjects, leaveOut, nameOf, withoutUndefined } from '../valid-objects.ts';
+import { noteLocalServers } from './local-servers.ts';
 import { fitService } from './fit-service.ts';
 import { mergeServices } from './merge-services.ts';
 import { createNamer } from './names.ts';
@@ -13,7 +14,8 @@ import type { Table } from './table.ts';
 /** Returns the objects that give the same IPVS table, and that `validate` accepts together. */
 export function convertTable(table: Table, input: Pick<ImportInput, 'target' | 'namespace'>): ImportResult {
   const vips = new Set(table.services.flatMap(({ addresses }) => addresses));
-  const fitted = table.services.map((service) => fitService(service, vips));
+  const directors = table.director?.configuration.failover?.directors ?? [];
+  const fitted = table.services.map((service) => noteLocalServers(fitService(service, vips), directors));
   const services = mergeServices(fitted.filter(({ addresses }) => addresses.length > 0));
   const naming = {
     // kubectl would use the namespace of its context, which the pool may not allow.

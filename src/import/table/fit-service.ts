@@ -50,6 +50,19 @@ export function fitService(service: TableService, vips: ReadonlySet<IpAddress>):
       : refuseDestination(server, fitted, vips);
     seen.add(key);
     if (why !== undefined) notes.push(dropped(server.at, `The ${role} ${server.address} ${why}.`));
+    // With persistence, the kernel ignores that port too (ip_vs_sched_persist).
+    else if (
+      hasRange(ports) &&
+      server.forwarding.method === 'NAT' &&
+      server.port &&
+      service.persistence === undefined
+    )
+      notes.push(
+        changed(
+          server.at,
+          `${server.address} gets the port of the client instead of ${server.port}, because a range keeps its ports.`,
+        ),
+      );
     return why === undefined;
   };
   const servers = service.servers.filter((server) => isUsable(server, 'real server'));
@@ -94,10 +107,12 @@ function fitDestination(
   { ports }: TableService,
 ): TableDestination {
   const keepsPort =
-    forwarding.method !== 'NAT' ||
-    port === 0 ||
-    ports.every((one) => one.port === port && one.endPort === undefined);
+    forwarding.method !== 'NAT' || port === 0 || ports.every((one) => one.port === port) || hasRange(ports);
   return { at, address, port: keepsPort ? undefined : port, forwarding: fitForwarding(forwarding) };
+}
+
+function hasRange(ports: TableService['ports']): boolean {
+  return ports.some(({ endPort }) => endPort !== undefined);
 }
 
 function fitForwarding({ method, tunnel }: TableForwarding): TableForwarding {
@@ -111,6 +126,9 @@ function fitServer(server: TableServer, service: TableService, scale: number, no
   const [first, second] = service.ports;
   const port =
     destination.port ?? (second === undefined && first?.endPort === undefined ? first?.port : undefined);
+  // A director warns of an HTTP check that only happens to have the port of a UDP service.
+  const isSameProtocol =
+    first?.protocol !== 'UDP' || (server.check?.spec.http ?? server.check?.spec.smtp) === undefined;
   const upper = Math.min(server.upperThreshold ?? 0, maxThreshold);
   const lower = Math.min(server.lowerThreshold ?? 0, upper);
   if (upper !== (server.upperThreshold ?? 0) || lower !== (server.lowerThreshold ?? 0))
@@ -122,7 +140,7 @@ function fitServer(server: TableServer, service: TableService, scale: number, no
     weight: scaleWeight(server.weight, scale),
     upperThreshold: upper || undefined,
     lowerThreshold: lower || undefined,
-    healthCheck: server.check && fitCheck(server.check, port, notes),
+    healthCheck: server.check && fitCheck(server.check, isSameProtocol ? port : undefined, notes),
   };
 }
 

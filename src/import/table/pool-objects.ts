@@ -41,7 +41,9 @@ export function makePoolObjects(
     const networks = chunk(listServerNetworks(members), maxEntries);
     const hasFailover = table.director?.configuration.failover !== undefined;
     const announce = own ? (target === 'cluster' && hasFailover ? { l2: {} } : undefined) : { none: {} };
-    const notes = own ? noteTakenAddresses(members, elected) : [remark(at, leftAlone)];
+    const notes = own
+      ? [remark(at, closed), ...noteTakenAddresses(members, elected)]
+      : [remark(at, leftAlone)];
     return Array.from({ length: Math.max(ranges.length, networks.length) }, (_, index) => ({
       at,
       notes: index === 0 ? notes : [],
@@ -60,6 +62,8 @@ export function makePoolObjects(
   });
 }
 
+const closed =
+  'Directors reject connections to all other ports of these VIPs, also those of programs on the host.';
 const leftAlone =
   'The source does not put these VIPs on the host, so "announce: none" leaves that to the program that does it today.';
 
