@@ -30,3 +30,4 @@ export {
 export { readSavedObjects } from './saved-objects.ts';
 export { formatOmitted, Shortlist, type Counts, type Severity } from './shortlist.ts';
 export { withStandIns } from './stand-ins.ts';
+export { readYamlDocuments } from './yaml-documents.ts';

@@ -11,9 +11,9 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
 
-/** Blocks that other tests run: in the lab (test/scenarios/docs-*.test.ts), and with an older release. */
+/** Blocks that other tests run: test/scenarios/docs-*.test.ts, test/real-cluster and test/upgrade. */
 const elsewhere =
-  /^docs\/(?:standalone\.md|upgrade\.md|concepts\.md: (?:DR|TUN)$|migrating\.md: (?:Take over an? |Go back to ))/;
+  /^docs\/(?:standalone\.md|upgrade\.md|concepts\.md: (?:DR|TUN)$|migrating\.md: (?:Take over |Go back to ))/;
 
 let reader: Reader;
 const followed = new Set<string>();

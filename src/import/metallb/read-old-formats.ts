@@ -1,0 +1,91 @@
+/** Reads the ConfigMap of MetalLB up to 0.12, and its kind AddressPool up to 0.13. There, each pool has a protocol. */
+import { changed, dropped, quote } from '../notes.ts';
+import { toLabel } from '../table/names.ts';
+import type { MetalConfiguration } from './configuration.ts';
+import { readFields, type Field } from './field.ts';
+import { noteBgpSettings, toSpeaker } from './speaker-notes.ts';
+
+const bgpSections = ['peers', 'bgp-communities', 'bfd-profiles'];
+
+/** The two formats spell the same fields differently. */
+const spellings = {
+  configMap: { autoAssign: 'auto-assign', avoidBuggyIPs: 'avoid-buggy-ips', routes: 'bgp-advertisements' },
+  resource: { autoAssign: 'autoAssign', avoidBuggyIPs: 'avoidBuggyIPs', routes: 'bgpAdvertisements' },
+};
+
+/** Returns the content of the ConfigMap, if the document is that or the values of the old Helm chart. */
+export function findOldConfiguration(document: Field): Field | undefined {
+  if (document.get('kind').isSet) return undefined;
+  return [document, document.get('configInline')].find((content) => content.get('address-pools').isSet);
+}
+
+/**
+ * @param text of the whole file
+ * @returns false for another ConfigMap
+ */
+export function readOldConfigMap(object: Field, text: string, into: MetalConfiguration): boolean {
+  const config = object.get('data').get('config');
+  if (typeof config.value !== 'string' || !/^[\s{,]*"?(?:address-pools|peers)"?\s*:/m.test(config.value))
+    return false;
+  const { file, line } = config.at;
+  // Only in a literal block does each line of the value have a line of the file.
+  const isBlock = /:\s*\|/.test(text.split('\n', line).at(-1) ?? '');
+  for (const document of readFields(config.value, (inner) => ({ file, line: isBlock ? line + inner : line })))
+    readOldConfiguration(document, into);
+  return true;
+}
+
+export function readOldConfiguration(document: Field, into: MetalConfiguration): void {
+  for (const pool of document.get('address-pools').items())
+    readOldPool({ name: pool.get('name'), spec: pool, object: pool }, spellings.configMap, into);
+  for (const { at, key, isSet } of bgpSections.map((section) => document.get(section)))
+    if (isSet) into.notes.push(dropped(at, `The section ${quote(key)}. ${toSpeaker}`));
+  into.notes.push(...document.noteUnknown(['address-pools', ...bgpSections]));
+}
+
+export function readOldAddressPool(object: Field, into: MetalConfiguration): void {
+  readOldPool(
+    { name: object.get('metadata').get('name'), spec: object.get('spec'), object },
+    spellings.resource,
+    into,
+  );
+}
+
+function readOldPool(
+  { name, spec, object: { at } }: Readonly<Record<'name' | 'spec' | 'object', Field>>,
+  keys: typeof spellings.resource,
+  { pools, advertisements }: MetalConfiguration,
+): void {
+  const protocol = spec.get('protocol').text();
+  if (protocol !== 'layer2' && protocol !== 'bgp') throw spec.get('protocol').error('must be layer2 or bgp');
+  // The ConfigMap allows any text as a name.
+  const valid = /^[a-z0-9.-]+$/.test(name.text()) ? name.text() : toLabel(name.text());
+  const renamed = `The pool ${quote(name.text())} is now ${valid}. Change the annotations that name it.`;
+  pools.push({
+    name: valid,
+    at,
+    labels: {},
+    addresses: spec.get('addresses'),
+    autoAssign: spec.get(keys.autoAssign).flag(true),
+    avoidBuggyIPs: spec.get(keys.avoidBuggyIPs),
+    allocation: undefined,
+    notes: [
+      ...(valid === name.text() ? [] : [changed(name.at, renamed)]),
+      ...spec.noteUnknown(['name', 'protocol', 'addresses', ...Object.values(keys)]),
+    ],
+  });
+  advertisements.push({
+    protocol,
+    at,
+    pools: [{ name: valid, at }],
+    poolSelectors: [],
+    nodeSelectors: [],
+    preferences: [],
+    notes: noteBgpSettings(
+      spec
+        .get(keys.routes)
+        .items()
+        .flatMap((route) => route.fields()),
+    ),
+  });
+}
