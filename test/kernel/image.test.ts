@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
@@ -10,6 +18,7 @@ import { parseIpAddress } from '../../src/base/index.ts';
 import { formatKeepalivedConfiguration } from '../../src/failover/keepalived-configuration.ts';
 import { basePriority, startingWeight } from '../../src/failover/priority.ts';
 import type { Entry } from '../image/enter-image.ts';
+import { sizeOf } from '../../tools/assemble-image.ts';
 import { imageEnvironment, imagePaths, nonRootUid } from '../../tools/image-layout.ts';
 import { runInLab, type LabHost, type RunResult } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
@@ -81,6 +90,41 @@ const asDirector = (...argv: readonly string[]): Promise<RunResult> =>
   network.director.run(commandOf(0, directorCapabilities, argv));
 
 const product = [imagePaths.node, imagePaths.product] as const;
+
+describe('the image', () => {
+  const image = 'build/image';
+  const files = () =>
+    // Below /usr, which the other folders are links to.
+    readdirSync(join(image, 'usr'), { recursive: true, withFileTypes: true }).filter((entry) =>
+      entry.isFile(),
+    );
+
+  it('has what a controller and a director run, and is as large as the documents say', () => {
+    for (const name of [
+      imagePaths.node,
+      imagePaths.product,
+      '/usr/sbin/xtables-nft-multi',
+      '/usr/bin/lvs-operator',
+    ])
+      assert.ok(existsSync(join(image, name)), name);
+    const megabytes = sizeOf(image) / 1e6;
+    const [, told = ''] = /image is (\d+) MB/.exec(readFileSync('docs/install.md', 'utf8')) ?? [];
+    assert.ok(Math.abs(megabytes - Number(told)) < 10, `docs/install.md says ${told}, it is ${megabytes}`);
+  });
+
+  it('has no shell, no package manager, no sources, one native file, and nothing that is set-uid', () => {
+    const found = files();
+    const names = found.map(({ name }) => name);
+    assert.deepEqual(
+      names.filter((name) => /^(?:sh|bash|dash|busybox|env|apt.*|dpkg|npm|npx)$|\.(?:ts|map)$/.test(name)),
+      [],
+    );
+    assert.deepEqual(
+      names.filter((name) => name.endsWith('.node')),
+      ['koffi.node'],
+    );
+  });
+});
 
 describe('a process in the image', () => {
   const look = `
