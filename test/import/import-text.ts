@@ -53,10 +53,7 @@ export async function importText(
     );
     if (result.code !== 0) assert.equal(stdout, '');
     else if (!flags.includes('cluster') && stdout !== '') {
-      const manifests = stdout
-        .split(/^---\n/m)
-        .filter((one) => !one.includes('\nkind: DirectorConfiguration\n'));
-      const validated = await runCommand(['validate', write('imported.yaml', manifests.join('---\n'))]);
+      const validated = await runCommand(['validate', write('imported.yaml', stdout)]);
       assert.equal(validated.code, 0, validated.stdout + stdout);
     }
     const specs = (kind: string) => documents.filter((one) => one.kind === kind).map(({ spec = {} }) => spec);

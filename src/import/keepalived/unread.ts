@@ -83,6 +83,11 @@ const advice: readonly Advice[] = [
     note: dropped,
     text: 'Probes follow the routing table. To probe a DR or TUN server at the VIP, set through: virtualService.',
   },
+  {
+    keywords: words('nftables_ipvs'),
+    note: dropped,
+    text: 'Each address and port of a group is its own service. portGrouping: Together gives them one firewall mark.',
+  },
   { keywords: words('persistence_engine'), note: dropped, text: 'Persistence is by client address only.' },
   {
     keywords: words('digest'),
@@ -140,7 +145,7 @@ const advice: readonly Advice[] = [
       \w*_prio_(?:no|send)_advert \w*skip_check_adv_addr \w*check_unicast_src \w*down_timer_adverts \w*timer_expired\w*
       \w*owner_ignore_adverts old_unicast_checksum unicast_(?:ttl|fault_no_peer) strict_mode (?:no_)?accept debug
       promote_secondaries no_virtual_ipaddress global_tracking sync_group_tracking_weight
-      warmup omega sorry_server_inhibit fast_recovery tls_compliant regex_stack`),
+      warmup omega fast_recovery tls_compliant regex_stack`),
     note: remark,
     text: 'Directors do not need this.',
   },

@@ -157,12 +157,18 @@ function readRealServers(
 
 function readSorryServer(block: Statement, forwarding: TableForwarding): TableDestination | undefined {
   const own = block.value('sorry_server_lvs_method', readForwarding);
-  return block.value('sorry_server', ([address, port], line) => ({
+  const server = block.value('sorry_server', ([address, port], line) => ({
     at: line.at,
     address: line.address(address),
     port: line.port(port),
     forwarding: own ?? forwarding,
   }));
+  for (const line of block.all('sorry_server_inhibit'))
+    line.skip(
+      `Directors list ${server?.address ?? 'a sorry server'} only while it is needed or has connections.`,
+      remark,
+    );
+  return server;
 }
 
 const tunnelTypes = { ipip: 'IPIP', gue: 'GUE', gre: 'GRE' } as const;
