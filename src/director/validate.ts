@@ -46,6 +46,7 @@ export function validateManifests(
       unavailableSchedulers: [],
       reservedCidrs: configuration.reservedCIDRs,
       hasPacketRules: configuration.netfilter !== 'Off',
+      hasPrometheus: configuration.prometheus !== undefined,
       failover: describeFailover(configuration),
     },
     allocations: emptyLedger.allocations,

@@ -48,7 +48,7 @@ describe('validate', () => {
     });
     assert.deepEqual([code, stderr], [0, '']);
     const lines = stdout.trimEnd().split('\n');
-    assert.match(lines.pop() ?? '', /^\d\d objects in \d\d files: no errors, 3 warnings$/);
+    assert.match(lines.pop() ?? '', /^\d\d objects in \d\d files: no errors, 4 warnings$/);
     for (const line of lines)
       assert.match(line, /^examples\/standalone\/[\w-]+\.yaml:\d+:\d+: warning: VirtualService /);
   });

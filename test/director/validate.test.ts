@@ -28,3 +28,45 @@ describe('validation with the configuration of a director', () => {
     assert.deepEqual(warningsOf({ gatewayAddresses, advertMilliseconds: 125 }), ['warning AdvertRounded']);
   });
 });
+
+describe('validation of a weightPolicy without a cluster', () => {
+  const configure = (prometheus?: object) =>
+    parseDirectorConfiguration({ apiVersion, kind: 'DirectorConfiguration', prometheus });
+  const reasonsOf = (weightPolicy: object, prometheus?: object): string[] => {
+    const parsed = configure(prometheus);
+    assert.ok(parsed.ok);
+    const web = virtualService('web', '192.0.2.150', { scheduler: 'wlc', weightPolicy });
+    using folder = temporaryFolder({ 'web.yaml': file(labPool, web, realServer('web', '198.51.100.11')) });
+    return validateManifests([folder.path], parsed.value).problems.map(
+      ({ severity, reason }) => `${severity} ${reason}`,
+    );
+  };
+
+  it('warns only about what needs pods', () => {
+    const metrics = { source: 'Endpoint', endpoint: { port: 9500 } };
+    assert.deepEqual(reasonsOf({ type: 'InFlight' }), []);
+    assert.deepEqual(reasonsOf({ type: 'LVSDynamicFeedback', metrics }), []);
+    assert.deepEqual(reasonsOf({ type: 'CapacityEstimate' }), ['warning NeedsCluster']);
+  });
+
+  it('warns about a query without a Prometheus', () => {
+    const metrics = { source: 'Prometheus', prometheus: { query: 'up', windowSeconds: 60 } };
+    assert.deepEqual(reasonsOf({ type: 'CapacityEstimate', metrics }), ['warning NoPrometheus']);
+    assert.deepEqual(
+      reasonsOf({ type: 'CapacityEstimate', metrics }, { url: 'http://[2001:db8::9]:9090/p' }),
+      [],
+    );
+  });
+
+  it('refuses a Prometheus that cannot be used, or would get a token without TLS', () => {
+    for (const url of [
+      'prometheus:9090',
+      'http://user:secret@host',
+      'http://2001:db8::9:9090',
+      'http://host?a',
+    ])
+      assert.equal(configure({ url }).ok, false, url);
+    assert.equal(configure({ url: 'http://host', tokenFile: '/etc/token' }).ok, false);
+    assert.equal(configure({ url: 'https://host', tokenFile: '/etc/token' }).ok, true);
+  });
+});
