@@ -68,7 +68,9 @@ export class WeightMetrics {
       keys.add(key);
       const { prometheus } = spec;
       const windowMs = prometheus.windowSeconds * 1000;
-      const intervalMs = Math.min(mostQueryIntervalMs, Math.max(leastQueryIntervalMs, windowMs));
+      // Without usable samples, as at the start, waiting a whole window would delay the first weights.
+      const wantedMs = pool.advice?.isPanic === true ? 0 : windowMs;
+      const intervalMs = Math.min(mostQueryIntervalMs, Math.max(leastQueryIntervalMs, wantedMs));
       this.#askDue(key, intervalMs, [pool], () => this.#query(pool, prometheus));
     }
     for (const key of this.#askedMs.keys()) if (!keys.has(key)) this.#forget(key);
@@ -220,7 +222,7 @@ function matchSamples(
   if (byServer.size === 0)
     throw loadError(
       'Prometheus',
-      `has ${samples.length} samples for the query, and no label pod or instance of them names a server`,
+      'has samples only of other servers; new ones need two scrapes, or else check the labels namespace, pod and instance',
     );
   // A single series may have any label `container`, such as that of the exporter that was scraped.
   const isByContainer = [...byServer.values()].some((own) => own.length > 1);

@@ -1,12 +1,18 @@
 import { metricsOf, type WeightPolicySpec } from '../api/index.ts';
+import type { ContainerResources } from '../cluster/index.ts';
 import type { WeightAdvice, WeightVerdict } from '../weight/index.ts';
-import type { PoolServer } from './weight-pool.ts';
+
+interface Server {
+  readonly isServing: boolean;
+  readonly podName: string | undefined;
+  readonly resources: ContainerResources | undefined;
+}
 
 /** Adds to the verdict what only the pool knows: which container counts, and what a user can change. */
 export function withRemedies(
   advice: WeightAdvice,
   policy: WeightPolicySpec | undefined,
-  servers: readonly PoolServer[],
+  servers: readonly Server[],
 ): WeightVerdict {
   const { verdict } = advice;
   const serving = servers.filter(({ isServing }) => isServing);
@@ -23,7 +29,7 @@ export function withRemedies(
 function remedyOf(
   { verdict: { reason }, weights, isPanic }: WeightAdvice,
   policy: WeightPolicySpec | undefined,
-  servers: readonly PoolServer[],
+  servers: readonly Server[],
 ): string | undefined {
   if (reason === 'NoCPULimit')
     return servers.some(({ podName }) => podName !== undefined)
@@ -45,7 +51,7 @@ function remedyOf(
 /** The formula compares with an absolute target, so pods that exceed a small request all look overloaded. */
 function describeRequests(
   policy: WeightPolicySpec | undefined,
-  servers: readonly PoolServer[],
+  servers: readonly Server[],
 ): string | undefined {
   const { source, prometheus } = metricsOf(policy) ?? {};
   const isInCores = source === 'PodMetrics' || prometheus?.unit === 'Cores';
@@ -60,7 +66,7 @@ function describeRequests(
 /** Names no pod, so that a rollout does not change the message. */
 function describeContainer(
   policy: WeightPolicySpec | undefined,
-  servers: readonly PoolServer[],
+  servers: readonly Server[],
 ): string | undefined {
   const wanted = policy?.container;
   const counted = new Set(servers.flatMap(({ resources }) => resources?.container ?? []));
