@@ -77,7 +77,7 @@ export class AbsenceReports {
     const { recorder, logger } = this.#options;
     for (const { node, reason, message } of absent) {
       if (this.#absent.some((known) => known.node === node && known.reason === reason)) continue;
-      logger.warn('a node has no working director', { node, reason, message });
+      logger.warn('a node has no working director', { node, reason, detail: message });
       const regarding = this.#subject(node);
       if (regarding !== undefined)
         recorder.record({ regarding, type: 'Warning', reason, action: 'Watch', note: message });

@@ -249,7 +249,7 @@ export class CheckReferences {
     for (const { object, reason, message } of problems) {
       const name = formatObjectRef(object);
       if (!known.has(`${name} ${message}`))
-        this.#options.logger.warn('a health check cannot run', { object: name, reason, message });
+        this.#options.logger.warn('a health check cannot run', { object: name, reason, detail: message });
     }
   }
 

@@ -42,7 +42,7 @@ export class ConflictingWriterWatch {
     const contested = contestedEntries(this.#state);
     // The warning is logged once per entry, not once per repair.
     if (contested.some((entry) => !this.#logged.has(entry)))
-      this.#logger.warn('another program changes entries of this director', { message: this.describe() });
+      this.#logger.warn('another program changes entries of this director', { detail: this.describe() });
     this.#logged = new Set(contested);
   }
 
