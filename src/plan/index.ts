@@ -20,6 +20,7 @@ export { adoptFromStatuses } from './addresses/adopt-from-statuses.ts';
 export { doPortsOverlap } from './addresses/claims.ts';
 export { AddressWishes } from './addresses/match-requests.ts';
 export {
+  countServerEntries,
   listServedBefore,
   noteServedAddresses,
   recallServedAddresses,

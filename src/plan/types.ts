@@ -105,6 +105,8 @@ export interface DirectorFacts {
   readonly hasNodePaths?: boolean | undefined;
   /** The result of `listServedBefore` for the kernel table that this process found at startup. @default none */
   readonly servedBefore?: readonly ServedBefore[] | undefined;
+  /** The number of real server entries that our services had in that table. @default 0 */
+  readonly entriesBefore?: number | undefined;
   /** The addresses that the cluster itself uses; undefined without a cluster. */
   readonly cluster?: ClusterFacts | undefined;
 }

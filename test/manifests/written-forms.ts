@@ -129,10 +129,7 @@ export const writtenForms: readonly WrittenForm[] = [
       '  labels:\n  namespace:\n',
     ),
   ),
-  same(
-    'a label without a value',
-    service('', '  labels:\n    app: web\n    tier:\n  annotations:\n    note:\n'),
-  ),
+  same('a label without a value', service('', '  labels:\n    tier:\n  annotations:\n    note:\n')),
   same('an empty namespace', service('', '  namespace: ""\n')),
   same(
     'a namespace on a pool',

@@ -3,6 +3,7 @@ import { keepIfEqual } from '../../base/index.ts';
 import {
   addProbeServices,
   computeDesiredState,
+  countServerEntries,
   forgetIdleLegacyMarks,
   listServedBefore,
   noteServedAddresses,
@@ -48,7 +49,7 @@ export class DesiredStateCache {
       }
     | undefined;
   #facts: DirectorFacts | undefined;
-  #servedBefore: DirectorFacts['servedBefore'];
+  #before: Pick<DirectorFacts, 'servedBefore' | 'entriesBefore'> | undefined;
   #factsFrom:
     | {
         readonly links: HostState['links'];
@@ -163,9 +164,12 @@ export class DesiredStateCache {
       cluster,
     });
     // This is read only once, because only what an earlier process left behind counts.
-    this.#servedBefore ??= listServedBefore(this.#options.host.state);
+    this.#before ??= {
+      servedBefore: listServedBefore(this.#options.host.state),
+      entriesBefore: countServerEntries(this.#options.host.state),
+    };
     // Equal facts keep their identity, so that the desired state is recomputed only after a real change.
-    this.#facts = keepIfEqual(this.#facts, { ...facts, servedBefore: this.#servedBefore });
+    this.#facts = keepIfEqual(this.#facts, { ...facts, ...this.#before });
     this.#factsFrom = {
       links,
       addresses,

@@ -148,6 +148,13 @@ export function listServedBefore(
   return [...found.values()];
 }
 
+/** Counts the real server entries of our services. */
+export function countServerEntries({ table }: Pick<ObservedState, 'table'>): number {
+  let entries = 0;
+  for (const { config, realServers } of table.values()) if (hasOwnerFlag(config)) entries += realServers.size;
+  return entries;
+}
+
 function namedAddresses({ spec }: VirtualServiceResource): readonly IpAddress[] {
   return (spec.addresses ?? []).flatMap(({ ip }) => ip ?? []);
 }

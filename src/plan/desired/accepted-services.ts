@@ -40,6 +40,7 @@ import type { RealServerRules } from '../real-servers/server-maker.ts';
 import { hasCluster, poolNeedsCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
 import { RefusalList } from '../refusals.ts';
 import { draftServices, type VirtualServiceDraft } from '../services/service-draft.ts';
+import { limitServices } from '../services/service-limit.ts';
 import type {
   Allocations,
   DesiredState,
@@ -138,7 +139,7 @@ export class AcceptedServices {
       claimantOf(resource, vips.get(resource), { pools, policy, refusals }),
     );
     const accepted = resolveClaims({
-      claimants,
+      claimants: limitServices(claimants, { records, hasTenants: !isFromFiles }, refusals),
       records,
       releases,
       pools,

@@ -3,6 +3,7 @@ import { objectRefOf, type RealServerResource, type VirtualServiceResource } fro
 import { warnOfCheck } from '../checks/server-check.ts';
 import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
 import { enterRealServers, type RealServerGroup } from '../real-servers/enter-real-servers.ts';
+import { limitServerEntries } from '../real-servers/entry-limit.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { RealServerCache } from './real-server-cache.ts';
 import { acceptServices, rememberAcceptedServices } from './accepted-services.ts';
@@ -35,13 +36,19 @@ export function computeDesiredState(input: DesiredStateInput): DesiredState {
 function computeFrom(input: DesiredStateInput): DesiredState {
   const accepted = acceptServices(input);
   const { facts, realServerSlices } = input;
-  const { groups, unmatchedRealServers } = groupRealServers(input, accepted.drafts);
+  const { groups: wanted, unmatchedRealServers } = groupRealServers(input, accepted.drafts);
+  const excess = new RefusalList();
+  const groups = limitServerEntries(
+    wanted,
+    { hasSlices: realServerSlices !== undefined, entriesBefore: facts.entriesBefore ?? 0 },
+    excess,
+  );
   const join = (draft: VirtualServiceDraft, group: RealServerGroup): ServedVirtualService => {
     const whole = realServerSlices === undefined ? withStaticSlices(group) : group;
     return serveVirtualService(draft, whole, accepted.rules, facts.uplinks);
   };
   // `refusals` and `accepted` have the order of the first real server of each VirtualService.
-  const refusals = [...accepted.refusals, ...unmatchedRealServers];
+  const refusals = [...accepted.refusals, ...unmatchedRealServers, ...excess.list];
   const realServers: RealServerResource[] = [];
   groups.forEach((group, draft) => {
     const one = cache.get(draft, group, accepted.rules, join);
@@ -82,8 +89,9 @@ function computeFrom(input: DesiredStateInput): DesiredState {
 
 const noRealServers: RealServerGroup = { realServers: [], slices: [] };
 
-function withStaticSlices({ realServers }: RealServerGroup): RealServerGroup {
-  return { realServers, slices: realServers.flatMap(staticSlices) };
+/** A group that `limitServerEntries` has cut has its slices already. */
+function withStaticSlices(group: RealServerGroup): RealServerGroup {
+  return group.slices.length > 0 ? group : { ...group, slices: group.realServers.flatMap(staticSlices) };
 }
 
 /** A VirtualService with its real servers, and everything that follows from them. */
