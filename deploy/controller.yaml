@@ -107,6 +107,7 @@ spec:
             - --lease-duration=15
             - --lease-renew-deadline=10
             - --lease-retry-period=2
+            - --default-scheduler=wlc
             - --listen=:9440
             - --control-dir=/run/lvs-operator
             - --director-namespace=lvs-directors
@@ -143,7 +144,7 @@ spec:
             limits:
               memory: 1Gi
             requests:
-              cpu: 50m
+              cpu: 250m
               memory: 160Mi
           volumeMounts:
             # For "lvs-operator log-level": all that a controller writes.

@@ -154,7 +154,7 @@ spec:
             limits:
               memory: 128Mi
             requests:
-              cpu: 10m
+              cpu: 50m
               memory: 16Mi
           volumeMounts:
             - name: state

@@ -16,6 +16,12 @@ crds:
   enabled: true
   # Keep the CRDs, and with them all their objects, when the release is uninstalled.
   keep: true
+  # IPVS scheduler of Services and new VirtualServices that name none. Set wrr on Talos, whose kernel lacks wlc.
+  defaultScheduler: wlc
+
+podSecurity:
+  # Run the controller, the L7 switch and the hooks as user 65532. Set false on OpenShift, which assigns a user itself.
+  fixedUser: true
 
 apiServer:
   # API server address for the controller and directors. If empty, they use the Service "kubernetes". An address that
@@ -69,9 +75,10 @@ controller:
     retryPeriodSeconds: 2
   # HTTPS port for /metrics, /healthz and /readyz.
   port: 9440
-  # Resources of the controller. Memory use grows with the cluster; see docs/performance.md.
+  # Resources of the controller. With too little CPU, it loses its Lease on a busy node. Memory use grows with the
+  # cluster; see docs/performance.md.
   resources:
-    requests: { cpu: 50m, memory: 160Mi }
+    requests: { cpu: 250m, memory: 160Mi }
     limits: { memory: 1Gi }
   # Node selector for the controller pods.
   nodeSelector: { kubernetes.io/os: linux }
@@ -143,7 +150,7 @@ director:
   keepalived:
     # Resources of the keepalived sidecar, which elects the VRRP master.
     resources:
-      requests: { cpu: 10m, memory: 16Mi }
+      requests: { cpu: 50m, memory: 16Mi }
       limits: { memory: 128Mi }
   update:
     # Number of directors that a rolling update replaces at once. Their kernels keep forwarding meanwhile, but get no
@@ -208,7 +215,7 @@ switch:
   finishWithinSeconds: 110
   # Resources of the container that watches the cluster and configures HAProxy.
   resources:
-    requests: { cpu: 20m, memory: 128Mi }
+    requests: { cpu: 50m, memory: 128Mi }
     limits: { memory: 1Gi }
   haproxy:
     # Resources of the HAProxy container.

@@ -28,6 +28,8 @@ export interface ControllerOptions {
   readonly hasSwitches?: boolean | undefined;
   /** Whether to serve Services of type LoadBalancer without a loadBalancerClass, too. @default false */
   readonly servesWithoutClass?: boolean | undefined;
+  /** The scheduler of Services that name none. @default that of a VirtualService */
+  readonly defaultScheduler?: string | undefined;
   /** The Prometheus server that weight policies query, if there is one. */
   readonly prometheus?: PrometheusOptions | undefined;
   readonly metrics?: ControllerMetrics | undefined;
@@ -172,6 +174,7 @@ function openSession(
     metrics,
     directorTokenFile,
     servesWithoutClass = false,
+    defaultScheduler,
   }: ControllerOptions,
   shared: Pick<LeaderSessionOptions, 'kinds' | 'unreadable' | 'client' | 'apiServerAddresses' | 'prometheus'>,
 ): {
@@ -206,7 +209,12 @@ function openSession(
     metrics,
   });
   const common = { ...shared, recorder, ...time, logger, metrics };
-  const services = serviceSession({ ...common, fieldManager: serviceFieldManager, servesWithoutClass });
+  const services = serviceSession({
+    ...common,
+    fieldManager: serviceFieldManager,
+    servesWithoutClass,
+    defaultScheduler,
+  });
   const gateways = gatewaySession({ ...common, fieldManager: gatewayFieldManager, grants, namespace });
   return { session, services, gateways, recorder };
 }

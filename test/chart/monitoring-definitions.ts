@@ -22,6 +22,7 @@ const serviceMonitor = struct(
         bearerTokenFile: text,
         tlsConfig: struct({ insecureSkipVerify: { type: 'boolean' } }),
         relabelings: list(anything),
+        metricRelabelings: list(struct({ sourceLabels: list(text), regex: text, targetLabel: text })),
       }),
     ),
   },

@@ -3,6 +3,7 @@ import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parse } from 'yaml';
+import { valueAt } from '../apiserver/objects.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 import { releases } from '../upgrade/releases.ts';
 import { readRecordedSurface } from '../upgrade/surface/surface.ts';
@@ -45,9 +46,14 @@ describe('helm upgrade --reuse-values', () => {
   for (const release of releases) {
     it(`from ${release} renders what an installation with the same values renders`, () => {
       const defaults = recordedDefaults(release);
-      // This default has changed, and the upgrade keeps the installed one.
-      const { maxConnections } = (defaults['switch'] ?? {}) as Values;
-      const kept = { ...values, switch: { ...values.switch, maxConnections } };
+      // These defaults have changed, and the upgrade keeps the installed ones.
+      const { maxConnections, resources } = (defaults['switch'] ?? {}) as Values;
+      const kept = {
+        ...values,
+        controller: { resources: valueAt(defaults, '.controller.resources') },
+        director: { keepalived: { resources: valueAt(defaults, '.director.keepalived.resources') } },
+        switch: { ...values.switch, maxConnections, resources },
+      };
       assert.deepEqual(renderOver(defaults, values), render(JSON.parse(JSON.stringify(kept))));
     });
   }

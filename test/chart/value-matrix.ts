@@ -38,6 +38,7 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
     'tunnels to nodes',
     { nodeTunnel: { enabled: true, directors: ['192.0.2.0/24', '2001:db8::/64'], mtu: 1400 } },
   ],
+  ['Talos and OpenShift', { crds: { defaultScheduler: 'wrr' }, podSecurity: { fixedUser: false } }],
   ['one controller', { controller: { replicas: 1 } }],
   ['definitions that go with the release', { crds: { keep: false } }],
   [

@@ -92,6 +92,7 @@ export interface StartOptions {
   readonly kubeconfigFile?: string;
   /** Whether it serves Services without a class, too. @default false */
   readonly servesWithoutClass?: boolean;
+  readonly defaultScheduler?: string;
   /** Whether switches are in the namespace of the lease. @default false */
   readonly hasSwitches?: boolean;
   /** Where queries of weight policies go. */
@@ -150,6 +151,7 @@ export class ClusterRig {
         identity,
         lease,
         servesWithoutClass: options.servesWithoutClass,
+        defaultScheduler: options.defaultScheduler,
         hasSwitches: options.hasSwitches,
         prometheus: options.prometheus,
         directorNamespace: options.directorNamespace,

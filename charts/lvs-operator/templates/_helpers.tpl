@@ -83,6 +83,15 @@ request.userInfo.username in [
 ]
 {{- end }}
 
+{{- /* The user of the pods that need no privileges. */ -}}
+{{- define "lvs-operator.user" -}}
+runAsNonRoot: true
+{{- if .Values.podSecurity.fixedUser }}
+runAsUser: 65532
+runAsGroup: 65532
+{{- end }}
+{{- end }}
+
 {{- /* What a director's container has, and what cleans up after it: root on the host's network, with two capabilities. */ -}}
 {{- define "lvs-operator.directorSecurityContext" -}}
 runAsUser: 0

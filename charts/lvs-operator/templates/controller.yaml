@@ -41,9 +41,7 @@ spec:
       {{- end }}
       {{- include "lvs-operator.pullSecrets" . | nindent 6 }}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- include "lvs-operator.user" . | nindent 8 }}
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -57,6 +55,7 @@ spec:
             - --lease-duration={{ .Values.controller.lease.durationSeconds }}
             - --lease-renew-deadline={{ .Values.controller.lease.renewDeadlineSeconds }}
             - --lease-retry-period={{ .Values.controller.lease.retryPeriodSeconds }}
+            - --default-scheduler={{ .Values.crds.defaultScheduler }}
             - --listen=:{{ .Values.controller.port }}
             - --control-dir=/run/lvs-operator
             - --director-namespace={{ .Values.director.namespace.name }}

@@ -45,6 +45,13 @@ spec:
       # Each process makes a certificate of its own when it starts.
       tlsConfig:
         insecureSkipVerify: true
+      {{- if eq $component "director" }}
+      # The Prometheus Operator sets a target label "service", which renames ours. This restores it and keeps the copy.
+      metricRelabelings:
+        - sourceLabels: [exported_service]
+          regex: (.+)
+          targetLabel: service
+      {{- end }}
 ---
 {{- end }}
 {{- end }}

@@ -45,9 +45,7 @@ spec:
       {{- end }}
       {{- include "lvs-operator.pullSecrets" . | nindent 6 }}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- include "lvs-operator.user" . | nindent 8 }}
         seccompProfile:
           type: RuntimeDefault
       # It starts before HAProxy, writes the configuration, and ends after HAProxy. When it restarts, HAProxy serves on.
@@ -62,8 +60,8 @@ spec:
             - --state-dir=/var/lib/lvs-operator
             - --haproxy=wait
             - --listen=:{{ .Values.switch.port }}
-            - --max-connections={{ .Values.switch.maxConnections }}
-            - --max-connections-per-client={{ .Values.switch.maxConnectionsPerClient }}
+            - --max-connections={{ .Values.switch.maxConnections | int }}
+            - --max-connections-per-client={{ .Values.switch.maxConnectionsPerClient | int }}
             - --access-log={{ .Values.switch.accessLog }}
             - --log-level={{ .Values.switch.logLevel }}
             - --log-format={{ .Values.switch.logFormat }}

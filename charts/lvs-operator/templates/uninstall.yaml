@@ -116,9 +116,7 @@ spec:
       restartPolicy: Never
       {{- include "lvs-operator.pullSecrets" . | nindent 6 }}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- include "lvs-operator.user" . | nindent 8 }}
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -168,9 +166,7 @@ spec:
       restartPolicy: Never
       {{- include "lvs-operator.pullSecrets" . | nindent 6 }}
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- include "lvs-operator.user" . | nindent 8 }}
         seccompProfile:
           type: RuntimeDefault
       containers:

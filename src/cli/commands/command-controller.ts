@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { schedulerNames } from '../../api/index.ts';
 import { connectCluster, countResponses } from '../../cluster/index.ts';
 import {
   allMetrics,
@@ -12,7 +13,14 @@ import {
 import { directorAudience, makeGuard } from '../../http-server/index.ts';
 import { systemTimers } from '../../kube/index.ts';
 import { Metrics } from '../../metrics/index.ts';
-import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
+import {
+  UsageError,
+  oneOf,
+  requireString,
+  type Command,
+  type CommandInput,
+  type CommandIo,
+} from '../command.ts';
 import { logFlags } from '../flags/log-flags.ts';
 import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
@@ -117,6 +125,13 @@ SIGTERM and SIGINT stop the process and release the Lease.`,
         'do so.',
     },
     {
+      name: 'default-scheduler',
+      type: 'string',
+      placeholder: 'NAME',
+      default: 'wlc',
+      description: 'IPVS scheduler of LoadBalancer Services that name none.',
+    },
+    {
       name: 'switches',
       type: 'boolean',
       description:
@@ -165,6 +180,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
   const stopped = waitForStop();
   const lease = readLease(input);
   const prometheus = readPrometheus(input);
+  const defaultScheduler = oneOf(input, 'default-scheduler', schedulerNames);
   const namespace = requireString(input, 'namespace');
   const log = openLog(input, io);
   const { logger } = log;
@@ -216,6 +232,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
     directorNamespace: input.strings['director-namespace'] || undefined,
     hasSwitches: input.booleans['switches'],
     servesWithoutClass: input.booleans['services-without-class'],
+    defaultScheduler,
     prometheus,
     metrics,
     directorTokenFile: input.strings['director-token-file'],

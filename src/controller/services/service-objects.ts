@@ -41,7 +41,11 @@ export type DesiredServiceObjects =
   | { readonly kind: 'refused'; readonly problems: readonly ObjectProblem[] };
 
 /** Translates a Service into a VirtualService and a RealServer. The same Service gives the same objects. */
-export function objectsOf(service: ServiceRecord, policy: AppliedPolicy = noPolicy): DesiredServiceObjects {
+export function objectsOf(
+  service: ServiceRecord,
+  policy: AppliedPolicy = noPolicy,
+  defaultScheduler?: string,
+): DesiredServiceObjects {
   const problems = [
     ...unknownAnnotations(service, 'Service'),
     ...addressProblems(service),
@@ -49,7 +53,11 @@ export function objectsOf(service: ServiceRecord, policy: AppliedPolicy = noPoli
     ...denyListProblems(service),
   ];
   const { namespace, name } = service;
-  const fields = { ...policy.fields, ...virtualServiceSpec(service) };
+  const fields = {
+    ...(defaultScheduler === undefined ? {} : { scheduler: defaultScheduler }),
+    ...policy.fields,
+    ...virtualServiceSpec(service),
+  };
   const specs = [
     [virtualServiceType, { ...defaultFlags(service, fields), ...fields }],
     [realServerType, { virtualServiceRef: { name }, serviceRef: { name } }],

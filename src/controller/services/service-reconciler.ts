@@ -39,7 +39,7 @@ import { ignoredHints, lostAddresses } from './address-warnings.ts';
 import { readAnnotations, describeAnnotation, type ObjectProblem } from './annotations.ts';
 import { capturedAddresses, followExternalIps } from './external-ips.ts';
 import { catchRefusal, describeRefusal, OwnedObjects, type OwnedObjectsOptions } from './owned-objects.ts';
-import { joinPolicies } from './policies.ts';
+import { joinPolicies, noPolicy } from './policies.ts';
 import { addressesOffNodes, hasPortRival, isHeldNoMore } from './port-rivals.ts';
 import { RepeatedWarnings } from './repeated-warnings.ts';
 import { isOurService, objectsOf, type DesiredServiceObjects } from './service-objects.ts';
@@ -63,6 +63,8 @@ export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'own
   readonly recorder: Pick<EventRecorder, 'record'>;
   /** Whether Services without a class are ours, too. */
   readonly servesWithoutClass: boolean;
+  /** For Services that name no scheduler. @default that of a VirtualService */
+  readonly defaultScheduler?: string | undefined;
   readonly clock: Clock;
 }
 
@@ -290,9 +292,10 @@ export class ServiceReconciler {
 
   #desiredObjectsWithPolicy(service: ServiceRecord): DesiredServiceObjects {
     const key = policyKeyOf(service);
-    if (key === undefined) return objectsOf(service);
+    const { defaultScheduler } = this.#options;
+    if (key === undefined) return objectsOf(service, noPolicy, defaultScheduler);
     const policy = this.#options.kinds.balancingPolicies.store.get(key);
-    if (policy !== undefined) return objectsOf(service, joinPolicies([policy]));
+    if (policy !== undefined) return objectsOf(service, joinPolicies([policy]), defaultScheduler);
     const message = `${describeAnnotation('policy')} names BalancingPolicy ${key}, which does not exist.`;
     return { kind: 'refused', problems: [{ reason: 'PolicyNotFound', message }] };
   }

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { schedulerNames } from '../../src/api/index.ts';
+import { valueAt } from '../apiserver/objects.ts';
+import { find, render, template } from './render.ts';
+
+const values = {
+  crds: { defaultScheduler: 'wrr' },
+  podSecurity: { fixedUser: false },
+  monitoring: { serviceMonitor: { enabled: true } },
+  switch: { enabled: true, maxConnections: 1_000_000, maxConnectionsPerClient: 9_999_999 },
+};
+
+const textOf = (kind: string, name: string): string => JSON.stringify(find(render(values), kind, name));
+
+describe('the chart on other platforms', () => {
+  it('leaves the user to OpenShift, except on the host network', () => {
+    const pods = render(values).flatMap((object) => valueAt(object, '.spec.template.spec') ?? []);
+    const unprivileged = pods.filter((pod) => valueAt(pod, '.hostNetwork') !== true);
+    assert.equal(unprivileged.length, 4);
+    for (const pod of unprivileged) {
+      assert.equal(valueAt(pod, '.securityContext.runAsNonRoot'), true);
+      assert.doesNotMatch(JSON.stringify(pod), /runAsUser|runAsGroup|fsGroup/);
+    }
+  });
+
+  it('writes large numbers of a values file with all their digits', () => {
+    assert.match(
+      textOf('Deployment', 'lvs-switch'),
+      /"--max-connections=1000000","--max-connections-per-client=9999999"/,
+    );
+    assert.doesNotMatch(JSON.stringify(render(values)), /\de\+0\d/);
+  });
+
+  it('restores the label service that the Prometheus Operator overwrites', () => {
+    assert.match(
+      textOf('ServiceMonitor', 'lvs-director'),
+      /"sourceLabels":\["exported_service"\].*"targetLabel":"service"/,
+    );
+  });
+
+  it('gives the controller and the CRD the default scheduler, and lists all schedulers for an unknown one', () => {
+    assert.match(textOf('Deployment', 'lvs-controller'), /"--default-scheduler=wrr"/);
+    const definition = textOf('CustomResourceDefinition', 'virtualservices.networking.lvs-operator.io');
+    assert.match(definition, /Default: wrr\.","type":"string","default":"wrr"/);
+    const { status, stderr } = template({ crds: { defaultScheduler: 'leastconn' } });
+    assert.notEqual(status, 0);
+    for (const name of schedulerNames) assert.match(stderr, new RegExp(`['"]${name}['"]`));
+  });
+});
