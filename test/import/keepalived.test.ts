@@ -205,6 +205,20 @@ spec:
     assert.deepEqual(serversOf(imported), ['198.51.100.1']);
   });
 
+  it('gives port 0 the ports that no other virtual server has', async () => {
+    const { specs } = await importConf(conf().replace('.10 80', '.10 0') + conf());
+    assert.deepEqual(
+      specs('VirtualService').map((spec) => spec['ports']),
+      [
+        [
+          { name: 'tcp-1-79', port: 1, endPort: 79 },
+          { name: 'tcp-81-65535', port: 81, endPort: 65535 },
+        ],
+        [{ port: 80 }],
+      ],
+    );
+  });
+
   it('names the port of an HTTP check for a UDP service', async () => {
     const check = serviceOf(await importConf(conf('protocol UDP', http(''))))['healthCheck'];
     assert.deepEqual(pick(check, { port: 0 }), { port: 80 });

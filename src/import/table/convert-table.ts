@@ -13,7 +13,10 @@ import type { Table } from './table.ts';
 
 /** Returns the objects that give the same IPVS table, and that `validate` accepts together. */
 export function convertTable(table: Table, input: Pick<ImportInput, 'target' | 'namespace'>): ImportResult {
-  const vips = new Set(table.services.flatMap(({ addresses }) => addresses));
+  const vips = Map.groupBy(
+    table.services.flatMap((service) => service.addresses.map((ip) => ({ ip, service }))),
+    ({ ip }) => ip,
+  );
   const directors = table.director?.configuration.failover?.directors ?? [];
   const fitted = table.services.map((service) => noteLocalServers(fitService(service, vips), directors));
   const services = mergeServices(fitted.filter(({ addresses }) => addresses.length > 0));

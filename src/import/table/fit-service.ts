@@ -4,10 +4,12 @@ import { reservedReason } from '../../plan/index.ts';
 import type { Written } from '../importer.ts';
 import { changed, dropped, remark, type Note } from '../notes.ts';
 import { fitCheck } from './fit-check.ts';
-import type { TableDestination, TableForwarding, TableServer, TableService } from './table.ts';
+import type { TableDestination, TableForwarding, TablePort, TableServer, TableService } from './table.ts';
 
 const maxWeight = 1000;
 const maxThreshold = 2 ** 31 - 1;
+
+type ServicesByVip = ReadonlyMap<IpAddress, readonly { readonly service: TableService }[]>;
 
 /** A service that our API can express. It has no port 0, and its servers have a port only if they translate it. */
 export interface FittedService extends Omit<TableService, 'servers'> {
@@ -20,9 +22,9 @@ export interface FittedServer extends Omit<TableServer, 'check'> {
 
 /**
  * Changes or drops the parts of a service that a director would reject, with a note for each.
- * @param vips the addresses of all services
+ * @param vips the services of each VIP
  */
-export function fitService(service: TableService, vips: ReadonlySet<IpAddress>): FittedService {
+export function fitService(service: TableService, vips: ServicesByVip): FittedService {
   const notes = [...service.notes];
   const { at } = service;
   const name = describeService(service);
@@ -34,9 +36,11 @@ export function fitService(service: TableService, vips: ReadonlySet<IpAddress>):
   const hasAllPorts = service.ports.some(({ port }) => port === 0);
   if (hasAllPorts)
     notes.push(
-      changed(at, `Port 0 of ${name} becomes the range 1-65535, which IPVS lists as a firewall mark.`),
+      changed(at, `Port 0 of ${name} becomes a range of ports, which IPVS lists as a firewall mark.`),
     );
-  const ports = service.ports.map((one) => (one.port === 0 ? { ...one, port: 1, endPort: 65535 } : one));
+  const ports = service.ports.flatMap((one) =>
+    one.port === 0 ? listFreePorts(one, addresses, vips) : [one],
+  );
   const canSplit = service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
   if (service.onePacket === true && !canSplit)
     notes.push(dropped(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`));
@@ -82,6 +86,25 @@ export function fitService(service: TableService, vips: ReadonlySet<IpAddress>):
   };
 }
 
+/** A service on port 0 gets the connections that no other service of its address takes. */
+function listFreePorts(
+  { protocol }: TablePort,
+  addresses: readonly IpAddress[],
+  vips: ServicesByVip,
+): readonly TablePort[] {
+  const taken = addresses
+    .flatMap((ip) => vips.get(ip) ?? [])
+    .flatMap(({ service }) => service.ports.filter((one) => one.protocol === protocol && one.port > 0))
+    .toSorted((a, b) => a.port - b.port);
+  const free: TablePort[] = [];
+  let next = 1;
+  for (const { port, endPort = port } of [...taken, { port: 65536, endPort: undefined }]) {
+    if (port > next) free.push({ protocol, port: next, endPort: port - 1 });
+    next = Math.max(next, endPort + 1);
+  }
+  return free;
+}
+
 /** Names a service in a note. */
 export function describeService({ addresses }: Pick<TableService, 'addresses'>): string {
   return addresses.length > 3 ? `${addresses[0]} to ${addresses.at(-1)}` : addresses.join(', ');
@@ -90,7 +113,7 @@ export function describeService({ addresses }: Pick<TableService, 'addresses'>):
 function refuseDestination(
   { address, forwarding }: TableDestination,
   { addresses }: TableService,
-  vips: ReadonlySet<IpAddress>,
+  vips: ServicesByVip,
 ): string | undefined {
   const advice = "For a server on the director, write the director's own address";
   const reserved = reservedReason(address);
