@@ -1,29 +1,14 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { apiVersion, parseResource } from '../../src/api/index.ts';
 import { ipvsadmImporter } from '../../src/import/ipvsadm/ipvsadm-importer.ts';
 import { isLoss } from '../../src/import/index.ts';
-import { withoutUndefined } from '../../src/import/valid-objects.ts';
-import { groupResources } from '../../src/manifests/index.ts';
-import { addressPool, desire, errorsOf } from '../plan/world.ts';
-import { formatSavedTable, randomObjects } from './random-tables.ts';
-
-function tableOf(objects: readonly object[], more = {}): string[] {
-  const parsed = objects.map((object) => parseResource(withoutUndefined({ apiVersion, ...object })));
-  assert.deepEqual(
-    parsed.filter((one) => !one.ok),
-    [],
-  );
-  const desired = desire({ ...groupResources(parsed.filter((one) => one.ok)), ...more });
-  assert.deepEqual(errorsOf(desired), []);
-  return formatSavedTable(desired);
-}
+import { pool, randomObjects, savedTableOf } from './random-tables.ts';
 
 it('any table of ours without firewall marks comes back from its import', () => {
   fc.assert(
     fc.property(randomObjects({ maxLength: 3 }), (objects) => {
-      const table = tableOf(objects, { addressPools: [addressPool('public')] });
+      const table = savedTableOf([pool, ...objects]);
       const result = ipvsadmImporter.convert({
         file: { name: 'table', text: table.join('\n') },
         files: { read: () => ({ ok: false, message: 'no such file' }), glob: () => [] },
@@ -36,7 +21,7 @@ it('any table of ours without firewall marks comes back from its import', () => 
       const isScaled = table.some((line) => Number(/ -w (\d+)/.exec(line)?.[1]) > 1000);
       const compare = (lines: readonly string[]): string[] =>
         lines.map((line) => (isScaled ? line.replace(/ -w [1-9]\d*/, '') : line)).toSorted();
-      assert.deepEqual(compare(tableOf(result.objects.map(({ manifest }) => manifest))), compare(table));
+      assert.deepEqual(compare(savedTableOf(result.objects.map(({ manifest }) => manifest))), compare(table));
       assert.equal(losses.length > 0, isScaled);
       for (const { message } of losses) assert.match(message, /are scaled down/);
     }),

@@ -58,6 +58,11 @@ describe('import ipvsadm', () => {
     });
   }
 
+  it('rejects an endless line', async () => {
+    const { stderr } = await importText('ipvsadm', `-A -t "${'a'.repeat(70_000)}"`);
+    assert.match(stderr, /^input:1: the line is longer than/);
+  });
+
   it('applies the defaults of ipvsadm, and reads thresholds and timeouts', async () => {
     const imported = await importText(
       'ipvsadm',

@@ -100,6 +100,7 @@ quiescent=yes`;
     [80, ['checktype=on'], undefined],
     [8080, [], undefined],
     [443, [], { https: { tls } }],
+    [6379, ['service=simpletcp', 'request="AUTH secret"', 'receive="OK"'], { tcp: {} }, /password/],
     [587, [], { smtp: {} }],
     [110, [], { tcp: { expect: { text: '+OK' } } }],
     [143, ['login="me"', 'passwd="secret"'], { tcp: { expect: { text: '* OK' } } }, /does not log in/],

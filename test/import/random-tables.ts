@@ -1,9 +1,19 @@
 /** Random objects without firewall marks, and their table in the words of `ipvsadm -Sn`. */
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { schedulerNames, type RealServerResource, type VirtualServiceResource } from '../../src/api/index.ts';
+import {
+  apiVersion,
+  parseResource,
+  schedulerNames,
+  type RealServerResource,
+  type VirtualServiceResource,
+} from '../../src/api/index.ts';
 import { ipFamily, ipFromBigInt, type IpAddress } from '../../src/base/index.ts';
 import { serviceFlags } from '../../src/ipvs/pure.ts';
-import type { DesiredState, DesiredVirtualService } from '../../src/plan/index.ts';
+import { withoutUndefined } from '../../src/import/valid-objects.ts';
+import { groupResources } from '../../src/manifests/index.ts';
+import type { DesiredVirtualService } from '../../src/plan/index.ts';
+import { desire, errorsOf } from '../plan/world.ts';
 
 const optional = <Value>(value: fc.Arbitrary<Value>) => fc.option(value, { nil: undefined, freq: 2 });
 const tunnel = (type: string, checksums: readonly string[], port?: number) =>
@@ -44,13 +54,23 @@ const service = fc.record({
   servers: fc.array(server, { maxLength: 4 }),
 });
 
-export interface PlainObject {
+interface PlainObject {
   readonly kind: (VirtualServiceResource | RealServerResource)['kind'];
   readonly metadata: { readonly name: string };
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/** VIPs are in 192.0.2.0/24 and 2001:db8::/64, and real servers in 10.0.0.0/8 and 2001:db8:1::/48. */
+/** Allows all addresses of `randomObjects`. */
+export const pool = {
+  kind: 'AddressPool',
+  metadata: { name: 'all' },
+  spec: {
+    addresses: ['192.0.2.0/24', '2001:db8::/64'],
+    namespaces: ['*'],
+    realServerCIDRs: ['10.0.0.0/8', '2001:db8:1::/48'],
+  },
+};
+
 export function randomObjects(size: {
   readonly minLength?: number;
   readonly maxLength: number;
@@ -93,8 +113,15 @@ export function randomObjects(size: {
 }
 
 /** test/scenarios/import-ipvsadm.test.ts compares this with the real ipvsadm. */
-export function formatSavedTable({ services }: DesiredState): string[] {
-  return [...services.values()].flatMap(formatService);
+export function savedTableOf(objects: readonly object[]): string[] {
+  const parsed = objects.map((object) => parseResource(withoutUndefined({ apiVersion, ...object })));
+  assert.ok(
+    parsed.every((one) => one.ok),
+    JSON.stringify(parsed.find((one) => !one.ok)),
+  );
+  const desired = desire(groupResources(parsed));
+  assert.deepEqual(errorsOf(desired), []);
+  return [...desired.services.values()].flatMap(formatService);
 }
 
 function formatService({ key, config, realServers }: DesiredVirtualService): string[] {

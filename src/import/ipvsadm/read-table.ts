@@ -1,5 +1,5 @@
 import { schedulerTraits } from '../../api/index.ts';
-import { greatestCommonDivisor, ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
+import { append, greatestCommonDivisor, ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
 import type { ImportInput } from '../importer.ts';
 import { dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
 import { readFirewallMarks, type FirewallMarks } from '../table/firewall-marks.ts';
@@ -160,7 +160,7 @@ function readService(
   const notes: Note[] = [];
   const traffic =
     'mark' in key ? marks.find(key.mark, key.family, at, notes) : { addresses: [key.ip], ports: [key.port] };
-  if (traffic === undefined) return void others.push(...notes);
+  if (traffic === undefined) return void append(others, notes);
   const scheduler = readScheduler(rule.get('scheduler') ?? 'wlc', at, notes);
   const [flags, seconds, netmask, engine] = (['sched-flags', 'persistent', 'netmask', 'pe'] as const).map(
     (name) => rule.get(name),

@@ -153,6 +153,10 @@ function readNegotiation(
   if (service === 'smtp' || service === 'submission') return { smtp: {} };
   if (service === 'dns')
     return { dns: { ...readQuestion(request, receive, say), transport: isUdp ? 'UDP' : 'TCP' } };
+  if (service === 'simpletcp' && /auth|login|pass/i.test(request)) {
+    say('The check sends nothing, because its request seems to hold a password, which is not copied.');
+    return reach(virtual);
+  }
   if (service === 'simpletcp') {
     const [sent, expected] = [request.replaceAll(String.raw`\n`, '\n'), toLiteral(receive)].map((text) =>
       text ? { text } : undefined,

@@ -1,4 +1,11 @@
-import { ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpFamily } from '../../base/index.ts';
+import {
+  append,
+  ipFamily,
+  ipFromBigInt,
+  ipToBigInt,
+  type IpAddress,
+  type IpFamily,
+} from '../../base/index.ts';
 import type { ImportInput } from '../importer.ts';
 import { quote, remark, sourceError, type Note, type Place } from '../notes.ts';
 import { readFirewallMarks, type FirewallMarks } from '../table/firewall-marks.ts';
@@ -67,7 +74,7 @@ class VirtualReader {
     const traffic = isGrouped
       ? this.#readMark(section, family, notes)
       : this.#readAddress(section, family, notes);
-    if (traffic === undefined) return void others.push(...notes);
+    if (traffic === undefined) return void append(others, notes);
     const id = isGrouped ? `${family} ${head.value}` : JSON.stringify(traffic);
     const earlier = this.#seen.get(id);
     if (earlier !== undefined) throw sourceError(at, `line ${earlier.line} has this virtual service already`);
