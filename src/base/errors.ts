@@ -6,7 +6,7 @@
  */
 export const errorCodes = {
   LVS_ADDRESS_INVALID: 'An IP address, CIDR or address range could not be parsed.',
-  LVS_MANIFEST_FOLDER: 'The manifest directory is missing, unreadable or empty.',
+  LVS_MANIFEST_FOLDER: 'The manifest directory is missing, unreadable, empty or too large.',
   LVS_CONFIG_INVALID: 'The director configuration file, a flag or an environment variable is invalid.',
   LVS_IMPORT_INVALID: 'The file given to `import` is unreadable or broken, or holds nothing to import.',
   LVS_LEDGER_INVALID: 'The state file is corrupt or was written by a newer version.',

@@ -22,6 +22,8 @@ export const maxNesting = 100;
 export const maxObjectTokens = 400_000;
 /** A List that cannot be split, because its items share anchors. One of 4 MiB fits. */
 export const maxDocumentTokens = 2_500_000;
+/** Far above the limit of any field. */
+export const maxListEntries = 10_000;
 /** The values that aliases may add to a document. */
 export const maxAliasValues = { perCharacter: 50, total: 2_000_000 };
 

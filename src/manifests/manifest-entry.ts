@@ -1,11 +1,13 @@
 import {
   apiGroup,
+  formatFieldPath,
   formatObjectRef,
   objectRefOf,
   parseDirectorConfiguration,
   parseResource,
   readForeignObject,
   readListItems,
+  readObjectRef,
   readStandInRef,
   type DirectorConfiguration,
   type FieldPath,
@@ -15,9 +17,9 @@ import {
   type ResourceProblem,
   type ResourceResult,
 } from '../api/index.ts';
-import { isRecord } from '../base/index.ts';
+import { formatNumber, isRecord } from '../base/index.ts';
 import { parseAsKubectl } from './kubectl-forms.ts';
-import { maxListed } from './limits.ts';
+import { maxListed, maxListEntries } from './limits.ts';
 import type { AmbiguousScalar, YamlProblem } from './yaml-value.ts';
 
 /** One object in a document: a resource, a configuration, a foreign object, or a rejected one with its problems. */
@@ -71,7 +73,7 @@ function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: 
       ? { ...place, configuration: result.value, problems: noProblems }
       : { ...place, configuration: 'rejected', ...limitProblems(result.problems) };
   }
-  const { result: parsed, ambiguous } = parseAsKubectl(value, written, parseResource);
+  const { result: parsed, ambiguous } = parseAsKubectl(value, written, parseBounded);
   const result = refuseInternalKinds(parsed);
   if (result.ok) {
     const ref = objectRefOf(result.resource);
@@ -92,6 +94,27 @@ function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: 
     rejected: readStandInRef(value) === undefined ? undefined : value,
     ...limitProblems(result.problems),
   };
+}
+
+/** Rejects a very long list at once, because the schema would first describe the mistake of each entry. */
+function parseBounded(value: unknown): ResourceResult {
+  const path = isRecord(value) ? findLongList(value['spec'], ['spec']) : undefined;
+  if (path === undefined) return parseResource(value);
+  const message = `${formatFieldPath(path)} has more than ${formatNumber(maxListEntries)} entries, which no list may have; divide it among several objects`;
+  return { ok: false, object: readObjectRef(value), problems: [{ path, message, reason: 'InvalidValue' }] };
+}
+
+function findLongList(value: unknown, path: FieldPath): FieldPath | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  if (Array.isArray(value) && value.length > maxListEntries) return path;
+  for (const [key, inner] of Object.entries(value)) {
+    const found =
+      typeof inner === 'object'
+        ? findLongList(inner, [...path, Array.isArray(value) ? Number(key) : key])
+        : undefined;
+    if (found !== undefined) return found;
+  }
+  return undefined;
 }
 
 const noProblems: readonly ResourceProblem[] = [];

@@ -121,6 +121,12 @@ describe('every mistake comes with file, line and what to do', () => {
       'a.yaml:3:1: the object has more than 400,000 YAML tokens; divide its longest list among several objects',
     ],
     [
+      'a list of 10,001 mistakes',
+      { 'a.yaml': `${web}  sourceRanges: [${'1,'.repeat(10_001)}]\n` },
+      'a.yaml:9:3: VirtualService default/web: spec.sourceRanges has more than 10,000 entries, which no list may have; ' +
+        'divide it among several objects',
+    ],
+    [
       'more than 100,000 documents',
       { 'a.yaml': '---\na: 1\n'.repeat(100_001) },
       'a.yaml:1:1: holds more than 100,000 documents; divide it into several files',

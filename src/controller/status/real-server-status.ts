@@ -142,7 +142,11 @@ function acceptedCondition({ realServer, virtualService, refusals }: RealServerS
     const message = `Namespace ${realServer.metadata.namespace} has no VirtualService ${name}.`;
     return { holds: false, reason: 'VirtualServiceNotFound', message };
   }
-  const refusal = refusals.find(({ severity, endpoint }) => severity === 'error' && endpoint === undefined);
+  const refusal = refusals.find(
+    // The limit of entries names only the first of the endpoints that it leaves out.
+    ({ severity, endpoint, reason }) =>
+      severity === 'error' && (endpoint === undefined || reason === 'TooManyEntries'),
+  );
   if (refusal !== undefined) return { holds: false, reason: refusal.reason, message: refusal.message };
   return { holds: true, reason: 'Accepted', message: `It belongs to VirtualService ${name}.` };
 }
