@@ -224,6 +224,12 @@ function unreadable(problem: YamlProblem): YamlDocument {
 
 function describeError(error: YAMLError, text: string): YamlProblem {
   const offset = error.pos[0];
+  const line = text.slice(text.lastIndexOf('\n', offset) + 1, offset + 200).split('\n', 1)[0] ?? '';
+  if (line.includes('\u00a0'))
+    return {
+      offset,
+      message: 'this line has a no-break space, as text copied from a web page does; type a plain one',
+    };
   const word = text.slice(offset, offset + 64).split(/\s/, 1)[0] ?? '';
   const messages: Partial<Record<typeof error.code, string>> = {
     TAB_AS_INDENT: 'a tab is used as indentation; YAML allows only spaces there',

@@ -154,6 +154,11 @@ describe('every mistake comes with file, line and what to do', () => {
       { 'a.yaml': `${head}kind VirtualService\nmetadata:\n` },
       'a.yaml:2:1: not valid YAML: implicit keys need to be on a single line',
     ],
+    [
+      'a no-break space',
+      { 'a.yaml': `${head}kind:\u00a0VirtualService\nmetadata:\n` },
+      'a.yaml:2:1: this line has a no-break space, as text copied from a web page does; type a plain one',
+    ],
     ['a quote left open', { 'a.yaml': 'a: "b\n' }, 'a.yaml:2:1: not valid YAML: missing closing "quote'],
     [
       'a mistake in the second document only',
