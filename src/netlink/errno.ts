@@ -18,6 +18,8 @@ export const errno = {
   ENOSPC: 28,
   EROFS: 30,
   ERANGE: 34,
+  ENOLCK: 37,
+  ENOSYS: 38,
   EMSGSIZE: 90,
   ENOPROTOOPT: 92,
   EPROTONOSUPPORT: 93,

@@ -1,7 +1,7 @@
-import { readFileSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { LvsError, type Logger } from '../base/index.ts';
-import { loadLibc, type Libc } from '../netlink/index.ts';
+import { errno, formatErrno, loadLibc, type Libc } from '../netlink/index.ts';
 import { ensureDirectory } from '../runtime/index.ts';
 
 export interface DirectorLock {
@@ -26,6 +26,7 @@ const SOL_SOCKET = 1;
 const SO_PEERCRED = 17;
 const LOCK_EX = 2;
 const LOCK_NB = 4;
+const O_PATH = 0o10000000;
 
 /**
  * Takes two locks. One allows a single director in each network namespace, because the IPVS table belongs to the namespace.
@@ -53,7 +54,7 @@ export async function acquireDirectorLock(options: DirectorLockOptions): Promise
     if (server !== undefined) await new Promise<void>((resolve) => server.close(() => resolve()));
   };
   try {
-    const unlock = lockDirectory(stateDirectory, 'director', libc);
+    const unlock = lockDirectory(stateDirectory, 'director', { logger, libc });
     return {
       release: async () => {
         unlock();
@@ -100,14 +101,14 @@ const unknownUser = -1;
 
 /**
  * Locks a directory for one process. A directory that cannot be opened is not locked, and the first write to it reports
- * the problem.
+ * the problem. A file system without locks, such as some network ones, only gets a warning.
  * @returns a function that releases the lock
  * @throws LvsError LVS_LEDGER_LOCKED
  */
 export function lockDirectory(
   path: string,
   program: 'director' | 'switch',
-  libc: Libc = loadLibc(),
+  { logger, libc = loadLibc() }: Pick<DirectorLockOptions, 'logger' | 'libc'>,
 ): () => void {
   try {
     ensureDirectory(path);
@@ -117,7 +118,15 @@ export function lockDirectory(
   const fd = libc.openReadOnly(path);
   if (fd < 0) return () => {};
   if (libc.flock(fd, LOCK_EX | LOCK_NB) === 0) return () => void libc.close(fd);
+  const failure = libc.errno();
   libc.close(fd);
+  if (failure !== errno.EAGAIN) {
+    logger.warn(`the state directory cannot be locked, so a second ${program} that uses it is not detected`, {
+      path,
+      error: formatErrno(failure),
+    });
+    return () => {};
+  }
   throw new LvsError(
     'LVS_LEDGER_LOCKED',
     `Another lvs-operator ${program} uses the state directory ${path}.`,
@@ -133,13 +142,29 @@ export function lockDirectory(
  */
 export function findDirectorOf(stateDirectory: string): number | undefined {
   try {
-    const { ino } = statSync(stateDirectory, { bigint: true });
-    // `1: FLOCK  ADVISORY  WRITE 1478 08:01:393219 0 EOF`, see proc_locks(5).
-    const lines = readFileSync('/proc/locks', 'latin1').split('\n');
-    const line = lines.find((text) => / FLOCK .* WRITE /.test(text) && text.includes(`:${ino} `));
-    const pid = Number(/ WRITE +(\d+) /.exec(line ?? '')?.[1]);
-    return pid > 0 ? pid : undefined;
+    return findLockHolder(readFileSync('/proc/locks', 'latin1'), identifyInLocks(stateDirectory));
   } catch {
     return undefined;
+  }
+}
+
+/** @param locks lines such as `1: FLOCK  ADVISORY  WRITE 1478 08:01:393219 0 EOF`; see proc_locks(5) */
+export function findLockHolder(locks: string, file: string): number | undefined {
+  const holders = [...locks.matchAll(/^\d+: FLOCK +\w+ +WRITE +(\d+) (\S+) /gm)];
+  const pid = Number(holders.find(([, , locked]) => locked === file)?.[1]);
+  return pid > 0 ? pid : undefined;
+}
+
+/** Returns `MAJOR:MINOR:INODE`. The device is that of the mount, because stat(2) reports another on Btrfs. */
+function identifyInLocks(path: string): string {
+  const fd = openSync(path, O_PATH);
+  try {
+    const mount = /^mnt_id:\s+(\d+)$/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'latin1'))?.[1];
+    const mounts = readFileSync('/proc/self/mountinfo', 'latin1');
+    const [, ...device] = new RegExp(`^${mount} \\d+ (\\d+):(\\d+) `, 'm').exec(mounts) ?? [];
+    const numbers = device.map((number) => Number(number).toString(16).padStart(2, '0'));
+    return [...numbers, fstatSync(fd, { bigint: true }).ino].join(':');
+  } finally {
+    closeSync(fd);
   }
 }

@@ -83,7 +83,7 @@ export async function runSwitch(options: RunSwitchOptions): Promise<RunningSwitc
   warnOfOldHaproxy(options.logger);
   checkStateDirectory(options.stateDirectory);
   // Two processes would keep overwriting each other's routes in one HAProxy.
-  const unlock = lockDirectory(folderOf(options.stateDirectory), 'switch');
+  const unlock = lockDirectory(folderOf(options.stateDirectory), 'switch', { logger: options.logger });
   const accessLog = options.logsRequests === true ? await AccessLog.open(options) : undefined;
   const settings = { ...options.settings, log: accessLog?.settings };
   const agent = new SwitchAgent({ ...options, settings }, openSource(options), { unlock, accessLog });
