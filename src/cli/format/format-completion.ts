@@ -93,7 +93,9 @@ function formatZsh(commands: readonly Described[]): string {
         return `${spelling}${spelling.startsWith('--') ? '=' : '+'}${description}:${value}`;
       }),
     );
-    const specifications = [...flags, `*:argument:${action(offerOfArguments(command))}`];
+    const rest = action(offerOfArguments(command));
+    // An argument without an action would keep zsh from completing a flag in its place.
+    const specifications = rest === ' ' ? flags : [...flags, `*:argument:${rest}`];
     return `${command.name}) _arguments \\\n      ${specifications.map(quote).join(' \\\n      ')} ;;`;
   });
   return `#compdef lvs-operator
