@@ -2,6 +2,7 @@ import { cleanupCommand } from './commands/command-cleanup.ts';
 import { completionCommand } from './commands/command-completion.ts';
 import { controllerCommand } from './commands/command-controller.ts';
 import { directorCommand } from './commands/command-director.ts';
+import { doctorCommand } from './commands/command-doctor.ts';
 import { drainCommand, undrainCommand } from './commands/command-drain.ts';
 import { importCommand } from './commands/command-import.ts';
 import { logLevelCommand } from './commands/command-log-level.ts';
@@ -21,6 +22,7 @@ export const commands: readonly Command[] = [
   controllerCommand,
   switchCommand,
   nodeTunnelCommand,
+  doctorCommand,
   planCommand,
   validateCommand,
   importCommand,

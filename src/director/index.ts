@@ -6,6 +6,9 @@
  * validation and cleanup. The ledger is written before the kernel, the kernel keeps forwarding after a stop or a crash,
  * and one rejected change never blocks another. All decisions are left to the pure functions of `plan`.
  */
+export { computeUplinks } from './host/facts.ts';
+export { backendOf } from './host/open-host.ts';
+export { findSettingProblems } from './host/settings-watch.ts';
 export { cleanUp, type CleanUpOptions } from './loop/clean-up.ts';
 export {
   previewCluster,
@@ -15,7 +18,12 @@ export {
   type PreviewOptions,
 } from './loop/preview.ts';
 export { runClusterDirector, type RunClusterDirectorOptions } from './run-cluster-director.ts';
-export { runDirector, type RunDirectorOptions, type RunningDirector } from './run-director.ts';
+export {
+  requireDirectors,
+  runDirector,
+  type RunDirectorOptions,
+  type RunningDirector,
+} from './run-director.ts';
 export type { ProblemStatus } from './source/desired-source.ts';
 export { otherFirewall, type DirectorCondition, type DirectorStatus } from './status/director-status.ts';
 export { readPidNamespace } from './status/pid-namespace.ts';

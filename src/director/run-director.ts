@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import type { DirectorMaintenance } from '../api/index.ts';
-import { LvsError } from '../base/index.ts';
+import type { DirectorConfiguration, DirectorMaintenance } from '../api/index.ts';
+import { LvsError, type IpAddress } from '../base/index.ts';
 import { openManifestFolder } from '../manifests/index.ts';
 import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics } from '../metrics/index.ts';
@@ -42,10 +42,7 @@ export interface RunningDirector {
  */
 export async function runDirector(options: RunDirectorOptions): Promise<RunningDirector> {
   const { clock, logger, listen, configuration } = options;
-  if (configuration.failover !== undefined && configuration.failover.directors === undefined)
-    throw new LvsError('LVS_CONFIG_INVALID', 'failover.directors is missing in the director configuration.', {
-      hint: 'List the address of each director, this one included.',
-    });
+  requireDirectors(configuration);
   const lock = await acquireDirectorLock(options);
   let active: ActiveDirector | undefined;
   const metrics: DirectorMetrics = new Metrics(ownMetrics);
@@ -123,6 +120,17 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
     await close();
     throw error;
   }
+}
+
+/**
+ * Returns the directors that a configuration for manifests lists, or undefined without failover.
+ * @throws LvsError LVS_CONFIG_INVALID
+ */
+export function requireDirectors({ failover }: DirectorConfiguration): readonly IpAddress[] | undefined {
+  if (failover === undefined || failover.directors !== undefined) return failover?.directors;
+  throw new LvsError('LVS_CONFIG_INVALID', 'failover.directors is missing in the director configuration.', {
+    hint: 'List the address of each director, this one included.',
+  });
 }
 
 function watchPeers(

@@ -15,5 +15,7 @@ export {
   type FailoverState,
   type Heir,
 } from './failover.ts';
+export { findVrrpInterface, refuseStrangers } from './keepalived-configuration.ts';
+export { findKeepalived, keepalivedVersion } from './keepalived-process.ts';
 export { warnOfSettings, type SettingFacts } from './setting-warnings.ts';
 export type { SharingChange } from './sharing.ts';

@@ -257,7 +257,7 @@ export class KeepalivedProcess {
       throw new LvsError(
         'LVS_FAILOVER_UNAVAILABLE',
         `keepalived refuses its configuration: ${lastLine(stderr + stdout)}`,
-        { hint: `This is ${versionOf(program)}. lvs-operator is tested with 2.2 and 2.3.` },
+        { hint: `This is ${keepalivedVersion(program)}. lvs-operator is tested with 2.2 and 2.3.` },
       );
     this.#withFiles(() => renameSync(next, this.#path('keepalived.conf')));
     this.#loaded = configuration;
@@ -319,7 +319,7 @@ export class KeepalivedProcess {
 }
 
 /** @throws LvsError LVS_FAILOVER_UNAVAILABLE */
-function findKeepalived(): string {
+export function findKeepalived(): string {
   const found = findDaemonProgram('keepalived');
   if (found !== undefined) return found;
   throw new LvsError('LVS_FAILOVER_UNAVAILABLE', 'keepalived is not installed on this host.', {
@@ -328,9 +328,9 @@ function findKeepalived(): string {
 }
 
 /** Returns the version line, such as `Keepalived v2.2.7 (01/16,2022)`. */
-function versionOf(program: string): string {
+export function keepalivedVersion(program: string): string {
   const { stderr, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: checkMs });
-  return `${stderr}${stdout}`.split('\n').find((line) => line !== '') ?? 'an unknown version';
+  return `${stderr ?? ''}${stdout ?? ''}`.split('\n').find((line) => line !== '') ?? 'an unknown version';
 }
 
 /** Whether keepalived is ready for SIGHUP (signal 1), which it blocks and reads through signalfd(2). */

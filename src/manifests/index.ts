@@ -19,6 +19,7 @@ export {
   readManifestPaths,
   type ManifestFolder,
 } from './manifest-folder.ts';
+export { NetworkMounts } from './network-mounts.ts';
 export { formatPosition, type SourcePosition } from './position.ts';
 export { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
 export {

@@ -12,6 +12,7 @@
 export type { RouteExplanation, RouteQuestion } from './desired/explain-request.ts';
 export { explainInFolder } from './explain-folder.ts';
 export { folderOf as switchFolderOf } from './haproxy/files.ts';
+export { oldHaproxyWarning, readHaproxyVersion } from './haproxy/haproxy-version.ts';
 export { finishHaproxy } from './finish-haproxy.ts';
 export { openSwitchEndpoint } from './switch-endpoint.ts';
 export { confirmServing, readReport, type SwitchReport } from './switch-report.ts';

@@ -30,7 +30,8 @@ const ranks: Readonly<Record<string, number>> = {
   controller: 5,
   director: 5,
   switch: 5,
-  cli: 6,
+  doctor: 6,
+  cli: 7,
 };
 
 /** Folders in which every file is pure. Of other folders, what `pure.ts` reaches is. */

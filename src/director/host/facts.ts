@@ -137,7 +137,7 @@ function listAdditional(
     .toSorted();
 }
 
-function computeUplinks(
+export function computeUplinks(
   links: readonly ObservedLink[],
   hostAddresses: readonly ObservedAddress[],
   configuration: DirectorConfiguration,

@@ -81,6 +81,11 @@ export class Netfilter {
     return this.#denyingChains;
   }
 
+  /** The backend that is in use, or that is tried first. */
+  get backend(): NetfilterBackend {
+    return this.#chooseBackend();
+  }
+
   /** True when rules may have changed since the last call. */
   pollChanged(): boolean {
     const fingerprint = this.#probe.fingerprint(this.#chooseBackend());

@@ -2,24 +2,25 @@ import { spawnSync } from 'node:child_process';
 import type { Logger } from '../../base/index.ts';
 import { findHaproxy } from './haproxy-process.ts';
 
-/**
- * Returns the version of the installed HAProxy, such as `2.6.12`, if it is older than 3.0.
- * @throws LvsError LVS_SWITCH_UNAVAILABLE
- */
-function findOldHaproxy(): string | undefined {
-  const { stdout } = spawnSync(findHaproxy(), ['-v'], { encoding: 'utf8', timeout: 10_000 });
-  return /^HA-?Proxy version ([12]\.[\d.]+)/.exec(stdout)?.[1];
-}
+/** No configuration corrects these faults. */
+export const oldHaproxyWarning = {
+  message:
+    'this HAProxy can make a truncated HTTP/2 body look complete, and clients repeat a POST whose server has died',
+  hint: 'Install HAProxy 3.0 or later. Debian 13 and the container image have it.',
+};
 
 /**
- * No configuration corrects these faults.
- * @throws LvsError LVS_SWITCH_UNAVAILABLE when there is no HAProxy on this host
+ * Returns the version of the installed HAProxy, such as `2.6.12`, and whether it is older than 3.0.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
+export function readHaproxyVersion(): { readonly version: string; readonly isOld: boolean } | undefined {
+  const { stdout } = spawnSync(findHaproxy(), ['-v'], { encoding: 'utf8', timeout: 10_000 });
+  const version = /^HA-?Proxy version (\d+\.[\d.]+)/.exec(stdout)?.[1];
+  return version === undefined ? undefined : { version, isOld: Number.parseInt(version, 10) < 3 };
+}
+
+/** @throws LvsError LVS_SWITCH_UNAVAILABLE when there is no HAProxy on this host */
 export function warnOfOldHaproxy(logger: Pick<Logger, 'warn'>): void {
-  const version = findOldHaproxy();
-  if (version === undefined) return;
-  logger.warn(
-    'this HAProxy can make a truncated HTTP/2 body look complete, and clients repeat a POST whose server has died',
-    { version, hint: 'Install HAProxy 3.0 or later. Debian 13 and the container image have it.' },
-  );
+  const { version, isOld = false } = readHaproxyVersion() ?? {};
+  if (isOld) logger.warn(oldHaproxyWarning.message, { version, hint: oldHaproxyWarning.hint });
 }

@@ -1,0 +1,72 @@
+import { existsSync } from 'node:fs';
+import { formatCount } from '../../base/index.ts';
+import { examineHost, type Finding } from '../../doctor/index.ts';
+import { oneOf, requireString, type Command } from '../command.ts';
+import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
+import { foldText } from '../fold-text.ts';
+
+/** The paths that the systemd units use. */
+const packaged = { config: '/etc/lvs-operator/director.yaml', manifests: '/etc/lvs-operator/manifests' };
+
+export const doctorCommand: Command = {
+  name: 'doctor',
+  summary: 'Check whether this host can run a director and an L7 switch.',
+  usage: 'doctor [FLAGS]',
+  description: `
+Checks the kernel, its modules and schedulers, capabilities, iptables, keepalived, HAProxy, conflicting programs, and
+the configuration and manifests of a director without a cluster. Each fault comes with a remedy. It changes nothing,
+and loads no module. Without root, a few checks are skipped.
+
+Exit status: 0 without errors, 1 with errors. Warnings do not count.`,
+  flags: [
+    {
+      name: 'manifests',
+      type: 'string',
+      placeholder: 'DIR',
+      description: `Directory of manifests. Default: ${packaged.manifests}, if it exists.`,
+    },
+    { ...configFlag, description: `${configFlag.description} Default: ${packaged.config}, if it exists.` },
+    stateDirFlag,
+    {
+      name: 'output',
+      short: 'o',
+      type: 'string',
+      placeholder: 'text|json',
+      description: 'Output format.',
+      default: 'text',
+    },
+  ],
+  takesArguments: false,
+  run: (input, io) => {
+    const output = oneOf(input, 'output', ['text', 'json']);
+    const pathOf = (flag: keyof typeof packaged): string | undefined =>
+      input.strings[flag] ?? (existsSync(packaged[flag]) ? packaged[flag] : undefined);
+    const findings = examineHost({
+      configurationFile: pathOf('config'),
+      manifestFolder: pathOf('manifests'),
+      stateDirectory: requireString(input, 'state-dir'),
+    });
+    const count = (status: Finding['status']): number =>
+      findings.filter((one) => one.status === status).length;
+    const [errors, warnings, skipped] = [count('error'), count('warning'), count('skipped')];
+    if (output === 'json')
+      io.out(`${JSON.stringify({ errors, warnings, skipped, findings }, undefined, 2)}\n`);
+    else
+      io.out(
+        `${findings.map(formatFinding).join('')}\n` +
+          `${formatCount(errors, 'error')}, ${formatCount(warnings, 'warning')}, ${skipped} skipped\n`,
+      );
+    return Promise.resolve(errors === 0 ? 0 : 1);
+  },
+};
+
+function formatFinding(finding: Finding): string {
+  const start = `${finding.status.padEnd(9)}${finding.check.padEnd(15)}`;
+  const lines = [
+    ...finding.message.split('\n'),
+    ...(finding.status === 'ok' ? [] : [`Remedy: ${finding.remedy}`]),
+  ];
+  return lines
+    .map((line, index) => `${foldText(line, index === 0 ? start : ' '.repeat(start.length))}\n`)
+    .join('');
+}

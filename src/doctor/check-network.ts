@@ -1,0 +1,62 @@
+import { formatCidr } from '../base/index.ts';
+import { computeUplinks, findSettingProblems, requireDirectors } from '../director/index.ts';
+import { findVrrpInterface, refuseStrangers } from '../failover/index.ts';
+import {
+  openLink,
+  vipAddressProtocol,
+  type ObservedAddress,
+  type ObservedLink,
+} from '../host-network/index.ts';
+import { ok, verdictOf, warning, type Verdict } from './finding.ts';
+import type { Subject } from './subject.ts';
+
+export interface Network {
+  readonly links: readonly ObservedLink[];
+  /** Those of the host itself, without our VIPs. */
+  readonly addresses: readonly ObservedAddress[];
+}
+
+/** Needs no privileges. @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
+export function observeNetwork(): Network {
+  const link = openLink();
+  try {
+    const addresses = link.observeAddresses().filter(({ protocol }) => protocol !== vipAddressProtocol);
+    return { links: link.observeLinks(), addresses };
+  } finally {
+    link.close();
+  }
+}
+
+/** @throws LvsError LVS_LINK_MISSING */
+export function checkUplinks({ configuration }: Subject, { links, addresses }: Network): Verdict {
+  const uplinks = computeUplinks(links, addresses, configuration);
+  if (uplinks.length === 0)
+    return warning(
+      'No interface is up and has a subnet, so no VIP can be announced.',
+      'Configure the network, or list the interfaces under "uplinks" in the director configuration.',
+    );
+  return ok(
+    `${uplinks.map(({ name, subnets }) => `${name} (${subnets.map(formatCidr).join(', ')})`).join(', ')}.`,
+  );
+}
+
+/** @throws LvsError LVS_CONFIG_INVALID */
+export function checkFailover({ configuration }: Subject, { addresses }: Network): readonly Verdict[] {
+  const directors = requireDirectors(configuration);
+  if (directors === undefined) return [ok('Not configured. This director serves alone.')];
+  const vrrpInterface = findVrrpInterface(directors, addresses);
+  const verdicts = [
+    ok(`VRRP runs on ${vrrpInterface.device}, from ${vrrpInterface.ip}.`),
+    ...findSettingProblems(configuration, { addresses, lacksElection: false }).map(({ where, message }) =>
+      warning(message, `Correct ${where} in the director configuration.`),
+    ),
+  ];
+  try {
+    refuseStrangers(directors, vrrpInterface);
+    return verdicts;
+  } catch (thrown) {
+    // Directors in different networks are right if all VIPs are routed.
+    const verdict = verdictOf(thrown);
+    return [...verdicts, verdict.status === 'ok' ? verdict : { ...verdict, status: 'warning' }];
+  }
+}

@@ -1,0 +1,61 @@
+import { release, type } from 'node:os';
+import { checkConfiguration, checkManifests, checkStateDirectory } from './check-files.ts';
+import { checkIptables } from './check-iptables.ts';
+import {
+  checkCapabilities,
+  checkIpvs,
+  checkRelease,
+  checkSchedulers,
+  checkSysctls,
+  findMissingCapabilities,
+} from './check-kernel.ts';
+import { checkFailover, checkUplinks, observeNetwork } from './check-network.ts';
+import { checkHaproxy, checkKeepalived, checkRivals } from './check-programs.ts';
+import { error, verdictOf, type Finding, type Verdict } from './finding.ts';
+import type { Subject } from './subject.ts';
+
+export interface ExamineOptions {
+  readonly configurationFile: string | undefined;
+  readonly manifestFolder: string | undefined;
+  readonly stateDirectory: string;
+}
+
+/** Runs every check. Each gives at least one finding. */
+export function examineHost(options: ExamineOptions): readonly Finding[] {
+  if (type() !== 'Linux')
+    return [
+      { check: 'kernel', ...error(`This is ${type()}.`, 'Run the director and the L7 switch on Linux.') },
+    ];
+  const { configuration, verdict: ofConfiguration } = checkConfiguration(options.configurationFile);
+  const { resources, verdict: ofManifests } = checkManifests(options.manifestFolder, configuration);
+  const subject: Subject = {
+    configuration,
+    resources,
+    stateDirectory: options.stateDirectory,
+    isRoot: process.geteuid?.() === 0,
+    missingCapabilities: findMissingCapabilities(),
+  };
+  const checks: Readonly<Record<string, () => Verdict | readonly Verdict[]>> = {
+    configuration: () => ofConfiguration,
+    manifests: () => ofManifests,
+    state: () => checkStateDirectory(subject),
+    kernel: () => checkRelease(release()),
+    capabilities: () => checkCapabilities(subject),
+    ipvs: () => checkIpvs(subject),
+    schedulers: () => checkSchedulers(subject),
+    sysctls: () => checkSysctls(subject),
+    iptables: () => checkIptables(subject),
+    uplinks: () => checkUplinks(subject, observeNetwork()),
+    failover: () => checkFailover(subject, observeNetwork()),
+    keepalived: () => checkKeepalived(subject),
+    haproxy: () => checkHaproxy(subject),
+    conflicts: () => checkRivals(observeNetwork().links.map(({ name }) => name)),
+  };
+  return Object.entries(checks).flatMap(([check, run]) => {
+    try {
+      return [run()].flat().map((verdict) => ({ check, ...verdict }));
+    } catch (thrown) {
+      return { check, ...verdictOf(thrown) };
+    }
+  });
+}

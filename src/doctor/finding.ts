@@ -1,0 +1,30 @@
+import { isLvsError } from '../base/index.ts';
+
+/** The result of a check. An error stops a director or a configured service; a warning may matter later. */
+export type Verdict =
+  | { readonly status: 'ok'; readonly message: string }
+  | { readonly status: 'error' | 'warning' | 'skipped'; readonly message: string; readonly remedy: string };
+
+export type Finding = { readonly check: string } & Verdict;
+
+export function ok(message: string): Verdict {
+  return { status: 'ok', message };
+}
+
+export function error(message: string, remedy: string): Verdict {
+  return { status: 'error', message, remedy };
+}
+
+export function warning(message: string, remedy: string): Verdict {
+  return { status: 'warning', message, remedy };
+}
+
+export function skipped(message: string, remedy = 'Run this command as root.'): Verdict {
+  return { status: 'skipped', message, remedy };
+}
+
+/** Turns an error of the director's own code into a verdict. @throws any other error, which is a bug */
+export function verdictOf(thrown: unknown, remedy = 'Correct that, and run this command again.'): Verdict {
+  if (!isLvsError(thrown)) throw thrown;
+  return error(thrown.message, thrown.hint ?? remedy);
+}

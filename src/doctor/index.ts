@@ -1,0 +1,9 @@
+/**
+ * doctor: checks whether a host can run a director and an L7 switch.
+ *
+ * It asks the questions that those processes would meet at their start, with their own code, and gives a remedy for each
+ * fault. It changes nothing, and loads no kernel module. A check that needs privileges is skipped without them, and one
+ * that fails does not stop the others.
+ */
+export { examineHost, type ExamineOptions } from './examine-host.ts';
+export type { Finding } from './finding.ts';

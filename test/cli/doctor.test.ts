@@ -1,0 +1,69 @@
+/** What `doctor` finds on any host. test/kernel/doctor.test.ts has the faults of the host itself. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { describe, it } from 'node:test';
+import { checkRelease } from '../../src/doctor/check-kernel.ts';
+import type { Finding } from '../../src/doctor/index.ts';
+import { formatConfiguration } from '../lab/manifests.ts';
+import { serviceYaml, temporaryFolder } from '../manifests/temporary-folder.ts';
+import { runCommand } from './run-command.ts';
+
+describe('doctor', () => {
+  it('reports wrong files with their remedies, goes on, and creates nothing', async () => {
+    using folder = temporaryFolder({
+      'director.yaml': formatConfiguration({ netfilter: 'Neither' }),
+      'manifests/web.yaml': serviceYaml('web', 'fastest'),
+    });
+    const [config = '', manifests = '', state = ''] = ['director.yaml', 'manifests', 'new/state'].map(
+      (name) => path.join(folder.path, name),
+    );
+    const flags = ['--config', config, '--manifests', manifests, '--state-dir', state];
+    const { code, stdout, stderr } = await runCommand(['doctor', '-o', 'json', ...flags]);
+    assert.deepEqual([code, stderr, existsSync(path.dirname(state))], [1, '', false]);
+    const { errors, findings } = JSON.parse(stdout) as { errors: number; findings: Finding[] };
+    assert.equal(errors, findings.filter(({ status }) => status === 'error').length);
+    for (const finding of findings)
+      assert.ok(finding.status === 'ok' || finding.remedy.endsWith('.'), finding.check);
+    assert.equal(findings.at(-1)?.check, 'conflicts');
+    const [first, second, third] = findings.map(
+      ({ status, check, message }) => `${status} ${check} ${message}`,
+    );
+    assert.match(first ?? '', /^error configuration \S+director\.yaml:1:\d+: netfilter/);
+    assert.match(second ?? '', /^error manifests .* 1 error\. The first is \S+web\.yaml:6:/);
+    assert.match(third ?? '', /^ok state .* can be created/);
+  });
+
+  it('prints a line for each finding, and the counts', async () => {
+    using folder = temporaryFolder({ 'director.yaml': formatConfiguration({ failover: {} }) });
+    const file = path.join(folder.path, 'director.yaml');
+    const flags = ['--config', file, '--manifests', `${folder.path}/none`, '--state-dir', `${file}/state`];
+    const { code, stdout } = await runCommand(['doctor', ...flags]);
+    assert.equal(code, 1);
+    assert.match(stdout, /^error +manifests +\S+ does not exist/m);
+    assert.match(stdout, /^error +state +\S+ is not a directory\.\n +Remedy: Name another directory/m);
+    assert.match(stdout, /^error +failover +failover\.directors is missing/m);
+    assert.match(stdout, /\n\n\d+ errors, \d+ warnings?, \d+ skipped\n$/);
+  });
+
+  it('refuses an unknown format', async () => {
+    const { code, stderr } = await runCommand(['doctor', '-o', 'yaml']);
+    assert.equal(code, 2);
+    assert.match(stderr, /--output must be one of text, json/);
+  });
+
+  it('compares kernel versions as numbers', () => {
+    const releases = [
+      '4.18.0-553.el8.x86_64',
+      '5.8.18',
+      '5.9-rc1',
+      '5.14.0-427.el9',
+      '6.1.0-18-amd64',
+      '10.0',
+    ];
+    assert.deepEqual(
+      releases.map((release) => checkRelease(release).status),
+      ['warning', 'warning', 'ok', 'ok', 'ok', 'ok'],
+    );
+  });
+});
