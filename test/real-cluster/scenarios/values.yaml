@@ -9,5 +9,7 @@ switch:
 controller:
   # For the same reason.
   lease: { durationSeconds: 30, renewDeadlineSeconds: 25, retryPeriodSeconds: 5 }
+  # All pods must fit on that processor when the other node is gone.
+  resources: { requests: { cpu: 50m } }
   # See monitoring.ts.
   extraArgs: ['--prometheus-url=http://192.0.2.1:9090']
