@@ -57,7 +57,7 @@ export {
   stateOnNode,
   type ServingState,
 } from './real-servers/endpoint-state.ts';
-export { applyAdvisedWeights, type AdvisedWeights } from './real-servers/advised-weights.ts';
+export { applyAdvisedWeights, type AdvisedWeights } from './desired/advised-weights.ts';
 export { followsLoadWithoutCluster } from './needs-cluster.ts';
 export { joinPorts } from './real-servers/port-join.ts';
 export { effectiveWeightOf, advisedWeightUnit, sharedWeights } from './real-servers/effective-weight.ts';

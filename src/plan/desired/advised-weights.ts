@@ -1,4 +1,4 @@
-import { acceptedServicesOf, rememberAcceptedServices } from '../desired/accepted-services.ts';
+import { acceptedServicesOf, rememberAcceptedServices } from './accepted-services.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
 
 /** The weights that a standalone director has computed for one VirtualService, in the unit of the kernel. */
