@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import {
   formatFieldPath,
   formatObjectRef,
-  isResourceList,
+  readListItems,
   parseResource,
   requestedAddresses,
 } from '../../../src/api/index.ts';
@@ -65,14 +65,14 @@ describe('requestedAddresses', () => {
   }
 });
 
-describe('isResourceList', () => {
+describe('readListItems', () => {
   const table: readonly [value: unknown, expected: boolean][] = [
     [{ apiVersion: 'v1', kind: 'List', items: [] }, true],
     [{ apiVersion, kind: 'RealServerList', items: [] }, true],
-    [{ apiVersion: 'v1', kind: 'PodList', items: [] }, false],
+    [{ apiVersion: 'v1', kind: 'PodList', items: [] }, true],
     [{ apiVersion: 'v1', kind: 'List' }, false],
     [null, false],
   ];
   for (const [value, expected] of table)
-    it(JSON.stringify(value), () => assert.equal(isResourceList(value), expected));
+    it(JSON.stringify(value), () => assert.equal(readListItems(value) !== undefined, expected));
 });
