@@ -8,8 +8,6 @@ import type { Eyes } from './director-eyes.ts';
 
 const reportPort = 9500;
 
-export const byEndpoint = { source: 'Endpoint', endpoint: { port: reportPort, intervalSeconds: 5 } };
-
 /** Starts a core with a queue on each real server. @param serviceMs the mean time of a request on each */
 export function startWorkers(
   { realServers }: LabNetwork,
