@@ -6,7 +6,7 @@ import type { FileTree } from './file-tree.ts';
 import { architectures, type Architecture } from './project.ts';
 
 /** Where scanners look for packages in images without a package manager. */
-export const packageRecords = '/var/lib/dpkg/status.d';
+const packageRecords = '/var/lib/dpkg/status.d';
 
 export interface DebianSystem {
   /** `/`, or packages that `unpackPackages` has unpacked. */
@@ -83,4 +83,33 @@ export class DebianFiles {
     }
     return owners;
   }
+}
+
+export interface DebianPackage {
+  readonly name: string;
+  readonly version: string;
+  readonly architecture: string;
+  /** `NAME`, `NAME (VERSION)`, or empty if the source package has the same name and version. */
+  readonly source: string;
+  /** Of Debian, for example 13. */
+  readonly release: string;
+}
+
+/** Reads what `addPackageRecords` has written into an image. */
+export function listDebianPackages(image: string): DebianPackage[] {
+  const read = (file: string): string => readFileSync(path.join(image, file), 'utf8');
+  const release = /^VERSION_ID="(.+)"/m.exec(read('/usr/lib/os-release'))?.[1] ?? '';
+  return readdirSync(path.join(image, packageRecords))
+    .toSorted()
+    .map((name) => {
+      const record = read(`${packageRecords}/${name}`);
+      const field = (key: string): string => new RegExp(`^${key}: (.+)$`, 'm').exec(record)?.[1] ?? '';
+      return {
+        name,
+        version: field('Version'),
+        architecture: field('Architecture'),
+        source: field('Source'),
+        release,
+      };
+    });
 }

@@ -55,6 +55,8 @@ export function buildDebianPackage(options: HostPackageOptions): Promise<string>
     const compression = isFast ? ['-Znone'] : ['-Zzstd', '-z10'];
     run(['dpkg-deb', '--root-owner-group', ...compression, '--build', tree.root, file], folder, {
       SOURCE_DATE_EPOCH: String(date),
+      // zstd writes other bytes with one thread than with several, and a machine may have only one processor.
+      DPKG_DEB_THREADS_MAX: '1',
     });
     return file;
   });

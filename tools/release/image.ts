@@ -1,12 +1,12 @@
 /** What `docker buildx build` makes of the Dockerfile, without Docker, root or an emulator. */
 import { hash } from 'node:crypto';
-import { existsSync, readFileSync, readdirSync, renameSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { assembleImage } from '../assemble-image.ts';
 import { unpackPackages } from '../debian-archive.ts';
 import { readDockerfile } from '../dockerfile.ts';
 import { imagePaths } from '../image-layout.ts';
-import { packageRecords } from './debian-files.ts';
+import { listDebianPackages, type DebianPackage } from './debian-files.ts';
 import { withScratch, writeTar } from './file-tree.ts';
 import { OciLayout, type Descriptor } from './oci-layout.ts';
 import { programFolder } from './program.ts';
@@ -19,8 +19,7 @@ export const productLayers = [imagePaths.node, programFolder];
 
 export interface ImageArchive {
   readonly file: string;
-  /** dpkg's record of each Debian package in the images. */
-  readonly debianPackages: readonly string[];
+  readonly debianPackages: readonly DebianPackage[];
 }
 
 /** A fast build leaves the layers uncompressed, which gives the same image ID. */
@@ -33,7 +32,7 @@ export function buildImageArchive(
     const layout = new OciLayout(folder);
     const { settings } = readDockerfile(repository);
     const images = new Map<Architecture, Descriptor>();
-    const debianPackages: string[] = [];
+    const debianPackages: DebianPackage[] = [];
     for (const architecture of architectures) {
       const root = path.join(scratch, architecture);
       // A release must not miss security updates because of a cache.
@@ -41,8 +40,7 @@ export function buildImageArchive(
       await assembleImage(root, { root: provideDebian(cache, architecture), architecture });
       const image = { root, architecture, settings, ownLayers: productLayers, isCompressed: !isFast };
       images.set(architecture, layout.addImage(image));
-      for (const name of readdirSync(root + packageRecords).toSorted())
-        debianPackages.push(readFileSync(path.join(root, packageRecords, name), 'utf8'));
+      debianPackages.push(...listDebianPackages(root));
     }
     layout.addIndex(project.version, images);
     const file = path.resolve(outputFolder, `lvs-operator-${project.version}.oci.tar`);

@@ -1,4 +1,5 @@
 /** The software bill of materials, in CycloneDX. It lists what the packages contain, which is less than the lock file. */
+import type { DebianPackage } from './debian-files.ts';
 import { listBundledPackages } from './licences.ts';
 import { provideNode } from './native-packages.ts';
 import {
@@ -19,8 +20,8 @@ interface Component {
   readonly licenses?: readonly { readonly expression: string }[];
 }
 
-/** @param debianPackages dpkg's records of the packages in the image */
-export function formatSbom(bundle: string, debianPackages: readonly string[]): string {
+/** @param debianPackages those of the image */
+export function formatSbom(bundle: string, debianPackages: readonly DebianPackage[]): string {
   const { version } = readPackageManifest(provideNode(findOwnArchitecture()));
   const node: Component = {
     type: 'application',
@@ -39,8 +40,9 @@ export function formatSbom(bundle: string, debianPackages: readonly string[]): s
     version: project.version,
   } as const;
   const libraries = [node, ...listBundledPackages(bundle).map(describeNpmPackage)];
-  // A package for all architectures is in each image.
-  const debian = [...new Set(debianPackages)].map(describeDebianPackage);
+  // A package for all architectures is in each image, but is listed once.
+  const byPurl = new Map(debianPackages.map(describeDebianPackage).map((each) => [each.purl, each]));
+  const debian = [...byPurl.values()];
   const dependsOn = (owner: Component, parts: readonly Component[]) => ({
     ref: owner['bom-ref'],
     dependsOn: parts.map((part) => part['bom-ref']),
@@ -65,14 +67,12 @@ function describeNpmPackage({ name, version, license }: PackageManifest): Compon
   return { type: 'library', 'bom-ref': purl, name, version, purl, licenses: [{ expression: license }] };
 }
 
-function describeDebianPackage(record: string): Component {
-  const field = (name: string): string => new RegExp(`^${name}: (.+)$`, 'm').exec(record)?.[1] ?? '';
-  const [name, version] = [field('Package'), field('Version')];
-  // Debian tracks vulnerabilities by source package. The field is "NAME" or "NAME (VERSION)".
-  const source = field('Source').replace(/ \((.*)\)/, '@$1');
+function describeDebianPackage({ name, version, architecture, source, release }: DebianPackage): Component {
+  // Scanners look vulnerabilities up by Debian's release and the source package.
   const qualifiers = new URLSearchParams({
-    arch: field('Architecture'),
-    ...(source && { upstream: source }),
+    arch: architecture,
+    distro: `debian-${release}`,
+    ...(source && { upstream: source.replace(/ \((.*)\)/, '@$1') }),
   });
   const purl = `pkg:deb/debian/${encodeURIComponent(name)}@${encodeURIComponent(version)}?${qualifiers.toString()}`;
   return { type: 'library', 'bom-ref': purl, name, version, purl };
