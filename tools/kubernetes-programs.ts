@@ -1,4 +1,4 @@
-/** The programs of Kubernetes, for the chart and for tests. They come from conda-forge, into `build/programs`. */
+/** The programs of Kubernetes, and actionlint, for the chart and for tests. They come from conda-forge, into `build/programs`. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -20,6 +20,7 @@ const packagesOf = {
   'kube-proxy': servers,
   /** The plugins themselves are in ../lib/cni. */
   cnitool: ['cni-plugins=1'],
+  actionlint: ['actionlint=1.7'],
 } as const;
 
 export type KubernetesProgram = keyof typeof packagesOf;

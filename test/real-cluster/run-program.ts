@@ -13,10 +13,9 @@ export interface RunOptions {
   readonly env?: NodeJS.ProcessEnv;
   /** What an error calls the command. @default its arguments */
   readonly label?: string;
+  /** Only a program that hangs takes this long. @default 12 */
+  readonly limitMinutes?: number;
 }
-
-/** Only a program that hangs takes this long. */
-const limitMs = 12 * 60_000;
 
 /**
  * @returns standard output
@@ -28,7 +27,7 @@ export function runProgram(argv: readonly string[], options: RunOptions = {}): P
   const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...argv], {
     cwd,
     env,
-    timeout: limitMs,
+    timeout: (options.limitMinutes ?? 12) * 60_000,
     killSignal: 'SIGKILL',
   });
   let stdout = '';

@@ -4,6 +4,7 @@ import { cluster } from './cluster.ts';
 import { distribution } from './distribution.ts';
 import { haproxy, kernel, long, scenarios } from './kernel.ts';
 import type { Layer } from './layer.ts';
+import { release } from './release.ts';
 import { unit } from './unit.ts';
 import { upgrade, upgradeOlder } from './upgrade.ts';
 
@@ -16,6 +17,7 @@ export const layers: readonly Layer[] = [
   cluster,
   distribution,
   haproxy,
+  release,
   scenarios,
   long,
   upgradeOlder,

@@ -1,0 +1,13 @@
+import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
+import { provideReleaseTools } from '../../release/programs.ts';
+import type { Layer } from './layer.ts';
+
+/** The packages for this machine's architecture. */
+export const release: Layer = {
+  name: 'release',
+  parts: [{ files: ['test/release/*.test.ts'], place: 'own process' }],
+  prepare: ({ progress }) => {
+    provideReleaseTools(progress);
+    findKubernetesProgram('actionlint');
+  },
+};
