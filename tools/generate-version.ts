@@ -7,7 +7,7 @@ const read = (file: string): string => readFileSync(path.resolve(import.meta.dir
 
 const inChart = /(?<=^ *(?:version|appVersion): ).+/gm;
 /** In image tags and the names of packages. */
-const inCommands = /(?<=lvs-operator(?:-chart|-npm)?[-:]|newTag: )\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
+const inCommands = /(?<=lvs-operator(?:-chart|-npm)?[-:_]|newTag: )\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
 
 const places: Readonly<Record<string, RegExp>> = {
   'package-lock.json': /(?<="name": "lvs-operator",\s+"version": ")[^"]+/g,
@@ -17,6 +17,8 @@ const places: Readonly<Record<string, RegExp>> = {
   'charts/lvs-operator/values.yaml': /(?<=^defaultsVersion: ).+/gm,
   'README.md': inCommands,
   'docs/install.md': inCommands,
+  'docs/packages.md': inCommands,
+  'docs/standalone.md': inCommands,
 };
 
 export function renderVersionedFiles(): GeneratedFile[] {

@@ -13,7 +13,7 @@ import { Reader, address } from './reader.ts';
 
 /** Blocks that other tests run: test/scenarios/docs-*.test.ts, test/real-cluster and test/upgrade. */
 const elsewhere =
-  /^docs\/(?:standalone\.md|upgrade\.md|concepts\.md: (?:DR|TUN)$|migrating\.md: (?:Take over |Go back to ))/;
+  /^docs\/(?:standalone\.md|packages\.md|upgrade\.md|concepts\.md: (?:DR|TUN)$|migrating\.md: (?:Take over |Go back to ))/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -76,7 +76,7 @@ withReader('the README', [], () => {
   });
 });
 
-withReader('kustomize', [], () => {
+withReader('without Helm', [], () => {
   it('applies deploy/ twice', async () => {
     const [file, commands] = sectionOf('docs/install.md', 'With kustomize');
     assert.ok(file && commands);

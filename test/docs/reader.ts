@@ -21,7 +21,7 @@ import { blocksOf, commandsOf, isShell, objectsOf, type Block } from './pages.ts
 export const address = '192.0.2.77';
 
 /** These need a registry, a kubelet or a network. */
-const needsMachines = /^(?:docker|skopeo|curl|npm) |^kubectl .*\bexec /;
+const needsMachines = /^(?:skopeo|curl|npm) |^kubectl .*\bexec /;
 
 const workloadType = (kind: string): ResourceType => ({
   group: 'apps',
