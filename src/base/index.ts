@@ -47,6 +47,6 @@ export {
   type HeldRemoval,
   type RemovalLimits,
 } from './mass-removal.ts';
-export { greatestCommonDivisor } from './number.ts';
+export { greatestCommonDivisor, tryParseNumber } from './number.ts';
 export { isSameList, isSameMap } from './same.ts';
 export { compareText, formatCount, formatNumber } from './text.ts';

@@ -29,5 +29,5 @@ export function countHalfOpen(text: Uint8Array): HalfOpenCount {
  * @param text the content of /proc/net/ip_vs_stats: two lines of headings, then hexadecimal totals.
  */
 export function readTotalConnections(text: string): number {
-  return Number.parseInt(text.split('\n')[2]?.trim().split(/\s+/)[0] ?? '', 16) || 0;
+  return Number.parseInt(/^ *([\dA-F]{1,16})\s/i.exec(text.split('\n')[2] ?? '')?.[1] ?? '0', 16);
 }

@@ -21,6 +21,10 @@ export function readOpenConnection(line: string): OpenConnection | undefined {
   if (state !== (protocol === 'UDP' ? 'UDP' : 'ESTABLISHED')) return undefined;
   // A persistence entry has no client port, and a record of the protocol has one family.
   if (clientPort === '0000' || rip.length !== vip.length) return undefined;
+  const isWhole =
+    [clientPort, port, serverPort].every((each) => /^[\dA-F]{4}$/i.test(each)) &&
+    /^\d{1,10}$/.test(seconds ?? '');
+  if (!isWhole) return undefined;
   return {
     protocol,
     client: readProcAddress(client),

@@ -1,3 +1,4 @@
+import { tryParseNumber } from '../../base/index.ts';
 import { headingLines } from './proc-table.ts';
 import type { ConnectionCounts } from '../types.ts';
 
@@ -17,8 +18,8 @@ export function readProcConnections(text: Uint8Array): ReadonlyMap<string, ProcC
   for (const line of Buffer.from(text).toString('latin1').split('\n').slice(headingLines)) {
     const columns = line.trim().split(/\s+/);
     if (line.startsWith(' ')) {
-      sum.active += Number(columns.at(-2));
-      sum.inactive += Number(columns.at(-1));
+      sum.active += tryParseNumber(columns.at(-2)) ?? 0;
+      sum.inactive += tryParseNumber(columns.at(-1)) ?? 0;
     } else if (columns.length > 1) {
       const name = `${columns[0]}${columns[1]}`;
       sum = sums.get(name) ?? { active: 0, inactive: 0 };

@@ -1,4 +1,4 @@
-import type { IpAddress } from '../../base/index.ts';
+import { tryParseNumber, type IpAddress } from '../../base/index.ts';
 import type { LogLine } from '../configuration/log-format.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
@@ -31,7 +31,7 @@ export function describeRequest(line: LogLine, names: LogNames | undefined): Acc
     // An absolute URI may have a user and a password, and a path parameter a session, as in `;jsessionid=`.
     path: line.uri?.replace(/^[^/]+\/\/[^/]*|^[^/]*@/, '').replaceAll(/;[^/]*/g, ';'),
     protocol: line.major === '2' ? 'HTTP/2' : line.protocol,
-    status: isAbandoned ? undefined : toNumber(line.status) || undefined,
+    status: isAbandoned ? undefined : tryParseNumber(line.status) || undefined,
     reason: cause?.reason,
     detail: cause?.detail,
     listener: names?.configuration.listeners[Number.parseInt(line.frontend?.slice(1) ?? '', 10) - 1]?.name,
@@ -39,15 +39,11 @@ export function describeRequest(line: LogLine, names: LogNames | undefined): Acc
     rule: rule?.index,
     backend: backend?.name,
     server: serverAddress && formatSocket(serverAddress as IpAddress, Number(serverPort)),
-    retries: toNumber(line.retries) || undefined,
-    bytes: toNumber(line.bytes),
-    connectMs: toNumber(line.connectMs),
-    responseMs: toNumber(line.responseMs),
-    totalMs: toNumber(line.totalMs),
+    retries: tryParseNumber(line.retries) || undefined,
+    bytes: tryParseNumber(line.bytes),
+    connectMs: tryParseNumber(line.connectMs),
+    responseMs: tryParseNumber(line.responseMs),
+    totalMs: tryParseNumber(line.totalMs),
     termination: line.termination === '--' ? undefined : line.termination,
   };
-}
-
-function toNumber(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : Number(text);
 }

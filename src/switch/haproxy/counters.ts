@@ -1,3 +1,4 @@
+import { tryParseNumber } from '../../base/index.ts';
 import { stored } from '../../runtime/index.ts';
 import { sendCommand } from './command-socket.ts';
 
@@ -121,7 +122,7 @@ export async function readServerCounters(
     for (const table of (await sendCommand(socket, commands.join(';'))).split('\n\n'))
       for (const row of parseRows(table))
         found.get(Number(row['pxname']?.slice(1)))?.push({
-          slot: Number(row['svname']?.slice(1)),
+          slot: tryParseNumber(row['svname']?.slice(1)) ?? 0,
           requests: count(row, 'stot'),
           openRequests: count(row, 'scur'),
           responseMs: responseMsOf(row),
@@ -156,8 +157,8 @@ export function parseCounters(text: string): Counters {
   const backends = new Map<number, BackendCounters>();
   for (const row of parseRows(text)) {
     const name = row['pxname'] ?? '';
-    const number = Number(name.slice(1));
-    if (!(number > 0)) continue;
+    const number = tryParseNumber(name.slice(1)) ?? 0;
+    if (number <= 0) continue;
     if (name.startsWith('l'))
       listeners.set(number, {
         answers: answersOf(row),
@@ -185,5 +186,5 @@ function answersOf(row: Row): Answers {
 }
 
 function count(row: Row, name: (typeof numbers)[number]): number {
-  return Number(row[name] ?? 0);
+  return tryParseNumber(row[name]) ?? 0;
 }

@@ -1,4 +1,4 @@
-import { LvsError } from '../../base/index.ts';
+import { LvsError, tryParseNumber } from '../../base/index.ts';
 import type { BackendSection } from '../configuration/configuration.ts';
 import { mapFile } from '../configuration/routing-rules.ts';
 import { sendCommand } from './command-socket.ts';
@@ -117,7 +117,7 @@ export async function readServers(socket: string): Promise<Servers> {
       // Flag 8 means that another program has set `state drain`. The whole slot is then set again, as for a wrong
       // server.
       const server = (Number(admin) & 8) === 0 ? `${host}:${columns[18]}` : '';
-      return [[`${backend}/${slot}`, { server, weight: Number(weight) }]];
+      return [[`${backend}/${slot}`, { server, weight: tryParseNumber(weight) ?? -1 }]];
     }),
   );
   return (backend, slot) => found.get(nameOf(backend, slot));

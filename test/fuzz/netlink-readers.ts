@@ -1,0 +1,29 @@
+import { parseIpAddress } from '../../src/base/index.ts';
+import { NftablesClient } from '../../src/host-network/netfilter/nftables-client.ts';
+import { SourceNatTable } from '../../src/host-network/netfilter/source-nat-table.ts';
+import { RouteClient } from '../../src/host-network/routes/route-client.ts';
+import { IpvsClient } from '../../src/ipvs/index.ts';
+import type { Libc } from '../../src/netlink/index.ts';
+
+const neighbour = { vip: parseIpAddress('192.0.2.200'), device: 'eth0', announce: true };
+
+/** Conversations with the kernel. They are recorded in the lab, and replayed with damaged replies. */
+export const netlinkReaders: Readonly<Record<string, (libc: Libc, procRoot: string) => unknown>> = {
+  'IPVS table': (libc) => IpvsClient.open({ libc }).observeTable({ stats: true }),
+  'IPVS settings and errors, with debug output': (libc) => {
+    const client = IpvsClient.open({ libc, debug: () => {} });
+    return [client.getTimeouts(), client.listSyncDaemons(), client.isSchedulerAvailable('none-such')];
+  },
+  'links and addresses': (libc) => RouteClient.open({ libc }).listAddresses(),
+  'routes, rules and neighbours': (libc) => {
+    const client = RouteClient.open({ libc });
+    client.keepPassingRoutes(undefined);
+    client.keepLocalRoutes([]);
+    return [client.listNextHops(), client.listNeighbours([neighbour])];
+  },
+  conntrack: (libc) => new SourceNatTable({ libc }).list(true),
+  nftables: (libc, procRoot) => {
+    const client = new NftablesClient({ libc, procRoot });
+    return [client.readGeneration(), client.listFirewalls(), client.listKubeProxyTables()];
+  },
+};
