@@ -12,7 +12,7 @@ import { readConfiguration } from './read-objects.ts';
 /** Services need no conversion, because the controller reads MetalLB's annotations. So the result is pools. */
 export const metallbImporter: Importer = {
   name: 'metallb',
-  reads: 'its objects and Services from "kubectl get -o yaml", or its old ConfigMap',
+  reads: 'its objects from "kubectl get -o yaml", or its old ConfigMap',
   flags: [],
   convert: ({ file }) => keepValidObjects(convertConfiguration(readConfiguration(file))),
 };
