@@ -3,6 +3,7 @@ import { describe } from 'node:test';
 import { useCluster } from './scenario.ts';
 import { cutPowerOfOwner, movePlanned, reboot } from './scenarios/failover.ts';
 import { installByKustomize } from './scenarios/kustomize.ts';
+import { goBackToMetalLB, takeOverFromMetalLB } from './scenarios/metallb.ts';
 import { runQuickStart } from './scenarios/quick-start.ts';
 import { recreateApplication, updateApplication } from './scenarios/rolling-update.ts';
 import { checkHealth, routeHttps, serveClusterService, serveLocalService } from './scenarios/serving.ts';
@@ -36,7 +37,8 @@ scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.
 scenario('a planned move breaks no open connection', movePlanned);
 scenario('after a power cut of the owner, connections with direct return go on', cutPowerOfOwner);
 scenario('a node that reboots disturbs nothing, and can take over', reboot);
-scenario('helm uninstall leaves nothing', uninstall);
+scenario('Services of MetalLB are taken over, and no address changes', takeOverFromMetalLB);
+scenario('helm uninstall leaves nothing but the addresses with which MetalLB goes on', goBackToMetalLB);
 
 scenario('helm upgrade from the latest release breaks no open connection', upgrade);
 scenario('helm uninstall leaves nothing of either version', uninstall);

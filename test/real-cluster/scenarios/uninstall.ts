@@ -41,7 +41,14 @@ export async function assertNodesAreClean(cluster: Cluster): Promise<void> {
   assert.deepEqual((await Promise.all(cluster.nodes.map(listLeftovers))).flat(), []);
 }
 
-export async function uninstall(cluster: Cluster): Promise<void> {
+export function uninstall(cluster: Cluster): Promise<void> {
+  return uninstallBy(cluster, async () => {
+    for (const command of readCommands('docs/install.md', 'helm uninstall')) await cluster.run(command);
+  });
+}
+
+/** @param steps include `helm uninstall` */
+export async function uninstallBy(cluster: Cluster, steps: () => Promise<void>): Promise<void> {
   // The negative control: the same search does find a director that serves.
   for (const found of await Promise.all(cluster.nodes.map(listLeftovers)))
     for (const what of ['IPVS services', 'packet rules', 'sysctls', 'processes'])
@@ -50,7 +57,7 @@ export async function uninstall(cluster: Cluster): Promise<void> {
         `${what} among ${found.join()}`,
       );
 
-  for (const command of readCommands('docs/install.md', 'helm uninstall')) await cluster.run(command);
+  await steps();
   await assertNodesAreClean(cluster);
   await assert.rejects(sampleShop(cluster, 'cluster'));
   const reason = `--output=jsonpath='{.status.conditions[?(@.type=="Ready")].reason}'`;
