@@ -10,7 +10,7 @@ import { run } from '../../tools/run.ts';
 /** Relative to the repository, where tests run. */
 export const exampleServersRoot = 'build/example-servers';
 
-const packages = [
+const servers = [
   'nginx',
   'memcached',
   'redis-server',
@@ -23,17 +23,28 @@ const packages = [
   'rsyslog',
 ];
 
+export function provideExampleServers(progress: (line: string) => void): void {
+  unpackPackages(servers, exampleServersRoot, progress);
+}
+
+/** For the comparison with `import ldirectord`. */
+export const ldirectordRoot = 'build/ldirectord';
+
+export function provideLdirectord(progress: (line: string) => void): void {
+  unpackPackages(['ldirectord'], ldirectordRoot, progress);
+}
+
 /**
  * Unpacks the packages, and the libraries that the host lacks for them. They stay until `build` is removed.
  *
  * @throws Error that names the command that failed
  */
-export function provideExampleServers(progress: (line: string) => void): void {
-  if (existsSync(exampleServersRoot)) return;
-  progress(`Unpacking Debian packages into ${exampleServersRoot}: ${packages.join(' ')}`);
+function unpackPackages(packages: readonly string[], root: string, progress: (line: string) => void): void {
+  if (existsSync(root)) return;
+  progress(`Unpacking Debian packages into ${root}: ${packages.join(' ')}`);
   if (process.getuid?.() === 0) spawnSync('apt-get', ['update', '-qq'], { stdio: 'ignore' });
-  mkdirSync(path.dirname(exampleServersRoot), { recursive: true });
-  const folder = mkdtempSync(`${exampleServersRoot}-`);
+  mkdirSync(path.dirname(root), { recursive: true });
+  const folder = mkdtempSync(`${root}-`);
   try {
     chmodSync(folder, 0o755);
     const plan = run(['apt-get', 'install', '--simulate', '--no-install-recommends', ...packages], folder);
@@ -41,7 +52,7 @@ export function provideExampleServers(progress: (line: string) => void): void {
     const libraries = plan.match(/(?<=^Inst )lib\S+(?= \()/gm) ?? [];
     run(['apt-get', 'download', '-qq', ...packages, ...libraries], folder);
     for (const archive of readdirSync(folder)) run(['dpkg-deb', '--extract', archive, 'root'], folder);
-    renameSync(path.join(folder, 'root'), exampleServersRoot);
+    renameSync(path.join(folder, 'root'), root);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
