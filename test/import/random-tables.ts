@@ -112,7 +112,7 @@ export function randomObjects(size: {
   );
 }
 
-/** test/scenarios/import-ipvsadm.test.ts compares this with the real ipvsadm. */
+/** Returns the table of a director that serves the objects, in the words of `ipvsadm -Sn`. */
 export function savedTableOf(objects: readonly object[]): string[] {
   const parsed = objects.map((object) => parseResource(withoutUndefined({ apiVersion, ...object })));
   assert.ok(
