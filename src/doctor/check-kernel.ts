@@ -69,7 +69,9 @@ export function checkIpvs(subject: Subject): Verdict {
 }
 
 export function checkSchedulers({ resources }: Subject): Verdict {
-  const { absent, isKnown, remedy } = findAbsentModules(schedulerNames.map(schedulerModule));
+  const { absent, isKnown } = findAbsentModules(schedulerNames.map(schedulerModule));
+  const remedyFor = (names: readonly string[]): string =>
+    findAbsentModules(names.map(schedulerModule)).remedy;
   if (!isKnown) return unseenModules;
   const missing: readonly string[] = schedulerNames.filter((name) => absent.includes(schedulerModule(name)));
   const available = `Available: ${schedulerNames.filter((name) => !missing.includes(name)).join(', ') || 'none'}.`;
@@ -79,12 +81,12 @@ export function checkSchedulers({ resources }: Subject): Verdict {
   if (used.length > 0)
     return error(
       `The manifests use ${used.join(', ')}, which this kernel lacks. ${available}`,
-      `${remedy} Or choose another scheduler.`,
+      `${remedyFor(used)} Or choose another scheduler.`,
     );
   if (missing.includes('wlc'))
     return warning(
       `This kernel lacks wlc, the default scheduler. ${available}`,
-      `${remedy} Or set the scheduler of every VirtualService.`,
+      `${remedyFor(['wlc'])} Or set the scheduler of every VirtualService.`,
     );
   return ok(missing.length === 0 ? available : `${available} Missing: ${missing.join(', ')}.`);
 }

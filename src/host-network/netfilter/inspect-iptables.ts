@@ -1,4 +1,6 @@
+import { realpathSync } from 'node:fs';
 import { loadLibc } from '../../netlink/index.ts';
+import { findDaemonProgram } from '../../runtime/index.ts';
 import { IptablesCommands } from './iptables-commands.ts';
 import { Netfilter } from './netfilter.ts';
 import { openRuleChangeProbe, type NetfilterBackend } from './rule-change-probe.ts';
@@ -22,18 +24,14 @@ export interface IptablesInspection {
 export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: boolean): IptablesInspection {
   const probe = openRuleChangeProbe({ libc: loadLibc() });
   try {
-    const { hostBackend } = new IptablesCommands({ run: runCommand, start: startCommand, probe });
-    const readsNftables = new RegExp(`tables${hostBackend === 'nft' ? '' : '-nft'}-save$`);
-    const run: RunCommand = (command, args) =>
-      !hasNftables && readsNftables.test(command)
-        ? { status: 0, stdout: '', stderr: '' }
-        : runCommand(command, args);
+    const run = hasNftables ? runCommand : runWithoutNftables;
     const commands = new IptablesCommands({ run, start: startCommand, probe });
     const { backend } = new Netfilter({ run, probe, backend: wanted });
     return {
       backend,
       isInstalled:
-        commands.has(backend) || (backend === hostBackend && run('iptables', ['--version']).status === 0),
+        commands.has(backend) ||
+        (backend === commands.hostBackend && run('iptables', ['--version']).status === 0),
       backendsWithRules: (['legacy', 'nft'] as const).filter((each) => commands.hasRules(each)),
       firewalls: probe.listFirewalls(),
     };
@@ -41,3 +39,11 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
     probe.close();
   }
 }
+
+/** Answers for the commands of the nft backend, which load a kernel module even to print their version. */
+const runWithoutNftables: RunCommand = (command, args) => {
+  const program = findDaemonProgram(command);
+  if (program === undefined || !realpathSync(program).endsWith('xtables-nft-multi'))
+    return runCommand(command, args);
+  return { status: 0, stdout: args.includes('--version') ? '(nf_tables)' : '', stderr: '' };
+};
