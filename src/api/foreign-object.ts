@@ -28,7 +28,7 @@ export function readForeignObject(value: unknown): ForeignObject | undefined {
   if (typeof apiVersion !== 'string' || typeof kind !== 'string') return undefined;
   if (!/^([a-z0-9.-]{1,253}\/)?v[a-z0-9]{1,62}$/.test(apiVersion) || !/^[A-Z]\w{0,62}$/.test(kind))
     return undefined;
-  const group = apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
+  const group = groupOf(apiVersion);
   const why = apiVersion === 'v1' ? whyUnused(kind, fieldsOf(value)) : undefined;
   if (why === undefined && mayBeOurs(group, kind)) return undefined;
   const { name, namespace } = fieldsOf(metadata);
@@ -81,7 +81,9 @@ function listTargets({ targetRef, targetRefs }: Fields, ownNamespace: string): F
     ...[targetRefs ?? []].flat().map((target, index) => ({ target, path: ['spec', 'targetRefs', index] })),
   ];
   return written.flatMap(({ target, path }) => {
-    const { group = '', kind: writtenKind, name, namespace = ownNamespace } = fieldsOf(target);
+    const { apiVersion, kind: writtenKind, name, namespace = ownNamespace } = fieldsOf(target);
+    // Autoscalers and others name the group of their target by its apiVersion.
+    const { group = typeof apiVersion === 'string' ? groupOf(apiVersion) : '' } = fieldsOf(target);
     // From files, a RealServer stands for the Service of its name.
     const kind =
       writtenKind === 'Service' ? 'RealServer' : readableKinds.find((known) => known === writtenKind);
@@ -91,6 +93,10 @@ function listTargets({ targetRef, targetRefs }: Fields, ownNamespace: string): F
       typeof namespace === 'string' && !['GatewayClass', 'Namespace', 'AddressPool'].includes(kind);
     return { ref: { kind, name, ...(isNamespaced && { namespace }) }, path };
   });
+}
+
+function groupOf(apiVersion: string): string {
+  return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 }
 
 function fieldsOf(value: unknown): Fields {

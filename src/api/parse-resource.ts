@@ -297,7 +297,14 @@ function readKind(value: unknown): ResourceKind | ResourceProblem {
       'InvalidValue',
     );
   }
-  const { apiVersion: version, kind } = value;
+  const { apiVersion: version, kind, metadata, spec } = value;
+  if ([kind, metadata, spec].every((field) => field === undefined) && version !== apiVersion) {
+    const advice =
+      'items' in value
+        ? 'this List may be cut off; write it again'
+        : 'this is no Kubernetes object; keep Helm values and other text apart from the manifests';
+    return problem(['kind'], `is missing, so ${advice}`, 'MissingField');
+  }
   if (typeof version !== 'string') {
     return problem(['apiVersion'], `is required: write apiVersion: ${apiVersion}`, 'MissingField');
   }

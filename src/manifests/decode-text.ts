@@ -12,6 +12,8 @@ export interface TextFailure {
 export interface DecodeOptions {
   /** Whether text that is not UTF-8 is read as Latin-1. The files of other programs have comments in any encoding. */
   readonly acceptsAnyBytes?: boolean;
+  /** Whether bytes that are not UTF-8 become U+FFFD, as they do for kubectl. */
+  readonly replacesInvalidBytes?: boolean;
 }
 
 type Decoded = { readonly ok: true; readonly text: string } | TextFailure;
@@ -31,8 +33,15 @@ export function decodeText(bytes: Uint8Array, options: DecodeOptions = {}): Deco
   if (!decoded.ok) return decoded;
   const text = decoded.text.replaceAll(/\r{1,2}\n?/g, toLineFeeds).replaceAll(/^\ufeff+/gm, '');
   const zero = text.indexOf('\0');
-  if (zero >= 0) return refuseAt(text, zero, 'holds a zero byte: this is not a text file');
+  if (zero >= 0) return refuseAt(text, zero, describeZero(text.slice(zero, zero + 8)));
   return { ok: true, text: text.endsWith('\x1a') ? text.slice(0, -1) : text };
+}
+
+/** In UTF-16, every second byte of ASCII text is zero. */
+function describeZero(following: string): string {
+  return /^(\0[^\0]){4}/.test(following)
+    ? 'continues in UTF-16, as >> of Windows PowerShell appends it; save all parts as UTF-8'
+    : 'holds a zero byte: this is not a text file';
 }
 
 /** UTF-16 begins with a byte order mark, or with two ASCII characters. */
@@ -46,9 +55,9 @@ function toLineFeeds(end: string): string {
   return end === '\r\r' ? '\n\n' : '\n';
 }
 
-function decodeUtf8(bytes: Buffer, { acceptsAnyBytes }: DecodeOptions): Decoded {
+function decodeUtf8(bytes: Buffer, { acceptsAnyBytes, replacesInvalidBytes }: DecodeOptions): Decoded {
   const text = bytes.toString('utf8');
-  if (isUtf8(bytes)) return { ok: true, text };
+  if (replacesInvalidBytes === true || isUtf8(bytes)) return { ok: true, text };
   if (acceptsAnyBytes === true) return { ok: true, text: bytes.toString('latin1') };
   // The replacement character differs from the invalid bytes, except from a beginning of itself.
   const offset = Buffer.from(text).findIndex((byte, index) => byte !== bytes[index]);

@@ -20,6 +20,8 @@ export const maxUnreadable = { documents: 1000, characters: 4 * mebibyte };
 export const maxNesting = 100;
 /** The parser needs a few hundred bytes for each token. The largest CRDs have about 150,000. */
 export const maxObjectTokens = 400_000;
+/** The parser needs 30 bytes for each character in quotes. An API server takes objects of up to 3 MiB. */
+export const maxObjectCharacters = 4 * mebibyte;
 /** A List that cannot be split, because its items share anchors. One of 4 MiB fits. */
 export const maxDocumentTokens = 2_500_000;
 /** Far above the limit of any field. */

@@ -96,18 +96,19 @@ function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: 
   };
 }
 
-/** Rejects a very long list at once, because the schema would first describe the mistake of each entry. */
+/** Rejects a very long list or mapping at once, because the schema would first describe the mistake of each entry. */
 function parseBounded(value: unknown): ResourceResult {
   const path = isRecord(value) ? findLongList(value['spec'], ['spec']) : undefined;
   if (path === undefined) return parseResource(value);
-  const message = `${formatFieldPath(path)} has more than ${formatNumber(maxListEntries)} entries, which no list may have; divide it among several objects`;
+  const message = `${formatFieldPath(path)} has more than ${formatNumber(maxListEntries)} entries, which no field may have; divide it among several objects`;
   return { ok: false, object: readObjectRef(value), problems: [{ path, message, reason: 'InvalidValue' }] };
 }
 
 function findLongList(value: unknown, path: FieldPath): FieldPath | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  if (Array.isArray(value) && value.length > maxListEntries) return path;
-  for (const [key, inner] of Object.entries(value)) {
+  const entries = Object.entries(value);
+  if (entries.length > maxListEntries) return path;
+  for (const [key, inner] of entries) {
     const found =
       typeof inner === 'object'
         ? findLongList(inner, [...path, Array.isArray(value) ? Number(key) : key])

@@ -44,6 +44,9 @@ export interface LoadedFile {
  */
 const signatureStepMs = 2000;
 
+/** A comment in a legacy encoding is harmless. A value in one gets a warning when it is parsed. */
+const asKubectl = { replacesInvalidBytes: true };
+
 /**
  * Reads a file again, or keeps the known content if its signature proves that nothing has changed. Unchanged
  * documents stay the same objects.
@@ -54,12 +57,12 @@ export function loadManifestFile(
   nowMs: number | undefined,
 ): LoadedFile {
   if (previous !== undefined && isUnchanged(scanned, previous)) return asLoaded(previous);
-  return load(scanned.path, readTextFile(scanned.path), previous, nowMs);
+  return load(scanned.path, readTextFile(scanned.path, asKubectl), previous, nowMs);
 }
 
 /** Reads a file that the command line names, which may be standard input. */
 export function loadManifestInput(path: string): LoadedFile {
-  return load(nameOfInput(path), readInput(path), undefined, undefined);
+  return load(nameOfInput(path), readInput(path, asKubectl), undefined, undefined);
 }
 
 export function asLoaded(file: ManifestFile): LoadedFile {

@@ -170,7 +170,7 @@ function* enterFolder(
     const { name } = entry;
     const path = join(folder, name);
     if (name.startsWith('.')) {
-      if (!name.startsWith('..')) scan.skipped.push(describeSkipped(path, name));
+      if (!isKubeletName(name)) scan.skipped.push(describeSkipped(path, name));
       continue;
     }
     const isManifest = isManifestPath(name);
@@ -194,6 +194,11 @@ function* enterFolder(
       else scan.problems.push(problem);
     }
   }
+}
+
+/** The kubelet keeps the content of a mounted ConfigMap in `..data`, a link to a folder named after the time. */
+function isKubeletName(name: string): boolean {
+  return /^\.\.(data(_tmp)?|[\d_.]+)$/.test(name);
 }
 
 /** Warns if the name suggests that the file was meant to be read, as Windows and its editors spell it. */

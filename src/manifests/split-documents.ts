@@ -1,5 +1,5 @@
 import { isRecord } from '../base/index.ts';
-import { maxFileDocuments } from './limits.ts';
+import { maxFileDocuments, maxObjectCharacters } from './limits.ts';
 import type { DocumentText } from './position.ts';
 import { parseYaml } from './yaml.ts';
 
@@ -93,9 +93,22 @@ function splitList(piece: Piece): readonly Piece[] {
   const { text, offset } = piece;
   if (text.length < longList) return [piece];
   const found = isJson(text) ? findJsonItems(text) : findBlockItems(text);
-  if (found === undefined || (found.items.length <= maxFileDocuments && !isEmptyList(found.frame)))
-    return [piece];
-  return found.items.map((item) => ({ text: item.text, offset: offset + item.offset }));
+  if (found === undefined) return [piece];
+  if (found.items.length > maxFileDocuments || isEmptyList(found.frame))
+    return found.items.map((item) => ({ text: item.text, offset: offset + item.offset }));
+  // The beginning shows the mistake, and parsing all items at once could exhaust memory.
+  return text.length > maxObjectCharacters && isCutOff(text, found.frame)
+    ? [{ text: found.frame, offset }]
+    : [piece];
+}
+
+/** Whether the text ends among the items. kubectl prints the kind and the closing brackets after them. */
+function isCutOff(text: string, frame: string): boolean {
+  if (!text.startsWith(frame)) return false;
+  const [document] = parseYaml(frame);
+  return (
+    document?.problem !== undefined || (isRecord(document?.value) && document.value['kind'] === undefined)
+  );
 }
 
 function isEmptyList(frame: string): boolean {

@@ -107,6 +107,8 @@ class Converter {
 
   #convertScalar(node: Scalar): unknown {
     const { value, source = '' } = node;
+    if (source.includes('\ufffd'))
+      this.#warn(node, 'a character of this text is lost, because it was not UTF-8; save the file as UTF-8');
     const kubectlValue = readAsKubectl(node);
     if (kubectlValue === undefined) return value;
     const message =

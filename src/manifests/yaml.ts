@@ -12,7 +12,7 @@ import {
 } from 'yaml';
 import type { FieldPath } from '../api/index.ts';
 import { formatNumber } from '../base/index.ts';
-import { maxDocumentTokens, maxNesting, maxObjectTokens } from './limits.ts';
+import { maxDocumentTokens, maxNesting, maxObjectCharacters, maxObjectTokens } from './limits.ts';
 import {
   convertDocument,
   nestingMessage,
@@ -162,6 +162,10 @@ function checkSize(text: string): void {
       throw new YamlFailure(0, message);
     }
     offset += lexeme.length;
+    if (offset - object.offset > maxObjectCharacters) {
+      const message = `the object is larger than ${maxObjectCharacters / 2 ** 20} MiB; shorten its longest text`;
+      throw new YamlFailure(object.offset, message);
+    }
   }
 }
 
@@ -222,14 +226,26 @@ function unreadable(problem: YamlProblem): YamlDocument {
   return { value: undefined, warnings: [], ambiguous: [], problem };
 }
 
+/** What programs leave in a line, and the parser describes only in terms of its grammar. */
+const causes = [
+  {
+    sign: /\u00a0/,
+    message: 'this line has a no-break space, as text copied from a web page does; type a plain one',
+  },
+  { sign: /(^\s*|[:-] )\{\{/, message: 'this line is a template; render it first' },
+  { sign: /^([<=>|])\1{6}( |$)/, message: 'this line marks a merge conflict; resolve it' },
+  {
+    sign: /\p{Cc}\[[\d;]*m/u,
+    message: 'this line has the color codes of a terminal; write it without colors',
+  },
+  { sign: /[^\s-]---$/, message: '--- must begin a line; end each file with a newline before joining them' },
+];
+
 function describeError(error: YAMLError, text: string): YamlProblem {
   const offset = error.pos[0];
   const line = text.slice(text.lastIndexOf('\n', offset) + 1, offset + 200).split('\n', 1)[0] ?? '';
-  if (line.includes('\u00a0'))
-    return {
-      offset,
-      message: 'this line has a no-break space, as text copied from a web page does; type a plain one',
-    };
+  const cause = causes.find(({ sign }) => line.search(sign) >= 0);
+  if (cause !== undefined) return { offset, message: cause.message };
   const word = text.slice(offset, offset + 64).split(/\s/, 1)[0] ?? '';
   const messages: Partial<Record<typeof error.code, string>> = {
     TAB_AS_INDENT: 'a tab is used as indentation; YAML allows only spaces there',

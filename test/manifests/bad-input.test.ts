@@ -38,8 +38,6 @@ function problemsOf(files: Readonly<Record<string, string | Uint8Array>>): reado
   return problems.map((problem) => formatManifestProblem(problem).replaceAll(`${folder.path}/`, ''));
 }
 
-const encode = (text: string) => new TextEncoder().encode(text);
-
 describe('every mistake comes with file, line and what to do', () => {
   const table: readonly [
     what: string,
@@ -66,16 +64,6 @@ describe('every mistake comes with file, line and what to do', () => {
       'blank lines',
       { 'a.yaml': '\n\n  \n' },
       'a.yaml:1:1: the file is empty; delete it to remove its objects',
-    ],
-    [
-      'bad UTF-8',
-      { 'a.yaml': Buffer.concat([encode('a: 1\nb: ü'), Uint8Array.of(0xff, 0x0a)]) },
-      'a.yaml:2:6: not valid UTF-8; save the file as UTF-8',
-    ],
-    [
-      'a character that is cut off',
-      { 'a.yaml': Buffer.concat([encode('a: '), Uint8Array.of(0xc3)]) },
-      'a.yaml:1:4: not valid UTF-8; save the file as UTF-8',
     ],
     ['a zero byte', { 'a.yaml': 'a: 1\nb: \0' }, 'a.yaml:2:4: holds a zero byte: this is not a text file'],
     [
@@ -121,9 +109,34 @@ describe('every mistake comes with file, line and what to do', () => {
       'a.yaml:3:1: the object has more than 400,000 YAML tokens; divide its longest list among several objects',
     ],
     [
+      'a text of five megabytes',
+      { 'a.yaml': `${web}  scheduler: "${'a'.repeat(5e6)}"\n` },
+      'a.yaml:3:1: the object is larger than 4 MiB; shorten its longest text',
+    ],
+    [
+      'a long List that is cut off',
+      {
+        'a.yaml': `apiVersion: v1\nitems:\n${'- metadata: { name: a, labels: { a: b, c: d, e: f } }\n'.repeat(90_000)}- met`,
+      },
+      'a.yaml:1:1: kind is missing, so this List may be cut off; write it again',
+    ],
+    [
+      'a long List in JSON that is cut off',
+      {
+        'a.json': `{ "items": [\n${'{ "metadata": { "name": "a", "labels": { "a": "b" } } },\n'.repeat(90_000)}{ "met`,
+      },
+      'a.json:2:1: not valid YAML: flow sequence in block collection must be sufficiently indented and end with a ]',
+    ],
+    [
       'a list of 10,001 mistakes',
       { 'a.yaml': `${web}  sourceRanges: [${'1,'.repeat(10_001)}]\n` },
-      'a.yaml:9:3: VirtualService default/web: spec.sourceRanges has more than 10,000 entries, which no list may have; ' +
+      'a.yaml:9:3: VirtualService default/web: spec.sourceRanges has more than 10,000 entries, which no field may have; ' +
+        'divide it among several objects',
+    ],
+    [
+      'a mapping of 10,001 mistakes',
+      { 'a.yaml': web + Array.from({ length: 10_001 }, (_, index) => `  k${index}: 1\n`).join('') },
+      'a.yaml:5:1: VirtualService default/web: spec has more than 10,000 entries, which no field may have; ' +
         'divide it among several objects',
     ],
     [

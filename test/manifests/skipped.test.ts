@@ -49,11 +49,22 @@ describe('what is skipped is reported, and keeps no deleted object alive', () =>
       policy('targetRefs: [{ kind: Gateway, name: g }, { kind: HTTPRoute, name: admin }]'),
       /^error .*admin is served without it/,
     ],
+    [
+      'istio-target.yaml',
+      policy('targetRef: { apiVersion: networking.istio.io/v1, kind: VirtualService, name: web }'),
+      /^note /,
+    ],
+    [
+      'our-target.yaml',
+      policy('targetRef: { apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, name: admin }'),
+      /^error /,
+    ],
     ['README.md', 'text', /^note .*does not end in .yaml/],
     ['old.yaml.disabled', serviceYaml('old'), /^note /],
     ['NEW.YAML', serviceYaml('new'), /^warning .*rename it/],
     ['new.yaml.txt', serviceYaml('new'), /^warning .*rename it/],
     ['.new.yaml', serviceYaml('new'), /^warning .*begins with a dot/],
+    ['..new.yaml', serviceYaml('new'), /^warning .*begins with a dot/],
   ];
   for (const [name, content, line] of table) {
     it(name, () => {

@@ -90,6 +90,18 @@ export const writtenForms: readonly WrittenForm[] = [
   tolerated('UTF-16 without a byte order mark', Buffer.from(service(), 'utf16le')),
   tolerated('the Ctrl-Z of copy', `${service()}\x1a`),
   refused('a zero byte', `${service()}\0`, /zero byte/),
+  same('a comment in Latin-1', Buffer.from(`# für Müller\n${service()}`, 'latin1')),
+  same(
+    'a value in Latin-1',
+    Buffer.from(service('', '  annotations: { note: für }\n'), 'latin1'),
+    1,
+    /warning: .*save the file as UTF-8/,
+  ),
+  refused(
+    'UTF-16 that PowerShell appends to UTF-8',
+    Buffer.concat([Buffer.from(service()), Buffer.from(`---\r\n${server()}`, 'utf16le')]),
+    /continues in UTF-16/,
+  ),
   // Documents
   same('what Helm writes', `---\n# Source: a/empty.yaml\n---\n\n---\n# Source: a/web.yaml\n${two}---\n`, 2),
   same('end marks and comments on separators', `${service()}...\n--- # server\n${server()}---#end\n`, 2),
@@ -108,6 +120,24 @@ export const writtenForms: readonly WrittenForm[] = [
   refused('a JSON array', json([object('a')]), /not a list of 1; write several objects one after another/),
   refused('a template', service('  scheduler: {{ .Values.scheduler }}\n'), /render it first/),
   differing('cat without ---', service() + server(), /apiVersion is written twice; put a line ---/, 0),
+  refused(
+    'a template with a condition',
+    `{{- if .Values.web }}\n${service()}{{- end }}\n`,
+    /render it first/,
+  ),
+  refused('the values of a chart', 'replicas: 2\n', /this is no Kubernetes object/),
+  refused('a Chart.yaml', 'apiVersion: v2\nname: web\n', /this is no Kubernetes object/),
+  refused(
+    'cat after a file without a last newline',
+    `${server().trimEnd()}---\n${service()}`,
+    /--- must begin a line/,
+  ),
+  refused('what jq -C writes', '\x1b[1;39m{\n  \x1b[0m\x1b[34;1m"kind"\x1b[0m: "List"\n}\n', /color codes/),
+  refused(
+    'a merge conflict',
+    server(`${'<'.repeat(7)} HEAD\n  weight: 1\n${'='.repeat(7)}\n  weight: 2\n${'>'.repeat(7)} main\n`),
+    /merge conflict/,
+  ),
   // Lists
   same('a List', stringify(list([object('a'), object('b')])), 2),
   tolerated('a List without items', `${stringify(list(null))}---\n${service()}`),
