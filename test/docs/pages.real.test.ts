@@ -77,6 +77,12 @@ withReader('the README', [], () => {
 });
 
 withReader('without Helm', [], () => {
+  it('applies install.yaml', async () => {
+    await follow('docs/install.md', 'With kubectl');
+    for (const workload of ['-n lvs-directors ds/lvs-director', '-n lvs-system deploy/lvs-controller'])
+      await expectField(workload, image, `images.example/lvs-operator:${version}`);
+  });
+
   it('applies deploy/ twice', async () => {
     const [file, commands] = sectionOf('docs/install.md', 'With kustomize');
     assert.ok(file && commands);

@@ -192,6 +192,13 @@ describe('for Kubernetes', () => {
   });
 });
 
+describe('the npm package', () => {
+  it('installs from the Git URL of the last commit', async () => {
+    await shell('npm install --global --prefix git "git+file://$1"', scratch, repository);
+    await assertNpmInstallation(path.join(scratch, 'git'));
+  });
+});
+
 describe('licences', () => {
   it('the SBOM and the licence file name what is bundled, and no tool', () => {
     const bundled = ['Node.js', 'koffi', 'zod', 're2js', '@kubernetes/client-node', 'sonic-boom'];
