@@ -38,7 +38,11 @@ describe('completion', () => {
   it('works in zsh', async () => {
     using folder = temporaryFolder({ '_lvs-operator': (await runCommand(['completion', 'zsh'])).stdout });
     const argv = ['-fc', typeIntoZsh, 'zsh', folder.path, ...Object.keys(completed)];
-    const output = execFileSync('zsh', argv, { encoding: 'utf8', timeout: 300_000, stdio: ['ignore', 'pipe', 'inherit'] });
+    const output = execFileSync('zsh', argv, {
+      encoding: 'utf8',
+      timeout: 300_000,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
     assert.deepEqual(output.match(/[\w-]+(?=[/=]? :END)/g), Object.values(completed));
   });
 

@@ -160,7 +160,10 @@ function readService(
   const notes: Note[] = [];
   const traffic =
     'mark' in key ? marks.find(key.mark, key.family, at, notes) : { addresses: [key.ip], ports: [key.port] };
-  if (traffic === undefined) return void append(others, notes);
+  if (traffic === undefined) {
+    append(others, notes);
+    return undefined;
+  }
   const scheduler = readScheduler(rule.get('scheduler') ?? 'wlc', at, notes);
   const [flags, seconds, netmask, engine] = (['sched-flags', 'persistent', 'netmask', 'pe'] as const).map(
     (name) => rule.get(name),

@@ -74,7 +74,10 @@ class VirtualReader {
     const traffic = isGrouped
       ? this.#readMark(section, family, notes)
       : this.#readAddress(section, family, notes);
-    if (traffic === undefined) return void append(others, notes);
+    if (traffic === undefined) {
+      append(others, notes);
+      return undefined;
+    }
     const id = isGrouped ? `${family} ${head.value}` : JSON.stringify(traffic);
     const earlier = this.#seen.get(id);
     if (earlier !== undefined) throw sourceError(at, `line ${earlier.line} has this virtual service already`);

@@ -3,7 +3,8 @@ import {
   controlPorts,
   objectRefOf,
   requestedAddresses,
-  schedulerModule, schedulerNames,
+  schedulerModule,
+  schedulerNames,
   type FieldPath,
   type VirtualServiceResource,
 } from '../../api/index.ts';
@@ -34,7 +35,7 @@ export function refuseVirtualService(
     ['spec', 'scheduler'],
     'SchedulerUnavailable',
     `This kernel has no scheduler ${scheduler}; load the module ${schedulerModule(scheduler)} or choose another scheduler. ` +
- `It has ${others.join(', ') || 'none'}.`,
+      `It has ${others.join(', ') || 'none'}.`,
   );
 }
 
