@@ -38,16 +38,24 @@ export function decodeWeights(bytes: Buffer): WeightsMessage | undefined {
 
 export function encodeCounters({ monotonicMs, bootId, services }: OwnCounters): readonly Buffer[] {
   return services.flatMap(({ virtualService, realServers: all }) =>
-    // The ports of a server are summed by the receiver, so they must arrive together.
-    inParts([...Map.groupBy(all, ([address]) => address).values()]).map((part) =>
+    inParts(
+      [...Map.groupBy(all, ([address]) => address)].map(([address, rows]) => sumPorts(address, rows)),
+    ).map((part) =>
       encode('LC', {
         version,
         monotonicMs,
         bootId,
-        services: [{ virtualService, realServers: part.flat() }],
+        services: [{ virtualService, realServers: part }],
       }),
     ),
   );
+}
+
+/** One row for all ports of a server, with port 0, so that the size of a datagram does not depend on their number. */
+function sumPorts(address: string, rows: OwnCounters['services'][number]['realServers']): readonly unknown[] {
+  const sum = (column: 2 | 3 | 4): number => rows.reduce((total, row) => total + row[column], 0);
+  const probesMs = rows.flatMap((row) => row[5] ?? []);
+  return [address, 0, sum(2), sum(3), sum(4), ...(probesMs.length === 0 ? [] : [Math.max(...probesMs)])];
 }
 
 export function decodeCounters(bytes: Buffer): CountersDocument | undefined {

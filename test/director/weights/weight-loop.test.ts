@@ -7,7 +7,12 @@ import { setImmediate as settle } from 'node:timers/promises';
 import type { RealServerResource } from '../../../src/api/index.ts';
 import type { IpAddress } from '../../../src/base/index.ts';
 import { DirectorWeights } from '../../../src/director/weights/director-weights.ts';
-import { decodeWeights, encodeWeights } from '../../../src/director/weights/peer-messages.ts';
+import {
+  decodeCounters,
+  decodeWeights,
+  encodeCounters,
+  encodeWeights,
+} from '../../../src/director/weights/peer-messages.ts';
 import { WeightLoop, type WeightLoopOptions } from '../../../src/director/weights/weight-loop.ts';
 import { formatVirtualServiceKey } from '../../../src/ipvs/index.ts';
 import { applyHealth, noHealthMemory, type DesiredState } from '../../../src/plan/index.ts';
@@ -367,6 +372,32 @@ describe('two standalone directors', () => {
     assert.deepEqual(
       datagrams.flatMap((bytes) => decodeWeights(bytes)?.weights),
       weights,
+    );
+  });
+
+  it('send the counters of many ports in datagrams that need no fragments', () => {
+    const realServers = Array.from(
+      { length: 24 * 200 },
+      (_, index): [IpAddress, number, number, number, number, number] => {
+        const address = `2001:db8:ffff:ffff:ffff:ffff:ffff:${1000 + (index % 24)}` as IpAddress;
+        return [address, 8000 + Math.floor(index / 24), 1e9, 100, 1000, 12.5];
+      },
+    );
+    const services = [{ virtualService: 'default/web', realServers }];
+    const own = {
+      version: 1,
+      node: '',
+      takenAtMs: 0,
+      monotonicMs: 1e10,
+      bootId: 'b'.repeat(36),
+      services,
+    } as const;
+    const datagrams = encodeCounters(own);
+    assert.ok(datagrams.every(({ length }) => length <= 1232));
+    const rows = datagrams.flatMap((bytes) => decodeCounters(bytes)?.services[0]?.realServers ?? []);
+    assert.deepEqual(
+      rows.map(({ connectionsTotal, active, probeMs }) => [connectionsTotal, active, probeMs]),
+      Array.from({ length: 24 }, () => [2e11, 20_000, 12.5]),
     );
   });
 });
