@@ -49,9 +49,9 @@ spec:
     metrics:
       source: Prometheus
       prometheus:
-        query: 1 - avg by (instance) (rate(node_cpu_seconds_total{mode="idle"}[1m]))
+        query: 1 - avg by (instance) (rate(node_cpu_seconds_total{mode="idle"}[2m]))
         # The range of rate(). It must hold two scrapes.
-        windowSeconds: 60
+        windowSeconds: 120
         unit: Utilisation
 ---
 # One RealServer for each host. The label `instance` may then have its name, such as render-1.example.org:9100, instead
