@@ -16,7 +16,7 @@ export interface WeightMetricsOptions {
   /** Undefined: there is no cluster. */
   readonly transport: Pick<KubeTransport, 'request'> | undefined;
   /** Undefined: no Prometheus is configured. */
-  readonly prometheus: PrometheusClient | undefined;
+  readonly prometheus: Pick<PrometheusClient, 'query'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when a source gives no usable response. */
@@ -30,6 +30,8 @@ export type WeightSource = 'PodMetrics' | 'Prometheus' | 'Directors';
 const podMetricsIntervalMs = 10_000;
 const leastQueryIntervalMs = 10_000;
 const mostQueryIntervalMs = 60_000;
+/** Scrapes are not exactly on time, so `1 - rate(idle seconds)` of an idle host is often slightly negative. */
+const idleTolerance = 0.05;
 
 /** Reads each source of metrics at its own interval. Never sends the same request twice at the same time. */
 export class WeightMetrics {
@@ -50,7 +52,7 @@ export class WeightMetrics {
     const namespaces = new Map<string, WeightPool[]>();
     for (const pool of pools.filter((one) => sourceOf(one) === 'PodMetrics')) {
       const own = namespacesOf(pool);
-      if (own.size === 0 && pool.addresses.size > 0)
+      if (own.size === 0 && servingOf(pool).length > 0)
         pool.observeMetricsFailure(
           'PodMetrics knows only pods, and no server is one; use the source Prometheus or Endpoint',
         );
@@ -128,7 +130,7 @@ export class WeightMetrics {
       if (samples.length > 0) pool.observeMetrics(samples);
       else
         pool.observeMetricsFailure(
-          `metrics.k8s.io has none of these pods of namespace ${namespace}; check that its server reaches their kubelets`,
+          `metrics.k8s.io has none of these pods of namespace ${namespace}; new ones take a minute, or else check that its server reaches their kubelets`,
         );
     }
   }
@@ -147,9 +149,13 @@ function sourceOf(pool: WeightPool): string | undefined {
   return metricsOf(pool.spec.weightPolicy)?.source;
 }
 
-/** The namespaces of a pool's pods. Behind a Gateway, they may differ from its own. */
+function servingOf(pool: WeightPool): readonly PoolServer[] {
+  return [...pool.servers].filter(({ isServing }) => isServing);
+}
+
+/** The namespaces of a pool's serving pods. Behind a Gateway, they may differ from its own. */
 function namespacesOf(pool: WeightPool): ReadonlySet<string> {
-  return new Set([...pool.servers].flatMap(({ podNamespace }) => podNamespace ?? []));
+  return new Set(servingOf(pool).flatMap(({ podNamespace }) => podNamespace ?? []));
 }
 
 /**
@@ -208,47 +214,75 @@ function matchSamples(
       'Prometheus',
       'has no samples for the query; check its labels, and that the range of rate() holds two scrapes',
     );
-  const findPod = podFinder(pool);
-  const findInstance = instanceFinder(pool);
-  const ownNamespace = pool.key.slice(0, pool.key.indexOf('/'));
-  const byServer = Map.groupBy(samples, ({ labels: { namespace, pod, instance } }) => {
-    if (typeof pod === 'string') return findPod(pod, namespace);
-    const server = typeof instance === 'string' ? findInstance(instance) : undefined;
-    return namespace === undefined || namespace === (server?.podNamespace ?? ownNamespace)
-      ? server
-      : undefined;
-  });
-  byServer.delete(undefined);
+  const byServer = groupByServer(samples, pool);
   if (byServer.size === 0)
     throw loadError(
       'Prometheus',
       'has samples only of other servers; new ones need two scrapes, or else check the labels namespace, pod and instance',
     );
-  // A single series may have any label `container`, such as that of the exporter that was scraped.
-  const isByContainer = [...byServer.values()].some((own) => own.length > 1);
-  const matched = [...byServer].flatMap(([server, own]): MetricSample[] => {
-    const container = server?.resources?.container;
-    const counted = own.filter(
-      ({ labels }) => !isByContainer || container === undefined || labels['container'] === container,
+  // Unless it tells series apart, the label `container` may be anything, such as the exporter that was scraped.
+  const isByContainer = [...byServer.values()].some(
+    (own) => new Set(own.map(({ labels }) => labels['container'])).size > 1,
+  );
+  let missing: string | undefined;
+  const matched: MetricSample[] = [];
+  for (const [{ name, resources }, own] of byServer) {
+    const container = isByContainer ? resources?.container : undefined;
+    const [sample, ...others] = own.filter(
+      ({ labels }) => container === undefined || labels['container'] === container,
     );
-    const [sample] = counted;
-    if (server === undefined || sample === undefined || counted.length > 1) return [];
-    const { timestampMs, value } = sample;
-    const measured = spec.unit === 'Cores' ? { cpuCores: value } : { utilisation: value };
-    return [{ realServer: server.name, timestampMs, windowMs: spec.windowSeconds * 1000, ...measured }];
+    if (sample === undefined) missing = container;
+    else if (others.length === 0) matched.push(toMetricSample(name, sample, spec));
+  }
+  if (matched.length > 0) return matched;
+  throw loadError(
+    'Prometheus',
+    missing === undefined
+      ? 'has several samples for each server; select container!="" and sum by (namespace, pod, container), or average hosts by (instance)'
+      : `has samples of these pods, but none of the container ${missing}; correct the query or weightPolicy.container`,
+  );
+}
+
+function groupByServer(
+  samples: readonly PrometheusSample[],
+  pool: WeightPool,
+): ReadonlyMap<PoolServer, readonly PrometheusSample[]> {
+  const findPod = podFinder(pool);
+  const findInstance = instanceFinder(pool);
+  const ownNamespace = pool.key.slice(0, pool.key.indexOf('/'));
+  const groupBy = (find: (labels: PrometheusSample['labels']) => PoolServer | undefined) =>
+    new Map(
+      [...Map.groupBy(samples, ({ labels }) => find(labels))].flatMap(([server, own]) =>
+        server === undefined ? [] : [[server, own] as const],
+      ),
+    );
+  const byServer = groupBy(({ namespace, pod, instance }) => {
+    if (typeof pod === 'string') return findPod(pod, namespace);
+    const server = findInstance(instance);
+    return namespace === undefined || namespace === (server?.podNamespace ?? ownNamespace)
+      ? server
+      : undefined;
   });
-  if (matched.length === 0)
-    throw loadError(
-      'Prometheus',
-      'has several samples for each server; select container!="" and sum by (namespace, pod, container)',
-    );
-  return matched;
+  if (byServer.size > 0 || [...pool.servers].some(({ podName }) => podName !== undefined)) return byServer;
+  // In kube-prometheus, the series of a host have the namespace and the pod of its exporter.
+  return groupBy(({ instance }) => findInstance(instance));
+}
+
+function toMetricSample(
+  realServer: string,
+  { timestampMs, value }: PrometheusSample,
+  { unit, windowSeconds }: PrometheusMetricsSpec,
+): MetricSample {
+  const load = value < 0 && value >= -idleTolerance ? 0 : value;
+  const measured = unit === 'Cores' ? { cpuCores: load } : { utilisation: load };
+  return { realServer, timestampMs, windowMs: windowSeconds * 1000, ...measured };
 }
 
 /** Finds the server of an `instance` by its address, its host name, or the first label of that name. */
-function instanceFinder(pool: WeightPool): (instance: string) => PoolServer | undefined {
+function instanceFinder(pool: WeightPool): (instance: unknown) => PoolServer | undefined {
   const byName = new Map([...pool.servers].map((server) => [server.hostName, server]));
   return (instance) => {
+    if (typeof instance !== 'string') return undefined;
     const host = hostOf(instance).toLowerCase();
     const address = tryParseIpAddress(host);
     if (address !== undefined) return pool.addresses.get(address);

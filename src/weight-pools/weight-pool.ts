@@ -113,8 +113,10 @@ export class WeightPool {
       for (const { name } of servers) this.#written.delete(name);
     }
     this.#byAddress.clear();
-    for (const list of this.#servers.values())
-      for (const server of list) this.#byAddress.set(server.address, server);
+    for (const server of [...this.#servers.values()].flat()) {
+      const known = this.#byAddress.get(server.address);
+      if (known === undefined || rankOf(server) >= rankOf(known)) this.#byAddress.set(server.address, server);
+    }
     this.#tellServers();
     return true;
   }
@@ -264,4 +266,13 @@ export class WeightPool {
       ...(effectiveWeight === undefined || effectiveWeight === 0 ? {} : { effectiveWeight }),
     };
   }
+}
+
+/**
+ * Several RealServers may list an address, each for other ports. The entry that takes clients counts, and of those, the
+ * one that leads to the application instead of a sidecar.
+ */
+function rankOf({ isServing, startWeight, resources }: PoolServer): number {
+  if (!isServing || startWeight === 0) return 0;
+  return resources?.isDefault === false ? 1 : 2;
 }

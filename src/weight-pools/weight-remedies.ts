@@ -69,7 +69,11 @@ function describeContainer(
   servers: readonly Server[],
 ): string | undefined {
   const wanted = policy?.container;
-  const counted = new Set(servers.flatMap(({ resources }) => resources?.container ?? []));
+  const counted = new Set(
+    servers.flatMap(({ resources }) =>
+      resources?.isDefault === undefined ? [] : (resources.container ?? []),
+    ),
+  );
   const [other] = [...counted].filter((name) => name !== wanted).toSorted();
   if (other === undefined) return undefined;
   return wanted === undefined

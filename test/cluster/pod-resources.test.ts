@@ -14,7 +14,7 @@ interface Scenario {
   readonly defaultContainer?: string;
   /** `weightPolicy.container` */
   readonly named?: string;
-  readonly expected: readonly [container: string | undefined, cpuLimit: number | undefined];
+  readonly expected: readonly [container: string, cpuLimit: number | undefined];
 }
 
 /** The service has the target ports 8080 and 9100. */
@@ -22,7 +22,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   'the only container, whatever the policy names': {
     spec: { containers: [app] },
     named: 'web',
-    expected: [undefined, 0.5],
+    expected: ['app', 0.5],
   },
   'the first container': { spec: { containers: [app, proxy] }, expected: ['app', 0.5] },
   'the application beside a sidecar without resources': {
@@ -76,10 +76,10 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     named: 'proxy',
     expected: ['proxy', 2],
   },
-  'no init container': { spec: { containers: [app], initContainers: [proxy] }, expected: [undefined, 0.5] },
+  'no init container': { spec: { containers: [app], initContainers: [proxy] }, expected: ['app', 0.5] },
   'the limit of the pod for a container without one': {
     spec: { containers: [{ name: 'app' }], ...limited('3') },
-    expected: [undefined, 3],
+    expected: ['app', 3],
   },
   'the limit of the container within that of the pod': {
     spec: { containers: [app, proxy], ...limited('3') },
@@ -88,7 +88,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   'the old limit while a resize is pending': {
     spec: { containers: [{ name: 'app', ...limited('8') }] },
     status: { containerStatuses: [app] },
-    expected: [undefined, 0.5],
+    expected: ['app', 0.5],
   },
   'the old limit of a native sidecar': {
     spec: { containers: [app], initContainers: [native] },
@@ -99,12 +99,12 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   'the old limit of the pod': {
     spec: { containers: [{ name: 'app' }], ...limited('8') },
     status: limited('1'),
-    expected: [undefined, 1],
+    expected: ['app', 1],
   },
   'the spec if the kubelet reports no resources': {
     spec: { containers: [app] },
     status: { containerStatuses: [{ name: 'app', ready: true }] },
-    expected: [undefined, 0.5],
+    expected: ['app', 0.5],
   },
 };
 

@@ -51,6 +51,7 @@ describe('a record of a pod', () => {
       record: {
         labels: { app: 'web' },
         ips: ['10.0.0.1', '2001:db8::1'] as unknown as PodRecord['ips'],
+        resources: { ...plain.resources, container: 'x' },
         nodeName: 'node-1',
         isReady: true,
         phase: 'Running',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { apiVersion, parseResource } from '../../src/api/index.ts';
 import { WeightPool, type PoolServer } from '../../src/weight-pools/index.ts';
+import { virtualService } from '../plan/world.ts';
 
 function server(address: string, storedWeight: number): PoolServer {
   const weights = { configuredWeight: 100, startWeight: 100, storedWeight };
@@ -10,10 +10,8 @@ function server(address: string, storedWeight: number): PoolServer {
 }
 
 it('a new pool continues with the stored weights of all its RealServers', () => {
-  const spec = { ports: [{ port: 80 }], weightPolicy: { type: 'InFlight' } };
-  const parsed = parseResource({ apiVersion, kind: 'VirtualService', metadata: { name: 'web' }, spec });
-  assert.ok(parsed.ok && parsed.resource.kind === 'VirtualService');
-  const pool = new WeightPool('default/web', parsed.resource.spec, 0);
+  const { spec } = virtualService('web', { weightPolicy: { type: 'InFlight' } });
+  const pool = new WeightPool('default/web', spec, 0);
   pool.setServersOfMany(
     new Map([
       ['default/old', [server('198.51.100.11', 40)]],
@@ -26,3 +24,22 @@ it('a new pool continues with the stored weights of all its RealServers', () => 
     [40, 160],
   );
 });
+
+for (const idle of [{ isServing: false }, { configuredWeight: 0, startWeight: 0 }]) {
+  it(`a server gets a weight although another RealServer lists it with ${JSON.stringify(idle)}`, () => {
+    const { spec } = virtualService('web', { weightPolicy: { type: 'InFlight' } });
+    const pool = new WeightPool('default/web', spec, 0);
+    const servers = [server('198.51.100.11', 40), server('198.51.100.12', 160)];
+    pool.setServersOfMany(
+      new Map([
+        ['default/http', servers],
+        ['default/admin', servers.map((one) => ({ ...one, ...idle }))],
+      ]),
+    );
+    assert.equal(pool.tick(1000).weights.size, 2);
+    assert.deepEqual(
+      pool.statesOf('default/admin').map(({ weight }) => weight.effectiveWeight),
+      [0, 0],
+    );
+  });
+}

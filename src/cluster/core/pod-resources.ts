@@ -13,8 +13,10 @@ interface Bounds {
 
 /** The resources of the container that counts as the application. */
 export interface ContainerResources extends Bounds {
-  /** Absent if the pod has no other container. */
+  /** Its name. Metrics may also list the sandbox, an init container or a debugger. */
   readonly container?: string;
+  /** Whether it is the pod's default container. Absent if the pod has no other one. */
+  readonly isDefault?: boolean;
 }
 
 interface Container extends Bounds {
@@ -41,10 +43,10 @@ export function applicationOf(
   const { containers } = pod;
   if (containers === undefined) return pod;
   const listening = containers.filter((one) => one.ports.some((port) => ports.includes(port)));
-  const named = (wanted: string | undefined) => containers.find(({ container }) => container === wanted);
+  const named = containers.find(({ container }) => container === name);
   // A service often has a port of an exporter beside that of the application.
-  const isDefaultListening = listening.some(({ container }) => container === pod.container);
-  return named(name) ?? (isDefaultListening ? undefined : listening[0]) ?? named(pod.container) ?? pod;
+  const candidates = listening.length > 0 ? listening : containers;
+  return named ?? candidates.find(({ isDefault }) => isDefault === true) ?? candidates[0] ?? pod;
 }
 
 /** The cache is cleared at this size. Replicas of a workload share one entry. */
@@ -89,9 +91,10 @@ function readResources({ metadata, spec, status }: KubeObject): PodResources {
   const main = all.find(({ container }) => container === annotated) ?? all[0];
   const { cpuLimit, cpuRequest, memoryLimit } = main ?? ofPod;
   const bounds = { cpuLimit, cpuRequest, memoryLimit };
-  return main === undefined || all.length === 1
-    ? bounds
-    : { ...bounds, container: main.container, containers: all };
+  if (main === undefined) return bounds;
+  const chosen = { ...bounds, container: main.container };
+  if (all.length === 1) return chosen;
+  return { ...chosen, containers: all.map((one) => ({ ...one, isDefault: one === main })) };
 }
 
 function readBounds(resources: unknown): Bounds {
