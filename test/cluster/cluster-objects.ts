@@ -77,7 +77,7 @@ export class ClusterObjects {
   ): Promise<void> {
     await this.create(podType, name, {
       metadata: { ...this.#placeOf(podType, name), labels },
-      spec: { nodeName, containers: [{ name: 'web', image: 'web', resources: { limits } }] },
+      spec: { nodeName, containers: [{ name: 'main', image: 'web', resources: { limits } }] },
     });
     const conditions = [{ type: 'Ready', status: 'True' }];
     const ips = [address].flat();

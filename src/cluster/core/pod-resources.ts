@@ -19,7 +19,7 @@ export interface ContainerResources extends Bounds {
   readonly isDefault?: boolean;
 }
 
-interface Container extends Bounds {
+interface Container extends ContainerResources {
   readonly container: string;
   /** The declared ports. None for a native sidecar, which is never the application unless a policy names it. */
   readonly ports: readonly number[];
