@@ -55,6 +55,10 @@ describe('lvs-operator weights explain', () => {
       for (const server of counted) server.total += 5;
       for (const server of counted) server.active = 2;
     }, 100);
+    // Before the first poll, which would otherwise report a failure.
+    const at = new Date(Date.now() - 1000).toISOString().replace(/\.\d+Z$/, 'Z');
+    for (const number of [1, 2])
+      podMetrics.report(environment.namespace, `web-${number}`, { cpu: '250m', timestamp: at, window: '5s' });
     const { controller } = await rig.start({
       identity: 'controller-1_of-this-test',
       time: hostTime,
@@ -108,9 +112,6 @@ describe('lvs-operator weights explain', () => {
   };
 
   it('shows measurements and steps of each real server in the pod of the leader', async () => {
-    const at = new Date(Date.now() - 1000).toISOString().replace(/\.\d+Z$/, 'Z');
-    for (const number of [1, 2])
-      podMetrics.report(environment.namespace, `web-${number}`, { cpu: '250m', timestamp: at, window: '5s' });
     let shown = await inPod();
     await until('directors are heard', async () => {
       shown = await inPod();
