@@ -147,8 +147,9 @@ describe('what the chart runs', () => {
         listUnset(field, value[name], `${at}.${name}`),
       );
     };
-    // In a cluster, the directors are the labelled nodes.
-    assert.deepEqual(listUnset(directorConfigurationSchema, written, ''), ['.failover.directors']);
+    // In a cluster, the directors are the labelled nodes, and the controller queries Prometheus.
+    const unset = listUnset(directorConfigurationSchema, written, '');
+    assert.deepEqual(unset, ['.failover.directors', '.prometheus']);
   });
 
   for (const [what, values] of valueMatrix) {

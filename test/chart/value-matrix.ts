@@ -105,6 +105,7 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
           certificateFolder: '/etc/lvs-certificates',
           failover: {
             gatewayAddresses: ['198.51.100.1'],
+            adoptAddresses: ['192.0.2.10'],
             virtualRouterId: 78,
             advertMilliseconds: 100,
             synchronizeConnections: false,
