@@ -32,7 +32,10 @@ describe('import keepalived', () => {
     const peers = 'unicast_src_ip 192.0.2.2\n unicast_peer { 192.0.2.1 }';
     const text = vrrp(peers, '192.0.2.10/24\n 198.51.100.254/24 dev eth1') + service(80) + service(443);
     const { stdout, stderr } = await importConf(text, { flags: ['--strict'] });
-    assert.match(stderr, /^input:\d+: note: .*other ports.*\nImported 4 objects with no differences.\n$/);
+    assert.match(
+      stderr,
+      /^input:\d+: note: .*other ports.*\n.*A failed server.*\nImported 4 objects with no differences.\n$/,
+    );
     assert.equal(
       stdout.replaceAll(/^#.*\n/gm, ''),
       `apiVersion: networking.lvs-operator.io/v1alpha1
@@ -351,6 +354,12 @@ describe('what import keepalived cannot carry over', () => {
     [
       vrrp(pair) + conf().replace('100.1 80', '100.1 6443'),
       /^input:11: changed: 198\.51\.100\.1 is a director, .* port 6443/,
+    ],
+    [conf('\u00a0lb_algo rr'), /^input:3: changed: keepalived misreads this line/],
+    [
+      conf('persistence_granularity 255.0.0.0').replace('192.0.2.10 80', 'group g') +
+        'virtual_server_group g { 192.0.2.10 80 }',
+      /^input:3: changed: persistence_granularity now applies to 192\.0\.2\.10/,
     ],
     [conf('', 'weight 4000'), /^input:1: changed: The weights of 192\.0\.2\.10 are scaled/],
     [conf().replace('.10 80', '.10 0'), /^input:1: changed: Port 0 of 192\.0\.2\.10/],

@@ -73,6 +73,12 @@ export class Preprocessor {
     if (text === '') return;
     if (text.length > maxLineLength)
       throw sourceError(at, `keepalived reads at most ${maxLineLength} characters of a line`);
+    // Text that was copied from a web page often has no-break spaces.
+    if (/[^\S \t\v\f]/.test(line.text.replace(/["#!].*/s, ''))) {
+      const message =
+        'keepalived misreads this line, which has a space that is not ASCII. It may serve less than the manifests do.';
+      this.notes.push(changed(at, message));
+    }
     const again = (rest: string): void => this.#readLine({ at, text: rest }, following, depth + 1);
 
     const [, not, id, rest = ''] = /^@(\^?)(\S*)\s*(.*)$/s.exec(text) ?? [];

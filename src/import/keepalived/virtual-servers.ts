@@ -84,6 +84,18 @@ function readVirtualServer(
     servers,
     sorryServer,
   };
+  const names = describeService({ addresses: traffic.flatMap(({ addresses }) => addresses) });
+  for (const { at } of block.words[0] === 'group' ? block.all('persistence_granularity') : [])
+    block.notes.push(
+      changed(at, `persistence_granularity now applies to ${names}. keepalived 2.2 ignores it for a group.`),
+    );
+  if (onFailure === 'Quiesce')
+    block.notes.push(
+      remark(
+        block.at,
+        'A failed server has weight 0 until its connections have drained, and then leaves the table.',
+      ),
+    );
   // Without a service to stand above, the notes are taken with those of the whole file.
   if (traffic.length === 0) block.state = 'skipped';
   return traffic.map((one) => ({ ...settings, ...one, notes: takeNotes(block) }));
