@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { blocksOf, commandsOf, isShell } from '../docs/pages.ts';
+import { productFile } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startRequests, startServers } from '../lab/traffic.ts';
@@ -14,18 +15,21 @@ import { sleep } from '../kernel/director-eyes.ts';
 import { AddressWatch } from '../kernel/director-pair.ts';
 
 const page = blocksOf('docs/standalone.md');
-const alias = page.flatMap(commandsOf).find((line) => line.startsWith('alias '));
 const vip = '192.0.2.10';
 const folder = mkdtempSync(join(tmpdir(), 'standalone-'));
+const etc = '/etc/lvs-operator';
 const directorProcesses = new Map<LabHost, ChildProcess>();
 let network: LabNetwork;
 let log = '';
 
-/** A shell in the reader's folder. Hosts share the lab's files, so each gets a /var/lib of its own. */
+/** A shell in which `folder` stands for /etc/lvs-operator. Hosts share the lab's files, so each gets a /var/lib of its own. */
 function shell(host: LabHost, line: string): string[] {
   const state = join(folder, host.name);
   mkdirSync(state, { recursive: true });
-  const script = `shopt -s expand_aliases\n${alias}\nmount --bind ${state} /var/lib && cd ${folder} || exit\n${line}`;
+  const command = line
+    .replaceAll(etc, folder)
+    .replace(/^(?:\/usr\/bin\/)?lvs-operator /, `exec ${process.execPath} ${productFile} `);
+  const script = `mount --bind ${state} /var/lib || exit\n${command}`;
   return ['unshare', '--mount', 'bash', '-c', script];
 }
 
@@ -41,12 +45,19 @@ async function repeatUntil(host: LabHost, line: string, expected: RegExp): Promi
 
 async function type(host: LabHost, line: string): Promise<void> {
   if (line.startsWith('curl ')) await repeatUntil(host, `${line} --max-time 5`, /server\d/);
-  else if (line.endsWith(' &')) {
-    // The blank lets the shell expand the alias behind exec.
-    const child = host.spawn(shell(host, `alias exec='exec '\nexec ${line.slice(0, -2)}`));
-    for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => (log += String(bytes)));
-    if (line.startsWith('lvs-operator director')) directorProcesses.set(host, child);
-  } else await host.check(shell(host, line));
+  else if (line.startsWith('systemctl ')) await systemctl(host, line);
+  else await host.check(shell(host, line));
+}
+
+/** Runs the command of a unit. test/long/lab/debian-package.test.ts has the real systemd. */
+async function systemctl(host: LabHost, line: string): Promise<void> {
+  const [, verb, unit] = /^systemctl (enable --now|enable|restart) (\S+)$/.exec(line) ?? assert.fail(line);
+  const text = readFileSync(`packaging/root/usr/lib/systemd/system/${unit}.service`, 'utf8');
+  if (verb === 'enable') return;
+  if (verb === 'restart' && directorProcesses.has(host)) await stopDirector(host);
+  const child = host.spawn(shell(host, /^ExecStart=((?:.*\\\n)*.*)/m.exec(text)?.[1] ?? ''));
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => (log += String(bytes)));
+  if (unit === 'lvs-operator-director') directorProcesses.set(host, child);
 }
 
 async function follow(heading: string): Promise<void> {
@@ -60,7 +71,7 @@ async function follow(heading: string): Promise<void> {
   assert.ok(blocks.length > 0, heading);
   for (const block of blocks) {
     const { label = '' } = block;
-    if (!isShell(block)) writeFileSync(join(folder, label), block.text);
+    if (!isShell(block)) writeFileSync(label.replace(etc, folder), block.text);
     else
       for (const host of hosts[label] ?? assert.fail(`no host is "${label}"`))
         for (const line of commandsOf(block)) await type(host, line);
@@ -75,6 +86,7 @@ async function stopDirector(host: LabHost): Promise<void> {
 
 before(async () => {
   mkdirSync(join(folder, 'manifests'));
+  writeFileSync(join(folder, 'director.yaml'), readFileSync(`packaging/root${etc}/director.yaml`));
   network = await layOutNetwork({ realServers: 3, directors: 2 });
   await startServers(network.realServers, { http: [80] });
   // The page asks for a route to the clients that bypasses the director.
@@ -87,14 +99,13 @@ test('one director balances two servers by DR', async () => {
   await repeatUntil(network.director, 'lvs-operator status', /2\/2/);
   const { failed, byServer } = await sendRequests(network.client, { host: vip, port: 80, count: 20 });
   assert.deepEqual([failed, Object.keys(byServer).toSorted()], [0, ['server1', 'server2']]);
-  for (const line of ['lvs-operator plan --manifests manifests/', 'lvs-operator log-level debug'])
+  for (const line of [`lvs-operator plan --manifests ${etc}/manifests`, 'lvs-operator log-level debug'])
     await type(network.director, line);
 });
 
 test('a second director and an L7 switch join, and the master leaves for maintenance under traffic', async () => {
   const watch = new AddressWatch(network);
   try {
-    await stopDirector(network.director);
     await follow('Add a second director');
     await follow('Route HTTP');
     for (const host of network.directors) await repeatUntil(host, 'lvs-operator status', /shop .* 1\/1/);
