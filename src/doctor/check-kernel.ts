@@ -10,7 +10,7 @@ import { findAbsentModules } from './kernel-modules.ts';
 import { canAdminister, type Subject } from './subject.ts';
 
 /** include/uapi/linux/capability.h */
-const capabilityBits = { CAP_NET_ADMIN: 12, CAP_NET_RAW: 13 };
+const capabilityBits = { CAP_NET_ADMIN: 12, CAP_NET_RAW: 13, CAP_SETGID: 6 };
 
 export const unseenModules = skipped(
   'The modules of the running kernel were not found.',
@@ -27,15 +27,17 @@ export function checkRelease(release: string): Verdict {
   );
 }
 
-export function findMissingCapabilities(): readonly string[] {
+/** Only keepalived needs CAP_SETGID, to run its track scripts. */
+export function findMissingCapabilities(hasFailover: boolean): readonly string[] {
   const bits = /^CapEff:\s+\w*(\w{4})$/m.exec(readText('/proc/self/status') ?? '')?.[1] ?? '0';
   return Object.entries(capabilityBits)
+    .filter(([name]) => hasFailover || name !== 'CAP_SETGID')
     .filter(([, bit]) => (Number.parseInt(bits, 16) & (1 << bit)) === 0)
     .map(([name]) => name);
 }
 
 export function checkCapabilities({ missingCapabilities, isRoot }: Subject): Verdict {
-  if (missingCapabilities.length === 0) return ok('This process has CAP_NET_ADMIN and CAP_NET_RAW.');
+  if (missingCapabilities.length === 0) return ok('This process has those that a director needs.');
   const message = `This process lacks ${missingCapabilities.join(' and ')}, which a director needs.`;
   return isRoot
     ? error(message, 'Add the capabilities to the container or to the CapabilityBoundingSet of the unit.')

@@ -33,7 +33,7 @@ export function examineHost(options: ExamineOptions): readonly Finding[] {
     resources,
     stateDirectory: options.stateDirectory,
     isRoot: process.geteuid?.() === 0,
-    missingCapabilities: findMissingCapabilities(),
+    missingCapabilities: findMissingCapabilities(configuration.failover !== undefined),
   };
   const checks: Readonly<Record<string, () => Verdict | readonly Verdict[]>> = {
     configuration: () => ofConfiguration,
