@@ -2,6 +2,7 @@
 import { assembleImage } from '../../../tools/assemble-image.ts';
 import { findImageProgram, provideImagePrograms } from '../../lab/image-programs.ts';
 import { provideExampleServers, provideLdirectord } from '../../lab/example-servers.ts';
+import { buildPackages, provideSystemdRoot } from '../../lab/systemd-root.ts';
 import type { Layer, Preparation } from './layer.ts';
 
 /** One or two files for each feature. Together they may take 650 CPU seconds, so that `npm test` stays under ten minutes. */
@@ -87,6 +88,10 @@ function pathsOf(names: readonly string[]): string[] {
 
 async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.includes('test/kernel/switch-http.test.ts')) provideImagePrograms(progress);
+  if (files.includes('test/long/lab/debian-package.test.ts')) {
+    provideSystemdRoot(progress);
+    await buildPackages(progress);
+  }
   if (files.includes('test/long/lab/examples.test.ts')) provideExampleServers(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) provideLdirectord(progress);
   if (files.includes('test/kernel/image.test.ts')) await assembleImage('build/image');

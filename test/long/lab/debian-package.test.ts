@@ -1,0 +1,208 @@
+/** The Debian package under a real systemd, on one director of a pair, with traffic through IPVS and HAProxy. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatConfiguration, manifestFolder } from '../../lab/manifests.ts';
+import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
+import { SystemdHost } from '../../lab/systemd-host.ts';
+import { holdConnections, sendRequests, startRequests, startServers } from '../../lab/traffic.ts';
+
+const units = 'lvs-operator-director lvs-operator-switch';
+const state = '/var/lib/lvs-operator';
+const group = 'networking.lvs-operator.io';
+
+describe('the Debian package', () => {
+  let network: LabNetwork;
+  let debian: SystemdHost;
+
+  before(async () => {
+    network = await layOutNetwork({ realServers: 2, directors: 2 });
+    await startServers(network.realServers, { http: [80] });
+    debian = await SystemdHost.boot(network.director);
+  });
+  after(async () => {
+    await debian?.kill();
+    await network.remove();
+  });
+
+  /** The first VIP leads to the real servers, the second to the L7 switch. */
+  const vips = (): string[] => [network.vip4(0), network.vip4(1)];
+
+  function configure(): void {
+    const { directors, director, realServers, vip4 } = network;
+    const rips = realServers.map(({ rip4 }) => rip4);
+    const files = manifestFolder([
+      {
+        name: 'web',
+        service: { addresses: [{ ip: vip4(0) }], ports: [{ port: 80 }], healthCheck: { tcp: {} } },
+        realServers: [{ addresses: rips }],
+      },
+      {
+        name: 'shop',
+        service: { addresses: [{ ip: vip4(1) }], ports: [{ port: 80 }], scheduler: 'mh' },
+        realServers: [{ addresses: [director.inside.ip4], ports: [{ port: 81 }] }],
+      },
+    ]);
+    files['route.yaml'] = `
+apiVersion: ${group}/v1alpha1
+kind: RealServer
+metadata: { name: pages }
+spec: { addresses: [${rips.join()}], ports: [{ port: 80 }] }
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: { name: shop }
+spec:
+  parentRefs: [{ group: ${group}, kind: VirtualService, name: shop }]
+  rules: [{ backendRefs: [{ group: ${group}, kind: RealServer, name: pages }] }]
+`;
+    for (const [name, text] of Object.entries(files))
+      debian.write(`/etc/lvs-operator/manifests/${name}`, text);
+    const failover = { directors: directors.map(({ uplink }) => uplink.ip4) };
+    debian.write('/etc/lvs-operator/director.yaml', formatConfiguration({ failover }));
+  }
+
+  async function waitUntil(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+    for (let left = 60; !(await holds()); left--) {
+      if (left === 0) assert.fail(`${what}: ${await debian.check('journalctl --no-pager --lines=60')}`);
+      await sleep(1000);
+    }
+  }
+
+  async function waitUntilServed(): Promise<void> {
+    for (const host of vips())
+      await waitUntil(`${host} does not answer`, async () => {
+        const { answered } = await sendRequests(network.client, { host, port: 80, count: 1 });
+        return answered === 1;
+      });
+  }
+
+  /** Counts failed requests and broken connections on each VIP while a command runs, and for a while after it. */
+  async function lossesOf(command: string): Promise<number[]> {
+    const traffic = [];
+    for (const host of vips()) {
+      const target = { host, port: 80, longestMs: 600_000 };
+      traffic.push({
+        held: await holdConnections(network.client, { ...target, connections: 3, everyMs: 500, http: true }),
+        fresh: await startRequests(network.client, { ...target, perSecond: 4, timeoutMs: 10_000 }),
+      });
+    }
+    await debian.check(command);
+    await sleep(5000);
+    const losses = [];
+    for (const { held, fresh } of traffic) {
+      const [connections, requests] = await Promise.all([held.stop(), fresh.stop()]);
+      assert.ok(connections.opened === 3 && requests.sent > 10, JSON.stringify([connections, requests]));
+      losses.push(connections.broken + requests.failed);
+    }
+    return losses;
+  }
+
+  const mainPids = async (): Promise<string[]> =>
+    (await debian.check(`systemctl show --value --property=MainPID ${units}`)).split(/\s+/);
+  const read = (file: string): string => readFileSync(debian.pathOf(file), 'utf8');
+  const daemonPids = (): string[] =>
+    ['keepalived.pid', 'switch/haproxy.pid'].map((file) => read(`${state}/${file}`).trim());
+
+  it('installs without starting anything, and its units are clean', async () => {
+    assert.match(await debian.check('dpkg --install /packages/first/*.deb'), /systemctl enable --now/);
+    assert.equal((await debian.run(`systemctl is-active ${units}`)).stdout, 'inactive\ninactive\n');
+    assert.equal(
+      await debian.check(`systemd-analyze verify ${units.replaceAll(/\S+/g, '$&.service')} 2>&1`),
+      '',
+    );
+    assert.ok(existsSync('/sys/module/ip_vs'));
+    assert.match(
+      await debian.check('lvs-operator doctor'),
+      /^ok +configuration +\/etc\/lvs-operator\/director/,
+    );
+  });
+
+  it('fails to start with a wrong configuration, and says why', async () => {
+    debian.write('/etc/lvs-operator/director.yaml', formatConfiguration({ netfilter: 'Neither' }));
+    assert.equal((await debian.run('systemctl start lvs-operator-director')).code, 1);
+    await debian.check('systemctl stop lvs-operator-director');
+    assert.match(
+      await debian.check('journalctl -u lvs-operator-director'),
+      /director\.yaml:1:\d+: netfilter/,
+    );
+  });
+
+  it('serves from inside the sandbox, with few privileges', async () => {
+    configure();
+    await debian.check(`systemctl enable --now ${units}`);
+    await waitUntilServed();
+    const privileges = (await mainPids()).map((pid) =>
+      read(`/proc/${pid}/status`).match(/(?<=^(?:Uid|CapEff):\t)\w+/gm),
+    );
+    const user = await debian.check('id -u lvs-switch');
+    assert.deepEqual(privileges, [
+      ['0', '0000000000003040'],
+      [user, '0000000000000400'],
+    ]);
+    assert.match(await debian.check('lvs-operator status'), /^Director [^]*^Switch, /m);
+    assert.match(await debian.check('lvs-operator doctor'), /\n0 errors, 0 warnings, 0 skipped$/);
+    const journal = await debian.check('journalctl -u lvs-operator-director -u lvs-operator-switch');
+    assert.doesNotMatch(journal, /not permitted|denied|read-only|EPERM|EACCES|EROFS|notification message/i);
+  });
+
+  it('reloads without a new process', async () => {
+    const pids = await mainPids();
+    await debian.check(`systemctl reload ${units}`);
+    await sleep(2000);
+    assert.deepEqual(await mainPids(), pids);
+  });
+
+  it('upgrades without losing a connection, and keeps keepalived, HAProxy and the configuration', async () => {
+    const [pids, daemons] = [await mainPids(), daemonPids()];
+    const kept = (): string[] => [
+      read('/etc/lvs-operator/director.yaml'),
+      read(`${state}/switch/hand-over.key`),
+    ];
+    const before = kept();
+    assert.deepEqual(await lossesOf('dpkg --install /packages/second/*.deb'), [0, 0]);
+    for (const pid of await mainPids()) assert.ok(pid !== '0' && !pids.includes(pid));
+    assert.deepEqual([daemonPids(), kept()], [daemons, before]);
+    await debian.check('lvs-operator status');
+  });
+
+  it('loses connections if the units end their daemons (negative control)', async () => {
+    const dropIn = '/run/systemd/system/lvs-operator-.service.d';
+    await debian.check(
+      `mkdir ${dropIn}; printf '[Service]\\nKillMode=control-group\\n' >${dropIn}/kill.conf`,
+    );
+    const daemons = daemonPids();
+    const [, ofSwitch = 0] = await lossesOf('dpkg --install /packages/second/*.deb');
+    assert.ok(ofSwitch > 0);
+    await debian.check(`rm -r ${dropIn}; systemctl daemon-reload`);
+    await waitUntilServed();
+    for (const pid of daemonPids()) assert.ok(!daemons.includes(pid));
+  });
+
+  it('ends all processes at a removal, and serves again from the kept state', async () => {
+    const pids = [...(await mainPids()), ...daemonPids()];
+    await debian.check('dpkg --remove lvs-operator');
+    await waitUntil(
+      'a process is left',
+      () => !pids.some((pid) => existsSync(debian.pathOf(`/proc/${pid}`))),
+    );
+    const ledger = read(`${state}/ledger.json`);
+    assert.ok(ledger.includes(network.vip4(0)));
+    assert.match(await debian.check('cat /proc/net/ip_vs'), /^TCP +C0000296:0050 wlc/m);
+    await debian.check('dpkg --install /packages/second/*.deb');
+    assert.equal(read(`${state}/ledger.json`), ledger);
+    await debian.check(`systemctl is-enabled ${units}; systemctl start ${units}`);
+    await waitUntilServed();
+  });
+
+  it('deletes the state only at a purge, and never the manifests', async () => {
+    await debian.check('dpkg --purge lvs-operator');
+    const paths = [state, '/usr/lib/lvs-operator', '/etc/lvs-operator/manifests/web.yaml'];
+    assert.deepEqual(
+      paths.map((file) => existsSync(debian.pathOf(file))),
+      [false, false, true],
+    );
+    assert.equal(await debian.check('find /etc/systemd -name "lvs-operator*"'), '');
+  });
+});
