@@ -1052,7 +1052,8 @@ spec:
                             - DR
                             - TUN
                         tunnel:
-                          description: "Tunnel encapsulation. Valid only with method TUN. Default: IPIP."
+                          description: "Tunnel encapsulation. Valid only with method TUN. Default: forwarding.tunnel of the
+                            VirtualService, or IPIP if it has none."
                           type: object
                           properties:
                             type:

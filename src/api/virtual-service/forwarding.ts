@@ -61,7 +61,10 @@ export const forwardingOverrideSchema = fields(
     method,
     tunnel: tunnelSchema
       .optional()
-      .describe('Tunnel encapsulation. Valid only with method TUN. Default: IPIP.'),
+      .describe(
+        'Tunnel encapsulation. Valid only with method TUN. Default: forwarding.tunnel of the VirtualService, or IPIP ' +
+          'if it has none.',
+      ),
   },
   { sourceNAT: 'belongs to the VirtualService: it holds for all of its real servers' },
 );

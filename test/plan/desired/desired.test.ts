@@ -452,6 +452,21 @@ describe('what is programmed', () => {
     assert.equal(state.sysctls.get('net/ipv4/vs/conntrack'), '1');
   });
 
+  it('a server with method TUN has the tunnel of its VirtualService, unless it names its own', () => {
+    const typeOf = (service: object, tunnel?: object) =>
+      [
+        ...desire({
+          virtualServices: [virtualService('web', { forwarding: service })],
+          realServers: [realServer('a', 'web', ['10.0.0.5'], { forwarding: { method: 'TUN', tunnel } })],
+        }).services.values(),
+      ].flatMap(({ realServers }) => [...realServers.values()])[0]?.config.tunnel?.type;
+    const gre = { method: 'TUN', tunnel: { type: 'GRE' } };
+    assert.deepEqual(
+      [typeOf(gre), typeOf(gre, { type: 'IPIP' }), typeOf({ method: 'DR' })],
+      ['GRE', 'IPIP', 'IPIP'],
+    );
+  });
+
   const overheads: readonly (readonly [string, Record<string, unknown>, string, number])[] = [
     ['IPIP over IPv4', { type: 'IPIP' }, '10.0.0.5', 1500 - 20 - 40],
     ['IPIP over IPv6', { type: 'IPIP' }, '2001:db8:1::5', 1500 - 40 - 40],
