@@ -88,6 +88,7 @@ quiescent=yes`;
     [80, ['real=10.0.0.5:81 gate'], { http: {}, port: 81 }],
     [80, [String.raw`receive="(a)\1"`], { http: {} }, /does not test the content/],
     [80, ['request="/?password=secret"'], { tcp: {} }, /password/],
+    [80, ['request="http://me:secret/1@10.0.0.5/"'], { tcp: {} }, /path seems to hold a password/],
     [80, ['checktype=5'], { http: {} }, /Every probe negotiates/],
     [80, ['checktype=connect'], { tcp: {} }],
     [80, ['checktype=ping', 'checkcount=2'], { icmp: {}, failureThreshold: 6 }],

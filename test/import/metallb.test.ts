@@ -259,6 +259,14 @@ data:
     [`${pool()}---\n${l2('{ ipAddressPools: a }')}`, /^input:9: spec\.ipAddressPools must be a list/],
     [`${pool()}${l2()}`, /^input:5: .*twice/],
     [`${pool()}---\nspec: [`, /^input:6: /],
+    [
+      `${pool()}---\nspec:\n  password: *SECRET`,
+      /^input:7: not valid YAML: put the password in single quotes\n$/,
+    ],
+    [
+      `${pool()}---\nspec: { password: !SECRET }`,
+      /^input:6: not valid YAML: put the password in single quotes\n$/,
+    ],
     ['NAME   AUTO ASSIGN\na      true\n', /^input:1: the document is no Kubernetes object/],
     ['apiVersion: v1\nkind: List\nitems: []\n', /^input:1: there is nothing to import/],
   ];

@@ -2,7 +2,7 @@ import type { HealthCheckSpec } from '../../api/index.ts';
 import { ipFamily, tryParseIpAddress, type IpAddress } from '../../base/index.ts';
 import type { Written } from '../importer.ts';
 import { changed, dropped, remark, type Note, type Place } from '../notes.ts';
-import { readNumber, splitEndpoint } from '../table/source-words.ts';
+import { encodePath, readNumber, splitEndpoint } from '../table/source-words.ts';
 import type { TableCheck } from '../table/table.ts';
 import { readChoice, type Settings } from './parse-sections.ts';
 
@@ -181,14 +181,15 @@ function readHttp(
   { address, request = '', receive = '' }: CheckedServer,
   notes: Note[],
 ): Check {
-  const [, authority, target = request] = /^https?:\/\/([^/@]*)(?:\/|$)(.*)/.exec(request) ?? [];
+  const [, authority, target = request] =
+    /^https?:\/\/(?![^?:]*:[^?]*@)([^/@]*)(?:\/|$)(.*)/.exec(request) ?? [];
   const url = authority === undefined ? undefined : splitEndpoint(authority);
   if (url !== undefined && tryParseIpAddress(url.host) !== address)
     notes.push(changed(at, `The check of ${address} asks that server, and not the host in its URL.`));
   const contains = toLiteral(receive);
   const http = {
     method: readChoice(settings.get('httpmethod'), ['GET', 'HEAD']),
-    path: `/${target.toWellFormed().replaceAll(/[^\x21-\x7e]+/g, encodeURIComponent)}`,
+    path: `/${encodePath(target)}`,
     host: settings.get('virtualhost')?.value,
     body: receive === '' ? undefined : contains === undefined ? { matches: receive } : { contains },
   };

@@ -107,6 +107,13 @@ export class Field {
  */
 export function readFields(text: string, place: (line: number) => Place): readonly Field[] {
   const read = readYamlDocuments(text);
-  if (!read.ok) throw sourceError(place(read.line), read.message);
+  if (!read.ok) {
+    // The parser quotes what it cannot read, such as a password that begins with "!" or "*".
+    const hasPassword = /password["']?\s*:/i.test(text.split('\n', read.line).at(-1) ?? '');
+    throw sourceError(
+      place(read.line),
+      hasPassword ? 'not valid YAML: put the password in single quotes' : read.message,
+    );
+  }
   return read.documents.map(({ value, lineOf }) => new Field(value, [], (path) => place(lineOf(path))));
 }

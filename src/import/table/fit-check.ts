@@ -14,8 +14,11 @@ import type { TableCheck } from './table.ts';
 
 type Check = Written<HealthCheckSpec>;
 
-/** A user name in a URL, or a query parameter that probably holds a password. */
-const credentials = /[?&;][\w.-]*(?:pass|pwd|secret|token|key|auth)[\w.-]*=|\/\/[^/]*@/i;
+/** A query parameter that probably holds a password. */
+const secretParameter =
+  /[?&;](?:[\w.-]*(?:pass|pw|secret|token|key|auth|cred|session|signature|jwt)[\w.-]*|sig)=/i;
+/** The user and password of a URL, with or without its scheme. */
+const userInfo = /(?:\/\/[^/]*|^[^?:]*:[^?]*)@/;
 
 /**
  * Returns the nearest check that our API accepts, without the fields that have their default.
@@ -40,9 +43,7 @@ let latest: { readonly key: string; readonly check: Check; readonly found: reado
 function simplify(check: Check, found: Finding[]): Check {
   const type = healthCheckTypes.find((name) => check[name] !== undefined) ?? 'tcp';
   const http = check.http ?? check.https;
-  const problem = credentials.test(http?.path ?? '')
-    ? 'its path seems to hold a password, which is not copied'
-    : findProblem(check);
+  const problem = findPassword(check) ?? findProblem(check);
   if (problem === undefined) return omitDefaults(check, type);
   if (problem.includes(`${type}.body.`)) {
     found.push([changed, `The ${type} check does not test the content, because ${problem}.`]);
@@ -58,6 +59,15 @@ function simplify(check: Check, found: Finding[]): Check {
     { ...check, [type]: undefined, [simple]: {}, ...(isDatagram && { port: undefined }) },
     simple,
   );
+}
+
+/** This comes before the parser, whose messages quote the values. */
+function findPassword({ http, https, smtp, dns }: Check): string | undefined {
+  const { path = '', host } = http ?? https ?? {};
+  const names = [host, https?.tls?.serverName, smtp?.heloName, dns?.name];
+  const why = 'seems to hold a password, which is not copied';
+  if (secretParameter.test(path) || userInfo.test(path)) return `its path ${why}`;
+  return names.some((name) => userInfo.test(name ?? '')) ? `its host name ${why}` : undefined;
 }
 
 function fitNumbers(spec: Check, found: Finding[]): Check {

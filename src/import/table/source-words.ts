@@ -46,6 +46,11 @@ export function splitEndpoint(word: string): { readonly host: string; readonly p
   return { host: bracketed ?? plain ?? word, port };
 }
 
+/** Percent-encodes what a request line cannot hold. */
+export function encodePath(path: string): string {
+  return path.toWellFormed().replaceAll(/[^\x21-\x7e]+/g, encodeURIComponent);
+}
+
 /** Reads a netmask of persistence: dotted for IPv4, a prefix length for IPv6. @throws LvsError LVS_IMPORT_INVALID */
 export function readNetmask(word: string, family: IpFamily, at: Place): Written<Persistence> {
   if (family === 'IPv6') return { ipv6PrefixLength: readNumber(word, 'an IPv6 netmask', at, 1, 128) };
