@@ -182,6 +182,9 @@ spec:
       { udp: { payload: { hex: 'ab120f03' }, expect: { hex: '0304' } } },
     ],
     ['PING_CHECK {}', { icmp: {} }],
+    [http('path /健康?a=%20'), { http: { path: '/%E5%81%A5%E5%BA%B7?a=%20', statuses: ['200-299'] } }],
+    [http('path /up?to=a@b.example'), { http: { path: '/up?to=a@b.example', statuses: ['200-299'] } }],
+    ['TCP_CHECK { connect_timeout 3s }', { intervalSeconds: 6, timeoutSeconds: 3 }, 'delay_loop 6;'],
   ];
   for (const [lines, expected, service] of checks) {
     it(`reads the check ${JSON.stringify(lines)}`, async () => {
@@ -191,6 +194,32 @@ spec:
       );
     });
   }
+
+  it('says once for a virtual server how much later a dead server is found, if that matters', async () => {
+    const lags = async (service: string, check: string) => {
+      const { stderr } = await importConf(
+        conf(`${service}\n real_server 198.51.100.2 80 {\n${check}\n}`, check),
+      );
+      return Array.from(
+        stderr.matchAll(/^input:1: changed: A dead server .* (\d+) s longer/gm),
+        ([, lag]) => lag,
+      );
+    };
+    assert.deepEqual(await lags('', 'TCP_CHECK {}'), ['59']);
+    assert.deepEqual(await lags('delay_loop 10', http('', 'retry 3')), ['21']);
+    assert.deepEqual(await lags('delay_loop 10\n delay_before_retry 0', http('', 'retry 3')), ['30']);
+    assert.deepEqual(await lags('delay_loop 6', http('', 'retry 3')), []);
+    assert.deepEqual(await lags('', 'DNS_CHECK {}'), []);
+  });
+
+  it('mentions the options of an address, and accepts them with --strict', async () => {
+    const text = vrrp('', '192.0.2.10/24 brd 192.0.2.255 dev eth0 label eth0:1') + conf();
+    const { code, stderr } = await importConf(text, {
+      flags: ['--strict', '--directors', '192.0.2.1,192.0.2.2'],
+    });
+    assert.equal(code, 0, stderr);
+    assert.match(stderr, /^input:4: note: .* label/m);
+  });
 
   it('checks the written port of a DR server, which clients do not use', async () => {
     const imported = await importConf(conf('lb_kind DR', 'TCP_CHECK {}').replace('100.1 80', '100.1 81'));
@@ -337,6 +366,25 @@ describe('what import keepalived cannot carry over', () => {
     [conf('', http('digest 00')), /^input:8: not imported: digest\. .*body\.contains/],
     [conf('', http('', 'url { path /b }')), /^input:10: not imported: A further url/],
     [conf('', http('path /up?password=SECRET')), /^input:5: changed: The http check only connects/],
+    [conf('', http('path /up?user=a&pw=SECRET')), /^input:5: changed: .* its path seems to hold a password/],
+    [
+      conf('', http('path a:SECRET@b.example/')),
+      /^input:5: changed: .* only connects, because its path seems/,
+    ],
+    [
+      conf('virtualhost a:SECRET@b.example', http('')),
+      /^input:5: changed: .* host name seems to hold a password/,
+    ],
+    [conf('delay_loop 6s'), /^input:3: changed: delay_loop "6s" is read as 6 s/],
+    [vrrp(), /^input:4: changed: No director will hold 192\.0\.2\.10: .* keep keepalived/],
+    [
+      vrrp('', '192.0.2.10 192.0.2.11/24') + conf(),
+      /^input:4: not imported: The addresses after 192\.0\.2\.10/,
+    ],
+    [
+      vrrp('interface eth0\n unicast_src_ip 203.0.113.1', '192.0.2.10 dev eth0') + conf(),
+      /^input:5: changed: 192\.0\.2\.10 is not in the subnet/,
+    ],
     [conf('sorry_server 127.0.0.1 80'), /^input:3: not imported: The sorry server 127\.0\.0\.1 is loopback/],
     [
       conf('sorry_server 198.51.100.1'),
@@ -414,6 +462,9 @@ describe('a broken keepalived.conf', () => {
     [conf('', 'TCP_CHECK {'), /^input:1: the block of "virtual_server" lacks its "}"/],
     [`${conf()}}`, /^input:8: "}" closes no block/],
     [conf('real_server 198.51.100.2 80'), /^input:3: real_server must be followed by "{"/],
+    [conf('lb_algo {{ scheduler }}'), /^input:3: this line is a template/],
+    [conf('{% if direct %}\n lb_kind DR\n{% endif %}'), /^input:3: this line is a template; render/],
+    [conf('', 'weight <%= @weight %>'), /^input:5: this line is a template/],
     [conf('virtualhost "a'), /^input:3: a quote is not closed/],
     [conf().replace('100.1', '100.256'), /^input:4: "198\.51\.100\.256" is not an IP address/],
     [conf().replace('.10 80', '.10 65536'), /^input:1: "65536" is not a port/],

@@ -1,11 +1,15 @@
 import type { HealthCheckSpec } from '../../api/index.ts';
 import type { IpAddress } from '../../base/index.ts';
 import type { Written } from '../importer.ts';
-import { changed } from '../notes.ts';
+import { changed, remark, type Place } from '../notes.ts';
+import { encodePath } from '../table/source-words.ts';
 import type { TableCheck } from '../table/table.ts';
 import { boolean, integer, seconds, text, type Reader, type Statement } from './statement.ts';
 
 type Check = Written<HealthCheckSpec>;
+
+/** keepalived retries sooner than it probes. A few seconds of difference are no reason to fail `--strict`. */
+const maxQuietLagSeconds = 10;
 
 /** What a checker inherits from its real server, and that from its virtual server. */
 export interface CheckerSettings {
@@ -13,6 +17,9 @@ export interface CheckerSettings {
   readonly delayLoop?: number | undefined;
   readonly connectTimeout?: number | undefined;
   readonly retry?: number | undefined;
+  readonly retryDelay?: number | undefined;
+  /** The virtual server, where a note stands once for all of its servers. */
+  readonly at?: Place;
   readonly virtualhost?: string | undefined;
 }
 
@@ -25,9 +32,16 @@ export function readCheckerSettings(block: Statement, inherited: CheckerSettings
     connectTimeout: block.value('connect_timeout', seconds) ?? inherited.connectTimeout,
     retry:
       block.value(isHttp ? ['retry', 'nb_get_retry'] : 'retry', integer(isServer ? 1 : 0)) ?? inherited.retry,
+    retryDelay: block.value('delay_before_retry', readRetryDelay) ?? inherited.retryDelay,
+    at: inherited.at ?? block.at,
     virtualhost: (isServer || isHttp ? block.value('virtualhost', text) : undefined) ?? inherited.virtualhost,
   };
 }
+
+const readRetryDelay: Reader<number> = (words, line) => {
+  line.notes.push(remark(line.at, 'delay_before_retry. A failed probe is repeated after intervalSeconds.'));
+  return Number(words[0]) === 0 ? 0 : seconds(words, line);
+};
 
 /** A server has one check. The order is by how much each checker proves. */
 const checkers: Readonly<Record<string, (block: Statement, settings: CheckerSettings) => Check | undefined>> =
@@ -86,13 +100,21 @@ function readChecker(
   const probe = checkers[checker.keyword]?.(checker, settings);
   if (probe === undefined) return 'It has no url with a path, so keepalived ignores it too.';
   const port = connection('connect_port', integer(1, 65535)) ?? server.port;
+  const interval = settings.delayLoop ?? 60;
+  const retries = settings.retry ?? (probe.dns === undefined ? 1 : 3);
+  const usualDelay = probe.dns === undefined ? (checker.keyword.endsWith('_GET') ? 3 : 1) : interval;
+  const lag = Math.round(retries * (interval - (settings.retryDelay ?? usualDelay)));
+  if (lag > maxQuietLagSeconds) {
+    const message = `A dead server gets clients for ${lag} s longer, because a failed probe is repeated only after intervalSeconds. Lower that or failureThreshold.`;
+    checker.notes.push(changed(settings.at ?? checker.at, message));
+  }
   return {
     ...probe,
     port: probe.icmp === undefined && port > 0 ? port : undefined,
-    intervalSeconds: settings.delayLoop ?? 60,
+    intervalSeconds: interval,
     timeoutSeconds: host?.value('connect_timeout', seconds) ?? settings.connectTimeout ?? 5,
     successThreshold: 1,
-    failureThreshold: (settings.retry ?? (probe.dns === undefined ? 1 : 3)) + 1,
+    failureThreshold: retries + 1,
     initialState: settings.alpha === true ? 'Down' : 'Up',
   };
 }
@@ -106,7 +128,7 @@ function readHttp(checker: Statement, settings: CheckerSettings): Check | undefi
   const statuses = url.all('status_code').flatMap(readStatuses);
   const pattern = readPattern(url);
   const http = {
-    path: url.value('path', text),
+    path: encodePath(url.value('path', text) ?? '/'),
     host,
     statuses: statuses.length > 0 ? [...new Set(statuses)] : ['200-299'],
     body: pattern === undefined ? undefined : { matches: pattern },

@@ -115,11 +115,10 @@ function readTimeouts(lines: readonly Statement[]): Settings['timeouts'] {
 }
 
 function readAddresses(instance: Statement): readonly VrrpAddress[] {
-  for (const line of instance.all('interface'))
-    line.skip(
-      'Directors put an address on the interface that has its subnet. For other addresses, set uplinks.',
-      remark,
-    );
+  const interfaces = instance.all('interface');
+  const bySubnet =
+    'Directors put an address on the interface that has its subnet. For other addresses, set uplinks.';
+  for (const line of interfaces) line.skip(bySubnet, remark);
   const own = readSourceAddress(instance);
   return instance.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').map((line) => {
     const ip = line.address(line.keyword);
@@ -130,7 +129,9 @@ function readAddresses(instance: Statement): readonly VrrpAddress[] {
       own !== undefined &&
       ipFamily(own) === ipFamily(ip) &&
       maskAddress(own, length) !== maskAddress(ip, length);
-    if (isForeign && !line.words.includes('dev'))
+    const device = line.words.find((_word, index) => line.words[index - 1] === 'dev');
+    noteOptions(line, ip, device);
+    if (isForeign && (device === undefined || device === interfaces.at(-1)?.words[0]))
       line.notes.push(
         changed(
           line.at,
@@ -139,6 +140,13 @@ function readAddresses(instance: Statement): readonly VrrpAddress[] {
       );
     return { line, ip };
   });
+}
+
+function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: string | undefined): void {
+  if (tryParseIpAddress(words[0]?.replace(/\/.*/, '') ?? '') !== undefined)
+    notes.push(dropped(at, `The addresses after ${ip}. keepalived too reads one address from each line.`));
+  else if (words.some((word) => word !== 'dev' && word !== device))
+    notes.push(remark(at, 'Directors add addresses without options such as label, scope or brd.'));
 }
 
 function readSourceAddress(instance: Statement): IpAddress | undefined {
@@ -152,7 +160,7 @@ function readGateways(addresses: readonly VrrpAddress[], hasVips: boolean): read
   const gateways = addresses.slice(0, maxGateways);
   for (const { line, ip } of hasVips ? [] : gateways)
     line.skip(
-      `Directors add ${ip} only together with a VIP, and no vrrp_instance has the address of a virtual_server.`,
+      `No director will hold ${ip}: gatewayAddresses move only with a VIP, and no vrrp_instance has the address of a virtual_server. For a proxy on this host, keep keepalived, or replace the proxy by a VirtualService.`,
       changed,
     );
   return gateways.map(({ ip }) => ip);

@@ -1,5 +1,5 @@
 import { tryParseIpAddress, type IpAddress } from '../../base/index.ts';
-import { dropped, quote, sourceError, type Note, type Place } from '../notes.ts';
+import { changed, dropped, quote, sourceError, type Note, type Place } from '../notes.ts';
 import type { Line } from './preprocessor.ts';
 
 /** Converts the words after a keyword, or returns undefined if keepalived would ignore them. */
@@ -99,8 +99,14 @@ export function integer(least: number, most = 2 ** 32 - 1): Reader<number> {
     /^\+?\d+$/.test(word) && Number(word) >= least && Number(word) <= most ? Number(word) : undefined;
 }
 
-export const seconds: Reader<number> = ([word = '']) =>
-  /^\d*\.?\d+$/.test(word) && Number(word) > 0 ? Number(word) : undefined;
+export const seconds: Reader<number> = ([word = ''], { at, keyword, notes }) => {
+  const [, number, unit] = /^(\d*\.?\d+)(s|;|)$/.exec(word) ?? [];
+  if (!(Number(number) > 0)) return undefined;
+  // keepalived logs an error, but then uses the digits at the wrong scale.
+  if (unit !== '')
+    notes.push(changed(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`));
+  return Number(number);
+};
 
 const maxNesting = 16;
 
@@ -110,6 +116,8 @@ export function parseStatements(lines: readonly Line[], file: string): Statement
   root.children = [];
   const open = [root];
   for (const { at, text: line } of lines) {
+    if (/\{[{%]|<%/.test(line.replaceAll(/"(?:[^"\\]|\\.)*"/g, '')))
+      throw sourceError(at, 'this line is a template; render it first, or import the file from a director');
     for (const [part] of line.matchAll(/[{}]|(?:"(?:[^"\\]|\\.)*"|\\"|\$\{[^{}]*\}|[^{}"])+|"/g)) {
       const siblings = open.at(-1)?.children ?? [];
       if (part === '"') throw sourceError(at, 'a quote is not closed');

@@ -105,11 +105,6 @@ const advice: readonly Advice[] = [
     text: 'udp.expect checks the content of a response.',
   },
   {
-    keywords: words('delay_before_retry'),
-    note: remark,
-    text: 'A failed probe is repeated after intervalSeconds.',
-  },
-  {
     keywords: words('ha_suspend'),
     note: remark,
     text: 'Every director probes, so that a backup knows which servers are up.',
