@@ -1,5 +1,6 @@
 /** Which lab test runs when. A file of `test/kernel` moves between these layers by its name in a list. */
 import { assembleImage } from '../../../tools/assemble-image.ts';
+import { provideKeepalivedSamples } from '../../import/keepalived-samples.ts';
 import { findImageProgram, provideImagePrograms } from '../../lab/image-programs.ts';
 import { provideExampleServers, provideLdirectord } from '../../lab/example-servers.ts';
 import { buildPackages, provideSystemdRoot } from '../../lab/systemd-root.ts';
@@ -94,6 +95,7 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
   }
   if (files.includes('test/long/lab/examples.test.ts')) provideExampleServers(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) provideLdirectord(progress);
+  if (files.some((file) => file.includes('/import-keepalived'))) provideKeepalivedSamples(progress);
   if (files.includes('test/kernel/image.test.ts')) await assembleImage('build/image');
 }
 
