@@ -130,7 +130,7 @@ describe('an address of a pool with announce.l2', () => {
     shared = open();
     shared.tendHandover();
     assert.equal(isOnHost(), true);
-    time.advance(10_000);
+    time.advance(11_000);
     shared.tendHandover();
     assert.equal(isOnHost(), false);
   });
