@@ -2,7 +2,8 @@
  * Prints the samples of the fuzz tests, from a director and an L7 switch at work. Run it after a netlink reader has
  * changed its requests:
  *
- *   npm run build && npm run -s lab -- node test/fuzz/record-samples.ts >test/fuzz/samples.json
+ *   npm run build && npm run -s lab -- node test/fuzz/record-samples.ts >build/samples.json
+ *   mv build/samples.json test/fuzz
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -14,7 +15,7 @@ import { layOutNetwork } from '../lab/network.ts';
 import { LabSwitch } from '../lab/switch-process.ts';
 import { holdConnections, startServers } from '../lab/traffic.ts';
 import { netlinkReaders } from './netlink-readers.ts';
-import type { Samples } from './samples.ts';
+import { samples, type Samples } from './samples.ts';
 
 const network = await layOutNetwork({ realServers: 2 });
 const { client, director: host, realServers, vip4, vip6 } = network;
@@ -126,8 +127,10 @@ for (const command of ['show stat -1 3 -1', 'show stat -1 4 -1 no-maint', 'show 
   texts[command] = await sendCommand(`${folder}/haproxy.sock`, command);
 texts['show proc'] = await sendCommand(`${folder}/master.sock`, 'show proc;quit');
 
-const netlink: Record<string, string[][]> = {};
+const netlink: Record<string, string[][]> = { ...samples.netlink };
 for (const [name, read] of Object.entries(netlinkReaders)) {
+  // A director without peers has no SNAT entries to replicate, so the present sample stays.
+  if (name === 'conntrack') continue;
   const replies: string[][] = (netlink[name] = []);
   const real = loadLibc();
   const libc: Libc = {
