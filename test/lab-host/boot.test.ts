@@ -209,7 +209,8 @@ suite('booting the lab', () => {
     // A copy, because the repository may lie where nobody else can read.
     const home = path.join(temporary, 'nobody');
     mkdirSync(path.join(home, 'bin'), { recursive: true });
-    cpSync(path.join(repository, 'test/lab'), path.join(home, 'test/lab'), { recursive: true });
+    for (const folder of ['test/lab', 'tools'])
+      cpSync(path.join(repository, folder), path.join(home, folder), { recursive: true });
     copyFileSync(path.join(repository, 'package.json'), path.join(home, 'package.json'));
     if (existsSync(unpackedKernel))
       cpSync(unpackedKernel, path.join(home, 'build/lab-kernel'), { recursive: true });
