@@ -45,7 +45,9 @@ function isInKernel({ place }: { place: Place }): boolean {
 
 async function runProcess(test: TestProcess, layerEnv: Environment): Promise<FileResult[]> {
   const startMs = performance.now();
-  const run = new ProcessRun(test.files, (file, { name }) => print(`FAILED  ${file}: ${name}`));
+  const run = new ProcessRun(test.files, (file, { name, error }) =>
+    print(`FAILED  ${file}: ${name}\n        ${error.split('\n', 1).join()}`),
+  );
   const env = { ...fastStarts[test.place], ...layerEnv };
   const options = { longestSilenceMs, signal: interrupted.signal, namePattern: test.namePattern, env };
   const heartbeat = setInterval(() => print(`...     ${run.progress}`), heartbeatMs);
