@@ -39,6 +39,8 @@ export interface WatchedKind<T, I extends string = never> {
   readonly isAbsent: boolean;
   readonly counters: ReflectorCounters;
   start(): void;
+  /** Lists again, unless it has been stopped. */
+  restart(): void;
   /** Resolves when the store no longer changes. Its content stays readable. */
   stop(): Promise<void>;
 }
@@ -93,6 +95,7 @@ export function watchKind<T, I extends string = never>(options: WatchKindOptions
       return reflector.counters;
     },
     start: () => reflector.start(),
+    restart: () => reflector.restart(),
     stop: () => reflector.stop(),
   };
 }

@@ -136,6 +136,15 @@ export class Reflector<T, I extends string = never> {
     this.#life = { stop, ended: this.#run(stop.signal) };
   }
 
+  /** Lists again, and takes nothing more from earlier requests. Does nothing once `stop` has been called. */
+  restart(): void {
+    const last = this.#life;
+    if (last === undefined || last.stop.signal.aborted) return;
+    last.stop.abort();
+    const stop = new AbortController();
+    this.#life = { stop, ended: last.ended.then(() => this.#run(stop.signal)) };
+  }
+
   /** Stops. After that the store does not change any more. */
   async stop(): Promise<void> {
     const life = this.#life;

@@ -421,6 +421,25 @@ describe('reflector', () => {
       assert.deepEqual(rig.time.delaysMs, [], `${moment}: no timer is left`);
     }
   });
+
+  it('lists again on restart, but a stop before or after the restart wins', async (t) => {
+    for (const isStopFirst of [true, false]) {
+      const rig = await startReflector(t, {
+        list: (reply) => reply.json(widgetList(10, [])),
+        watch: (reply) => void reply.open(),
+      });
+      await until(() => rig.server.requests.length === 2);
+      rig.reflector.restart();
+      await until(() => rig.server.requests.length === 4);
+      if (!isStopFirst) rig.reflector.restart();
+      const stopped = rig.reflector.stop();
+      if (isStopFirst) rig.reflector.restart();
+      await stopped;
+      await settle(20);
+      assert.equal(rig.server.requests.length, 4);
+      assert.deepEqual(rig.time.delaysMs, []);
+    }
+  });
 });
 
 /** The value at the moment when the promise is done. */

@@ -306,13 +306,12 @@ export function areKindsSynced(kinds: ControllerKinds): boolean {
  * @throws the reason of the signal
  */
 export async function relist(
-  kinds: readonly Pick<WatchedKind<unknown>, 'store' | 'start' | 'stop'>[],
+  kinds: readonly Pick<WatchedKind<unknown>, 'store' | 'restart'>[],
   signal: AbortSignal,
 ): Promise<void> {
   await Promise.all(
     kinds.map(async (kind) => {
       const { store } = kind;
-      await kind.stop();
       const listed = new Promise<void>((resolve, reject) => {
         const end = (settle: () => void) => () => {
           unsubscribe();
@@ -326,7 +325,7 @@ export async function relist(
         signal.addEventListener('abort', abort, { once: true });
         if (signal.aborted) abort();
       });
-      kind.start();
+      kind.restart();
       await listed;
     }),
   );
