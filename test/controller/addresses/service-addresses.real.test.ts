@@ -312,6 +312,8 @@ onRealServer(
     }
 
     before(async () => {
+      // A running controller could assign an address before the status is written.
+      await rig.balancer('pooled', {}, {}, ip(50));
       await rig.serve();
       const shared = { [ours('shared-address')]: 'dns' };
       await rig.virtualService('gone', { addresses: [{}, {}, {}] });
@@ -320,7 +322,6 @@ onRealServer(
       await rig.balancer('mail', {}, { allocateLoadBalancerNodePorts: false });
       await rig.balancer('dns-tcp', shared);
       await rig.balancer('dns-udp', shared, udp);
-      await rig.balancer('pooled', {}, {}, ip(50));
       earlier = await addresses();
       await rig.gateway('door', listeners);
       assert.equal(await rig.granted('door.gateway'), ip(16));
