@@ -162,7 +162,8 @@ async function writeBundle(outfile: string, outputs: readonly OutputFile[]): Pro
   await mkdir(folder, { recursive: true });
   const isLicence = ({ path: file }: OutputFile): boolean => file.endsWith('.LEGAL.txt');
   const licences = new Set(outputs.filter(isLicence).map(({ text }) => text));
-  await writeWhole(`${outfile}.LEGAL.txt`, [...licences].join('\n'), 0o644);
+  // esbuild returns the parts in any order, and a release must be reproducible.
+  await writeWhole(`${outfile}.LEGAL.txt`, [...licences].toSorted().join('\n'), 0o644);
   // The file that is started goes last: its stamp vouches for the others.
   const ordered = outputs
     .filter((output) => !isLicence(output))
