@@ -54,7 +54,10 @@ describe('stored state', () => {
       const log = await serve(lab.host);
       assert.doesNotMatch(log, /stored data cannot be used/);
       assert.equal(log.includes('the kernel has the table from before the restart'), hasTable, log);
-      assert.deepEqual(linesOf(await lab.host.check(['ipvsadm', '-Sn'])), linesOf(read('ipvsadm.txt')));
+      // Without a stored table, a service gets a firewall mark of today's range after a reboot.
+      const mark = hasTable ? 0x4c560001 : 0x40000001;
+      const expected = read('ipvsadm.txt').replaceAll(`-f ${0x4c560001} `, `-f ${mark} `);
+      assert.deepEqual(linesOf(await lab.host.check(['ipvsadm', '-Sn'])), linesOf(expected));
     });
 
   if (older) return;
