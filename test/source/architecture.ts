@@ -19,6 +19,7 @@ const ranks: Readonly<Record<string, number>> = {
   'http-server': 2,
   health: 2,
   manifests: 2,
+  overview: 2,
   weight: 2,
   failover: 3,
   gateway: 3,
@@ -35,7 +36,7 @@ const ranks: Readonly<Record<string, number>> = {
 };
 
 /** Folders in which every file is pure. Of other folders, what `pure.ts` reaches is. */
-const pureTopFolders = new Set(['base', 'api', 'plan', 'weight']);
+const pureTopFolders = new Set(['base', 'api', 'overview', 'plan', 'weight']);
 
 /** The one file or folder through which each dependency enters. */
 const entrances: Readonly<Record<string, string>> = {

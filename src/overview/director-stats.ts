@@ -1,0 +1,27 @@
+import type { DirectorOverview, OverviewEvent, PoolOverview, Problem, ServiceOverview } from './overview.ts';
+
+/** The live figures of one director: a line of `lvs-operator stats`. Within a `schemaVersion`, fields are only added. */
+export interface DirectorStats {
+  readonly schemaVersion: 1;
+  readonly readAt: string;
+  readonly director: DirectorOverview;
+  readonly problems: readonly Problem[];
+  readonly pools: readonly PoolOverview[];
+  readonly events: readonly OverviewEvent[];
+  /** Each is a VirtualService, and its `directors` has one entry. */
+  readonly services: readonly ServiceOverview[];
+}
+
+/** The request for `DirectorStats`. */
+export interface StatsQuery {
+  /** As in `OverviewQuery`. With `Statuses`, only the VirtualServices in `focus` are listed. */
+  readonly detail: 'Statuses' | 'Services' | 'RealServers';
+  /** `namespace/name` of the VirtualServices that get their real servers whatever `detail` is. */
+  readonly focus: readonly string[];
+}
+
+/** Returns the arguments of `lvs-operator` that print these figures once. */
+export function formatStatsArguments({ detail, focus }: StatsQuery): readonly string[] {
+  const level = { Statuses: 'director', Services: 'services', RealServers: 'servers' }[detail];
+  return ['stats', `--detail=${level}`, '--', ...focus];
+}

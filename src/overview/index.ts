@@ -1,0 +1,27 @@
+/**
+ * overview: the read-only model of a host or a cluster that `status`, `inspect` and `ui` show.
+ *
+ * It has the types of the model, and the functions that join and sum its parts. It decides nothing: states and reasons
+ * are those that directors and the controller report. It needs no Node.js and no package, so a browser can run it.
+ */
+export { formatStatsArguments, type DirectorStats, type StatsQuery } from './director-stats.ts';
+export type { OverviewQuery, OverviewSource } from './overview-source.ts';
+export type {
+  DirectorCounts,
+  DirectorOverview,
+  Finding,
+  Gap,
+  ListenerOverview,
+  Overview,
+  OverviewEvent,
+  PoolOverview,
+  Problem,
+  RealServerOverview,
+  RouteOverview,
+  ServerCounts,
+  ServerHealthOverview,
+  ServiceOnDirector,
+  ServiceOverview,
+  State,
+  Traffic,
+} from './overview.ts';

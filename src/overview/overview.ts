@@ -1,0 +1,225 @@
+/**
+ * The overview of a host or a cluster. `-o json` prints it, so it is a public format: within a `schemaVersion`, fields
+ * are only added. Times are RFC 3339. An absent field is unknown or does not apply.
+ */
+import type { Condition, ObjectRef } from '../api/index.ts';
+
+export interface Overview {
+  readonly schemaVersion: 1;
+  /** `name` is the host name, or the context of the kubeconfig. */
+  readonly source: { readonly kind: 'Host' | 'Cluster'; readonly name: string };
+  readonly readAt: string;
+  /** Errors come first. */
+  readonly problems: readonly Problem[];
+  readonly gaps: readonly Gap[];
+  readonly directors: readonly DirectorOverview[];
+  readonly pools: readonly PoolOverview[];
+  readonly services: readonly ServiceOverview[];
+  /** The newest comes last. */
+  readonly events: readonly OverviewEvent[];
+}
+
+/** `Degraded` serves clients in spite of a problem. `NotReady` does not serve them as it should. */
+export type State = 'Ready' | 'Degraded' | 'NotReady' | 'Unknown';
+
+/** A state with its cause. `reason` is a stable word in CamelCase, and `message` is for users and may be empty. */
+export interface Finding {
+  readonly state: State;
+  readonly reason: string;
+  readonly message: string;
+}
+
+export interface Problem {
+  readonly severity: 'error' | 'warning';
+  /** The object to correct. Absent for a setting or a file that cannot be parsed. */
+  readonly object?: ObjectRef | undefined;
+  /** The `object` of the service that is affected. Absent if the problem is not that of one service. */
+  readonly service?: ObjectRef | undefined;
+  /** The directors that report it. */
+  readonly directors?: readonly string[] | undefined;
+  /** `FILE:LINE`, or the name of a setting. */
+  readonly location?: string | undefined;
+  readonly reason: string;
+  /** The cause. */
+  readonly message: string;
+  /** What to do. Absent if only the message says that. */
+  readonly remedy?: string | undefined;
+  readonly since?: string | undefined;
+}
+
+/** Something that the overview lacks. */
+export interface Gap {
+  /** What is missing, such as `live figures` or `AddressPools`. */
+  readonly subject: string;
+  readonly director?: string | undefined;
+  readonly reason: 'Forbidden' | 'NotResponding' | 'NotRunning' | 'Unsupported' | 'Unreadable' | 'Truncated';
+  /** Whole sentences: what is missing, why, and what to do. */
+  readonly message: string;
+  /** The missing permission in a cluster. `resource` is written as for `kubectl auth can-i`, such as `pods/exec`. */
+  readonly permission?:
+    { readonly verb: string; readonly resource: string; readonly namespace?: string | undefined } | undefined;
+}
+
+export interface DirectorOverview extends Finding {
+  /** The name of the node or host. */
+  readonly name: string;
+  /** False if it has stopped reporting. The other fields are then its last report. */
+  readonly isResponding: boolean;
+  readonly isInMaintenance: boolean;
+  /** Its VRRP role; `Master` if it holds any shared VIP. Absent without failover. */
+  readonly role?: 'Master' | 'Backup' | undefined;
+  /** The VIPs that it holds now. */
+  readonly addresses?: readonly string[] | undefined;
+  readonly version?: string | undefined;
+  readonly kernelRelease?: string | undefined;
+  readonly startedAt?: string | undefined;
+  readonly conditions: readonly Condition[];
+  readonly counts?: DirectorCounts | undefined;
+  readonly traffic?: Traffic | undefined;
+}
+
+export interface DirectorCounts {
+  readonly virtualServices: number;
+  /** Real servers are counted once for each IPVS service. */
+  readonly realServers: number;
+  readonly failing: number;
+  readonly draining: number;
+}
+
+export interface PoolOverview extends Finding {
+  readonly name: string;
+  /** Networks and ranges, as in the spec. */
+  readonly ranges: readonly string[];
+  readonly isDefault: boolean;
+  /** The number of addresses. It is a string because an IPv6 network can exceed the range of an integer. */
+  readonly size?: string | undefined;
+  readonly allocated?: number | undefined;
+}
+
+export interface ServiceOverview extends Finding {
+  /** What the user wrote: a Service, a Gateway or a VirtualService. */
+  readonly object: ObjectRef;
+  /** The VirtualServices that directors serve for it, in its namespace. A VirtualService lists itself. */
+  readonly virtualServices: readonly string[];
+  /** `FILE:LINE` */
+  readonly location?: string | undefined;
+  /** What the spec asks for. An address is an IP address, or a text such as `IPv4 from pool public`. */
+  readonly requested?:
+    { readonly addresses: readonly string[]; readonly ports: readonly string[] } | undefined;
+  /** The granted VIPs. */
+  readonly addresses: readonly { readonly ip: string; readonly pool?: string | undefined }[];
+  /** The granted ports, such as `80/TCP` and `5000-5010/UDP`. */
+  readonly ports: readonly string[];
+  readonly scheduler?: string | undefined;
+  readonly conditions: readonly Condition[];
+  readonly counts?: ServerCounts | undefined;
+  readonly directors: readonly ServiceOnDirector[];
+  /** Absent if they were not asked for. */
+  readonly realServers?: readonly RealServerOverview[] | undefined;
+  /** The sum over all directors that sent live figures. */
+  readonly traffic?: Traffic | undefined;
+  /** Only a Gateway and a VirtualService of the L7 switch have listeners and routes. */
+  readonly listeners?: readonly ListenerOverview[] | undefined;
+  readonly routes?: readonly RouteOverview[] | undefined;
+}
+
+export interface ServerCounts {
+  readonly total: number;
+  /** Those that get new connections. */
+  readonly serving: number;
+  readonly failing: number;
+  readonly draining: number;
+}
+
+/** Whether one director serves one service, and why not. */
+export interface ServiceOnDirector extends Finding {
+  readonly name: string;
+  /** The VIPs of the service that this director holds now. It is empty on a VRRP backup. */
+  readonly addresses?: readonly string[] | undefined;
+  readonly traffic?: Traffic | undefined;
+}
+
+/**
+ * With `director`, this is one real server of one IPVS service on that director: a line of `ipvsadm -Ln`. Without, it
+ * is an endpoint as a status describes it.
+ */
+export interface RealServerOverview {
+  /** `198.51.100.11:8080`, or only the IP address if the port is unknown. */
+  readonly address: string;
+  /** Such as `TCP 192.0.2.10:80`. */
+  readonly ipvsService?: string | undefined;
+  readonly director?: string | undefined;
+  /** Its RealServer, or the VirtualService for a sorry server. */
+  readonly object?: ObjectRef | undefined;
+  readonly podName?: string | undefined;
+  readonly nodeName?: string | undefined;
+  /** `NAT`, `DR` or `TUN` */
+  readonly forwarding?: string | undefined;
+  /**
+   * `Serving` gets new connections. `Failing` fails its health check. `Draining` only keeps its open connections.
+   * `Idle` gets none for another reason, such as a weight of 0 or a sorry server that is not needed.
+   */
+  readonly state: 'Serving' | 'Failing' | 'Draining' | 'Idle';
+  /** The weight in the kernel. Absent if the server is not in the kernel, or if that is unknown. */
+  readonly weight?: number | undefined;
+  readonly configuredWeight?: number | undefined;
+  /** Why it has this state and weight, such as `Configured`, `SlowStart`, `ConnectionRefused` or `Removed`. */
+  readonly reason: string;
+  /** The reason in a few words. Absent for `Configured`. */
+  readonly message?: string | undefined;
+  /** Absent without a health check. */
+  readonly health?: ServerHealthOverview | undefined;
+  readonly drain?: { readonly since: string; readonly deadline: string } | undefined;
+  readonly traffic?: Traffic | undefined;
+}
+
+export interface ServerHealthOverview {
+  readonly isUp: boolean;
+  readonly since?: string | undefined;
+  /** `result` is `Passed`, or the reason of the failure. */
+  readonly lastProbe?:
+    { readonly at: string; readonly result: string; readonly durationMs?: number | undefined } | undefined;
+}
+
+/** The kernel's figures. It averages rates over about 8 seconds, and updates rates and totals every 2 seconds. */
+export interface Traffic {
+  readonly activeConnections: number;
+  /** Closing connections and UDP flows. */
+  readonly inactiveConnections: number;
+  /** Totals and rates are absent if only a status was read. */
+  readonly connectionsTotal?: number | undefined;
+  readonly connectionsPerSecond?: number | undefined;
+  readonly bytesInPerSecond?: number | undefined;
+  /** 0 with DR and TUN, whose responses bypass the director. */
+  readonly bytesOutPerSecond?: number | undefined;
+}
+
+export interface ListenerOverview extends Finding {
+  readonly name: string;
+  /** Such as `443/HTTPS`. */
+  readonly port: string;
+  readonly hostname?: string | undefined;
+  readonly attachedRoutes?: number | undefined;
+  readonly openConnections?: number | undefined;
+}
+
+export interface RouteOverview extends Finding {
+  readonly object: ObjectRef;
+  readonly hostnames: readonly string[];
+  /** Such as `Service shop/web:80`. */
+  readonly backends: readonly string[];
+}
+
+export interface OverviewEvent {
+  /** When it last happened. */
+  readonly at: string;
+  readonly type: 'Normal' | 'Warning';
+  readonly object?: ObjectRef | undefined;
+  /** As in `Problem`. */
+  readonly service?: ObjectRef | undefined;
+  readonly director?: string | undefined;
+  readonly reason: string;
+  readonly message: string;
+  /** How often it happened, if more than once. */
+  readonly count?: number | undefined;
+}
