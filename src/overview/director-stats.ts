@@ -25,3 +25,18 @@ export function formatStatsArguments({ detail, focus }: StatsQuery): readonly st
   const level = { Statuses: 'director', Services: 'services', RealServers: 'servers' }[detail];
   return ['stats', `--detail=${level}`, '--', ...focus];
 }
+
+/** @returns undefined if the line is not a document of this version */
+export function parseDirectorStats(line: string): DirectorStats | undefined {
+  let value: Partial<DirectorStats> | null;
+  try {
+    value = JSON.parse(line) as typeof value;
+  } catch {
+    return undefined;
+  }
+  const isKnown =
+    value?.schemaVersion === 1 &&
+    typeof value.director?.name === 'string' &&
+    [value.problems, value.pools, value.events, value.services].every((list) => Array.isArray(list));
+  return isKnown ? (value as DirectorStats) : undefined;
+}

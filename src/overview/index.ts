@@ -4,7 +4,12 @@
  * It has the types of the model, and the functions that join and sum its parts. It decides nothing: states and reasons
  * are those that directors and the controller report. It needs no Node.js and no package, so a browser can run it.
  */
-export { formatStatsArguments, type DirectorStats, type StatsQuery } from './director-stats.ts';
+export {
+  formatStatsArguments,
+  parseDirectorStats,
+  type DirectorStats,
+  type StatsQuery,
+} from './director-stats.ts';
 export type { OverviewQuery, OverviewSource } from './overview-source.ts';
 export type {
   DirectorCounts,
@@ -25,3 +30,9 @@ export type {
   State,
   Traffic,
 } from './overview.ts';
+export { finishOverview } from './finish-overview.ts';
+export { findService, parseObjectRef } from './objects.ts';
+export { pollOverview } from './poll-overview.ts';
+export { formatPrintableJson, printable } from './printable.ts';
+export { compareFindings, sumRealServers, sumTraffic, type SummedRealServer } from './sums.ts';
+export { withStats } from './with-stats.ts';

@@ -1,0 +1,26 @@
+import type { ObjectRef } from '../api/index.ts';
+import type { Overview, ServiceOverview } from './overview.ts';
+
+/** Equals `formatObjectRef`, whose folder loads zod. */
+export function keyOf(ref: ObjectRef | undefined): string {
+  if (ref === undefined) return '';
+  return `${ref.kind} ${ref.namespace === undefined ? '' : `${ref.namespace}/`}${ref.name}`;
+}
+
+/** Reverses `formatObjectRef`. */
+export function parseObjectRef(text: string): ObjectRef | undefined {
+  const [, kind, namespace, name] = /^(\w+) (?:([^/]+)\/)?(.+)$/.exec(text) ?? [];
+  if (kind === undefined || name === undefined) return undefined;
+  return namespace === undefined ? { kind, name } : { kind, namespace, name };
+}
+
+/** Finds a service by its object, or by one of its VirtualServices. */
+export function findService(
+  { services }: Pick<Overview, 'services'>,
+  ref: ObjectRef,
+): ServiceOverview | undefined {
+  const key = keyOf(ref);
+  const isItsOwner = ({ object, virtualServices }: ServiceOverview): boolean =>
+    ref.kind === 'VirtualService' && object.namespace === ref.namespace && virtualServices.includes(ref.name);
+  return services.find(({ object }) => keyOf(object) === key) ?? services.find(isItsOwner);
+}

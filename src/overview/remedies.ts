@@ -1,0 +1,136 @@
+/**
+ * What to do about each reason, as docs/troubleshooting.md says at more length. A reason is missing here if its message
+ * always says what to do, as those of invalid fields do. Each row has the reasons that share a remedy.
+ */
+const table: readonly (readonly [reasons: string, remedy: string])[] = [
+  // Addresses
+  [
+    'NoDefaultPool NamespaceNotAdmitted PoolNotFound AddressNotAssigned',
+    'Create an AddressPool that admits the namespace, and name it or set "default: true".',
+  ],
+  ['PoolExhausted', 'Add addresses to the pool.'],
+  ['NamespaceLimitReached', 'Share a VIP, or raise maxAddressesPerNamespace of the pool.'],
+  [
+    'AddressNotKept AddressNotInPool AddressNotUsable OutsidePool',
+    'Add the address to a pool that admits the namespace, or ask for another VIP.',
+  ],
+  ['AddressNotFree', 'Wait until the previous owner has released the address, or ask for another VIP.'],
+  ['AddressTaken', 'Ask for another VIP, or have its owner set shareAddressesWith.'],
+  ['AddressReserved', 'Ask for another VIP.'],
+  [
+    'AddressInUse ClaimedByAnotherHost',
+    'Remove the address from the other host, or ask for another VIP. Behind proxy ARP, set "addressCheck: Off".',
+  ],
+  ['AddressCaptured', 'Remove the VIP from the externalIPs of the other Service.'],
+  ['AddressClosed', 'Correct the source ranges. They need a network of each family of the VIPs.'],
+  ['Conflicted', 'Change the address, port or hostname of one of the two.'],
+  ['TooManyEntries', 'Use fewer VIPs, ports or servers, or endPort with "portGrouping: Together".'],
+  ['NameTaken', 'Delete the hand-written object of that name, or rename this one.'],
+  // Directors and the controller
+  ['NoDirectors', 'Label a node: kubectl label node NODE networking.lvs-operator.io/director='],
+  [
+    'DirectorAbsent Silent NodeNotReady',
+    "Check the node and the director's pod. Remove the director label from a node that stays away.",
+  ],
+  ['ImageNotPulled', 'Check the name of the image, and that the node can reach its registry.'],
+  ['Crashing NotStarted NotScheduled NoPod', "Read the events and the log of the director's pod."],
+  ['DirectorsPending', 'Inspect the named directors, and read their logs.'],
+  ['DirectorsInMaintenance Maintenance', 'When the work is done, run "lvs-operator undrain director".'],
+  ['ControllerSilent', "Check the controller's pods and their logs."],
+  ['Uninstalled', 'Install the chart again.'],
+  [
+    'EndpointsNotStored AddressNotStored WriteRefused',
+    'Remove what blocks the controller: a quota, an admission policy, a webhook or a missing permission.',
+  ],
+  ['NotRunning', 'Start it, and read its log for why it ended.'],
+  ['StatusStale', 'Check whether the process runs or hangs, and whether its disk is full or read-only.'],
+  ['WriteFailed', 'Check whether the disk of the state directory is full or read-only.'],
+  ['NoLink NoUplink MostServersFail', "Check the director's links and routes."],
+  ['NoElection', "Check keepalived and the link of the VRRP interface. The director's log has the details."],
+  ['EntriesRewritten', 'Stop the other program, or make it leave these services alone.'],
+  ['ProbesLate NotAskedYet', 'If this lasts, give the director more CPU time.'],
+  [
+    'LVS_IPVS_UNAVAILABLE LVS_SCHEDULER_UNAVAILABLE SchedulerUnavailable',
+    'Load the kernel module on the host. "lvs-operator doctor" lists those that are missing.',
+  ],
+  ['LVS_KERNEL_PERMISSION', 'Grant CAP_NET_ADMIN in the initial user namespace.'],
+  ['LVS_LEDGER_LOCKED', 'Stop the other director in this network namespace.'],
+  ['LVS_SYSCTL_READ_ONLY', "Mount the host's /proc/sys/net and set sysctlRoot, or set the values yourself."],
+  ['LVS_NETFILTER_UNAVAILABLE', 'Install iptables, or choose its variant with the setting "netfilter".'],
+  // Real servers
+  [
+    'NoRealServers',
+    'Check that a RealServer of this namespace names it in virtualServiceRef, and has a ready server with a weight.',
+  ],
+  ['NoReadyPods', 'Find out why the pods are not ready: kubectl describe pod NAME'],
+  ['NoMatchingPods', 'Compare the selector with "kubectl get pods --show-labels".'],
+  ['ServiceNotFound NoEndpoints', 'Check the name and the selector of the Service, and its EndpointSlices.'],
+  [
+    'RealServerNotAllowed EndpointsRefused',
+    "Ask the pool's administrator to add the address to realServerCIDRs.",
+  ],
+  ['AddressOfPodNetwork', 'Correct the EndpointSlice. In a RealServer, use podSelector.'],
+  ['ForeignPodAddress ControlPort', 'Use another address or port. This one is never served.'],
+  ['AddressFamilyMismatch', "Add a VIP of the server's family, or use TUN."],
+  [
+    'PortMissing PortRemapImpossible',
+    'Align the names and numbers of the ports. Only NAT can translate them.',
+  ],
+  ['PodsNotServed', 'Use a tunnel to nodes that directors cannot reach directly.'],
+  ['ClientsBesideServers', 'Use SNAT, DR or TUN.'],
+  // Health checks
+  ['HealthCheckThroughNat', 'Set "through: realServer".'],
+  ['HealthCheckPort', 'Set healthCheck.port.'],
+  ['Degraded QuorumLost SorryServer NoneUp HealthIgnored', 'Restore the failing real servers.'],
+  ['ConnectionRefused', 'Start the application, or correct the port of the server or of its health check.'],
+  [
+    'ConnectTimeout HostUnreachable NoRoute ConnectFailed',
+    "Check that the server is up, and that routes and firewalls admit the director's address.",
+  ],
+  ['AnswerTimeout', "Check the server's load, or raise timeoutSeconds of the health check."],
+  [
+    'ConnectionReset ClosedEarly AnswerMalformed TlsFailed',
+    'Check that the port speaks the protocol of the health check, with or without TLS.',
+  ],
+  [
+    'AnswerTooLarge AnswerUnexpected StatusUnexpected BodyUnexpected NotServing ServiceUnknown',
+    "Send the request of the health check from a director's host, and compare the response with what it expects.",
+  ],
+  [
+    'CertificateExpired CertificateUntrusted CertificateNameMismatch',
+    "Renew the server's certificate, or set caBundle and serverName of the health check.",
+  ],
+  ['Flapping', 'Find out why it fails repeatedly. It returns a minute after its last failure.'],
+  ['CheckReferenceDenied', 'Let the directors read the Secret, ConfigMap or file.'],
+  // Gateways and routes
+  ['NoResources', 'Check that a director and, for HTTP or TLS, an L7 switch are ready.'],
+  ['UnsupportedProtocol', 'Use TCP or UDP, or enable the L7 switch for HTTP, HTTPS and TLS.'],
+  ['InvalidCertificateRef', 'Create or repair the Secret, and let the L7 switch read it.'],
+  ['RefNotPermitted', 'Create a ReferenceGrant in the other namespace.'],
+  [
+    'NotAllowedByListeners NoMatchingParent NoMatchingListenerHostname',
+    "Align the route's parentRefs and hostnames with the listeners and their allowedRoutes.",
+  ],
+  ['BackendNotFound', 'Create the backend, or correct its name and port in the route.'],
+  ['HaproxyNotServing', 'Read the log of the L7 switch.'],
+  // Failover
+  [
+    'NoMovingGateway',
+    'Add one of failover.gatewayAddresses in the subnet of the servers, or set "sourceNAT: true".',
+  ],
+  ['GatewayElsewhere', 'Use SNAT, DR or TUN, or route the VIP to a gateway address.'],
+  ['GatewayUnusable', "Choose an unused address of the real servers' subnet."],
+  ['GatewayNotElected SourceNatNotSynchronized', 'Set announce.l2 in the pool, or add a director.'],
+  ['ConnectionSync', 'Let UDP ports 8847 and 8848 pass between the directors.'],
+  ['ManifestsDiffer', 'Copy the same files to all directors.'],
+];
+
+const remedies: ReadonlyMap<string, string> = new Map(
+  table.flatMap(([reasons, remedy]) => reasons.split(' ').map((reason) => [reason, remedy] as const)),
+);
+
+export const reasonsWithRemedy: readonly string[] = [...remedies.keys()];
+
+export function remedyOf(reason: string): string | undefined {
+  return remedies.get(reason);
+}

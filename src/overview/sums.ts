@@ -1,0 +1,59 @@
+import type { Finding, RealServerOverview, State, Traffic } from './overview.ts';
+
+const figures = [
+  'activeConnections',
+  'inactiveConnections',
+  'connectionsTotal',
+  'connectionsPerSecond',
+  'bytesInPerSecond',
+  'bytesOutPerSecond',
+] as const;
+
+/** Adds up the figures that are known. @returns undefined if none is */
+export function sumTraffic(parts: readonly (Traffic | undefined)[]): Traffic | undefined {
+  const known = parts.filter((part) => part !== undefined);
+  if (known.length <= 1) return known[0];
+  const sum: { -readonly [Name in keyof Traffic]: Traffic[Name] } = {
+    activeConnections: 0,
+    inactiveConnections: 0,
+  };
+  for (const part of known)
+    for (const name of figures) if (part[name] !== undefined) sum[name] = (sum[name] ?? 0) + part[name];
+  return sum;
+}
+
+const stateRanks: Readonly<Record<State, number>> = { NotReady: 0, Unknown: 1, Degraded: 2, Ready: 3 };
+
+/** Sorts the worst first. */
+export function compareFindings(a: Finding, b: Finding): number {
+  return stateRanks[a.state] - stateRanks[b.state];
+}
+
+/** One real server of one IPVS service on all directors. All but `traffic` is from the director where it fares worst. */
+export interface SummedRealServer extends RealServerOverview {
+  /** Its rows, the worst first. */
+  readonly rows: readonly RealServerOverview[];
+}
+
+const serverRanks = { Failing: 0, Draining: 1, Idle: 2, Serving: 4 } as const;
+const byAddress = new Intl.Collator('en', { numeric: true }).compare;
+
+function rankServer({ state, health }: RealServerOverview): number {
+  const isSuspect = health?.lastProbe !== undefined && health.lastProbe.result !== 'Passed';
+  return state === 'Serving' && isSuspect ? 3 : serverRanks[state];
+}
+
+/** Joins the rows of all directors. Servers in trouble come first. */
+export function sumRealServers(all: readonly RealServerOverview[]): readonly SummedRealServer[] {
+  const groups = Map.groupBy(
+    all.toSorted((a, b) => rankServer(a) - rankServer(b)),
+    ({ ipvsService = '', address }) => `${ipvsService} ${address}`,
+  );
+  return [...groups.values()]
+    .flatMap((rows) =>
+      rows
+        .slice(0, 1)
+        .map((worst) => ({ ...worst, rows, traffic: sumTraffic(rows.map((row) => row.traffic)) })),
+    )
+    .toSorted((a, b) => rankServer(a) - rankServer(b) || byAddress(a.address, b.address));
+}

@@ -1,0 +1,118 @@
+import type { ObjectRef } from '../api/index.ts';
+import type { DirectorStats } from './director-stats.ts';
+import { keyOf } from './objects.ts';
+import type {
+  DirectorOverview,
+  Overview,
+  Problem,
+  RealServerOverview,
+  ServiceOnDirector,
+  ServiceOverview,
+} from './overview.ts';
+import { compareFindings, sumTraffic } from './sums.ts';
+
+/**
+ * Adds the live figures of directors to an overview that was built from statuses. It adds no service, so whatever
+ * belongs to other namespaces is left out.
+ */
+export function withStats(overview: Overview, all: readonly DirectorStats[]): Overview {
+  const owners = new Map(
+    overview.services.flatMap(({ object, virtualServices }) =>
+      virtualServices.map((name) => [keyOf({ ...object, kind: 'VirtualService', name }), object] as const),
+    ),
+  );
+  const adopt = <Item extends { readonly service?: ObjectRef | undefined }>(item: Item): readonly Item[] => {
+    if (item.service === undefined) return [item];
+    const service = owners.get(keyOf(item.service));
+    return service === undefined ? [] : [{ ...item, service }];
+  };
+  const live = Map.groupBy(
+    all.flatMap(({ services }) => services),
+    ({ object }) => keyOf(owners.get(keyOf(object))),
+  );
+  const told = new Set(overview.problems.flatMap(subjectsOf));
+  const problems = all
+    .flatMap((stats) => stats.problems.flatMap(adopt))
+    .filter((problem) => !subjectsOf(problem).some((subject) => told.has(subject)));
+  return {
+    ...overview,
+    directors: joinDirectors(overview.directors, all),
+    services: overview.services.map((service) => joinService(service, live.get(keyOf(service.object)) ?? [])),
+    problems: [...overview.problems, ...problems],
+    events: [...overview.events, ...all.flatMap(({ events }) => events.flatMap(adopt))],
+  };
+}
+
+/** The controller repeats what directors report, in other words. */
+function subjectsOf({ service, object, reason }: Problem): readonly string[] {
+  return [service, object].flatMap((ref) => (ref === undefined ? [] : [`${keyOf(ref)} ${reason}`]));
+}
+
+function joinDirectors(
+  known: readonly DirectorOverview[],
+  all: readonly DirectorStats[],
+): readonly DirectorOverview[] {
+  const directors = new Map(known.map((director) => [director.name, director]));
+  for (const { director } of all) {
+    // A director that the controller has given up on stays marked, even if it responds to us.
+    const before = directors.get(director.name);
+    const isResponding = before?.isResponding ?? true;
+    directors.set(director.name, isResponding ? { ...before, ...director } : { ...director, ...before });
+  }
+  return [...directors.values()];
+}
+
+function joinService(service: ServiceOverview, live: readonly ServiceOverview[]): ServiceOverview {
+  if (live.length === 0) return service;
+  const directors = new Map(service.directors.map((director) => [director.name, director]));
+  const parts = live.flatMap((one) => one.directors).toSorted(compareFindings);
+  for (const [name, own] of Map.groupBy(parts, (part) => part.name))
+    for (const director of joinParts(own)) directors.set(name, director);
+  const hasRows = live.some(({ realServers }) => realServers !== undefined);
+  const rows = live.flatMap(({ realServers = [] }) => realServers);
+  return {
+    ...service,
+    directors: [...directors.values()],
+    realServers: hasRows ? joinRows(service.realServers ?? [], rows) : service.realServers,
+    traffic: sumTraffic(live.map(({ traffic }) => traffic)),
+  };
+}
+
+/** @param parts the VirtualServices of one service on one director, the worst first */
+function joinParts(parts: readonly ServiceOnDirector[]): readonly ServiceOnDirector[] {
+  return parts.slice(0, 1).map((worst) => ({
+    ...worst,
+    addresses: [...new Set(parts.flatMap(({ addresses = [] }) => addresses))],
+    traffic: sumTraffic(parts.map(({ traffic }) => traffic)),
+  }));
+}
+
+/** Reasons for which only the controller knows the cause. */
+const vagueReasons: ReadonlySet<string> = new Set(['Drained', 'Removed', 'FromLoad']);
+
+/** Live rows replace those from statuses, and take from them what directors do not know. */
+function joinRows(
+  known: readonly RealServerOverview[],
+  live: readonly RealServerOverview[],
+): readonly RealServerOverview[] {
+  const endpoints = new Map(
+    known.filter(({ director }) => director === undefined).map((row) => [ipOf(row), row]),
+  );
+  const liveIps = new Set(live.map(ipOf));
+  const liveDirectors = new Set(live.map(({ director }) => director));
+  const completed = live.map((row) => {
+    const endpoint = endpoints.get(ipOf(row));
+    if (endpoint === undefined) return row;
+    const { podName, nodeName, state, reason, message } = endpoint;
+    const isAlike = (state === 'Serving') === (row.state === 'Serving') && reason !== 'Configured';
+    return { ...row, podName, nodeName, ...(isAlike && vagueReasons.has(row.reason) && { reason, message }) };
+  });
+  const others = known.filter((row) =>
+    row.director === undefined ? !liveIps.has(ipOf(row)) : !liveDirectors.has(row.director),
+  );
+  return [...completed, ...others];
+}
+
+function ipOf({ address }: RealServerOverview): string {
+  return /^\[(.+)\]:\d+$/.exec(address)?.[1] ?? /^([^:]+):\d+$/.exec(address)?.[1] ?? address;
+}
