@@ -39,6 +39,8 @@ export interface CommandIo {
   err(text: string): void;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly isTerminal: boolean;
+  /** Whether the program runs as `kubectl lvs`. @default false */
+  readonly isPlugin?: boolean;
 }
 
 /** An invalid command line. It is printed as one line that refers to --help, with exit status 2. */
@@ -55,7 +57,12 @@ export function parseCommandLine(
     options[flag.name] = { type: flag.type, ...(flag.short && { short: flag.short }) };
   let parsed;
   try {
-    parsed = parseArgs({ args: [...argv], options, allowPositionals: true, strict: true });
+    parsed = parseArgs({
+      args: splitShortValues(command, argv),
+      options,
+      allowPositionals: true,
+      strict: true,
+    });
   } catch (error) {
     throw new UsageError(
       error instanceof Error ? (error.message.split('. ')[0] ?? error.message) : String(error),
@@ -75,6 +82,15 @@ export function parseCommandLine(
     else if (typeof value === 'string') strings[flag.name] = value;
   }
   return { strings, booleans, positionals: parsed.positionals, help: parsed.values['help'] === true };
+}
+
+/** kubectl reads `-n=shop` as `-n shop`, where parseArgs would keep the equals sign. */
+function splitShortValues({ flags }: Command, argv: readonly string[]): string[] {
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  return argv.map((word, index) => {
+    const flag = flags.find(({ short }) => short !== undefined && word.startsWith(`-${short}=`));
+    return flag === undefined || index > end ? word : `--${flag.name}${word.slice(2)}`;
+  });
 }
 
 /** @throws UsageError when the flag is absent or empty. */

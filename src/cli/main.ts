@@ -18,6 +18,7 @@ async function runProcess(): Promise<void> {
     err: (text) => process.stderr.write(text),
     env: process.env,
     isTerminal: process.stdout.isTTY === true,
+    isPlugin: process.argv[1]?.endsWith('/kubectl-lvs') === true,
   });
 }
 

@@ -1,16 +1,18 @@
 import { formatErrorForPeople, isLvsError } from '../base/index.ts';
 import { directorCommand } from './commands/command-director.ts';
 import { UsageError, formatCommandHelp, parseCommandLine, type Command, type CommandIo } from './command.ts';
+import { nameProgram } from './program-name.ts';
 import { version } from './version.ts';
 
 /** @returns the exit status. Only bugs throw, and print a stack trace. */
-export async function runCommandLine(argv: readonly string[], io: CommandIo): Promise<number> {
-  const [name, ...rest] = argv;
+export async function runCommandLine(argv: readonly string[], terminal: CommandIo): Promise<number> {
+  const io = { ...terminal, err: (text: string) => terminal.err(nameProgram(text, terminal)) };
+  const [name, ...rest] = commandFirst(argv);
   if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
     const topic = name === 'help' ? rest[0] : undefined;
     const command = topic === undefined ? undefined : await findCommand(topic);
     if (topic !== undefined && command === undefined) return refuseCommand(topic, io);
-    io.out(command === undefined ? await formatOverview() : formatCommandHelp(command));
+    io.out(nameProgram(command === undefined ? await formatOverview(io) : formatCommandHelp(command), io));
     return name === undefined ? 2 : 0;
   }
   if (name === '--version' || name === 'version') {
@@ -22,7 +24,7 @@ export async function runCommandLine(argv: readonly string[], io: CommandIo): Pr
   try {
     const input = parseCommandLine(command, rest);
     if (input.help) {
-      io.out(formatCommandHelp(command));
+      io.out(nameProgram(formatCommandHelp(command), io));
       return 0;
     }
     return await command.run(input, io);
@@ -39,6 +41,24 @@ export async function runCommandLine(argv: readonly string[], io: CommandIo): Pr
   }
 }
 
+/** The flags that may precede the command, as in kubectl, and take the next word as their value. */
+const leadingFlags = new Set([
+  '-n',
+  '--namespace',
+  '-o',
+  '--output',
+  '--context',
+  '--kubeconfig',
+  '--state-dir',
+]);
+
+/** Moves the name of the command before the flags that precede it. */
+function commandFirst(argv: readonly string[]): readonly string[] {
+  if (['--help', '-h', '--version'].includes(argv[0] ?? '')) return argv;
+  const index = argv.findIndex((word, at) => !word.startsWith('-') && !leadingFlags.has(argv[at - 1] ?? ''));
+  return index < 0 ? argv : [...argv.slice(index, index + 1), ...argv.toSpliced(index, 1)];
+}
+
 function refuseCommand(name: string, io: CommandIo): number {
   io.err(`lvs-operator: there is no command "${name}". See: lvs-operator --help\n`);
   return 2;
@@ -51,8 +71,10 @@ async function findCommand(name: string): Promise<Command | undefined> {
   return commands.find((command) => command.name === name);
 }
 
-async function formatOverview(): Promise<string> {
-  const { commands } = await import('./commands.ts');
+async function formatOverview({ isPlugin = false }: CommandIo): Promise<string> {
+  const { commands: all } = await import('./commands.ts');
+  // The plugin lists only the commands for a cluster's users.
+  const commands = all.filter(({ flags }) => !isPlugin || flags.some(({ name }) => name === 'context'));
   const width = Math.max(...commands.map((command) => command.name.length));
   const list = commands.map((command) => `  ${command.name.padEnd(width)}  ${command.summary}`).join('\n');
   return `lvs-operator ${version}: IPVS load balancing for Kubernetes and single hosts

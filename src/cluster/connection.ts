@@ -8,13 +8,14 @@ import {
   ServerClock,
   type ApiResponse,
   type CredentialSource,
+  type KubeconfigOptions,
   type PodCommand,
   type PodCommandResult,
 } from '../kube/index.ts';
 
 export interface ConnectClusterOptions {
   /** If undefined, the pod's ServiceAccount is used. */
-  readonly kubeconfig?: { readonly file: string; readonly context?: string } | undefined;
+  readonly kubeconfig?: KubeconfigOptions | undefined;
   /** KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT, which every pod has. */
   readonly service?: { readonly host: string; readonly port: string } | undefined;
   /** Where the service account is mounted. @default /var/run/secrets/kubernetes.io/serviceaccount */

@@ -42,7 +42,7 @@ export {
   type ResourceType,
   type StoredMeta,
 } from './kube-object.ts';
-export { kubeconfigCredentials, type KubeconfigOptions } from './kubeconfig.ts';
+export { kubeconfigCredentials, readKubeContext, type KubeconfigOptions } from './kubeconfig.ts';
 export { fencedTransport, LeaderElection, leaseType, type LeaderElectionOptions } from './lease.ts';
 export { execInPod, type PodCommand, type PodCommandResult } from './pod-exec.ts';
 export { Reflector, type ReflectorOptions } from './reflector.ts';

@@ -1,12 +1,22 @@
 import path from 'node:path';
 import type { KubeConfig } from '@kubernetes/client-node';
-import { LvsError } from '../base/index.ts';
+import { formatErrorForPeople, isRecord, LvsError, type Clock } from '../base/index.ts';
+import {
+  runCredentialPlugin,
+  type CredentialPlugin,
+  type PluginCredential,
+  type UserTerminal,
+} from './credential-plugin.ts';
 import { readCredentialFile, type CredentialSource, type Credentials } from './credentials.ts';
 
 export interface KubeconfigOptions {
   readonly file: string;
-  /** @default the file's current-context */
+  /** Further files of KUBECONFIG. As in kubectl, the first file that sets a name or the current context wins. */
+  readonly laterFiles?: readonly string[];
+  /** @default the current-context */
   readonly context?: string;
+  /** Set if a user runs the command. Credential plugins can then ask for a login. */
+  readonly user?: { readonly terminal: UserTerminal; readonly clock: Clock };
 }
 
 /**
@@ -14,42 +24,133 @@ export interface KubeconfigOptions {
  * files that it names are read at every call. A plugin's result is cached until it expires or is rejected.
  */
 export function kubeconfigCredentials(options: KubeconfigOptions): CredentialSource {
-  let last: { text: string; config: KubeConfig } | undefined;
-  return {
-    async read(isRefused) {
-      const text = await readCredentialFile(options.file);
-      if (isRefused || last?.text !== text) last = { text, config: await parseKubeconfig(text, options) };
-      try {
-        return await credentialsOf(last.config, options);
-      } catch (cause) {
-        if (cause instanceof LvsError) throw cause;
-        throw configError(options, cause instanceof Error ? cause.message : String(cause), cause);
-      }
-    },
+  let last: { text: string; config: KubeConfig; login?: PluginCredential | undefined } | undefined;
+  let reading: Promise<Credentials> | undefined;
+  const read = async (isRefused: boolean): Promise<Credentials> => {
+    const files = await readFiles(options);
+    const text = JSON.stringify(files);
+    if (isRefused || last?.text !== text) last = { text, config: await parseKubeconfig(files, options) };
+    try {
+      if (options.user !== undefined) last.login = await logIn(last.config, last.login, options.user);
+      return await credentialsOf(
+        last.login === undefined ? last.config : withLogin(last.config, last.login),
+        options,
+      );
+    } catch (cause) {
+      if (cause instanceof LvsError) throw cause;
+      throw configError(options, formatErrorForPeople(cause), cause);
+    }
   };
+  // Concurrent requests share one reading, so that a plugin asks for one login.
+  return { read: (isRefused) => (reading ??= read(isRefused).finally(() => (reading = undefined))) };
 }
 
-async function parseKubeconfig(text: string, options: KubeconfigOptions): Promise<KubeConfig> {
+/**
+ * Returns the name of the chosen context, and its namespace if it has one.
+ * @throws LvsError LVS_KUBE_CONFIG
+ */
+export async function readKubeContext(
+  options: KubeconfigOptions,
+): Promise<{ readonly name: string; readonly namespace: string | undefined }> {
+  const config = await parseKubeconfig(await readFiles(options), options);
+  const name = config.getCurrentContext();
+  return { name, namespace: config.getContextObject(name)?.namespace };
+}
+
+interface KubeconfigFile {
+  readonly file: string;
+  readonly text: string;
+}
+
+function readFiles({ file: first, laterFiles = [] }: KubeconfigOptions): Promise<readonly KubeconfigFile[]> {
+  return Promise.all(
+    [first, ...laterFiles].map(async (file) => ({ file, text: await readCredentialFile(file) })),
+  );
+}
+
+async function parseKubeconfig(
+  files: readonly KubeconfigFile[],
+  options: KubeconfigOptions,
+): Promise<KubeConfig> {
   // Importing client-node needs memory and time, so it happens only with a kubeconfig.
   const clientNode = await import('./client-node.ts');
+  const parts = files.map((file) => loadFile(new clientNode.KubeConfig(), file));
   const config = new clientNode.KubeConfig();
+  // client-node looks names up from the start of each list, so the first file wins.
+  config.loadFromOptions({
+    // It accepts plain http only with certificate checks off. There is no certificate to check then.
+    clusters: parts
+      .flatMap(({ clusters }) => clusters)
+      .map((cluster) =>
+        cluster.server.startsWith('http://') ? { ...cluster, skipTLSVerify: true } : cluster,
+      ),
+    users: parts.flatMap(({ users }) => users),
+    contexts: parts.flatMap(({ contexts }) => contexts),
+    currentContext:
+      options.context ?? parts.find((part) => Boolean(part.currentContext))?.currentContext ?? '',
+  });
+  const context = config.getCurrentContext();
+  if (config.getContextObject(context) === null)
+    throw configError(
+      options,
+      context === '' ? 'it has no current context' : `it has no context "${context}"`,
+    );
+  return config;
+}
+
+/** Paths in a file are relative to its directory. A command without a slash is looked up in PATH. */
+function loadFile(config: KubeConfig, { file, text }: KubeconfigFile): KubeConfig {
   try {
     config.loadFromString(text);
   } catch (cause) {
-    throw configError(options, cause instanceof Error ? cause.message : String(cause), cause);
+    // The further lines of a YAML error quote the file, which holds secrets.
+    throw configError({ file }, formatErrorForPeople(cause).replace(/\n.*/s, ''), cause);
   }
-  config.makePathsAbsolute(path.dirname(path.resolve(options.file)));
-  if (options.context !== undefined) {
-    if (config.getContextObject(options.context) === null) {
-      throw configError(options, `it has no context "${options.context}"`);
-    }
-    config.setCurrentContext(options.context);
-  }
-  // client-node accepts plain http only with certificate checks off. There is no certificate to check then.
-  config.clusters = config.clusters.map((cluster) =>
-    cluster.server.startsWith('http://') ? { ...cluster, skipTLSVerify: true } : cluster,
-  );
+  const folder = path.dirname(path.resolve(file));
+  config.makePathsAbsolute(folder);
+  config.users = config.users.map((user) => {
+    const plugin = pluginOf(user);
+    return plugin?.command.includes('/') === true
+      ? { ...user, exec: { ...plugin, command: path.resolve(folder, plugin.command) } }
+      : user;
+  });
   return config;
+}
+
+function pluginOf({ exec }: { readonly exec?: unknown }): CredentialPlugin | undefined {
+  return isRecord(exec) && typeof exec['command'] === 'string'
+    ? { ...exec, command: exec['command'] }
+    : undefined;
+}
+
+/** Runs the user's plugin, if there is one and its last result has expired. */
+async function logIn(
+  config: KubeConfig,
+  last: PluginCredential | undefined,
+  { terminal, clock }: NonNullable<KubeconfigOptions['user']>,
+): Promise<PluginCredential | undefined> {
+  const [plugin, cluster] = [pluginOf(config.getCurrentUser() ?? {}), config.getCurrentCluster()];
+  if (plugin === undefined || cluster === null) return undefined;
+  if (last !== undefined && last.expiresMs > clock.wallMs()) return last;
+  const clusterInfo = {
+    server: cluster.server,
+    'tls-server-name': cluster.tlsServerName,
+    'insecure-skip-tls-verify': cluster.skipTLSVerify,
+    'certificate-authority-data':
+      cluster.caFile === undefined ? cluster.caData : btoa(await readCredentialFile(cluster.caFile)),
+  };
+  return runCredentialPlugin(plugin, clusterInfo, terminal);
+}
+
+/** Returns the configuration with the result of the plugin in place of the plugin. */
+function withLogin(config: KubeConfig, { token, cert, key }: PluginCredential): KubeConfig {
+  const login = {
+    exec: undefined,
+    ...(token !== undefined && { token }),
+    ...(cert !== undefined && { certData: btoa(cert), keyData: btoa(key ?? '') }),
+  };
+  const users = config.users.map((user) => ({ ...user, ...login }));
+  return Object.assign(Object.create(config) as KubeConfig, { users });
 }
 
 async function credentialsOf(config: KubeConfig, options: KubeconfigOptions): Promise<Credentials> {
@@ -83,8 +184,6 @@ function pem(name: 'ca' | 'cert' | 'key', value: unknown): Partial<Record<typeof
 }
 
 function configError(options: KubeconfigOptions, what: string, cause?: unknown): LvsError {
-  return new LvsError('LVS_KUBE_CONFIG', `kubeconfig ${options.file}: ${what}.`, {
-    cause,
-    subject: options.file,
-  });
+  const subject = [options.file, ...(options.laterFiles ?? [])].join(path.delimiter);
+  return new LvsError('LVS_KUBE_CONFIG', `kubeconfig ${subject}: ${what}.`, { cause, subject });
 }

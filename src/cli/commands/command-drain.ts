@@ -69,6 +69,7 @@ function drainFlags(): Command['flags'] {
   return [
     {
       name: 'namespace',
+      short: 'n',
       type: 'string',
       placeholder: 'NS',
       description: 'Namespace of the RealServer.',
@@ -93,6 +94,7 @@ function drainFlags(): Command['flags'] {
 async function perform(input: CommandInput, io: CommandIo, isDrain: boolean): Promise<number> {
   const isAwaited = input.booleans['wait'] === true;
   if (isForThisHost(input)) {
+    if (io.isPlugin === true) throw new UsageError('name a director of the cluster: director NAME');
     const { reason = '', 'state-dir': stateDirectory = defaultStateDirectory } = input.strings;
     const maintenance = isDrain ? { drain: true, ...(reason === '' ? {} : { reason }) } : null;
     return drainLocalDirector({

@@ -4,7 +4,7 @@ import { formatErrorForPeople } from '../../base/index.ts';
 import type { ClusterConnection } from '../../cluster/index.ts';
 import { defaultLeaseName } from '../../controller/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
-import { clusterFlags, connectAsPerson } from '../flags/cluster-flags.ts';
+import { clusterFlags, connectAsPerson, isClusterNamed } from '../flags/cluster-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
@@ -98,7 +98,7 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
   const question = readQuestion(input);
   const isJson = input.booleans['json'] === true;
   const folder = input.strings['control-dir'] ?? input.strings[stateDirFlag.name];
-  const answer = await askProcess(folder ?? findLocalFolder(input), question);
+  const answer = await askProcess(folder ?? findLocalFolder(input, io), question);
   if (answer.explanation !== undefined) {
     const { explanation } = answer;
     io.out(isJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatExplanation(explanation));
@@ -112,9 +112,8 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
 }
 
 /** The controller's folder in its pod. Elsewhere that of a director, unless a flag names a cluster. */
-function findLocalFolder({ strings }: CommandInput): string {
-  const isOfCluster = clusterFlags.some(({ name }) => strings[name] !== undefined);
-  return isOfCluster || existsSync(controlSocketFile(usualFolder))
+function findLocalFolder(input: CommandInput, io: CommandIo): string {
+  return isClusterNamed(input, io) || existsSync(controlSocketFile(usualFolder))
     ? usualFolder
     : String(stateDirFlag.default);
 }

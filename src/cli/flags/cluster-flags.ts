@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { connectCluster, type ClusterConnection } from '../../cluster/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import { UsageError, type CommandInput, type CommandIo, type Flag } from '../command.ts';
+import { systemTimers, type KubeconfigOptions } from '../../kube/index.ts';
+import type { CommandInput, CommandIo, Flag } from '../command.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 
@@ -12,7 +12,7 @@ export const clusterFlags: readonly Flag[] = [
     name: 'kubeconfig',
     type: 'string',
     placeholder: 'FILE',
-    description: 'Kubeconfig file. Default: KUBECONFIG, or ~/.kube/config.',
+    description: 'Kubeconfig file. Default: the files in KUBECONFIG, or ~/.kube/config.',
   },
   {
     name: 'context',
@@ -22,21 +22,23 @@ export const clusterFlags: readonly Flag[] = [
   },
 ];
 
+/** Whether the command line asks for a cluster, even if a director runs on this host. */
+export function isClusterNamed({ strings }: CommandInput, { isPlugin = false }: CommandIo): boolean {
+  return isPlugin || clusterFlags.some(({ name }) => strings[name] !== undefined);
+}
+
 /**
  * @param withoutCluster what to do on a host that has no cluster
- * @throws UsageError when KUBECONFIG names several files.
  * @throws LvsError LVS_KUBE_CONFIG without credentials.
  */
 export function connectAsPerson(
   input: CommandInput,
-  { env }: Pick<CommandIo, 'env'>,
+  io: CommandIo,
   withoutCluster: string,
 ): ClusterConnection {
-  const file = input.strings['kubeconfig'] ?? defaultKubeconfig(env);
-  const { context } = input.strings;
-  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = io.env;
   return connectCluster({
-    ...(file === undefined ? {} : { kubeconfig: { file, ...(context === undefined ? {} : { context }) } }),
+    kubeconfig: findKubeconfig(input, io),
     ...(host === undefined || port === undefined ? {} : { service: { host, port } }),
     withoutCluster: `In a cluster, name a kubeconfig with --kubeconfig. ${withoutCluster}`,
     userAgent: `lvs-operator/${version}`,
@@ -46,12 +48,18 @@ export function connectAsPerson(
   });
 }
 
-function defaultKubeconfig({
-  KUBECONFIG: named = '',
-  HOME: home = '',
-}: CommandIo['env']): string | undefined {
+/** Finds the kubeconfig as kubectl does. */
+export function findKubeconfig({ strings }: CommandInput, io: CommandIo): KubeconfigOptions | undefined {
+  const { kubeconfig = '', context = '' } = strings;
+  const [file, ...laterFiles] = kubeconfig === '' ? defaultFiles(io.env) : [kubeconfig];
+  if (file === undefined) return undefined;
+  return { file, laterFiles, ...(context !== '' && { context }), user: { terminal: io, clock: systemClock } };
+}
+
+function defaultFiles({ KUBECONFIG: named = '', HOME: home = '' }: CommandIo['env']): readonly string[] {
   const files = named.split(path.delimiter).filter((file) => file !== '');
-  if (files.length > 1) throw new UsageError('KUBECONFIG names several files; choose one with --kubeconfig');
-  const [file = path.join(home, '.kube', 'config')] = files;
-  return files.length === 1 || existsSync(file) ? file : undefined;
+  if (files.length === 0) return [path.join(home, '.kube', 'config')].filter((file) => existsSync(file));
+  // kubectl skips missing and empty files. If none is left, the error names the first.
+  const usable = files.filter((file) => existsSync(file) && statSync(file).size > 0);
+  return usable.length > 0 ? usable : files.slice(0, 1);
 }

@@ -1,0 +1,136 @@
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { LvsError } from '../../base/index.ts';
+import type { ClusterConnection } from '../../cluster/index.ts';
+import { readKubeContext } from '../../kube/index.ts';
+import { switchFolderOf } from '../../switch/index.ts';
+import {
+  oneOf,
+  requireString,
+  UsageError,
+  type CommandInput,
+  type CommandIo,
+  type Flag,
+} from '../command.ts';
+import { clusterFlags, connectAsPerson, findKubeconfig, isClusterNamed } from './cluster-flags.ts';
+import { stateDirFlag } from './common-flags.ts';
+
+const usualStateDirectory = String(stateDirFlag.default);
+const podNamespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
+
+/** The flags of the commands that show either this host or a cluster. */
+export const viewFlags: readonly Flag[] = [
+  {
+    name: 'namespace',
+    short: 'n',
+    type: 'string',
+    placeholder: 'NS',
+    description: 'Namespace to show. Default: that of the kubeconfig context.',
+  },
+  { name: 'all-namespaces', short: 'A', type: 'boolean', description: 'Show all namespaces.' },
+  ...clusterFlags,
+  {
+    name: stateDirFlag.name,
+    type: 'string',
+    placeholder: 'DIR',
+    description: `Show the director of this host that has this state directory. Default: ${usualStateDirectory}, if it has a status file.`,
+  },
+];
+
+export const outputFlags: readonly Flag[] = [
+  { name: 'output', short: 'o', type: 'string', placeholder: 'json', description: 'Output format.' },
+  { name: 'json', type: 'boolean', description: 'The same as -o json.' },
+];
+
+/** @throws UsageError for an unknown format */
+export function isJson(input: CommandInput): boolean {
+  if (input.strings['output'] === undefined) return input.booleans['json'] === true;
+  return oneOf(input, 'output', ['json']) === 'json';
+}
+
+export type ViewTarget = HostTarget | ClusterTarget;
+
+export interface HostTarget {
+  readonly kind: 'host';
+  readonly stateDirectory: string;
+  /** Set by -n. */
+  readonly namespace: string | undefined;
+}
+
+export interface ClusterTarget {
+  readonly kind: 'cluster';
+  /** The caller closes it. */
+  readonly connection: ClusterConnection;
+  /** Undefined with the ServiceAccount of a pod. */
+  readonly context: string | undefined;
+  /** That of -n, or else of the context. Undefined with -A, and if neither names one. */
+  readonly namespace: string | undefined;
+  /** Whether -A was given. */
+  readonly isAllNamespaces: boolean;
+}
+
+/**
+ * Chooses what `status`, `inspect` and `ui` show. Flags decide first. Without them, a status file means this host, and
+ * anything else the cluster. As a kubectl plugin, it is always the cluster.
+ * @throws UsageError for flags that contradict each other
+ * @throws LvsError LVS_KUBE_CONFIG if there is neither a status file nor a cluster
+ */
+export async function chooseTarget(
+  input: CommandInput,
+  io: CommandIo,
+  defaultDirectory = usualStateDirectory,
+): Promise<ViewTarget> {
+  const isAllNamespaces = input.booleans['all-namespaces'] === true;
+  // As in kubectl, -A wins over -n, and an empty -n is none.
+  const named = isAllNamespaces || input.strings['namespace'] === '' ? undefined : input.strings['namespace'];
+  if (named !== undefined && !/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/.test(named))
+    throw new UsageError(`"${named}" is not the name of a namespace`);
+  const isCluster = isClusterNamed(input, io);
+  if (input.strings[stateDirFlag.name] !== undefined) {
+    if (isCluster) throw new UsageError('--state-dir is for a host, and this command line is for a cluster');
+    return { kind: 'host', stateDirectory: requireString(input, stateDirFlag.name), namespace: named };
+  }
+  if (!isCluster && hasStatusFile(defaultDirectory))
+    return { kind: 'host', stateDirectory: defaultDirectory, namespace: named };
+  const kubeconfig = findKubeconfig(input, io);
+  const isInPod = io.env['KUBERNETES_SERVICE_HOST'] !== undefined && input.strings['context'] === undefined;
+  if (kubeconfig === undefined && !isInPod) throw nothingToShow(isCluster ? undefined : defaultDirectory);
+  const context = kubeconfig && (await readKubeContext(kubeconfig));
+  const namespace = named ?? (context === undefined ? readPodNamespace() : context.namespace);
+  return {
+    kind: 'cluster',
+    connection: connectAsPerson(input, io, 'On a director, name its --state-dir.'),
+    context: context?.name,
+    namespace: isAllNamespaces ? undefined : namespace,
+    isAllNamespaces,
+  };
+}
+
+/** A directory that this user may not enter counts, so that the user is told about that. */
+function hasStatusFile(stateDirectory: string): boolean {
+  return [stateDirectory, switchFolderOf(stateDirectory)].some((folder) => {
+    try {
+      return statSync(join(folder, 'status.json'), { throwIfNoEntry: false }) !== undefined;
+    } catch {
+      return true;
+    }
+  });
+}
+
+function readPodNamespace(): string | undefined {
+  try {
+    return readFileSync(podNamespaceFile, 'utf8').trim();
+  } catch {
+    return undefined;
+  }
+}
+
+function nothingToShow(stateDirectory: string | undefined): LvsError {
+  const host =
+    stateDirectory === undefined ? 'There is' : `There is no status file in ${stateDirectory}, and`;
+  return new LvsError('LVS_KUBE_CONFIG', `${host} no kubeconfig in KUBECONFIG or ~/.kube/config.`, {
+    hint:
+      'For a cluster, name one with --kubeconfig.' +
+      (stateDirectory === undefined ? '' : ' For a director on this host, start it or name its --state-dir.'),
+  });
+}
