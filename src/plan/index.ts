@@ -39,7 +39,9 @@ export {
   type AddressVerdict,
   type RealServerOrigin,
 } from './addresses/address-policy.ts';
-export { compilePools, type Pools } from './addresses/pools.ts';
+export { compilePools, selectorAdmissions, type Pools } from './addresses/pools.ts';
+export { maxServices } from './services/service-limit.ts';
+export { maxServerEntries } from './real-servers/entry-limit.ts';
 export {
   confirmPod,
   createServerPolicy,

@@ -199,6 +199,8 @@ export interface DesiredStateInput extends Resources {
   readonly releases?: ReadonlyMap<string, string> | undefined;
   /** Controller only. */
   readonly addressClaims?: AddressClaims | undefined;
+  /** Controller only: the recorded VIPs of VirtualServices that this input leaves out. Pools assign none of them. */
+  readonly otherAddresses?: Pick<ReadonlySet<string>, 'has'> | undefined;
 }
 
 /** What Services and Gateways claim beyond the specs of their VirtualServices. It takes no granted address away. */

@@ -23,6 +23,7 @@ export interface VipAllocationInput {
   readonly records: AddressRecords;
   readonly releases: DesiredStateInput['releases'];
   readonly claims: DesiredStateInput['addressClaims'];
+  readonly otherAddresses?: DesiredStateInput['otherAddresses'];
   /** Whether this process applies the limits of pools. In a cluster, the controller alone does. */
   readonly appliesLimits: boolean;
   /** The real server addresses, which a pool must not assign. Called only when something is allocated. */
@@ -315,7 +316,8 @@ class VipAllocator {
   }
 
   #isInUse(ip: IpAddress): boolean {
-    const { records, releases } = this.#input;
+    const { records, releases, otherAddresses } = this.#input;
+    if (otherAddresses?.has(ip) === true) return true;
     this.#realServers ??= this.#input.realServerAddresses();
     return records[ip] !== undefined || releases?.has(ip) === true || this.#realServers.has(ip);
   }

@@ -73,6 +73,7 @@ export class AcceptedServices {
     | 'addressPools'
     | 'releases'
     | 'addressClaims'
+    | 'otherAddresses'
   >;
   /** The result of `selectorAdmissions`, which is the only effect of namespace labels. */
   readonly #admissions: readonly string[];
@@ -106,6 +107,7 @@ export class AcceptedServices {
       addressPools,
       releases,
       addressClaims,
+      otherAddresses: input.otherAddresses,
     };
     this.#admissions = selectorAdmissions(addressPools, input.namespaceLabels);
     const refusals = new RefusalList();
@@ -128,6 +130,7 @@ export class AcceptedServices {
       records,
       releases,
       claims: addressClaims,
+      otherAddresses: input.otherAddresses,
       appliesLimits: isFromFiles || releases !== undefined,
       realServerAddresses: () => {
         hasAskedForRealServers = true;
@@ -203,6 +206,7 @@ export class AcceptedServices {
       isSameList(this.#admissions, selectorAdmissions(input.addressPools, input.namespaceLabels)) &&
       own.releases === input.releases &&
       own.addressClaims === input.addressClaims &&
+      own.otherAddresses === input.otherAddresses &&
       (this.#realServers === undefined ||
         (isSameList(this.#realServers, input.realServers) &&
           isSameList(this.#slices ?? [], input.realServerSlices ?? [])))

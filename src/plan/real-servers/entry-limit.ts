@@ -15,7 +15,7 @@ import type { RealServerGroup } from './enter-real-servers.ts';
 import { staticSlices } from './static-slices.ts';
 
 /** Each server has one entry in the kernel for each VIP and port. The limit is chosen for processes of 1 GiB. */
-const maxServerEntries = 200_000;
+export const maxServerEntries = 200_000;
 
 type Groups = ReadonlyMap<VirtualServiceDraft, RealServerGroup>;
 

@@ -5,7 +5,7 @@ import type { RefusalList } from '../refusals.ts';
 import type { AddressRecords } from '../types.ts';
 
 /** Each pair of a VIP and a port is an IPVS service, or an iptables rule with `portGrouping: Together`. */
-const maxServices = { total: 80_000, perTenant: 40_000 };
+export const maxServices = { total: 80_000, perTenant: 40_000 };
 
 /**
  * Rejects the VirtualServices that would exceed the limit, before their services are computed. What the address records
