@@ -145,7 +145,7 @@ spec:
               memory: 1Gi
             requests:
               cpu: 250m
-              memory: 160Mi
+              memory: 256Mi
           volumeMounts:
             # For "lvs-operator log-level": all that a controller writes.
             - name: run

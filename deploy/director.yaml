@@ -115,7 +115,7 @@ spec:
               memory: 1Gi
             requests:
               cpu: 100m
-              memory: 128Mi
+              memory: 192Mi
           volumeMounts:
             - name: state
               mountPath: /var/lib/lvs-operator

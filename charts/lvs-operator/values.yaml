@@ -78,7 +78,7 @@ controller:
   # Resources of the controller. With too little CPU, it loses its Lease on a busy node. Memory use grows with the
   # cluster; see docs/performance.md.
   resources:
-    requests: { cpu: 250m, memory: 160Mi }
+    requests: { cpu: 250m, memory: 256Mi }
     limits: { memory: 1Gi }
   # Node selector for the controller pods.
   nodeSelector: { kubernetes.io/os: linux }
@@ -145,7 +145,7 @@ director:
   xtablesLock: /run/xtables.lock
   # Resources of the director. Memory use grows with the number of services and real servers; see docs/performance.md.
   resources:
-    requests: { cpu: 100m, memory: 128Mi }
+    requests: { cpu: 100m, memory: 192Mi }
     limits: { memory: 1Gi }
   keepalived:
     # Resources of the keepalived sidecar, which elects the VRRP master.
@@ -215,7 +215,7 @@ switch:
   finishWithinSeconds: 110
   # Resources of the container that watches the cluster and configures HAProxy.
   resources:
-    requests: { cpu: 50m, memory: 128Mi }
+    requests: { cpu: 50m, memory: 192Mi }
     limits: { memory: 1Gi }
   haproxy:
     # Resources of the HAProxy container.

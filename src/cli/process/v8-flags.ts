@@ -1,23 +1,26 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Must be called before most code is loaded, because V8 hardly returns memory once the heap has grown. Its defaults favour
- * throughput over memory: with 1,000 services of 10 real servers these flags save 67 MB. V8 reads them at each garbage
- * collection, so they take effect in a running process.
+ * Sets how the heap of a command grows. V8 reads these flags at each garbage collection, so they take effect in a running
+ * process. Call it before most code is loaded, because V8 hardly returns memory once the heap has grown.
  *
- * From then on Node.js compiles its own modules anew, since their compiled code is for other flags.
- *
- * Other settings trade memory for time at that size, so they are not used:
- * - No optimizing compilers: saves 15 to 20 MB, and edits take half as long again.
- * - No TurboFan: saves 6 to 11 MB, and health checks take a tenth more CPU.
- * - A young generation of 4 MB: edits are up to a fifth faster, for 8 MB.
- * - One of 8 MB in a cluster: the controller starts up to a quarter faster, for 30 MB there and 13 MB in a director.
+ * Commands that end soon keep V8's defaults. They are the fastest, and after any change of a flag Node.js compiles its
+ * own modules anew.
  */
-export function keepHeapSmall(): void {
-  // The young generation keeps its size, which is 1 MB at first.
-  setFlagsFromString('--semi-space-growth-factor=1');
-  // The old generation is collected again after it has grown by this much.
-  setFlagsFromString('--heap-growing-percent=15');
+export function sizeHeapFor(command: string | undefined): void {
+  switch (command) {
+    case 'controller':
+    case 'director':
+    case 'switch':
+      // By default the old generation may grow to four times the live data before it is collected.
+      setFlagsFromString('--heap-growing-percent=40');
+      break;
+    case 'node-tunnel':
+      // It runs on every node and has almost no work, so its young generation stays at 1 MB.
+      setFlagsFromString('--semi-space-growth-factor=1 --heap-growing-percent=15');
+      break;
+    default:
+  }
 }
 
 /**

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { isMainThread } from 'node:worker_threads';
 import { parseIpAddress } from '../../../src/base/index.ts';
-import { keepHeapSmall } from '../../../src/cli/process/v8-flags.ts';
+import { sizeHeapFor } from '../../../src/cli/process/v8-flags.ts';
 import {
   Checker,
   sharedNowMs,
@@ -25,7 +25,7 @@ function say(line: CheckerLine): void {
 }
 
 function run(job: CheckerJob): void {
-  keepHeapSmall();
+  sizeHeapFor('director');
   const checks: Check[] = Array.from({ length: job.targets }, (_, target) => target).flatMap((target) => {
     const probe = {
       target: { ip: parseIpAddress(targetOf(job.network, target)), port: job.port },
