@@ -22,3 +22,5 @@ export {
   type LeaseSettings,
 } from './run-controller.ts';
 export { withdrawDirectors } from './directors/withdraw-directors.ts';
+export { isMarkedAbsent } from './directors/director-trouble.ts';
+export { loadBalancerClass } from './services/service-objects.ts';

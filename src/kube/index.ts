@@ -44,6 +44,7 @@ export {
 } from './kube-object.ts';
 export { kubeconfigCredentials, readKubeContext, type KubeconfigOptions } from './kubeconfig.ts';
 export { fencedTransport, LeaderElection, leaseType, type LeaderElectionOptions } from './lease.ts';
+export { LineSplitter } from './line-splitter.ts';
 export { execInPod, type PodCommand, type PodCommandResult } from './pod-exec.ts';
 export { Reflector, type ReflectorOptions } from './reflector.ts';
 export type { ReflectorCounters, ReflectorHealth } from './reflector-health.ts';

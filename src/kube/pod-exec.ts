@@ -11,6 +11,10 @@ export interface PodCommand {
   readonly command: readonly string[];
   /** The time limit from the first packet until the program exits. */
   readonly timeoutMs: number;
+  /** Gets the standard output as it arrives. The result then has none. */
+  readonly onOutput?: ((chunk: Buffer) => void) | undefined;
+  /** Closes the connection, and rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface PodCommandResult {
@@ -30,7 +34,7 @@ const protocol = 'v4.channel.k8s.io';
  */
 export async function execInPod(
   credentials: CredentialSource,
-  { namespace, pod, container, command, timeoutMs }: PodCommand,
+  { namespace, pod, container, command, timeoutMs, onOutput, signal }: PodCommand,
   timers: Timers,
 ): Promise<PodCommandResult> {
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}/exec`;
@@ -38,6 +42,7 @@ export async function execInPod(
   const query = new URLSearchParams({ container, stdout: 'true', stderr: 'true' });
   for (const word of command) query.append('command', word);
   const { server, tls, headers } = await credentials.read(false);
+  signal?.throwIfAborted();
   const { ca, cert, key, serverName: servername } = tls;
   const { Agent, WebSocket } = loadUndici();
   const connect = { ca, cert, key, servername, rejectUnauthorized: !tls.isUnverified };
@@ -47,14 +52,20 @@ export async function execInPod(
   socket.binaryType = 'arraybuffer';
   const messages: Buffer[] = [];
   socket.addEventListener('message', ({ data }) => {
-    if (data instanceof ArrayBuffer) messages.push(Buffer.from(data));
+    if (!(data instanceof ArrayBuffer)) return;
+    const message = Buffer.from(data);
+    if (onOutput !== undefined && message[0] === channels.stdout) onOutput(message.subarray(1));
+    else messages.push(message);
   });
   const { promise: closed, resolve, reject } = Promise.withResolvers<unknown>();
   socket.addEventListener('close', resolve);
   const cancel = timers.after(timeoutMs, () => reject(kubeTimeout(operation, timeoutMs)));
+  const abort = (): void => reject(signal?.reason);
+  signal?.addEventListener('abort', abort);
   try {
     await closed;
   } finally {
+    signal?.removeEventListener('abort', abort);
     cancel();
     socket.close();
     await dispatcher.destroy();

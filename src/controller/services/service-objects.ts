@@ -27,7 +27,7 @@ import { fieldOfPolicy, noPolicy, type AppliedPolicy } from './policies.ts';
 import { canonicalRanges } from './source-ranges.ts';
 
 /** Services with this class are ours. */
-const loadBalancerClass = `${apiGroup}/lvs`;
+export const loadBalancerClass = `${apiGroup}/lvs`;
 
 export function isOurService(
   { loadBalancerClass: name }: ServiceRecord,
