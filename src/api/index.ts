@@ -15,10 +15,11 @@ export {
   type Metadata,
   type NamespacedMetadata,
 } from './schema/metadata.ts';
-export { formatObjectRef, objectRefOf, type ObjectRef } from './schema/object-ref.ts';
+export { formatObjectRef, objectRefOf, parseObjectRef, type ObjectRef } from './schema/object-ref.ts';
 export { formatFieldPath, type FieldPath, type ResourceProblem } from './schema/problem.ts';
 export {
   maxAddresses,
+  describeRequest,
   requestedAddresses,
   schedulerFlagNames,
   maxSourceRanges,
@@ -117,6 +118,7 @@ export {
   type HealthCheckType,
 } from './virtual-service/health-check.ts';
 export {
+  countPoolAddresses,
   defaultKeepReleasedSeconds,
   isNamespaceAdmitted,
   type AddressPoolResource,

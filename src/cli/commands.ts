@@ -9,6 +9,7 @@ import { logLevelCommand } from './commands/command-log-level.ts';
 import { nodeTunnelCommand } from './commands/command-node-tunnel.ts';
 import { planCommand } from './commands/command-plan.ts';
 import { routesCommand } from './commands/command-routes.ts';
+import { statsCommand } from './commands/command-stats.ts';
 import { statusCommand } from './commands/command-status.ts';
 import { switchCommand } from './commands/command-switch.ts';
 import { validateCommand } from './commands/command-validate.ts';
@@ -27,6 +28,7 @@ export const commands: readonly Command[] = [
   validateCommand,
   importCommand,
   statusCommand,
+  statsCommand,
   routesCommand,
   weightsCommand,
   logLevelCommand,

@@ -67,6 +67,8 @@ function refuseCommand(name: string, io: CommandIo): number {
 /** Loads the other commands lazily, so that they do not delay a director's start while clients wait. */
 async function findCommand(name: string): Promise<Command | undefined> {
   if (name === directorCommand.name) return directorCommand;
+  // This one runs within the memory limit of a director's pod.
+  if (name === 'stats') return (await import('./commands/command-stats.ts')).statsCommand;
   const { commands } = await import('./commands.ts');
   return commands.find((command) => command.name === name);
 }

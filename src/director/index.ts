@@ -25,7 +25,13 @@ export {
   type RunningDirector,
 } from './run-director.ts';
 export type { ProblemStatus } from './source/desired-source.ts';
-export { otherFirewall, type DirectorCondition, type DirectorStatus } from './status/director-status.ts';
+export { describeStatus } from './stats/describe-status.ts';
+export {
+  isTrouble,
+  otherFirewall,
+  type DirectorCondition,
+  type DirectorStatus,
+} from './status/director-status.ts';
 export { readPidNamespace } from './status/pid-namespace.ts';
 export { validateManifests, type Validation } from './validate.ts';
 export { statusFormat } from './status/status-format.ts';

@@ -68,6 +68,7 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
   }
   return {
     reload: () => director.reload(),
+    writeStats: (query) => director.active?.writeStats(nodeName, query),
     stop: async () => {
       await director.stop();
       await endpoint?.close();

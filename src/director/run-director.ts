@@ -4,6 +4,7 @@ import { LvsError, type IpAddress } from '../base/index.ts';
 import { openManifestFolder } from '../manifests/index.ts';
 import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics } from '../metrics/index.ts';
+import type { StatsQuery } from '../overview/index.ts';
 import type { WeightsExplanation } from '../weight-pools/index.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
 import { ownMetrics, type DirectorMetrics } from './endpoint/director-metrics.ts';
@@ -23,6 +24,8 @@ export interface RunDirectorOptions extends DirectorOptions {
 export interface RunningDirector {
   /** Reads the manifests again now. */
   reload(): void;
+  /** Yields the JSON text of `DirectorStats` in parts. @returns undefined if the node is not a director */
+  writeStats(query: StatsQuery): AsyncIterable<string> | undefined;
   /** Takes the place of the Director object. Absent in a cluster. */
   readonly local?: {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
@@ -100,6 +103,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
         source.refresh();
         opened.wake();
       },
+      writeStats: (query) => opened.writeStats(hostname(), query),
       local: {
         setMaintenance: (maintenance) => {
           source.ownDirector = { generation: undefined, maintenance };

@@ -7,13 +7,6 @@ export function keyOf(ref: ObjectRef | undefined): string {
   return `${ref.kind} ${ref.namespace === undefined ? '' : `${ref.namespace}/`}${ref.name}`;
 }
 
-/** Reverses `formatObjectRef`. */
-export function parseObjectRef(text: string): ObjectRef | undefined {
-  const [, kind, namespace, name] = /^(\w+) (?:([^/]+)\/)?(.+)$/.exec(text) ?? [];
-  if (kind === undefined || name === undefined) return undefined;
-  return namespace === undefined ? { kind, name } : { kind, namespace, name };
-}
-
 /** Finds a service by its object, or by one of its VirtualServices. */
 export function findService(
   { services }: Pick<Overview, 'services'>,

@@ -36,7 +36,6 @@ export interface SummedRealServer extends RealServerOverview {
 }
 
 const serverRanks = { Failing: 0, Draining: 1, Idle: 2, Serving: 4 } as const;
-const byAddress = new Intl.Collator('en', { numeric: true }).compare;
 
 function rankServer({ state, health }: RealServerOverview): number {
   const isSuspect = health?.lastProbe !== undefined && health.lastProbe.result !== 'Passed';
@@ -45,6 +44,7 @@ function rankServer({ state, health }: RealServerOverview): number {
 
 /** Joins the rows of all directors. Servers in trouble come first. */
 export function sumRealServers(all: readonly RealServerOverview[]): readonly SummedRealServer[] {
+  const byAddress = new Intl.Collator('en', { numeric: true }).compare;
   const groups = Map.groupBy(
     all.toSorted((a, b) => rankServer(a) - rankServer(b)),
     ({ ipvsService = '', address }) => `${ipvsService} ${address}`,

@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { compareIpAddresses, ipToBigInt, type IpAddress } from '../../base/index.ts';
 import { cidr, fields, flag, integer, ipRange, namespaceOrAll, set } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { labelSelector, matchesLabels } from '../schema/label-selector.ts';
@@ -127,4 +128,19 @@ export function isNamespaceAdmitted(
 ): boolean {
   if (namespaces.includes('*') || namespaces.includes(namespace)) return true;
   return namespaceSelector !== undefined && labels !== undefined && matchesLabels(namespaceSelector, labels);
+}
+
+/** Ranges may overlap: an address counts once. */
+export function countPoolAddresses(spec: AddressPoolResource['spec']): bigint {
+  const ranges = spec.addresses.toSorted((a, b) => compareIpAddresses(a.first, b.first));
+  let total = 0n;
+  let end: IpAddress | undefined;
+  for (const { first, last } of ranges) {
+    if (end !== undefined && compareIpAddresses(last, end) <= 0) continue;
+    const isOverlapping = end !== undefined && compareIpAddresses(first, end) <= 0;
+    const from = isOverlapping && end !== undefined ? ipToBigInt(end) + 1n : ipToBigInt(first);
+    total += ipToBigInt(last) - from + 1n;
+    end = last;
+  }
+  return total;
 }

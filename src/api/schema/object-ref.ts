@@ -10,6 +10,13 @@ export function formatObjectRef(ref: ObjectRef): string {
   return `${ref.kind} ${ref.namespace === undefined ? '' : `${ref.namespace}/`}${ref.name}`;
 }
 
+/** Reverses `formatObjectRef`. */
+export function parseObjectRef(text: string): ObjectRef | undefined {
+  const [, kind, namespace, name] = /^(\w+) (?:([^/]+)\/)?(.+)$/.exec(text) ?? [];
+  if (kind === undefined || name === undefined) return undefined;
+  return namespace === undefined ? { kind, name } : { kind, namespace, name };
+}
+
 /** The reference of a parsed resource. */
 export function objectRefOf(resource: {
   readonly kind: string;

@@ -208,3 +208,17 @@ export function requestedAddresses(spec: VirtualServiceSpec): readonly AddressRe
       : { kind: 'fixed', ip, family: ipFamily(ip), pool },
   );
 }
+
+/** Returns the addresses and ports that a spec requests, as texts such as `IPv4 from pool public` and `80/TCP`. */
+export function describeRequest(spec: VirtualServiceSpec): Record<'addresses' | 'ports', readonly string[]> {
+  return {
+    addresses: requestedAddresses(spec).map((request) =>
+      request.kind === 'fixed'
+        ? request.ip
+        : `${request.family} from ${request.pool === undefined ? 'the default pool' : `pool ${request.pool}`}`,
+    ),
+    ports: spec.ports.map(
+      ({ port, endPort, protocol }) => `${port}${endPort === undefined ? '' : `-${endPort}`}/${protocol}`,
+    ),
+  };
+}

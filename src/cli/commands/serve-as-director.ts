@@ -18,6 +18,7 @@ import { takeServiceManager } from '../process/service-manager.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
+import { answerStatsQuestion } from './stats-question.ts';
 import { answerAsDirector } from './weights-question.ts';
 
 /** The delay before memory is returned. By then the first reconcile's state is on disk, and less memory is needed. */
@@ -68,7 +69,10 @@ export async function serveAsDirector(
     stateDirectory,
     log,
     systemTimers,
-    (line) => answerDrainRequest(line, running) ?? answerAsDirector(line, running),
+    (line) =>
+      answerDrainRequest(line, running) ??
+      answerAsDirector(line, running) ??
+      answerStatsQuestion(line, running),
   );
   const director =
     objectSource.kind === 'manifests'

@@ -1,11 +1,15 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
 
 /** A Unix socket for commands to a running process. */
 export interface ControlSocket {
   close(): Promise<void>;
 }
+
+/** One line without its end, as a whole or in parts. */
+export type Answer = string | AsyncIterable<string>;
 
 /** A request and its response are one line each. A response can describe thousands of real servers. */
 const longestQuestion = 65_536;
@@ -24,7 +28,7 @@ export function controlSocketFile(folder: string): string {
  */
 export async function openControlSocket(
   folder: string,
-  answer: (line: string) => string,
+  answer: (line: string) => Answer,
 ): Promise<ControlSocket> {
   const file = controlSocketFile(folder);
   makeFolder(folder);
@@ -56,11 +60,14 @@ export async function askControlSocket(file: string, line: string): Promise<stri
   }
 }
 
-async function serve(socket: Socket, answer: (line: string) => string): Promise<void> {
+async function serve(socket: Socket, answer: (line: string) => Answer): Promise<void> {
   socket.setTimeout(patienceMs, () => socket.destroy());
   socket.on('error', () => {});
   try {
-    socket.end(`${answer(await readLine(socket, longestQuestion))}\n`);
+    const response = answer(await readLine(socket, longestQuestion));
+    if (typeof response === 'string') socket.write(response);
+    else await pipeline(response, socket, { end: false });
+    socket.end('\n');
   } catch {
     socket.destroy();
   }

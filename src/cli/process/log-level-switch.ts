@@ -1,5 +1,5 @@
 import { formatErrorForPeople, type Timers } from '../../base/index.ts';
-import { openControlSocket, type ControlSocket } from './control-socket.ts';
+import { openControlSocket, type Answer, type ControlSocket } from './control-socket.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
 import type { OpenLog } from './logger.ts';
 
@@ -30,7 +30,7 @@ export async function openLogLevelSwitch(
   folder: string,
   log: OpenLog,
   timers: Timers,
-  answerOther: (line: string) => string | undefined = () => undefined,
+  answerOther: (line: string) => Answer | undefined = () => undefined,
 ): Promise<ControlSocket> {
   const { logger } = log;
   const levelSwitch = new LogLevelSwitch(log, timers);

@@ -1,5 +1,5 @@
-import type { AddressPoolResource, AddressPoolStatus } from '../../api/index.ts';
-import { compareIpAddresses, ipToBigInt, isEqualJson, type IpAddress } from '../../base/index.ts';
+import { countPoolAddresses, type AddressPoolResource, type AddressPoolStatus } from '../../api/index.ts';
+import { isEqualJson, type IpAddress } from '../../base/index.ts';
 import { objectKey, type ObjectKey } from '../../kube/index.ts';
 import { compilePools, type AddressRecords } from '../../plan/index.ts';
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
@@ -53,7 +53,7 @@ export function describePools(
       const decision = {
         uid: entry.uid,
         generation,
-        addresses: countAddresses(specOnly).toString(),
+        addresses: countPoolAddresses(specOnly.spec).toString(),
         allocated: own.filter(({ isReleased }) => !isReleased).length,
         released: released.length,
         releasedAddresses: listReleased(released, records, view),
@@ -77,18 +77,3 @@ const memory = new WeakMap<
     readonly decisions: ReadonlyMap<string, AddressPoolDecision>;
   }
 >();
-
-/** Ranges may overlap: an address counts once. */
-function countAddresses({ spec }: Pick<AddressPoolResource, 'spec'>): bigint {
-  const ranges = spec.addresses.toSorted((a, b) => compareIpAddresses(a.first, b.first));
-  let total = 0n;
-  let end: IpAddress | undefined;
-  for (const { first, last } of ranges) {
-    if (end !== undefined && compareIpAddresses(last, end) <= 0) continue;
-    const isOverlapping = end !== undefined && compareIpAddresses(first, end) <= 0;
-    const from = isOverlapping && end !== undefined ? ipToBigInt(end) + 1n : ipToBigInt(first);
-    total += ipToBigInt(last) - from + 1n;
-    end = last;
-  }
-  return total;
-}

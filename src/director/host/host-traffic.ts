@@ -28,9 +28,14 @@ export class HostTraffic {
     return this.#options.client.observeRealServers(service, { stats: true });
   }
 
+  /** Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs. */
+  readConnections(): ReadonlyMap<string, ProcConnections> | undefined {
+    return this.#options.readConnections?.();
+  }
+
   /** Counts the current connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
   countConnections(keys: Iterable<string>): ProcConnections {
-    const counted = this.#options.readConnections?.();
+    const counted = this.readConnections();
     if (counted === undefined) this.#table.refreshRealServers(keys);
     let active = 0;
     let inactive = 0;

@@ -4,6 +4,7 @@ import type { ListenAddress } from '../../http-server/index.ts';
 import { ReportPoller } from '../../load-sources/index.ts';
 import type { VipBinding } from '../../host-network/index.ts';
 import type { Libc } from '../../netlink/index.ts';
+import type { StatsQuery } from '../../overview/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { DirectorAgent } from './agent.ts';
 import type { DirectorReadings } from '../endpoint/director-readings.ts';
@@ -18,6 +19,7 @@ import { backendOf, openHost } from '../host/open-host.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
 import { StatusReporter, type StatusReporterOptions } from '../status/status-reporter.ts';
 import { StatusFile } from '../status/status-file.ts';
+import { startStats } from '../stats/start-stats.ts';
 import { TrafficReader } from '../endpoint/traffic-reader.ts';
 import type { PeerLink } from '../source/peer-link.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
@@ -71,6 +73,8 @@ export interface ActiveDirector extends DirectorReadings {
   listSchedulers(): readonly string[];
   /** @param key `namespace/name` of a VirtualService @returns undefined unless this director computes its weights */
   explainWeights(key: string): WeightsExplanation | undefined;
+  /** Yields the JSON text of `DirectorStats` in parts. @returns undefined before the first reconcile */
+  writeStats(name: string, query: StatsQuery): AsyncIterable<string> | undefined;
   /** Stops the loop. The kernel keeps forwarding, and the source stays open. */
   stop(): Promise<void>;
 }
@@ -160,6 +164,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       wake: () => agent.wake(),
       listSchedulers: () => schedulerNames.filter((name) => host.isSchedulerAvailable(name)),
       explainWeights: (key) => weights?.explain(key),
+      writeStats: (name, query) => startStats({ name, clock, statusReporter, host, health, weights }, query),
       stop: async () => {
         stopFiltering();
         await agent.stop();

@@ -23,9 +23,9 @@ export interface DirectorStatus {
   readonly conditions: readonly DirectorCondition[];
   readonly source: SourceStatus;
   readonly virtualServices: readonly VirtualServiceStatus[];
-  readonly drains: readonly DrainStatus[];
-  readonly failing: readonly FailingStatus[];
-  readonly problems: readonly ProblemStatus[];
+  readonly drains: readonly (DrainStatus & Attributed)[];
+  readonly failing: readonly (FailingStatus & Attributed)[];
+  readonly problems: readonly (ProblemStatus & Attributed)[];
   /** Deprecated: use the problem `RemovalHeld`. Present while missing objects are kept until a second list agrees. */
   readonly held?: { readonly entries: number; readonly since: string; readonly message: string } | undefined;
   /** The number of known active connections to shared VIPs, or undefined if no other director shares them. */
@@ -65,6 +65,16 @@ export const otherFirewall = 'OtherFirewall';
 
 export type DirectorCondition = Condition<DirectorConditionType>;
 
+/** The reasons of `Owner` that need a user. A backup has the status False, and is well. */
+const ownerTroubles: ReadonlySet<string> = new Set(['NoElection', 'TwoOwners', 'GatewayInUse', 'NoAdverts']);
+
+/** Whether a condition of a director reports a problem. Deprecated ones never do, because they repeat another. */
+export function isTrouble({ type, status, reason }: Pick<Condition, 'type' | 'status' | 'reason'>): boolean {
+  if (type === 'Drained' || type === 'ForeignHands') return false;
+  if (type === 'Owner') return ownerTroubles.has(reason);
+  return status !== (type === 'ConflictingWriter' || type === 'DirectorIsolated' ? 'False' : 'True');
+}
+
 export interface VirtualServiceStatus {
   readonly object: ObjectRef;
   /** VIPs, as text. */
@@ -94,6 +104,11 @@ export interface WeightsStatus {
     readonly configuredWeight: number;
     readonly effectiveWeight: number;
   }[];
+}
+
+/** Names the VirtualService of an entry as `namespace/name`, if it is known. */
+export interface Attributed {
+  readonly virtualService?: string | undefined;
 }
 
 export interface DrainStatus {

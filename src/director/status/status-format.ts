@@ -2,6 +2,7 @@ import type { ObjectRef } from '../../api/index.ts';
 import { stored, type StoredFormat } from '../../runtime/index.ts';
 import type { ProblemStatus, SourceStatus } from '../source/desired-source.ts';
 import type {
+  Attributed,
   DirectorCondition,
   DirectorCounters,
   DirectorStatus,
@@ -44,7 +45,8 @@ const virtualService = object<VirtualServiceStatus>({
   weights: optional(weights),
 });
 
-const drain = object<DrainStatus>({
+const drain = object<DrainStatus & Attributed>({
+  virtualService: optional(text),
   service: text,
   realServer: text,
   reason: text,
@@ -55,7 +57,8 @@ const drain = object<DrainStatus>({
   deadline: text,
 });
 
-const problem = object<ProblemStatus>({
+const problem = object<ProblemStatus & Attributed>({
+  virtualService: optional(text),
   where: text,
   object: optional(text),
   severity: oneOf('error', 'warning'),
@@ -84,7 +87,14 @@ export const statusFormat: StoredFormat<DirectorStatus> = {
     virtualServices: list(virtualService),
     drains: list(drain),
     failing: list(
-      object<FailingStatus>({ service: text, realServer: text, object: text, reason: text, since: text }),
+      object<FailingStatus & Attributed>({
+        virtualService: optional(text),
+        service: text,
+        realServer: text,
+        object: text,
+        reason: text,
+        since: text,
+      }),
     ),
     problems: list(problem),
     held: optional(object({ entries: number, since: text, message: text })),

@@ -1,4 +1,4 @@
-import { formatObjectRef } from '../../api/index.ts';
+import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '../../api/index.ts';
 import { formatErrorForPeople, formatTime, type LvsError } from '../../base/index.ts';
 import {
   describeHealth,
@@ -18,7 +18,7 @@ import type { SharingState } from '../host/failover-watch.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { Ledger } from '../state/ledger.ts';
 import type { MaintenanceProgress } from '../state/maintenance.ts';
-import { listCap, type DrainStatus, type FailingStatus } from './director-status.ts';
+import { listCap, type Attributed, type DrainStatus, type FailingStatus } from './director-status.ts';
 
 /** The result of a reconcile, from which statuses and metrics are derived. */
 export interface ReconcileResult {
@@ -94,6 +94,22 @@ export function collectProblems(
   ];
 }
 
+/** Adds its VirtualService to each problem of a VirtualService or RealServer. */
+export function attributeProblems(
+  problems: readonly ProblemStatus[],
+  { view }: Pick<ReconcileResult, 'view'>,
+): readonly (ProblemStatus & Attributed)[] {
+  if (problems.length === 0) return problems;
+  const owners = new Map(
+    view.resources.realServers.map((one) => [formatObjectRef(objectRefOf(one)), virtualServiceKeyOf(one)]),
+  );
+  return problems.map((problem) => {
+    const { object = '' } = problem;
+    const virtualService = /^VirtualService (.+)/.exec(object)?.[1] ?? owners.get(object);
+    return virtualService === undefined ? problem : { ...problem, virtualService };
+  });
+}
+
 function describeSync({ failover }: Pick<ReconcileResult, 'failover'>): readonly ProblemStatus[] {
   if (failover?.syncProblem === undefined) return [];
   const message = formatErrorForPeople(failover.syncProblem);
@@ -108,9 +124,9 @@ export function listContestedGateways({
   return contested.filter(({ ip }) => failover?.gatewayAddresses.includes(ip) === true);
 }
 
-/** The draining real servers, at most `listCap`. */
-export function describeDrains({ ledger, host }: ReconcileResult): readonly DrainStatus[] {
-  return ledger.drains.slice(0, listCap).map((drain) => {
+/** The draining real servers, at most `cap`. */
+export function describeDrains({ ledger, host }: ReconcileResult, cap = listCap): readonly DrainStatus[] {
+  return ledger.drains.slice(0, cap).map((drain) => {
     const connections = host.table.get(drain.service)?.realServers.get(drain.realServer)?.connections;
     return {
       service: drain.service,
@@ -134,11 +150,14 @@ export function summarizeHealth({ health }: Pick<ReconcileResult, 'health'>): He
   return summary;
 }
 
-/** Failing real servers, at most `listCap`, those that have failed longest first. */
-export function describeFailing({ health }: Pick<ReconcileResult, 'health'>): readonly FailingStatus[] {
+/** Failing real servers, at most `cap`, those that have failed longest first. */
+export function describeFailing(
+  { health }: Pick<ReconcileResult, 'health'>,
+  cap = listCap,
+): readonly FailingStatus[] {
   const { failing } = summarizeHealth({ health });
   const first =
-    failing.length <= listCap ? failing : failing.toSorted((a, b) => a.sinceMs - b.sinceMs).slice(0, listCap);
+    failing.length <= cap ? failing : failing.toSorted((a, b) => a.sinceMs - b.sinceMs).slice(0, cap);
   return first.map(({ service, realServer, object, reason, sinceMs }) => ({
     service,
     realServer,

@@ -1,6 +1,7 @@
-import { mergeCondition, type ConditionVerdict } from '../../api/index.ts';
+import { mergeCondition, type ConditionVerdict, type ObjectRef } from '../../api/index.ts';
 import { formatErrorForPeople, formatTime, type Clock } from '../../base/index.ts';
 import type { Isolation } from '../../health/index.ts';
+import type { OverviewEvent } from '../../overview/index.ts';
 import { hasOwnerFlag, isRepair } from '../../plan/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import type { ChangeFailure } from '../host/apply.ts';
@@ -12,6 +13,7 @@ import {
   type MaintenanceProgress,
 } from '../state/maintenance.ts';
 import {
+  attributeProblems,
   collectProblems,
   countRealServers,
   countServices,
@@ -29,6 +31,7 @@ import {
 } from './director-status.ts';
 import { describeVirtualServices, withWeights } from './virtual-service-status.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
+import { EventLog } from './event-log.ts';
 import { describeOwner } from './owner-condition.ts';
 import { readPidNamespace } from './pid-namespace.ts';
 import { confirmSeconds } from './status-file.ts';
@@ -56,6 +59,15 @@ export interface StatusReporterOptions {
   readonly explainWeights?: (key: string) => WeightsExplanation | undefined;
 }
 
+/** The status without limits on its lists, and what it was computed from. */
+export interface WholeStatus {
+  readonly status: DirectorStatus;
+  readonly pass: ReconcileResult;
+  readonly events: readonly OverviewEvent[];
+  /** Returns the VirtualService of an IPVS service. */
+  ownerOf(service: string): ObjectRef | undefined;
+}
+
 const pidNamespace = readPidNamespace();
 const leastIntervalMs = 1000;
 const pauseMs = 300;
@@ -70,6 +82,7 @@ export class StatusReporter {
   readonly #options: StatusReporterOptions;
   #conditions: readonly DirectorCondition[] = [];
   readonly #startedAt: string;
+  readonly #events: EventLog;
   #counters = { passes: 0, changes: 0, driftRepairs: 0, refusedOperations: 0 };
   #lastPass: ReconcileResult | undefined;
   #held: DirectorStatus['held'];
@@ -79,6 +92,7 @@ export class StatusReporter {
 
   constructor(options: StatusReporterOptions) {
     this.#options = options;
+    this.#events = new EventLog(options.clock);
     this.#startedAt = formatTime(options.clock.wallMs());
   }
 
@@ -90,12 +104,21 @@ export class StatusReporter {
     return { lastPass: this.#lastPass, conditions: this.#conditions };
   }
 
+  /** Returns undefined before the first reconcile. */
+  describeWhole(): WholeStatus | undefined {
+    const pass = this.#lastPass;
+    if (pass === undefined) return undefined;
+    const ownerOf = (service: string) => this.#events.ownerOf(service, pass);
+    return { status: this.#compute(pass, Infinity), pass, events: this.#events.list(), ownerOf };
+  }
+
   /** Must be called after each reconcile, even one that changed nothing. */
   confirm(): void {
     this.#options.confirm?.();
   }
 
   update(pass: ReconcileResult): void {
+    this.#events.compare(this.#lastPass, pass);
     this.#lastPass = pass;
     const { result } = pass;
     this.#counters = {
@@ -149,7 +172,7 @@ export class StatusReporter {
     this.#pendingSinceMs = undefined;
     if (this.#lastPass === undefined) return;
     this.#lastWriteMs = this.#options.clock.monotonicMs();
-    this.#options.write(this.#compute(this.#lastPass));
+    this.#options.write(this.#compute(this.#lastPass, listCap, this.#options.explainWeights));
     this.#options.publish?.(this.#lastPass, this.#conditions);
   }
 
@@ -173,6 +196,10 @@ export class StatusReporter {
 
   #setVerdict(verdict: ConditionVerdict<DirectorConditionType>): void {
     const now = formatTime(this.#options.clock.wallMs());
+    this.#events.noteCondition(
+      this.#conditions.find(({ type }) => type === verdict.type),
+      verdict,
+    );
     this.#conditions = mergeCondition(this.#conditions, verdict, now);
   }
 
@@ -289,10 +316,18 @@ export class StatusReporter {
     else this.#set(type, 'False', 'Refused', formatErrorForPeople(failure.error));
   }
 
-  #compute(pass: ReconcileResult): DirectorStatus {
+  #compute(
+    pass: ReconcileResult,
+    cap: number,
+    explainWeights?: StatusReporterOptions['explainWeights'],
+  ): DirectorStatus {
     const { view, desired, host, ledger } = pass;
     const problems = collectProblems(pass);
-    const listed = view.resources.virtualServices.slice(0, listCap);
+    const listed = view.resources.virtualServices.slice(0, cap);
+    const attribute = <Entry extends { readonly service: string }>(entry: Entry) => {
+      const owner = this.#events.ownerOf(entry.service, pass);
+      return { ...entry, virtualService: owner && `${owner.namespace}/${owner.name}` };
+    };
     const nowMs = this.#options.clock.wallMs();
     return {
       version: this.#options.version,
@@ -305,14 +340,11 @@ export class StatusReporter {
       conditions: this.#conditions,
       source: view.status,
       virtualServices: describeVirtualServices(pass, listed).map((status) =>
-        withWeights(
-          status,
-          this.#options.explainWeights?.(`${status.object.namespace}/${status.object.name}`),
-        ),
+        withWeights(status, explainWeights?.(`${status.object.namespace}/${status.object.name}`)),
       ),
-      drains: describeDrains(pass),
-      failing: describeFailing(pass),
-      problems: problems.slice(0, listCap),
+      drains: describeDrains(pass, cap).map(attribute),
+      failing: describeFailing(pass, cap).map(attribute),
+      problems: attributeProblems(problems.slice(0, cap), pass),
       held: this.#held,
       sharedConnections: pass.failover?.knownConnections,
       counts: {

@@ -1,4 +1,5 @@
 import {
+  describeRequest,
   formatObjectRef,
   objectRefOf,
   type ObjectRef,
@@ -145,9 +146,7 @@ function describeVirtualService(
   return {
     object,
     addresses: [...(parts?.addresses ?? [])],
-    ports: resource.spec.ports.map(
-      (port) => `${port.port}${port.endPort === undefined ? '' : `-${port.endPort}`}/${port.protocol}`,
-    ),
+    ports: describeRequest(resource.spec).ports,
     scheduler: resource.spec.scheduler,
     ready: reason === 'Serving' || reason === 'Degraded' || reason === 'HealthIgnored',
     reason,

@@ -1,0 +1,86 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { StatsQuery } from '../../overview/index.ts';
+import {
+  oneOf,
+  requireString,
+  UsageError,
+  type Command,
+  type CommandInput,
+  type CommandIo,
+} from '../command.ts';
+import { stateDirFlag } from '../flags/common-flags.ts';
+import { askStats } from '../process/ask-stats.ts';
+import { whileRead } from '../process/reader-gone.ts';
+
+const details: Readonly<Record<string, StatsQuery['detail']>> = {
+  director: 'Statuses',
+  services: 'Services',
+  servers: 'RealServers',
+};
+
+/** It runs within the memory limit of a director's pod, so this file imports little. */
+export const statsCommand: Command = {
+  name: 'stats',
+  summary: 'Print the live figures of the director on this host as JSON.',
+  usage: 'stats [FLAGS] [NAMESPACE/NAME…]',
+  description: `
+Prints one line of JSON: the state of the director, its problems and recent events, and its VirtualServices with
+weights, health, drains and the kernel's counters. The named VirtualServices have their real servers whatever --detail
+is. Requires root. "inspect", "status" and "ui" run this command in the pods of directors.
+
+Exit status: 1 if the director does not respond.`,
+  flags: [
+    stateDirFlag,
+    {
+      name: 'detail',
+      type: 'string',
+      placeholder: 'director|services|servers',
+      description: 'Whether to list only the named VirtualServices, all, or all with their real servers.',
+      default: 'services',
+    },
+    { name: 'interval', type: 'string', placeholder: 'SECONDS', description: 'Print a line this often.' },
+    {
+      name: 'count',
+      type: 'string',
+      placeholder: 'N',
+      description: 'With --interval, end after this many lines, or earlier if the output is closed.',
+      default: '300',
+    },
+    {
+      name: 'until-stdin-ends',
+      type: 'boolean',
+      description:
+        'Also end when stdin does. A container runtime may keep the output open after its client is gone.',
+    },
+  ],
+  takesArguments: true,
+  run: runStatsCommand,
+};
+
+function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
+  const detail = details[oneOf(input, 'detail', Object.keys(details))] ?? 'Services';
+  const focus = input.positionals.map((name) => (name.includes('/') ? name : `default/${name}`));
+  const isStream = input.strings['interval'] !== undefined;
+  const intervalMs = isStream ? 1000 * readNumber(input, 'interval', 0.1, 3600) : 0;
+  const count = isStream ? readNumber(input, 'count', 1, 1_000_000) : 1;
+  const stdin = input.booleans['until-stdin-ends'] === true ? process.stdin : undefined;
+  return whileRead(async (signal) => {
+    for (let printed = 1; ; printed++) {
+      const answer = await askStats(requireString(input, 'state-dir'), { detail, focus });
+      if (!('line' in answer)) {
+        io.err(`lvs-operator stats: the director gives no figures: ${answer.cause}.\n`);
+        return 1;
+      }
+      io.out(answer.line);
+      io.out('\n');
+      if (printed >= count || !(await sleep(intervalMs, true, { signal }).catch(() => false))) return 0;
+    }
+  }, stdin);
+}
+
+function readNumber(input: CommandInput, name: string, least: number, most: number): number {
+  const text = requireString(input, name);
+  const value = Number(text);
+  if (value >= least && value <= most) return value;
+  throw new UsageError(`--${name} must be a number from ${least} to ${most}, not "${text}"`);
+}

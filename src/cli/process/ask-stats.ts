@@ -1,0 +1,25 @@
+import type { Gap, StatsQuery } from '../../overview/index.ts';
+import { askControlSocket, controlSocketFile } from './control-socket.ts';
+
+/** The JSON text of the figures, or why there is none, as the end of a sentence. */
+export type StatsAnswer =
+  { readonly line: string } | { readonly reason: Gap['reason']; readonly cause: string };
+
+/** Asks the process of a state directory for its live figures. They are not parsed here, which saves memory. */
+export async function askStats(folder: string, stats: StatsQuery): Promise<StatsAnswer> {
+  const file = controlSocketFile(folder);
+  try {
+    const line = await askControlSocket(file, JSON.stringify({ stats }));
+    if (line.startsWith('{"schemaVersion":')) return { line };
+    const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
+    return problem.includes('version')
+      ? { reason: 'Unsupported', cause: 'it runs an older version and needs a restart' }
+      : { reason: 'NotRunning', cause: problem };
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'EACCES') return { reason: 'Forbidden', cause: `only root may use ${file}` };
+    if (code === 'ENOENT' || code === 'ECONNREFUSED')
+      return { reason: 'NotRunning', cause: `no process listens at ${file}` };
+    return { reason: 'NotResponding', cause: message };
+  }
+}

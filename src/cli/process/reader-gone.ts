@@ -1,0 +1,21 @@
+import type { Readable } from 'node:stream';
+
+/**
+ * Runs work that prints again and again. Its signal aborts when a write to stdout fails, as after `| head`.
+ * @param input its end aborts the signal too
+ */
+export async function whileRead<Result>(
+  work: (signal: AbortSignal) => Promise<Result>,
+  input?: Readable,
+): Promise<Result> {
+  const gone = new AbortController();
+  const abort = (): void => gone.abort();
+  process.stdout.on('error', abort);
+  input?.on('end', abort).on('error', abort).resume();
+  try {
+    return await work(gone.signal);
+  } finally {
+    process.stdout.off('error', abort);
+    input?.destroy();
+  }
+}

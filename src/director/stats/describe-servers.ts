@@ -1,0 +1,153 @@
+import { formatTime } from '../../base/index.ts';
+import type { ProbeRecord } from '../../health/index.ts';
+import type { ObservedRealServer, TrafficStats } from '../../ipvs/index.ts';
+import type { RealServerOverview, ServerHealthOverview, Traffic } from '../../overview/index.ts';
+import {
+  formatEntry,
+  type DesiredRealServer,
+  type DrainRecord,
+  type ServerHealth,
+  type ServiceHealth,
+} from '../../plan/index.ts';
+import type { ReconcileResult } from '../status/status-parts.ts';
+import { explainDrain, explainFailure } from './describe-status.ts';
+
+type Explanation = Pick<RealServerOverview, 'state' | 'reason' | 'message'>;
+
+/** What is known about the servers of one VirtualService. */
+export interface ServerFacts {
+  readonly director: string;
+  readonly pass: Pick<ReconcileResult, 'desired' | 'health'>;
+  readonly nowMs: number;
+  /** By `formatEntry`. */
+  readonly drains: ReadonlyMap<string, DrainRecord>;
+  /** The servers that the status lists as failing, by `formatEntry`. */
+  readonly failing: ReadonlyMap<string, { readonly reason: string; readonly since: string }>;
+  recordOf(entry: string): ProbeRecord | undefined;
+  /** Returns why the weight of an IP address follows the load, or undefined if it does not. */
+  explainLoad(ip: string): Omit<Explanation, 'state'> | undefined;
+}
+
+/** Describes each server that the kernel has in an IPVS service, or that the objects declare for it. */
+export function describeServers(
+  ipvsService: string,
+  observed: ReadonlyMap<string, ObservedRealServer>,
+  facts: ServerFacts,
+): readonly RealServerOverview[] {
+  const { director, pass, drains, failing } = facts;
+  const declared = pass.desired.services.get(ipvsService)?.realServers;
+  const service = pass.health.memory.services.get(ipvsService);
+  return [...new Set([...observed.keys(), ...(declared?.keys() ?? [])])].map((address) => {
+    const entry = formatEntry(ipvsService, address);
+    const [there, desired, drain] = [observed.get(address), declared?.get(address), drains.get(entry)];
+    const health = service?.servers.get(address);
+    const weight = there?.config.weight;
+    const failure = failing.get(entry)?.reason;
+    return {
+      address,
+      ipvsService,
+      director,
+      object: desired?.owner,
+      forwarding: (there ?? desired)?.config.forwarding,
+      ...(explainNoClients({ weight, desired, drain, failure, service }) ??
+        explainWeight({ desired, service, health, failure }, facts)),
+      weight,
+      configuredWeight: desired?.configuredWeight,
+      health: desired?.check && health && describeHealth(entry, health, facts),
+      drain: drain && { since: formatTime(drain.sinceMs), deadline: formatTime(drain.deadlineMs) },
+      traffic: there && describeTraffic(there.connections, there.stats),
+    };
+  });
+}
+
+export function describeTraffic(
+  { active, inactive }: { readonly active: number; readonly inactive: number },
+  stats: TrafficStats | undefined,
+): Traffic {
+  return {
+    activeConnections: active,
+    inactiveConnections: inactive,
+    connectionsTotal: stats && Number(stats.connections),
+    connectionsPerSecond: stats && Number(stats.connectionsPerSecond),
+    bytesInPerSecond: stats && Number(stats.bytesInPerSecond),
+    bytesOutPerSecond: stats && Number(stats.bytesOutPerSecond),
+  };
+}
+
+interface Server {
+  readonly weight: number | undefined;
+  readonly desired: DesiredRealServer | undefined;
+  readonly drain: DrainRecord | undefined;
+  readonly failure: string | undefined;
+  readonly service: ServiceHealth | undefined;
+  readonly health: ServerHealth | undefined;
+}
+
+/** @returns undefined if the kernel sends it new connections */
+function explainNoClients(server: Omit<Server, 'health'>): Explanation | undefined {
+  const { weight = 0, desired, drain, failure, service } = server;
+  const idle = (reason: string, message: string): Explanation => ({ state: 'Idle', reason, message });
+  if (desired?.refuses) return idle('Refusing', 'the director refuses this share of the clients');
+  if (weight > 0) return undefined;
+  if (failure !== undefined) return explainFailure(failure);
+  if (desired?.isSorry === true && service?.isSorryServing !== true && drain === undefined)
+    return idle('Standby', 'a sorry server that is not needed');
+  if (drain !== undefined) return explainDrain(drain.reason);
+  if (desired?.isInMaintenance) return idle('Maintenance', 'the director is in maintenance');
+  if (desired === undefined || desired.config.weight > 0)
+    return idle('NotProgrammed', 'the kernel differs from the desired state');
+  if (desired.configuredWeight === 0) return idle('ConfiguredZero', 'its configured weight is 0');
+  if (service?.startsAtMs !== undefined) return idle('StartDelay', 'the service waits for its start delay');
+  if (desired.isDrained) return { ...explainDrain('Drained'), state: 'Idle' };
+  return service?.isSorryServing === true
+    ? idle('QuorumLost', 'the sorry server gets all clients')
+    : idle('NoShare', 'it has no ready endpoint or no share of the weight');
+}
+
+/** Names the last step that has changed the weight. ARCHITECTURE.md lists the steps. */
+function explainWeight(
+  { desired, service, health, failure }: Omit<Server, 'weight' | 'drain'>,
+  facts: ServerFacts,
+): Explanation {
+  const serving = (reason: string, message?: string): Explanation => ({ state: 'Serving', reason, message });
+  if (desired === undefined || desired.config.weight === 0)
+    return serving('NotProgrammed', 'the kernel differs from the desired state');
+  if (desired.isSorry) return serving('SorryServer', 'too few other servers are up');
+  if (failure !== undefined) return serving('HealthIgnored', 'it fails, but too few servers are up');
+  if (desired.lastResort !== undefined) return serving('LastResort', 'it terminates, but no other is left');
+  const { upSinceMs = -Infinity } = health ?? {};
+  if (
+    upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >
+    facts.nowMs - facts.pass.health.clockOffsetMs
+  )
+    return serving('SlowStart', 'its weight is still rising');
+  const load = facts.explainLoad(desired.key.rip);
+  if (load !== undefined) return { state: 'Serving', ...load };
+  if (desired.config.weight === desired.configuredWeight) return serving('Configured');
+  if (desired.hasGroupWeight) return serving('GroupShare', 'its share of the weight of its RealServer');
+  return desired.members === undefined
+    ? serving('Scaled', 'all weights are scaled for the scheduler')
+    : serving('NodeSum', 'the sum of the pods on the node');
+}
+
+function describeHealth(
+  entry: string,
+  { isUp, verdict }: ServerHealth,
+  facts: ServerFacts,
+): ServerHealthOverview {
+  const { outcome, ageMs = 0, latencyMs } = facts.recordOf(entry) ?? {};
+  return {
+    isUp,
+    since:
+      facts.failing.get(entry)?.since ??
+      (verdict && formatTime(verdict.sinceMs + facts.pass.health.clockOffsetMs)),
+    lastProbe:
+      outcome === undefined
+        ? undefined
+        : {
+            at: formatTime(facts.nowMs - ageMs),
+            result: outcome === 'passed' ? 'Passed' : outcome,
+            durationMs: latencyMs && Math.round(latencyMs * 10) / 10,
+          },
+  };
+}

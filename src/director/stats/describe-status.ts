@@ -1,0 +1,216 @@
+import { formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
+import { failureReasons } from '../../health/pure.ts';
+import type {
+  DirectorOverview,
+  DirectorStats,
+  Finding,
+  Problem,
+  RealServerOverview,
+  ServiceOverview,
+} from '../../overview/index.ts';
+import {
+  isTrouble,
+  otherFirewall,
+  type DirectorStatus,
+  type DrainStatus,
+  type FailingStatus,
+  type VirtualServiceStatus,
+} from '../status/director-status.ts';
+
+/** Why a server is down, without a full stop. */
+const failures: Readonly<Record<string, string>> = {
+  ...failureReasons,
+  NotAskedYet: 'no probe has finished yet',
+  Flapping: 'it passes now, but has failed too often',
+};
+
+const drainCauses: Readonly<Record<string, string>> = {
+  Removed: 'its object or endpoint is gone',
+  Drained: 'it is drained, or its pod is not ready or terminating',
+  ServiceRemoved: 'its address or port was removed',
+};
+
+export function explainFailure(reason: string): Pick<RealServerOverview, 'state' | 'reason' | 'message'> {
+  return { state: 'Failing', reason, message: failures[reason] };
+}
+
+export function explainDrain(reason: string): Pick<RealServerOverview, 'state' | 'reason' | 'message'> {
+  return { state: 'Draining', reason, message: drainCauses[reason] };
+}
+
+/**
+ * Converts the status of a director to the terms of the overview. A status names only the real servers that fail or
+ * drain, so `realServers` has only those.
+ */
+export function describeStatus(
+  status: DirectorStatus,
+  name: string,
+): Pick<DirectorStats, 'director' | 'services' | 'problems'> {
+  const failing = Map.groupBy(status.failing, ({ virtualService }) => virtualService);
+  const drains = Map.groupBy(status.drains, ({ virtualService }) => virtualService);
+  const services = status.virtualServices.map((service) => {
+    const key = `${service.object.namespace}/${service.object.name}`;
+    return describeService(service, name, { failing: failing.get(key) ?? [], drains: drains.get(key) ?? [] });
+  });
+  const stated = status.problems.map(
+    ({ where, object, virtualService, severity, reason, message }): Problem => ({
+      severity,
+      object: parseObjectRef(object ?? ''),
+      service: parseObjectRef(virtualService === undefined ? '' : `VirtualService ${virtualService}`),
+      location: where === object ? undefined : where,
+      reason,
+      message,
+    }),
+  );
+  const messages = new Set(stated.map(({ message }) => message));
+  const own = listDirectorProblems(status, name).filter(({ message }) => !messages.has(message));
+  for (const { message } of own) messages.add(message);
+  const problems = [
+    ...own,
+    ...stated,
+    ...services.flatMap((service) => listServiceProblems(service, messages)),
+  ];
+  return {
+    director: describeDirector(status, name),
+    services,
+    problems: problems.map((problem) => ({ ...problem, directors: [name] })),
+  };
+}
+
+function describeDirector(
+  { conditions, counts, version, kernel, startedAt }: DirectorStatus,
+  name: string,
+): DirectorOverview {
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  const owner = conditions.find(({ type }) => type === 'Owner');
+  const { reason = 'Starting', message = '' } = ready ?? {};
+  // With `Incomplete`, the director serves all other objects.
+  const isServing = ready?.status === 'True' || reason === 'Incomplete';
+  return {
+    name,
+    state: isServing ? (conditions.some(isTrouble) ? 'Degraded' : 'Ready') : 'NotReady',
+    reason,
+    message,
+    isResponding: true,
+    isInMaintenance: conditions.some(({ type }) => type === 'Drained'),
+    ...(owner && { role: owner.status === 'True' ? 'Master' : 'Backup' }),
+    version,
+    kernelRelease: kernel.release,
+    startedAt,
+    conditions,
+    counts: {
+      virtualServices: counts.virtualServices,
+      realServers: counts.realServers,
+      failing: counts.failing,
+      draining: counts.drains,
+    },
+  };
+}
+
+function listDirectorProblems({ conditions }: DirectorStatus, name: string): readonly Problem[] {
+  return conditions
+    .filter((one) => (isTrouble(one) && one.reason !== 'Incomplete') || one.reason === otherFirewall)
+    .map(({ type, reason, message, lastTransitionTime }) => ({
+      severity: type === 'Ready' && reason !== 'Maintenance' ? 'error' : 'warning',
+      object: { kind: 'Director', name },
+      reason,
+      message,
+      since: lastTransitionTime,
+    }));
+}
+
+function describeService(
+  { object, addresses, ports, scheduler, ready, reason, message, realServers }: VirtualServiceStatus,
+  director: string,
+  {
+    failing,
+    drains,
+  }: { readonly failing: readonly FailingStatus[]; readonly drains: readonly DrainStatus[] },
+): ServiceOverview {
+  const finding: Finding = {
+    state: reason === 'Serving' ? 'Ready' : ready ? 'Degraded' : 'NotReady',
+    reason,
+    message,
+  };
+  const rows = listTroubledServers(failing, drains, director);
+  const draining = rows.filter(({ state }) => state === 'Draining');
+  const removed = draining.filter((row) => row.reason !== 'Drained').length;
+  return {
+    object,
+    ...finding,
+    virtualServices: [object.name],
+    addresses: addresses.map((ip) => ({ ip })),
+    ports: addresses.length === 0 ? [] : ports,
+    scheduler,
+    conditions: [],
+    counts: {
+      total: realServers.serving + realServers.quiesced + realServers.failing + removed,
+      serving: realServers.serving,
+      failing: realServers.failing,
+      draining: draining.length,
+    },
+    directors: [{ name: director, ...finding }],
+    realServers: rows,
+  };
+}
+
+function listTroubledServers(
+  failing: readonly FailingStatus[],
+  drains: readonly DrainStatus[],
+  director: string,
+): readonly RealServerOverview[] {
+  const rows = new Map<string, RealServerOverview>();
+  for (const { service, realServer, reason, since, deadline, active, inactive } of drains)
+    rows.set(`${service} ${realServer}`, {
+      address: realServer,
+      ipvsService: service,
+      director,
+      ...explainDrain(reason),
+      weight: 0,
+      drain: { since, deadline },
+      traffic: { activeConnections: active, inactiveConnections: inactive },
+    });
+  for (const { service, realServer, object, reason, since } of failing)
+    rows.set(`${service} ${realServer}`, {
+      ...rows.get(`${service} ${realServer}`),
+      address: realServer,
+      ipvsService: service,
+      director,
+      object: parseObjectRef(object),
+      ...explainFailure(reason),
+      health: { isUp: false, since },
+    });
+  return [...rows.values()];
+}
+
+/** @param known the messages of the other problems, one of which may be the state of the service */
+function listServiceProblems(
+  { object: service, state, reason, message, realServers = [] }: ServiceOverview,
+  known: ReadonlySet<string>,
+): readonly Problem[] {
+  const failing = Map.groupBy(
+    realServers.filter((row) => row.state === 'Failing'),
+    (row) => `${formatObjectRef(row.object ?? service)} ${row.reason}`,
+  );
+  const causes = [...failing.values()].flatMap((rows) => describeFailing(rows, service));
+  const isTold =
+    known.has(message) || reason === 'Maintenance' || (reason === 'Degraded' && causes.length > 0);
+  if (state === 'Ready' || isTold) return causes;
+  const severity = state === 'NotReady' ? 'error' : 'warning';
+  return [{ severity, object: service, service, reason, message }, ...causes];
+}
+
+/** @param rows servers of one object that fail for one reason */
+function describeFailing(rows: readonly RealServerOverview[], service: ObjectRef): readonly Problem[] {
+  const addresses = [...new Set(rows.map(({ address }) => address))];
+  const more = addresses.length > 3 ? ` and ${addresses.length - 3} more` : '';
+  const subject = `${addresses.slice(0, 3).join(', ')}${more} ${addresses.length === 1 ? 'fails' : 'fail'}`;
+  return rows.slice(0, 1).map(({ object, reason, message = reason, health }) => ({
+    severity: 'warning',
+    object,
+    service,
+    reason,
+    message: `${subject} the health check: ${message}.`,
+    since: health?.since,
+  }));
+}

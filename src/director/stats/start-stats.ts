@@ -1,0 +1,40 @@
+import type { Clock } from '../../base/index.ts';
+import type { StatsQuery } from '../../overview/index.ts';
+import type { DirectorHealth } from '../health/director-health.ts';
+import type { Host } from '../host/host.ts';
+import type { StatusReporter } from '../status/status-reporter.ts';
+import type { StatsInput } from './write-stats.ts';
+
+/** The parts of a running director that know its figures. */
+export interface StatsSources extends Pick<StatsInput, 'name'> {
+  readonly clock: Clock;
+  readonly statusReporter: Pick<StatusReporter, 'describeWhole'>;
+  readonly host: Pick<Host, 'traffic'>;
+  readonly health: Pick<DirectorHealth, 'numbers'>;
+  readonly weights: { readonly explain: StatsInput['explainWeights'] } | undefined;
+}
+
+/** Yields the JSON text of `DirectorStats` in parts. @returns undefined before the first reconcile */
+export function startStats(
+  { name, clock, statusReporter, host, health, weights }: StatsSources,
+  query: StatsQuery,
+): AsyncIterable<string> | undefined {
+  const whole = statusReporter.describeWhole();
+  if (whole === undefined) return undefined;
+  const numbers = health.numbers();
+  const input: StatsInput = {
+    ...whole,
+    name,
+    clock,
+    kernel: host.traffic,
+    recordOf: (entry) => numbers.recordOf(entry),
+    explainWeights: (key) => weights?.explain(key),
+  };
+  return loadAndWrite(input, query);
+}
+
+/** The code is loaded at the first request, so that a director that is never asked does not pay for it. */
+async function* loadAndWrite(input: StatsInput, query: StatsQuery): AsyncGenerator<string> {
+  const { writeStats } = await import('./write-stats.ts');
+  yield* writeStats(input, query);
+}
