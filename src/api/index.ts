@@ -15,6 +15,7 @@ export {
   type Metadata,
   type NamespacedMetadata,
 } from './schema/metadata.ts';
+export { nearestWord } from './schema/nearest-word.ts';
 export { formatObjectRef, objectRefOf, parseObjectRef, type ObjectRef } from './schema/object-ref.ts';
 export { formatFieldPath, type FieldPath, type ResourceProblem } from './schema/problem.ts';
 export {

@@ -148,6 +148,8 @@ export interface RealServerOverview {
   readonly address: string;
   /** Such as `TCP 192.0.2.10:80`. */
   readonly ipvsService?: string | undefined;
+  /** For a server behind the L7 switch, such as `RealServer default/web:80`. */
+  readonly backend?: string | undefined;
   readonly director?: string | undefined;
   /** Its RealServer, or the VirtualService for a sorry server. */
   readonly object?: ObjectRef | undefined;

@@ -47,7 +47,7 @@ export function sumRealServers(all: readonly RealServerOverview[]): readonly Sum
   const byAddress = new Intl.Collator('en', { numeric: true }).compare;
   const groups = Map.groupBy(
     all.toSorted((a, b) => rankServer(a) - rankServer(b)),
-    ({ ipvsService = '', address }) => `${ipvsService} ${address}`,
+    ({ ipvsService, backend, address }) => `${ipvsService ?? backend} ${address}`,
   );
   return [...groups.values()]
     .flatMap((rows) =>

@@ -9,6 +9,7 @@
  *
  * It handles neither addresses nor packets, because the director forwards connections to it.
  */
+export type { ListenerStats } from './describe-listeners.ts';
 export type { RouteExplanation, RouteQuestion } from './desired/explain-request.ts';
 export { explainInFolder } from './explain-folder.ts';
 export { folderOf as switchFolderOf } from './haproxy/files.ts';

@@ -15,6 +15,7 @@ import { ReconcileTimer } from '../runtime/index.ts';
 import { AccessLog } from './access-log/access-log.ts';
 import { CertificateKeeper, recallCertificate } from './certificate-keeper.ts';
 import { ClusterStateSource } from './cluster-state-source.ts';
+import { describeListeners, type ListenerStats } from './describe-listeners.ts';
 import { FolderStateSource } from './folder-state-source.ts';
 import type { DesiredStateSource } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
@@ -57,6 +58,8 @@ export interface RunningSwitch {
   report(): Promise<SwitchReport | undefined>;
   /** Explains a request by the routes that HAProxy has, or returns undefined until it has some. */
   explain(question: RouteQuestion): readonly RouteExplanation[] | undefined;
+  /** Describes the routes and servers that HAProxy has behind the wanted listeners. */
+  describe(isWanted: (listener: string) => boolean): readonly ListenerStats[];
   /** Reads the manifests again now. */
   reload(): void;
   /**
@@ -179,6 +182,10 @@ class SwitchAgent implements RunningSwitch {
 
   explain(question: RouteQuestion): readonly RouteExplanation[] | undefined {
     return this.#applied && explainRequest(this.#applied, question);
+  }
+
+  describe(isWanted: (listener: string) => boolean): readonly ListenerStats[] {
+    return this.#applied ? describeListeners(this.#applied, this.#health.listFailing(), isWanted) : [];
   }
 
   reload(): void {

@@ -1,5 +1,5 @@
 import type { Clock, Logger, Timers } from '../base/index.ts';
-import { Checker, sharedNowMs, startProbeWorker, type Check } from '../health/index.ts';
+import { Checker, sharedNowMs, startProbeWorker, type Check, type FailureReason } from '../health/index.ts';
 
 export interface ServerHealthOptions {
   readonly clock: Clock;
@@ -36,6 +36,11 @@ export class ServerHealth {
   /** A server counts as up until its check is known. */
   isUp(check: string): boolean {
     return !this.#failing.has(check);
+  }
+
+  /** Why each server is down, by the id of its check. */
+  listFailing(): ReadonlyMap<string, FailureReason | undefined> {
+    return new Map([...this.#failing].map((id) => [id, this.#checker.verdictOf(id)?.reason]));
   }
 
   /** Sets all checks that should run. */

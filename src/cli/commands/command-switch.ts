@@ -30,6 +30,7 @@ import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 import { answerRoutesQuestion } from './command-routes.ts';
+import { answerAsSwitch } from './stats-question.ts';
 
 export const switchCommand: Command = {
   name: 'switch',
@@ -191,7 +192,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   });
   const control = await openControlSocket(
     switchFolderOf(stateDirectory),
-    answerRoutesQuestion.bind(undefined, running),
+    (line) => answerAsSwitch(line, running) ?? answerRoutesQuestion(running, line),
   ).catch((error: unknown) => logger.warn('"routes explain" cannot reach this process', { error }));
   reportReady();
   const signal = await stopped;

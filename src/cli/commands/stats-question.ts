@@ -1,6 +1,7 @@
 import { isRecord } from '../../base/index.ts';
 import type { RunningDirector } from '../../director/index.ts';
 import type { StatsQuery } from '../../overview/index.ts';
+import type { RunningSwitch } from '../../switch/index.ts';
 
 /** @returns undefined if the line is not a request for live figures */
 export function answerStatsQuestion(
@@ -11,6 +12,16 @@ export function answerStatsQuestion(
   if (query === undefined) return undefined;
   const problem = director === undefined ? 'it is still starting' : 'its node is not a director';
   return director?.writeStats(query) ?? JSON.stringify({ problem });
+}
+
+/** @returns undefined if the line is not a request for live figures */
+export function answerAsSwitch(line: string, running: Pick<RunningSwitch, 'describe'>): string | undefined {
+  const query = readQuery(line);
+  if (query === undefined) return undefined;
+  const listeners = running.describe(
+    (name) => query.detail === 'RealServers' || query.focus.includes(name.split(' ')[1] ?? ''),
+  );
+  return JSON.stringify({ schemaVersion: 1, listeners });
 }
 
 function readQuery(line: string): StatsQuery | undefined {

@@ -1,0 +1,133 @@
+import { formatObjectRef, nearestWord, type ObjectRef } from '../../api/index.ts';
+import {
+  findService,
+  type DirectorOverview,
+  type Overview,
+  type Problem,
+  type ServiceOverview,
+} from '../../overview/index.ts';
+import { UsageError } from '../command.ts';
+
+/** The words that kubectl takes for each kind, and `vs`. */
+const kindWords: Readonly<Record<string, readonly string[]>> = {
+  Service: ['service', 'services', 'svc'],
+  VirtualService: ['virtualservice', 'virtualservices', 'lvsvs', 'vs'],
+  Gateway: ['gateway', 'gateways', 'gtw'],
+  Director: ['director', 'directors', 'lvsdir'],
+};
+
+/** `name` is absent only for a director, which is then the only one. */
+export interface Subject {
+  readonly kind: string;
+  readonly namespace: string | undefined;
+  readonly name: string | undefined;
+}
+
+/** Reads `KIND/NAME` or `KIND NAME`. A name may be `NAMESPACE/NAME`, as outputs print it. @throws UsageError */
+export function parseSubject(positionals: readonly string[]): Subject {
+  const [word, ...names] = positionals.flatMap((one) => one.split('/'));
+  if (word === undefined) throw new UsageError('name an object, such as service/web or director/NODE');
+  // A kind may be followed by its API group.
+  const bare = word.toLowerCase().replace(/\..*/s, '');
+  const kind = Object.keys(kindWords).find((one) => kindWords[one]?.includes(bare));
+  if (kind === undefined) {
+    const nearest = nearestWord(bare, Object.values(kindWords).flat());
+    const advice = nearest === undefined ? 'service, virtualservice, gateway or director' : nearest;
+    throw new UsageError(`${JSON.stringify(word)} is not a kind; write KIND/NAME with ${advice}`);
+  }
+  if (names.includes('') || (names.length === 0 && kind !== 'Director'))
+    throw new UsageError(`the name of the ${kind} is missing`);
+  if (positionals.length > 2 || names.length > (kind === 'Director' ? 1 : 2))
+    throw new UsageError('name only one object');
+  return { kind, namespace: names.at(-2), name: names.at(-1) };
+}
+
+export type Found =
+  | { readonly service: ServiceOverview; readonly overview: Overview }
+  | { readonly director: DirectorOverview; readonly overview: Overview };
+
+/** Finds the subject, and narrows the overview to what concerns it. */
+export function findSubject(overview: Overview, { kind, namespace, name }: Subject): Found | undefined {
+  if (kind === 'Director') {
+    const [director, other] = overview.directors.filter((one) => name === undefined || one.name === name);
+    return director && !other ? { director, overview: narrowToDirector(overview, director) } : undefined;
+  }
+  if (namespace === undefined || name === undefined) return undefined;
+  const service =
+    findService(overview, { kind, namespace, name }) ?? findHostGateway(overview, { kind, namespace, name });
+  return service && { service, overview: narrowToService(overview, service) };
+}
+
+/** From files, the listeners of a Gateway are ports of the VirtualService of the same name. */
+function findHostGateway(overview: Overview, ref: ObjectRef): ServiceOverview | undefined {
+  if (overview.source.kind !== 'Host' || ref.kind !== 'Gateway') return undefined;
+  const service = findService(overview, { ...ref, kind: 'VirtualService' });
+  return service?.listeners === undefined ? undefined : service;
+}
+
+function narrowToService(overview: Overview, service: ServiceOverview): Overview {
+  const key = formatObjectRef(service.object);
+  const isOwn = (item: Pick<Problem, 'object' | 'service'>): boolean =>
+    [item.service, item.object].some((ref) => ref !== undefined && formatObjectRef(ref) === key);
+  const pools = new Set(service.addresses.map(({ pool }) => pool));
+  const file = service.location?.replace(/(:\d+)+$/, ':');
+  // Trouble that no service owns may be the cause. It is left out only if this service is well and is not named.
+  const mayConcern = ({ service: owner, object, location }: Problem): boolean =>
+    owner === undefined &&
+    (service.state !== 'Ready' ||
+      object?.kind === 'Director' ||
+      (object === undefined && location === undefined) ||
+      (service.listeners !== undefined && object?.namespace === service.object.namespace) ||
+      (file !== undefined && location?.startsWith(file) === true));
+  return {
+    ...overview,
+    services: [service],
+    problems: [
+      ...overview.problems.filter(isOwn),
+      ...overview.problems.filter((one) => !isOwn(one) && mayConcern(one)),
+    ],
+    pools: overview.pools.filter(({ name }) => pools.has(name)),
+    events: overview.events.filter(isOwn),
+  };
+}
+
+function narrowToDirector(overview: Overview, director: DirectorOverview): Overview {
+  const { name } = director;
+  const isItself = (ref: ObjectRef | undefined): boolean => ref?.kind === 'Director' && ref.name === name;
+  return {
+    ...overview,
+    directors: [director],
+    pools: [],
+    services: overview.services.filter(({ directors }) => directors.some((one) => one.name === name)),
+    problems: [
+      ...overview.problems.filter(({ object }) => isItself(object)),
+      ...overview.problems.filter(({ object, directors }) => !isItself(object) && directors?.includes(name)),
+    ],
+    events: overview.events.filter((event) => event.director === name || isItself(event.object)),
+    gaps: overview.gaps.filter((gap) => (gap.director ?? name) === name),
+  };
+}
+
+/** Says that the subject was not found, and names what the user may have meant. */
+export function describeMissing(overview: Overview, { kind, namespace, name }: Subject): string {
+  const known: readonly ObjectRef[] =
+    kind === 'Director'
+      ? overview.directors.map((one) => ({ kind, name: one.name }))
+      : overview.services.map(({ object }) => object);
+  const list = (refs: readonly ObjectRef[]): string =>
+    refs
+      .slice(0, 5)
+      .map(
+        (ref) =>
+          `${ref.kind.toLowerCase()}/${ref.name}${ref.namespace === namespace ? '' : ` -n ${ref.namespace}`}`,
+      )
+      .join(', ') + (refs.length > 5 ? ', …' : '');
+  if (name === undefined) return known.length === 0 ? 'There is no director.' : `Name one of ${list(known)}.`;
+  const missing = `${kind} "${name}" was not found${namespace === undefined ? '' : ` in the namespace ${namespace}`}.`;
+  const names = known.map((ref) => ref.name);
+  const nearest = nearestWord(name, names) ?? names.find((one) => one.startsWith(name));
+  const meant = known.filter((ref) => ref.name === nearest);
+  const near = meant.filter((ref) => ref.namespace === namespace);
+  if (meant.length > 0) return `${missing} Did you mean ${list(near.length > 0 ? near : meant)}?`;
+  return known.length === 0 ? missing : `${missing} These exist: ${list(known)}.`;
+}

@@ -1,0 +1,331 @@
+import { formatObjectRef } from '../../api/index.ts';
+import { formatCount } from '../../base/index.ts';
+import {
+  compareFindings,
+  sumRealServers,
+  type DirectorOverview,
+  type Finding,
+  type Overview,
+  type OverviewEvent,
+  type Problem,
+  type ServerCounts,
+  type ServiceOverview,
+  type SummedRealServer,
+  type Traffic,
+} from '../../overview/index.ts';
+import { formatDuration } from './format-status.ts';
+import { cutList, formatAmount, formatFields, formatTable, wrap, type Row } from './screen.ts';
+
+export interface InspectView {
+  /** It has only what concerns the inspected object. */
+  readonly overview: Overview;
+  /** Whether long lists are printed in full. */
+  readonly isFull: boolean;
+}
+
+/** How many entries of each list fit on a screen. */
+const most = { problems: 4, directors: 6, servers: 10, services: 10, routes: 5, events: 5 } as const;
+
+export function formatService(service: ServiceOverview, view: InspectView): string {
+  const { requested, addresses, ports, counts, traffic, location, object, virtualServices } = service;
+  const granted = addresses.map(({ ip, pool }) => (pool === undefined ? ip : `${ip} (pool ${pool})`));
+  const forwarding = new Set(service.realServers?.flatMap((row) => row.forwarding ?? []));
+  const isGenerated = object.kind !== 'VirtualService' && virtualServices.length > 0;
+  return joinSections([
+    formatHead(formatObjectRef(object), service, view),
+    formatProblems(view),
+    formatFields([
+      ['Requested', requested && joinParts(requested.addresses, requested.ports)],
+      ['Granted', granted.length === 0 ? 'no address' : joinParts(granted, ports)],
+      ['Balancing', joinParts([service.scheduler ?? '', ...forwarding].filter((word) => word !== ''))],
+      ['Servers', counts && formatCounts(counts)],
+      ['Traffic', traffic && formatTraffic(traffic)],
+      ['Served as', isGenerated ? `VirtualService ${virtualServices.join(', ')}` : undefined],
+      ['Defined in', location],
+    ]),
+    formatDirectors(service, view),
+    formatListeners(service, view),
+    formatRoutes(service, view),
+    formatServers(service, view),
+    formatEvents(view),
+    formatGaps(view),
+  ]);
+}
+
+export function formatDirector(director: DirectorOverview, view: InspectView): string {
+  const { name, role, addresses, version, kernelRelease, startedAt, counts, traffic, conditions } = director;
+  const election = conditions.find(({ type }) => type === 'Owner');
+  const drained = conditions.find(({ type }) => type === 'Drained');
+  const held = addresses && cutList(addresses, view.isFull ? Infinity : 8);
+  return joinSections([
+    formatHead(`Director ${name}`, director, view),
+    formatProblems(view),
+    formatFields([
+      ['Version', version && joinParts([version, ...(kernelRelease ? [`Linux ${kernelRelease}`] : [])])],
+      ['Started', startedAt && `${ageOf(startedAt, view)} ago`],
+      [
+        'Failover',
+        role &&
+          (election ? `${role} for ${ageOf(election.lastTransitionTime, view)} (${election.reason})` : role),
+      ],
+      [
+        'Holds',
+        held && (held.shown.join(', ') || 'no VIP') + (held.left > 0 ? ` and ${held.left} more` : ''),
+      ],
+      ['Draining', drained?.message],
+      [
+        'Serves',
+        counts &&
+          `${formatCount(counts.virtualServices, 'VirtualService')}, ${formatCount(counts.realServers, 'real server')}` +
+            ` (${counts.failing} failing, ${counts.draining} draining)`,
+      ],
+      ['Traffic', traffic && formatTraffic(traffic)],
+    ]),
+    formatServicesOf(name, view),
+    formatEvents(view),
+    formatGaps(view),
+  ]);
+}
+
+function joinSections(sections: readonly string[]): string {
+  return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
+}
+
+function joinParts(...parts: readonly (readonly string[])[]): string {
+  return parts
+    .map((part) => part.join(', '))
+    .filter((part) => part !== '')
+    .join('; ');
+}
+
+/** Ages count from the reading, so that the text depends on nothing else. */
+function ageOf(instant: string, { overview }: InspectView): string {
+  return formatDuration(Date.parse(overview.readAt) - Date.parse(instant));
+}
+
+function limit<Item>(
+  items: readonly Item[],
+  list: keyof typeof most,
+  { isFull }: InspectView,
+): { readonly shown: readonly Item[]; readonly rest: string } {
+  const { shown, left } = cutList(items, isFull ? Infinity : most[list]);
+  return { shown, rest: left === 0 ? '' : `\n  … and ${left} more; --full lists all` };
+}
+
+function formatState({ state, reason }: Finding): string {
+  const word = { Ready: 'Ready', Degraded: 'Degraded', NotReady: 'NOT READY', Unknown: 'UNKNOWN' }[state];
+  return state === 'Ready' || reason === state ? word : `${word} (${reason})`;
+}
+
+function formatHead(name: string, finding: Finding, { overview }: InspectView): string {
+  const isTold =
+    finding.state === 'Ready' || overview.problems.some(({ message }) => message === finding.message);
+  const cause = isTold || finding.message === '' ? '' : `\n${wrap(finding.message, '  ')}`;
+  return wrap(`${name}: ${formatState(finding)}`) + cause;
+}
+
+function formatProblems(view: InspectView): string {
+  const { shown, rest } = limit(view.overview.problems, 'problems', view);
+  return shown.map((problem) => formatProblem(problem, view)).join('\n') + rest;
+}
+
+function formatProblem(problem: Problem, view: InspectView): string {
+  const { severity, object, directors = [], location, reason, message, remedy, since } = problem;
+  const isPlain =
+    view.overview.source.kind === 'Host' || object?.kind === 'Director' || directors.length === 0;
+  const facts = [
+    ...(object === undefined ? [] : [formatObjectRef(object)]),
+    ...(isPlain ? [] : [`on ${directors.join(', ')}`]),
+    ...(since === undefined ? [] : [`for ${ageOf(since, view)}`]),
+  ];
+  return [
+    wrap(
+      facts.length === 0 ? reason : `${reason}: ${facts.join(', ')}`,
+      severity === 'error' ? 'ERROR    ' : 'Warning  ',
+    ),
+    wrap(message, '  Cause  '),
+    ...(location === undefined ? [] : [wrap(location, '  Where  ')]),
+    ...(remedy === undefined ? [] : [wrap(remedy, '  Fix    ')]),
+  ].join('\n');
+}
+
+function formatCounts({ total, serving, failing, draining }: ServerCounts): string {
+  return [
+    `${serving} of ${total} get new connections`,
+    ...(failing > 0 ? [`${failing} failing`] : []),
+    ...(draining > 0 ? [`${draining} draining`] : []),
+  ].join(', ');
+}
+
+function formatTraffic(traffic: Traffic): string {
+  const {
+    activeConnections,
+    inactiveConnections,
+    connectionsPerSecond,
+    bytesInPerSecond,
+    bytesOutPerSecond,
+  } = traffic;
+  const open = `${formatAmount(activeConnections)} active, ${formatAmount(inactiveConnections)} inactive`;
+  if (connectionsPerSecond === undefined) return open;
+  const rate = (bytes = 0): string => `${formatAmount(8 * bytes, ' ')}bit/s`;
+  return `${open}, ${formatAmount(connectionsPerSecond)} conn/s; ${rate(bytesInPerSecond)} in, ${rate(bytesOutPerSecond)} out`;
+}
+
+function figure(value: number | undefined): string | undefined {
+  return value === undefined ? undefined : formatAmount(value);
+}
+
+function formatDirectors(service: ServiceOverview, view: InspectView): string {
+  const { shown, rest } = limit(service.directors.toSorted(compareFindings), 'directors', view);
+  const told = new Set([service.message, ...view.overview.problems.map(({ message }) => message)]);
+  const rows = shown.map((one): Row => {
+    const { role } = view.overview.directors.find(({ name }) => name === one.name) ?? {};
+    const held = one.addresses?.length;
+    return {
+      cells: [
+        one.name,
+        formatState(one),
+        role,
+        held === undefined ? undefined : held === 0 ? 'no' : held < service.addresses.length ? 'some' : 'yes',
+        figure(one.traffic?.activeConnections),
+        figure(one.traffic?.connectionsPerSecond),
+      ],
+      note: one.state === 'Ready' || told.has(one.message) ? undefined : one.message,
+    };
+  });
+  return formatTable(['DIRECTOR', 'STATE', 'VRRP', 'HOLDS VIP', 'ACTIVE', 'CONN/S'], rows) + rest;
+}
+
+function formatListeners({ listeners = [] }: ServiceOverview, view: InspectView): string {
+  const { shown, rest } = limit(listeners.toSorted(compareFindings), 'routes', view);
+  const rows = shown.map((one) => ({
+    cells: [
+      one.name,
+      one.port,
+      one.hostname,
+      formatState(one),
+      figure(one.attachedRoutes),
+      figure(one.openConnections),
+    ],
+  }));
+  return formatTable(['LISTENER', 'PORT', 'HOSTNAME', 'STATE', 'ROUTES', 'ACTIVE'], rows) + rest;
+}
+
+function formatRoutes({ routes = [] }: ServiceOverview, view: InspectView): string {
+  const { shown, rest } = limit(routes.toSorted(compareFindings), 'routes', view);
+  const some = (items: readonly string[]): string => {
+    const { shown: first, left } = cutList(items, view.isFull ? Infinity : 3);
+    return first.join(', ') + (left > 0 ? ` and ${left} more` : '');
+  };
+  const rows = shown.map((one) => ({
+    cells: [formatObjectRef(one.object), formatState(one)],
+    note: `${some(one.hostnames) || '*'} -> ${some(one.backends) || 'no backend'}`,
+  }));
+  return formatTable(['ROUTE', 'STATE'], rows) + rest;
+}
+
+function formatServers({ realServers = [] }: ServiceOverview, view: InspectView): string {
+  const all = sumRealServers(realServers);
+  const { shown, rest } = limit(all, 'servers', view);
+  const groupOf = ({ ipvsService, backend }: SummedRealServer): string =>
+    ipvsService ?? backend ?? 'Not in IPVS';
+  const hasGroups = new Set(all.map(groupOf)).size > 1;
+  const rows = [...Map.groupBy(shown, groupOf)].flatMap(([group, servers]) =>
+    servers.map((server, index) => ({
+      ...describeServer(server, view),
+      heading: hasGroups && index === 0 ? group : undefined,
+    })),
+  );
+  return (
+    formatTable(['REAL SERVER', 'STATE', 'WEIGHT', 'ACTIVE', 'INACT', 'CONN/S', 'LAST PROBE'], rows) + rest
+  );
+}
+
+function describeServer(server: SummedRealServer, view: InspectView): Row {
+  const { address, state, traffic, health, rows } = server;
+  const weights = rows.flatMap(({ weight }) => weight ?? []);
+  const [least, highest] = [Math.min(...weights), Math.max(...weights)];
+  const probe = health?.lastProbe;
+  const result =
+    probe?.result === 'Passed'
+      ? `ok${probe.durationMs === undefined ? '' : ` ${Math.ceil(probe.durationMs)}ms`}`
+      : 'failed';
+  return {
+    cells: [
+      address,
+      state,
+      weights.length === 0 ? undefined : least === highest ? String(least) : `${least}-${highest}`,
+      figure(traffic?.activeConnections),
+      figure(traffic?.inactiveConnections),
+      figure(traffic?.connectionsPerSecond),
+      probe && `${result}, ${ageOf(probe.at, view)} ago`,
+    ],
+    note: explainServer(server, view),
+  };
+}
+
+/** A server that serves with its configured weight needs no words. */
+function explainServer(server: SummedRealServer, view: InspectView): string | undefined {
+  const { state, reason, message, podName, nodeName, health, drain, rows, weight, configuredWeight } = server;
+  const result = health?.lastProbe?.result ?? 'Passed';
+  const isSuspect = state !== 'Failing' && result !== 'Passed';
+  if (reason === 'Configured' && !isSuspect) return undefined;
+  const directors = rows.filter((row) => row.state === state).flatMap(({ director }) => director ?? []);
+  const since = state === 'Failing' ? health?.since : drain?.since;
+  const leftMs = drain && Date.parse(drain.deadline) - Date.parse(view.overview.readAt);
+  return [
+    reason !== 'Configured' && (message ? `${reason}: ${message.replace(/\.$/, '')}` : reason),
+    isSuspect && `last probe: ${result}`,
+    state === 'Serving' &&
+      configuredWeight !== undefined &&
+      weight !== configuredWeight &&
+      `configured weight ${configuredWeight}`,
+    since !== undefined && `for ${ageOf(since, view)}`,
+    leftMs !== undefined && `drain ends within ${formatDuration(leftMs)}`,
+    directors.length > 0 && directors.length < view.overview.directors.length && `on ${directors.join(', ')}`,
+    podName !== undefined && `pod ${podName}${nodeName === undefined ? '' : ` on ${nodeName}`}`,
+  ]
+    .filter((part) => part !== false)
+    .join('; ');
+}
+
+/** Lists the services in trouble first, and then the busiest. */
+function formatServicesOf(director: string, view: InspectView): string {
+  const all = view.overview.services
+    .flatMap((service) =>
+      service.directors.filter(({ name }) => name === director).map((here) => ({ service, here })),
+    )
+    .toSorted(
+      ({ here: a }, { here: b }) =>
+        compareFindings(a, b) || (b.traffic?.activeConnections ?? 0) - (a.traffic?.activeConnections ?? 0),
+    );
+  const { shown, rest } = limit(all, 'services', view);
+  const rows = shown.map(({ service: { object, addresses }, here }) => ({
+    cells: [
+      `${object.namespace}/${object.name}`,
+      formatState(here),
+      addresses[0] && `${addresses[0].ip}${addresses.length > 1 ? ` +${addresses.length - 1}` : ''}`,
+      figure(here.traffic?.activeConnections),
+      figure(here.traffic?.connectionsPerSecond),
+    ],
+  }));
+  return formatTable(['SERVICE', 'STATE', 'VIP', 'ACTIVE', 'CONN/S'], rows) + rest;
+}
+
+function formatEvents(view: InspectView): string {
+  const { events, source, directors } = view.overview;
+  const { shown } = limit(events.toReversed(), 'events', view);
+  const formatEvent = ({ at, reason, message, director, count = 1 }: OverviewEvent): string => {
+    const place =
+      director !== undefined && source.kind === 'Cluster' && directors.length > 1 ? ` on ${director}` : '';
+    return wrap(
+      `${reason}${count > 1 ? ` (${count} times)` : ''}${place}: ${message}`,
+      `  ${ageOf(at, view).padStart(4)} ago  `,
+    );
+  };
+  return shown.length === 0 ? '' : ['Recent events', ...shown.toReversed().map(formatEvent)].join('\n');
+}
+
+function formatGaps({ overview }: InspectView): string {
+  return overview.gaps.map(({ message }) => wrap(message, 'Missing  ')).join('\n');
+}

@@ -1,0 +1,91 @@
+/** Lays out text for a terminal of 80 columns. Every text passes `printable` here. */
+import { printable } from '../../overview/index.ts';
+import { foldText } from '../fold-text.ts';
+
+const width = 80;
+
+/** Wraps between words. A word that is longer than a line, such as a path, stays whole so that it can be copied. */
+export function wrap(text: string, first = ''): string {
+  return foldText(printable(text).trim(), first, width);
+}
+
+/** A list that is only one too long stays whole, because the line about the rest takes as much room. */
+export function cutList<Item>(
+  items: readonly Item[],
+  most: number,
+): { readonly shown: readonly Item[]; readonly left: number } {
+  const shown = items.length > most + 1 ? items.slice(0, most) : items;
+  return { shown, left: items.length - shown.length };
+}
+
+/** Formats a number in at most five characters, such as `9999`, `12.3k` and `120M`. */
+export function formatAmount(value: number, beforeUnit = ''): string {
+  if (value < (beforeUnit === '' ? 10_000 : 1000)) return `${value}${beforeUnit}`;
+  let [scaled, step] = [value / 1000, 0];
+  for (; scaled >= 999.5 && step < 4; step++) scaled /= 1000;
+  return `${Number(scaled.toPrecision(3))}${beforeUnit}${'kMGTP'.charAt(step)}`;
+}
+
+/** Formats names and values, and omits those without a value. */
+export function formatFields(
+  fields: readonly (readonly [name: string, value: string | undefined])[],
+): string {
+  return fields.flatMap(([name, value]) => (value ? [wrap(value, name.padEnd(12))] : [])).join('\n');
+}
+
+export interface Row {
+  /** A line above the row. */
+  readonly heading?: string | undefined;
+  readonly cells: readonly (string | undefined)[];
+  /** Wrapped below the row. */
+  readonly note?: string | undefined;
+}
+
+/** Aligns the columns, and omits those without any value. A cell that would make the table too wide ends its line. */
+export function formatTable(head: readonly string[], rows: readonly Row[]): string {
+  if (rows.length === 0) return '';
+  const indent = rows.some(({ heading }) => heading !== undefined) ? '  ' : '';
+  const used = [...head.keys()].filter((column) => rows.some(({ cells }) => cells[column] !== undefined));
+  const textsOf = (cells: Row['cells']): readonly string[] =>
+    used.map((column) => printable(cells[column] ?? '-'));
+  const titles = textsOf(head);
+  const body = rows.map(({ cells }) =>
+    textsOf(cells).map((text, column) => (column === 0 ? indent + text : text)),
+  );
+  const widths = fitWidths(titles, body);
+  const lines = rows.flatMap(({ heading, note }, index) => [
+    ...(heading === undefined ? [] : [wrap(heading)]),
+    formatRow(body[index] ?? [], widths),
+    ...(note ? [wrap(note, `${indent}  `)] : []),
+  ]);
+  return [formatRow(titles, widths), ...lines].join('\n');
+}
+
+/** Narrows the widest columns until the table fits. */
+function fitWidths(titles: readonly string[], body: readonly (readonly string[])[]): readonly number[] {
+  const widths = titles.map((title, column) =>
+    body.reduce((widest, cells) => Math.max(widest, cells[column]?.length ?? 0), title.length),
+  );
+  const excess = widths.reduce((sum, one) => sum + one + 2, -2) - width;
+  for (let left = excess; left > 0; left--) {
+    // The last column cannot continue on the next line.
+    const widest = Math.max(...widths.slice(0, -1));
+    widths[widths.indexOf(widest)] = widest - 1;
+  }
+  return widths;
+}
+
+function formatRow(cells: readonly string[], widths: readonly number[]): string {
+  const lines: string[] = [];
+  let line = '';
+  let start = 0;
+  for (const [column, cell] of cells.entries()) {
+    if (column > 0 && line.length > start - 2) {
+      lines.push(line);
+      line = '';
+    }
+    line = line.padEnd(start) + cell;
+    start += (widths[column] ?? 0) + 2;
+  }
+  return [...lines, line].join('\n');
+}

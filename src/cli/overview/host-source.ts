@@ -1,0 +1,170 @@
+import { statSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { formatObjectRef } from '../../api/index.ts';
+import { formatTime, LvsError } from '../../base/index.ts';
+import { describeStatus, statusFormat, type DirectorStatus } from '../../director/index.ts';
+import { systemTimers } from '../../kube/index.ts';
+import {
+  findService,
+  finishOverview,
+  parseDirectorStats,
+  pollOverview,
+  type DirectorStats,
+  type Gap,
+  type Overview,
+  type OverviewQuery,
+  type OverviewSource,
+  type StatsQuery,
+} from '../../overview/index.ts';
+import { readStoredFile } from '../../runtime/index.ts';
+import type { StatusAge } from '../format/format-status.ts';
+import { askStats } from '../process/ask-stats.ts';
+import { systemClock } from '../system-clock.ts';
+import { withSwitch } from './host-switch.ts';
+import { ageOfStatus } from './status-age.ts';
+
+type Parts = Omit<Overview, 'schemaVersion' | 'source' | 'readAt'>;
+const nothing: Parts = { problems: [], gaps: [], directors: [], pools: [], services: [], events: [] };
+
+/** Reads the director and the L7 switch of a state directory: from their sockets if possible, else from their files. */
+export function openHostSource({ stateDirectory }: { readonly stateDirectory: string }): OverviewSource {
+  const read = (query: OverviewQuery): Promise<Overview> => readHost(stateDirectory, query);
+  return {
+    read,
+    follow: (query, options) => pollOverview(() => read(query), systemTimers, options),
+    close: () => Promise.resolve(),
+  };
+}
+
+async function readHost(stateDirectory: string, query: OverviewQuery): Promise<Overview> {
+  const { detail, focus } = query;
+  const asked = { detail, focus: focus === undefined ? [] : [`${focus.namespace}/${focus.name}`] };
+  const director = await readDirector(stateDirectory, asked);
+  const head = {
+    schemaVersion: 1,
+    source: { kind: 'Host', name: hostname() },
+    readAt: formatTime(systemClock.wallMs()),
+  } as const;
+  const alone = { ...head, ...(director ?? nothing) };
+  const overview = await withSwitch(alone, stateDirectory, asked);
+  if (director === undefined && overview === alone)
+    throw new LvsError('LVS_CONFIG_INVALID', `There is no status file in ${stateDirectory}.`, {
+      hint: 'Start the director or the L7 switch, or name its --state-dir.',
+    });
+  return finishOverview(narrow(overview, query));
+}
+
+/** @returns undefined if no director has ever used the directory */
+async function readDirector(stateDirectory: string, query: StatsQuery): Promise<Parts | undefined> {
+  const { detail, focus } = query;
+  const isAsked = detail !== 'Statuses' || focus.length > 0;
+  const answer = isAsked ? await askStats(stateDirectory, query) : undefined;
+  const stats = answer !== undefined && 'line' in answer ? parseDirectorStats(answer.line) : undefined;
+  if (stats !== undefined && detail !== 'Statuses') return describeLive(stats);
+  const stored = readStatusFile(stateDirectory);
+  if (stats !== undefined) {
+    const live = new Set(stats.services.map(({ object }) => formatObjectRef(object)));
+    const others = stored?.services.filter(({ object }) => !live.has(formatObjectRef(object))) ?? [];
+    return describeLive({ ...stats, services: [...stats.services, ...others] });
+  }
+  if (answer === undefined) return stored;
+  const { reason, cause } =
+    'line' in answer ? ({ reason: 'Unreadable', cause: 'its response is unknown' } as const) : answer;
+  if (stored === undefined && reason === 'NotRunning') return undefined;
+  const gap: Gap = {
+    subject: 'live figures',
+    director: hostname(),
+    reason,
+    message: `Weights, connections, probes, pools and events of the director are missing: ${cause}.`,
+  };
+  const { gaps, directors, ...rest } = stored ?? nothing;
+  const isSilent = reason === 'NotResponding';
+  return {
+    ...rest,
+    directors: directors.map((one) => (isSilent ? { ...one, isResponding: false } : one)),
+    gaps: [gap, ...gaps],
+  };
+}
+
+function describeLive({ director, problems, pools, services, events }: DirectorStats): Parts {
+  return { problems, gaps: [], directors: [director], pools, services, events };
+}
+
+function readStatusFile(stateDirectory: string): Parts | undefined {
+  const path = join(stateDirectory, 'status.json');
+  const { value: status, problem } = readStoredFile(path, statusFormat, { keepAside: false });
+  if (problem !== undefined)
+    return {
+      ...nothing,
+      gaps: [{ subject: 'the status of the director', reason: 'Unreadable', message: problem }],
+    };
+  if (status === undefined) return undefined;
+  const { director, services, problems } = describeStatus(status, hostname());
+  const parts = { ...nothing, directors: [director], services, problems, gaps: findTruncated(status) };
+  const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const age = ageOfStatus(status, systemClock.wallMs() - writtenMs, stateDirectory);
+  return age.kind === 'current' ? parts : markStale(parts, age, formatTime(writtenMs));
+}
+
+function findTruncated({
+  counts,
+  virtualServices,
+  failing,
+  drains,
+  problems,
+}: DirectorStatus): readonly Gap[] {
+  const lists = [
+    ['VirtualServices', virtualServices.length, counts.virtualServices],
+    ['failing servers', failing.length, counts.failing],
+    ['drains', drains.length, counts.drains],
+    ['problems', problems.length, counts.problems],
+  ] as const;
+  return lists
+    .filter(([, listed, all]) => listed < all)
+    .map(([subject, listed, all]) => ({
+      subject,
+      reason: 'Truncated',
+      message: `The status file lists only ${listed} of ${all} ${subject}.`,
+    }));
+}
+
+/** The kernel may still forward as the last status says, so the state of each service is unknown. */
+function markStale(parts: Parts, { kind }: StatusAge, since: string): Parts {
+  const cause =
+    kind === 'ended'
+      ? { reason: 'NotRunning', message: 'The director is not running. All else is its last status.' }
+      : {
+          reason: 'StatusStale',
+          message: 'The director has stopped writing its status, which may be wrong now.',
+        };
+  const unknown = { state: 'Unknown', ...cause } as const;
+  return {
+    ...parts,
+    problems: [
+      { severity: 'error', object: { kind: 'Director', name: hostname() }, ...cause, since },
+      ...parts.problems,
+    ],
+    directors: parts.directors.map((director) => ({ ...director, ...unknown, isResponding: false })),
+    services: parts.services.map((service) => ({
+      ...service,
+      ...unknown,
+      directors: service.directors.map((director) => ({ ...director, ...unknown })),
+    })),
+  };
+}
+
+/** Leaves out other namespaces, and the real servers that were not asked for. */
+function narrow(overview: Overview, { namespace, detail, focus }: OverviewQuery): Overview {
+  const isShown = ({ object, service }: Pick<Overview['problems'][number], 'object' | 'service'>): boolean =>
+    namespace === undefined || ((service ?? object)?.namespace ?? namespace) === namespace;
+  const focused = focus && findService(overview, { ...focus, kind: 'VirtualService' });
+  return {
+    ...overview,
+    problems: overview.problems.filter(isShown),
+    events: overview.events.filter(isShown),
+    services: overview.services
+      .filter(isShown)
+      .map((one) => (detail === 'RealServers' || one === focused ? one : { ...one, realServers: undefined })),
+  };
+}

@@ -1,0 +1,138 @@
+import { formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
+import type { Finding, Gap, Overview, Problem, ServiceOverview, StatsQuery } from '../../overview/index.ts';
+import {
+  confirmServing,
+  readReport,
+  switchFolderOf,
+  type ListenerStats,
+  type SwitchReport,
+} from '../../switch/index.ts';
+import { isSwitchWell } from '../format/format-switch-status.ts';
+import { askStats } from '../process/ask-stats.ts';
+import { systemClock } from '../system-clock.ts';
+import { isRunning } from './status-age.ts';
+
+/** Adds the listeners, routes and problems of the L7 switch. @returns the same overview if the host has none */
+export async function withSwitch(
+  overview: Overview,
+  stateDirectory: string,
+  query: StatsQuery,
+): Promise<Overview> {
+  const { value, problem } = readReport(stateDirectory);
+  if (problem !== undefined) {
+    const reason = problem.includes('(EACCES)') ? 'Forbidden' : 'Unreadable';
+    return { ...overview, gaps: [...overview.gaps, { subject: 'the L7 switch', reason, message: problem }] };
+  }
+  if (value === undefined) return overview;
+  const report = confirmServing(value);
+  const finding = judgeSwitch(report);
+  const { stats, gaps } = await askSwitch(stateDirectory, query);
+  const services = new Map(overview.services.map((service) => [formatObjectRef(service.object), service]));
+  const problems = finding.state === 'Ready' ? [] : [problemOf(finding)];
+  for (const { name, openConnections } of report.listeners) {
+    const [, key = '', port = ''] = /^(\S+ \S+) port (\d+)/.exec(name) ?? [];
+    const object = parseObjectRef(key);
+    if (object === undefined) continue;
+    const service = services.get(key) ?? describeWithoutDirector(object, finding);
+    const listener = { name: name.slice(key.length + 1), port: `${port}/TCP`, ...finding, openConnections };
+    const live = stats.find((one) => one.name === name);
+    services.set(key, {
+      ...service,
+      listeners: [...(service.listeners ?? []), listener],
+      ...(live && joinListener(service, live)),
+    });
+  }
+  const all = [...services.values()];
+  return {
+    ...overview,
+    services: all,
+    gaps: [...overview.gaps, ...gaps],
+    problems: [
+      ...overview.problems,
+      ...problems,
+      ...all.flatMap(listFailing),
+      // The director reads the same files, and reports their syntax errors too.
+      ...report.problems
+        .map((text) => parseProblem(text, all))
+        .filter(
+          ({ location }) =>
+            location === undefined || !overview.problems.some((one) => one.location === location),
+        ),
+    ],
+  };
+}
+
+function judgeSwitch(report: SwitchReport): Finding {
+  const isLiving = isRunning(report.pid);
+  if (isSwitchWell(report, isLiving, systemClock.wallMs()))
+    return { state: 'Ready', reason: 'Serving', message: '' };
+  if (!isLiving) {
+    const rest = report.isServing ? ' HAProxy keeps serving the last routes.' : '';
+    const state = report.isServing ? 'Degraded' : 'NotReady';
+    return { state, reason: 'NotRunning', message: `The L7 switch is not running.${rest}` };
+  }
+  return report.isServing
+    ? { state: 'Unknown', reason: 'StatusStale', message: 'The L7 switch has stopped writing its status.' }
+    : { state: 'NotReady', reason: 'HaproxyNotServing', message: 'HAProxy does not serve all routes.' };
+}
+
+function problemOf({ reason, message }: Finding): Problem {
+  return { severity: 'error', reason, message };
+}
+
+async function askSwitch(
+  stateDirectory: string,
+  query: StatsQuery,
+): Promise<{ readonly stats: readonly ListenerStats[]; readonly gaps: readonly Gap[] }> {
+  if (query.detail !== 'RealServers' && query.focus.length === 0) return { stats: [], gaps: [] };
+  const answer = await askStats(switchFolderOf(stateDirectory), query);
+  if ('line' in answer)
+    return {
+      stats: (JSON.parse(answer.line) as { listeners: readonly ListenerStats[] }).listeners,
+      gaps: [],
+    };
+  const message = `Routes and backends of the L7 switch are missing: ${answer.cause}.`;
+  return { stats: [], gaps: [{ subject: 'routes', reason: answer.reason, message }] };
+}
+
+function describeWithoutDirector(object: ObjectRef, finding: Finding): ServiceOverview {
+  const lists = { addresses: [], ports: [], conditions: [], directors: [] };
+  return { object, ...finding, virtualServices: [object.name], ...lists };
+}
+
+/** The ports of one VirtualService often have the same routes. */
+function joinListener(
+  { routes = [], realServers = [] }: ServiceOverview,
+  live: ListenerStats,
+): Pick<ServiceOverview, 'routes' | 'realServers'> {
+  const knownRoutes = new Set(routes.map(({ object }) => formatObjectRef(object)));
+  const knownBackends = new Set(realServers.map(({ backend }) => backend));
+  return {
+    routes: [...routes, ...live.routes.filter(({ object }) => !knownRoutes.has(formatObjectRef(object)))],
+    realServers: [...realServers, ...live.realServers.filter(({ backend }) => !knownBackends.has(backend))],
+  };
+}
+
+function listFailing({ object: service, realServers = [] }: ServiceOverview): readonly Problem[] {
+  return realServers
+    .filter(({ backend, state }) => backend !== undefined && state === 'Failing')
+    .map(({ address, object, reason, message }) => ({
+      severity: 'warning',
+      object,
+      service,
+      reason,
+      message: `${address} fails the health check of the L7 switch: ${message}.`,
+    }));
+}
+
+/** The status of an L7 switch has each problem as one text: `FILE:LINE:COLUMN: OBJECT: MESSAGE`, or a part of that. */
+function parseProblem(text: string, services: readonly ServiceOverview[]): Problem {
+  const [, location, name = '', message = text] =
+    /^(?:(.+?:\d+:\d+): )?(?:([A-Z]\w+ [\w.-]+\/[\w.-]+): )?(.*)$/s.exec(text) ?? [];
+  const owner = services.find(
+    ({ object, routes = [] }) =>
+      formatObjectRef(object) === name || routes.some((route) => formatObjectRef(route.object) === name),
+  );
+  const object = parseObjectRef(name);
+  return { severity: 'warning', object, service: owner?.object, location, reason: 'SwitchProblem', message };
+}

@@ -1,0 +1,29 @@
+import { readPidNamespace, type DirectorStatus } from '../../director/index.ts';
+import { findDirectorOf } from '../../restart/index.ts';
+import type { StatusAge } from '../format/format-status.ts';
+
+/** @param sinceMs the time since the director wrote or confirmed the status; negative after a clock step */
+export function ageOfStatus(
+  { pid, pidNamespace, confirmSeconds = 10 }: DirectorStatus,
+  sinceMs: number,
+  stateDirectory: string,
+): StatusAge {
+  const isSameNamespace = pidNamespace === undefined || pidNamespace === readPidNamespace();
+  if (isSameNamespace && !isRunning(pid)) {
+    const other = findDirectorOf(stateDirectory);
+    return other === undefined ? { kind: 'ended' } : { kind: 'replaced', pid: other };
+  }
+  // The status is stale after three missed confirmations. After a reboot, the pid may belong to another process.
+  const isOld = Math.abs(sinceMs) > (5 + 3 * confirmSeconds) * 1000;
+  return isOld ? { kind: 'old', sinceMs: Math.abs(sinceMs) } : { kind: 'current' };
+}
+
+/** Signal 0 only checks whether the process exists. EPERM: it exists and belongs to another user. */
+export function isRunning(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+  }
+}

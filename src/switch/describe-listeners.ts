@@ -1,0 +1,66 @@
+import { parseObjectRef } from '../api/index.ts';
+import { failureReasons, type FailureReason } from '../health/pure.ts';
+import type { RealServerOverview, RouteOverview } from '../overview/index.ts';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+
+/** The routes of one listener that HAProxy has, and the servers of their backends. */
+export interface ListenerStats {
+  /** As in the status, such as `VirtualService default/web port 80`. */
+  readonly name: string;
+  readonly routes: readonly RouteOverview[];
+  readonly realServers: readonly RealServerOverview[];
+}
+
+/** @param failing why each server is down, by the id of its check; undefined before its first probe */
+export function describeListeners(
+  desired: Pick<DesiredSwitchState, 'configuration' | 'tables' | 'allocations' | 'leaving'>,
+  failing: ReadonlyMap<string, FailureReason | undefined>,
+  isWanted: (name: string) => boolean,
+): readonly ListenerStats[] {
+  const sections = Map.groupBy(desired.allocations, ({ name }) => name);
+  // The id of a check begins with the name of its backend and ends with its server.
+  const down = Map.groupBy(failing, ([id]) => id.split(/,? /, 2).join(' '));
+  const describeBackend = (name: string): readonly RealServerOverview[] => {
+    const object = parseObjectRef(name.replace(/:[^:]*$/, ''));
+    const rows = new Map<string, RealServerOverview>();
+    for (const { slots, weights } of sections.get(name) ?? [])
+      for (const address of slots.filter((slot) => slot !== undefined)) {
+        const isLeaving = desired.leaving.has(address);
+        const [state, reason] = isLeaving
+          ? (['Draining', 'Drained'] as const)
+          : (['Serving', 'Configured'] as const);
+        rows.set(address, { address, backend: name, object, state, reason, weight: weights?.[address] ?? 1 });
+      }
+    for (const [id, reason] of down.get(name) ?? []) {
+      const address = id.slice(id.lastIndexOf(' ') + 1);
+      const message = reason === undefined ? 'no probe has finished yet' : failureReasons[reason];
+      const row = { ...rows.get(address), address, backend: name, object, health: { isUp: false } };
+      rows.set(address, { ...row, state: 'Failing', reason: reason ?? 'NotAskedYet', message });
+    }
+    return [...rows.values()];
+  };
+  return desired.configuration.listeners.flatMap(({ name }, index) => {
+    if (!isWanted(name)) return [];
+    const routes = listRoutes(desired.tables[index] ?? []);
+    const backends = new Set(routes.flatMap((route) => route.backends));
+    return [{ name, routes, realServers: [...backends].flatMap(describeBackend) }];
+  });
+}
+
+function listRoutes(tables: DesiredSwitchState['tables'][number]): readonly RouteOverview[] {
+  const uses = tables.flatMap(({ host, exact, prefixes }) =>
+    [...exact.values(), ...prefixes.values()]
+      .flatMap(({ conditional, otherwise = [] }) => [
+        ...conditional.flatMap(({ outcome }) => outcome),
+        ...otherwise,
+      ])
+      .map(({ rule, backend }) => ({ route: rule?.route ?? '', host, backend: backend.name })),
+  );
+  return [...Map.groupBy(uses, ({ route }) => route)].flatMap(([route, own]) => {
+    const object = parseObjectRef(route);
+    if (object === undefined) return [];
+    const hostnames = [...new Set(own.map(({ host }) => host))];
+    const backends = [...new Set(own.map(({ backend }) => backend))];
+    return [{ object, state: 'Ready', reason: 'Accepted', message: '', hostnames, backends } as const];
+  });
+}
