@@ -6,6 +6,7 @@
  * and `-- weights --aspect loads` (or `hardships`, `troubles`, `steadiness`) runs a part.
  * `-- real-weights` measures them with real pods, on the real cluster.
  * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
+ * `-- page` is the live page in Chromium.
  * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
  * only its own work, so that a busy machine matters less.
  */
@@ -18,6 +19,7 @@ import { ensureLabPackages, LabUnavailable } from '../test/lab/packages.ts';
 import { buildProduct } from '../tools/build.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
+import { benchmarkPage } from './page.ts';
 import { benchmarkRealWeights } from './real-weights.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
@@ -63,6 +65,12 @@ async function main(argv: readonly string[]): Promise<number> {
     process.stdout.write(`${await benchmarkScrape({ ...size, realServers: 10 })}\n`);
     return 0;
   }
+  if (asked.includes('page')) {
+    if (asked.length > 1) throw new Error('"page" is a benchmark of its own: name no part beside it.');
+    const size = values.quick === true ? { services: 50, rounds: 1 } : { services: 1000, rounds: 7 };
+    process.stdout.write(`${await benchmarkPage({ ...size, realServers: 10 })}\n`);
+    return 0;
+  }
   if (asked.includes('switch')) {
     if (asked.length > 1) throw new Error('"switch" is a benchmark of its own: name no part beside it.');
     const size =
@@ -82,7 +90,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
     throw new Error(
-      `There is no part "${unknown}": ${parts.join(', ')}, weights, real-weights, scrape, switch.`,
+      `There is no part "${unknown}": ${parts.join(', ')}, weights, real-weights, scrape, page, switch.`,
     );
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   ensureLabPackages(progress);

@@ -71,8 +71,34 @@ function packagesByRequire(bundle: string, found: Set<string>): Plugin {
   };
 }
 
+const commonOptions = {
+  absWorkingDir: root,
+  bundle: true,
+  write: false,
+  sourcesContent: false,
+  legalComments: 'external',
+  // Not minified: a crash prints the line it happened on, and a bug report can be read without the map.
+  logLevel: 'silent',
+} as const;
+
 /** An entry of its own, so that the thread of the prober loads nothing else. */
 const proberEntry = 'src/health/index.ts';
+
+/** The script and the styles of `lvs-operator ui`. They run in the browser, so no process of ours loads them as code. */
+async function buildPage(outdir: string, name: string): Promise<OutputFile[]> {
+  const { outputFiles } = await build({
+    ...commonOptions,
+    outdir,
+    entryPoints: ['main.ts', 'style.css'].map((file) => ({ in: `src/ui/page/${file}`, out: `${name}-page` })),
+    outExtension: { '.js': '.mjs' },
+    format: 'esm',
+    platform: 'browser',
+    target: 'es2023',
+    // The map only names the packages for the list of licences; no browser gets it.
+    sourcemap: 'external',
+  });
+  return outputFiles;
+}
 
 export interface BuildOptions {
   /** The module to start from. @default src/cli/main.ts */
@@ -111,17 +137,11 @@ export async function buildProduct(options: BuildOptions = {}): Promise<BuiltPro
   const outdir = path.dirname(outfile);
   const packages = new Set<string>();
   const common = {
-    absWorkingDir: root,
+    ...commonOptions,
     outdir,
-    bundle: true,
-    write: false,
     platform: 'node',
     target: 'node24',
     sourcemap: 'linked',
-    sourcesContent: false,
-    legalComments: 'external',
-    // Not minified: a crash prints the line it happened on, and a bug report can be read without the map.
-    logLevel: 'silent',
   } as const;
   const bundle = await build({
     ...common,
@@ -153,7 +173,8 @@ export async function buildProduct(options: BuildOptions = {}): Promise<BuiltPro
     outExtension: { '.js': '.cjs' },
     format: 'cjs',
   });
-  return writeBundle(outfile, [...required.outputFiles, ...bundle.outputFiles]);
+  const page = options.entry === undefined ? await buildPage(outdir, name) : [];
+  return writeBundle(outfile, [...required.outputFiles, ...page, ...bundle.outputFiles]);
 }
 
 /** Licences of all parts are in one file. What an earlier build has left is removed. */
@@ -170,10 +191,9 @@ async function writeBundle(outfile: string, outputs: readonly OutputFile[]): Pro
     .toSorted((a, b) => Number(a.path === outfile) - Number(b.path === outfile));
   let bytes = 0;
   for (const { path: file, text, contents } of ordered) {
-    const isMap = file.endsWith('.map');
-    if (!isMap) bytes += contents.length;
+    if (!file.endsWith('.map')) bytes += contents.length;
     // What runs is read faster as Latin-1.
-    await writeWhole(file, isMap ? text : plain(text), file === outfile ? 0o755 : 0o644);
+    await writeWhole(file, /\.[cm]js$/.test(file) ? plain(text) : text, file === outfile ? 0o755 : 0o644);
   }
   const written = new Set(ordered.map(({ path: file }) => file));
   for (const old of listParts(outfile).filter((file) => !written.has(file))) await rm(old, { force: true });
@@ -184,7 +204,7 @@ async function writeBundle(outfile: string, outputs: readonly OutputFile[]): Pro
 export function listParts(outfile: string): string[] {
   const [folder, start] = [path.dirname(outfile), `${path.basename(outfile, '.mjs')}-`];
   return readdirSync(folder)
-    .filter((name) => name.startsWith(start) && /\.[cm]js(?:\.map)?$/.test(name))
+    .filter((name) => name.startsWith(start) && /\.(?:[cm]js|css)(?:\.map)?$/.test(name))
     .map((name) => path.join(folder, name));
 }
 
@@ -194,7 +214,7 @@ async function digestSources(entry: string): Promise<string> {
   const folders = new Set([path.join(root, 'src'), path.dirname(entry)]);
   const files = [path.join(root, 'package.json'), path.join(root, 'package-lock.json'), import.meta.filename];
   for (const folder of folders) {
-    for await (const name of glob('**/*.{ts,mjs,js,json}', { cwd: folder }))
+    for await (const name of glob('**/*.{ts,mjs,js,json,css}', { cwd: folder }))
       files.push(path.join(folder, name));
   }
   for (const file of files.toSorted())

@@ -50,6 +50,19 @@ const steps: readonly Step[] = [
     ],
   },
   {
+    // The code for the browser has the types of the DOM, which must not reach the rest.
+    name: 'page types',
+    command: [
+      binary('tsc'),
+      '--project',
+      'src/ui/page',
+      '--pretty',
+      '--incremental',
+      '--tsBuildInfoFile',
+      cached('page-types'),
+    ],
+  },
+  {
     name: 'lint',
     command: [binary('oxlint'), '--type-aware', '--quiet', ...folders],
     fix: [binary('oxlint'), '--type-aware', '--quiet', '--fix', ...folders],

@@ -22,5 +22,5 @@ export {
   type ProcessEndpointOptions,
 } from './process-endpoint.ts';
 export type { Page, PageResponse } from './page.ts';
-export { textResponse } from './send-response.ts';
+export { sendResponse, textResponse } from './send-response.ts';
 export { makeCertificate, type SelfSignedCertificate } from './self-signed-certificate.ts';

@@ -62,7 +62,7 @@ export async function assertNpmInstallation(prefix: string): Promise<void> {
   for (const name of ['lvs-operator', 'kubectl-lvs'])
     await assertWorks(path.join(prefix, 'bin', name), process.execPath, path.join(folder, 'dist'));
   assert.ok(sizeOf(prefix) < 40e6, `${sizeOf(prefix)} bytes`);
-  const isProgram = /^dist\/(?:lvs-operator[\w-]*\.[cm]js$|node_modules\/(?:@koromix\/)?koffi)/;
+  const isProgram = /^dist\/(?:lvs-operator[\w-]*\.(?:[cm]js|css)$|node_modules\/(?:@koromix\/)?koffi)/;
   assert.deepEqual(
     listFiles(folder).filter((file) => !isProgram.test(file)),
     ['LICENSE', 'README.md', 'dist/THIRD-PARTY-LICENSES.txt', 'package.json'],

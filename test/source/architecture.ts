@@ -26,6 +26,7 @@ const ranks: Readonly<Record<string, number>> = {
   'load-sources': 3,
   plan: 3,
   restart: 3,
+  ui: 3,
   import: 4,
   'weight-pools': 4,
   controller: 5,
@@ -47,6 +48,8 @@ const entrances: Readonly<Record<string, string>> = {
   pino: 'src/cli/',
   undici: 'src/kube/',
   '@kubernetes/client-node': 'src/kube/',
+  preact: 'src/ui/page/',
+  uplot: 'src/ui/page/chart.ts',
   re2js: 'src/health/probes/http/linear-pattern.ts',
   'dns-packet': 'src/health/probes/dns/dns-codec.ts',
 };

@@ -1,5 +1,6 @@
 /** The table of test layers. CONTRIBUTING.md describes them. */
 import { apiserver } from './apiserver.ts';
+import { browser } from './browser.ts';
 import { cluster } from './cluster.ts';
 import { distribution } from './distribution.ts';
 import { haproxy, kernel, long, scenarios } from './kernel.ts';
@@ -18,6 +19,7 @@ export const layers: readonly Layer[] = [
   distribution,
   haproxy,
   release,
+  browser,
   scenarios,
   long,
   upgradeOlder,

@@ -1,0 +1,82 @@
+/** Directors, address pools and events. */
+import type { ComponentChildren } from 'preact';
+import type { Finding } from '../../overview/index.ts';
+import type { View } from '../view.ts';
+import { badge, el, tableSection, type Column } from './elements.ts';
+import { formatAge, formatFigure, formatName, formatSome, joinParts } from './format.ts';
+import { problemsOnTop } from './problems.ts';
+import type { Route } from './route.ts';
+import { sparkline } from './sparklines.ts';
+
+export const findingColumn: Column<Finding> = [
+  'State',
+  'wide',
+  ({ state, reason, message }) => [badge(state), state !== 'Ready' && el('small', message || reason)],
+];
+
+export function directorsScreen(view: View, route: Route): ComponentChildren {
+  return [
+    problemsOnTop(view, route),
+    view.directors.length === 0 && el('div.card.empty', 'No director is listed.'),
+    tableSection('Directors', view.directors, [
+      [
+        'Director',
+        'name',
+        ({ name, version, kernelRelease }) => [
+          name,
+          el('small', joinParts(version, kernelRelease && `Linux ${kernelRelease}`)),
+        ],
+      ],
+      findingColumn,
+      [
+        'Role',
+        '',
+        ({ role, isInMaintenance }) => joinParts(role, isInMaintenance && 'in maintenance') || '–',
+      ],
+      [
+        'VIPs held',
+        'wide',
+        ({ addresses }) => el('code', addresses === undefined ? '–' : formatSome(addresses, 3) || 'none'),
+      ],
+      ['Services', 'number', ({ counts }) => formatFigure(counts?.virtualServices)],
+      ['Active', 'number', ({ traffic }) => formatFigure(traffic?.activeConnections)],
+      ['Conn/s', 'number', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],
+      ['', 'picture rates', ({ history }) => sparkline(view, history.rate)],
+    ]),
+    tableSection('Address pools', view.pools, [
+      ['Pool', 'name', ({ name, isDefault }) => [name, isDefault && el('small', 'default')]],
+      findingColumn,
+      ['Ranges', 'wide', ({ ranges }) => el('code', formatSome(ranges, 6))],
+      ['Allocated', 'number', ({ allocated }) => formatFigure(allocated)],
+      [
+        'Size',
+        'number',
+        ({ size }) =>
+          Number(size) > 1e12 ? 'over 1T' : formatFigure(size === undefined ? size : Number(size)),
+      ],
+    ]),
+    eventSection(view),
+  ];
+}
+
+export function eventSection({ events, nowMs }: View): ComponentChildren {
+  return tableSection('Events', events, [
+    ['Reason', 'name', ({ type, reason }) => (type === 'Warning' ? badge('warning', reason) : reason)],
+    [
+      'Message',
+      'wide',
+      ({ message, object, director, count = 1 }) => [
+        message,
+        el(
+          'small',
+          joinParts(
+            object && `${object.kind} ${formatName(object)}`,
+            director && `on ${director}`,
+            count > 1 && `${count} times`,
+          ),
+        ),
+      ],
+    ],
+    ['Age', 'number', ({ at }) => formatAge(at, nowMs)],
+  ]);
+}

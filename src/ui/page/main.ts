@@ -1,0 +1,147 @@
+/** The frame of the page: header, search, notices, and the screen that the URL names. */
+import { h, render, type ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { View } from '../view.ts';
+import { directorsScreen } from './directors-screen.ts';
+import { badge, el, icon } from './elements.ts';
+import { formatClock, formatCount, formatFigure, joinParts } from './format.ts';
+import { handleKey, shortcuts } from './keyboard.ts';
+import { usePolledView } from './poll.ts';
+import { problemsScreen } from './problems.ts';
+import { linkTo, parseRoute, type Route } from './route.ts';
+import { serviceScreen } from './service-screen.ts';
+import { servicesScreen } from './services-screen.ts';
+import { useTheme } from './theme.ts';
+
+const mostGaps = 5;
+
+function App(): ComponentChildren {
+  const [route, setRoute] = useState(() => parseRoute(location.hash));
+  const { last, failure } = usePolledView(route);
+  const [theme, chooseNextTheme] = useTheme();
+  const main = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    addEventListener('hashchange', () => setRoute(parseRoute(location.hash)));
+    addEventListener('keydown', handleKey);
+  }, []);
+  // The link that led here is gone, so the keyboard continues at the top of the new screen.
+  useLayoutEffect(() => {
+    if (document.activeElement?.tagName === 'INPUT' || last === undefined) return;
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [last && linkTo(last.route)]);
+
+  const search = (text: string): void => {
+    const next = { tab: route.tab === 'problems' ? route.tab : undefined, search: text };
+    // One search is one step for the back button.
+    history[route.search ? 'replaceState' : 'pushState'](null, '', linkTo(next));
+    setRoute(next);
+  };
+  const view = last?.view;
+  const staleness = failure ?? view?.staleness;
+  document.title = joinParts(
+    staleness
+      ? 'Stale'
+      : Boolean(view?.totals.problems) && formatCount(view?.totals.problems ?? 0, 'problem'),
+    view?.source.name,
+    'lvs-operator',
+  );
+  return [
+    el(
+      'header',
+      h('a', { class: 'brand', href: '#' }, h('img', { src: 'icon.svg', alt: '' }), 'lvs-operator'),
+      view &&
+        el(
+          'span.source',
+          joinParts(
+            `${view.source.kind} ${view.source.name}`,
+            view.namespace && `namespace ${view.namespace}`,
+          ),
+        ),
+      tabs(view, route),
+      searchField(route, search),
+      view &&
+        (staleness ? badge('warning', 'Stale') : el('span.live', `Live, every ${view.intervalMs / 1000} s`)),
+      h(
+        'button',
+        { class: 'button', onClick: chooseNextTheme, 'aria-label': `Theme: ${theme}` },
+        icon('theme'),
+        theme,
+      ),
+    ),
+    h('div', { role: 'alert' }, staleness && staleNotice(view, staleness)),
+    el('div', view && gapNotices(view)),
+    h(
+      'main',
+      { ref: main, tabIndex: -1, class: staleness ? 'stale' : '' },
+      last && screen(last.view, last.route),
+    ),
+    el(
+      'footer',
+      shortcuts.map(([keys, what]) =>
+        el(
+          'span',
+          keys.split(' ').map((key) => el('kbd', key)),
+          what,
+        ),
+      ),
+    ),
+  ];
+}
+
+function screen(view: View, route: Route): ComponentChildren {
+  if (route.service !== undefined) return serviceScreen(view, route);
+  if (route.tab === 'problems') return problemsScreen(view, route);
+  return route.tab === 'directors' ? directorsScreen(view, route) : servicesScreen(view, route);
+}
+
+function tabs(view: View | undefined, route: Route): ComponentChildren {
+  const tab = (name: string | undefined, title: string, count: number | undefined): ComponentChildren =>
+    h(
+      'a',
+      { href: linkTo({ tab: name }), 'aria-current': route.tab === name && 'page' },
+      title,
+      ' ',
+      el(name === 'problems' && count ? 'span.count.bad' : 'span.count', formatFigure(count)),
+    );
+  return el(
+    'nav.tabs',
+    tab(undefined, 'Services', view?.totals.services),
+    tab('directors', 'Directors', view?.directors.length),
+    tab('problems', 'Problems', view?.totals.problems),
+  );
+}
+
+function searchField(route: Route, search: (text: string) => void): ComponentChildren {
+  return el(
+    'search',
+    icon('search'),
+    h('input', {
+      type: 'search',
+      value: route.search ?? '',
+      placeholder: 'Name, address, pod or state',
+      'aria-label': 'Search',
+      spellcheck: false,
+      onInput: (event: Event) => search((event.target as HTMLInputElement).value),
+    }),
+  );
+}
+
+/** The text does not change with the time, because screen readers read each change of an alert. */
+function staleNotice(view: View | undefined, cause: string): ComponentChildren {
+  const shown =
+    view &&
+    (view.nowMs - view.readAtMs > view.intervalMs * 2 || view.staleness === undefined
+      ? ` This is the state at ${formatClock(view.readAtMs)}.`
+      : ' This is the last known state.');
+  return el('p.notice.bad', badge('error', 'Not live'), el('span', cause, shown, ' The page keeps trying.'));
+}
+
+function gapNotices({ gaps }: View): ComponentChildren {
+  const messages = gaps.slice(0, mostGaps).map(({ message }) => message);
+  if (gaps.length > mostGaps)
+    messages.push(`"lvs-operator status" names ${gaps.length - mostGaps} more missing parts.`);
+  return messages.map((message) => el('p.notice.warn', badge('warning', 'Incomplete'), el('span', message)));
+}
+
+render(h(App, null), document.body);

@@ -1,0 +1,45 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { View } from '../view.ts';
+import { linkTo, type Route } from './route.ts';
+
+export interface Polled {
+  /** The last response, with the route that it belongs to. It stays while requests fail. */
+  readonly last?: { readonly view: View; readonly route: Route };
+  readonly failure?: string;
+}
+
+const pollMs = 1000;
+const timeoutMs = 8000;
+
+/** Asks the server for the view of a route, at once and then every second while the tab is visible. */
+export function usePolledView(route: Route): Polled {
+  const [polled, setPolled] = useState<Polled>({});
+  const query = linkTo(route).slice(1);
+  useEffect(() => {
+    const left = new AbortController();
+    const poll = async (): Promise<void> => {
+      const result = await fetchView(query, left.signal);
+      if (left.signal.aborted) return;
+      setPolled((old) =>
+        typeof result === 'string' ? { ...old, failure: result } : { last: { view: result, route } },
+      );
+      // Browsers give a hidden tab no frames.
+      setTimeout(() => requestAnimationFrame(() => void poll()), pollMs);
+    };
+    void poll();
+    return () => left.abort();
+  }, [query]);
+  return polled;
+}
+
+/** @returns the view, or why there is none */
+async function fetchView(query: string, signal: AbortSignal): Promise<View | string> {
+  try {
+    const response = await fetch(`view.json?${query}`, {
+      signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
+    });
+    return response.ok ? ((await response.json()) as View) : await response.text();
+  } catch {
+    return '"lvs-operator ui" does not respond. Is it still running, and your SSH tunnel too?';
+  }
+}

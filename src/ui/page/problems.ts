@@ -1,0 +1,54 @@
+import { h, type ComponentChildren } from 'preact';
+import type { ProblemView, View } from '../view.ts';
+import { badge, el, pager, toneOf } from './elements.ts';
+import { formatAge, formatCount, formatName, formatSome, joinParts } from './format.ts';
+import { linkTo, type Route } from './route.ts';
+
+/** The most urgent problems, above everything else. */
+export function problemsOnTop(view: View, route: Route): ComponentChildren {
+  const { items, total } = view.problems;
+  if (total === 0) return null;
+  const all = linkTo({ tab: 'problems', search: route.search });
+  return problemList(
+    view,
+    total > items.length && h('a', { class: 'more', href: all }, `Show all ${formatCount(total, 'problem')}`),
+  );
+}
+
+export function problemsScreen(view: View, route: Route): ComponentChildren {
+  if (view.problems.total > 0) return [problemList(view), pager(view.problems, route)];
+  return el('div.card.empty', route.search ? 'No problem matches the search.' : 'No problem is reported.');
+}
+
+function problemList(view: View, footer?: ComponentChildren): ComponentChildren {
+  const items = view.problems.items.map((problem) => problemItem(problem, view.nowMs));
+  return h('section', { class: 'card problems', 'aria-label': 'Problems' }, el('ul', items), footer);
+}
+
+function problemItem(problem: ProblemView, nowMs: number): ComponentChildren {
+  const { severity, serviceId, reason, message, remedy, location, since, directors = [] } = problem;
+  const object = problem.object ?? problem.service;
+  const name = object && `${object.kind} ${formatName(object)}`;
+  return el(
+    `li.${toneOf(severity)}`,
+    badge(severity),
+    el(
+      'div',
+      el(
+        'p.subject',
+        name && (serviceId ? h('a', { href: linkTo({ service: serviceId }) }, name) : el('strong', name)),
+        el('code', reason),
+        el(
+          'span.muted',
+          joinParts(
+            location,
+            directors.length > 0 && `on ${formatSome(directors, 3)}`,
+            since && `for ${formatAge(since, nowMs)}`,
+          ),
+        ),
+      ),
+      el('p', message),
+      remedy && el('p.remedy', el('strong', 'Remedy'), ' ', remedy),
+    ),
+  );
+}

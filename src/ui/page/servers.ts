@@ -1,0 +1,81 @@
+/** The table of real servers, short in the list and long for one service. */
+import type { ComponentChildren } from 'preact';
+import type { ServerView, ServiceView, View } from '../view.ts';
+import { badge, el, table, type Column } from './elements.ts';
+import { formatAge, formatDuration, formatFigure, joinParts } from './format.ts';
+import { highestOf, spanMsOf, sparkline, stateTimeline } from './sparklines.ts';
+
+/** @returns a function that tells the rows of one address apart: by their IPVS service, or their backend of the L7 switch */
+export function namePlaces({
+  servers,
+  addresses,
+  ports,
+}: ServiceView): (server: ServerView) => string | undefined {
+  const isSeveral =
+    addresses.length * ports.length > 1 ||
+    new Set(servers.items.map(({ ipvsService }) => ipvsService)).size > 1;
+  return ({ backend, ipvsService }) => backend ?? (isSeveral ? ipvsService : undefined);
+}
+
+export function serverTable(view: View, service: ServiceView, isDetailed: boolean): ComponentChildren {
+  const { items } = service.servers;
+  if (items.length === 0) {
+    const count = service.counts?.total ?? 0;
+    return el(
+      'p.note',
+      count > 0
+        ? `${service.counts?.serving} of ${count} real servers are serving.`
+        : 'No real server is listed.',
+    );
+  }
+  const highest = highestOf(...items.map(({ history }) => history.rate));
+  const placeOf = namePlaces(service);
+  const inDetail = (column: Column<ServerView>): Column<ServerView>[] => (isDetailed ? [column] : []);
+  return table(items, [
+    [
+      'Real server',
+      'server',
+      (server) => [
+        el('code', server.address),
+        el(
+          'small',
+          joinParts(
+            placeOf(server),
+            server.podName,
+            isDetailed && joinParts(server.nodeName, server.forwarding),
+          ),
+        ),
+      ],
+    ],
+    ['State', 'status', (server) => [badge(server.state), el('small', explain(server, view.nowMs))]],
+    [
+      `Last ${formatDuration(spanMsOf(view))}`,
+      'picture states',
+      ({ history }) => stateTimeline(view, history),
+    ],
+    ['Weight', 'number weight', describeWeight],
+    ['Active', 'number active', ({ traffic }) => formatFigure(traffic?.activeConnections)],
+    ...inDetail(['Inactive', 'number inactive', ({ traffic }) => formatFigure(traffic?.inactiveConnections)]),
+    ['Conn/s', 'number rate', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],
+    ['', 'picture rates', ({ history }) => sparkline(view, history.rate, highest)],
+    ...inDetail(['Last probe', 'probe', (server) => describeProbe(server, view.nowMs)]),
+  ]);
+}
+
+function describeWeight({ weight, configuredWeight = weight }: ServerView): ComponentChildren {
+  const isChanged = configuredWeight !== weight;
+  return [el('span', formatFigure(weight)), isChanged && el('small', `of ${formatFigure(configuredWeight)}`)];
+}
+
+function explain({ state, message, reason, drain }: ServerView, nowMs: number): string {
+  if (state === 'Gone') return 'no longer listed';
+  const deadline = drain && `at most ${formatDuration(Date.parse(drain.deadline) - nowMs)} left`;
+  return joinParts(message ?? (reason !== 'Configured' && reason), deadline);
+}
+
+function describeProbe({ health }: ServerView, nowMs: number): ComponentChildren {
+  if (health?.lastProbe === undefined) return '–';
+  const { result, at, durationMs } = health.lastProbe;
+  const took = durationMs !== undefined && `${formatFigure(durationMs)} ms`;
+  return [result, el('small', joinParts(`${formatAge(at, nowMs)} ago`, took))];
+}

@@ -1,0 +1,206 @@
+/** The page in Chromium, on made-up overviews. kernel.test.ts has a real director. */
+import assert from 'node:assert/strict';
+import { after, before, describe, it, type TestContext } from 'node:test';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Overview } from '../../src/overview/index.ts';
+import { serveSource } from '../ui/made-page.ts';
+import { makeOverview, makeProblem, makeService, makeSource } from '../ui/made-source.ts';
+import { launchChromium, openPage } from './chromium.ts';
+
+let browser: Browser;
+before(async () => void (browser = await launchChromium()));
+after(() => browser.close());
+
+/** Every test also fails for an exception, a violation of the policy, or a request to another place. */
+async function show(t: TestContext, parts: () => Partial<Overview>, options?: BrowserContextOptions) {
+  const server = await serveSource(
+    makeSource(() => makeOverview(Date.now(), parts())),
+    1000,
+  );
+  const { page, faults } = await openPage(browser, server.url, options);
+  t.after(async () => {
+    await page.close();
+    await server.close();
+    assert.deepEqual(faults, []);
+  });
+  await page.locator('main > *').first().waitFor();
+  return { page, faults };
+}
+
+const services = Array.from({ length: 30 }, (_, number) => makeService(number, 3));
+const focused = (page: Page) => page.locator(':focus').textContent();
+const overflowOf = (page: Page) => page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
+
+const hostile = `<img src=//example.invalid/x onerror=alert(1)><script>alert(2)</script>"'&amp;#?%=${'w'.repeat(200)}`;
+
+/** Has the text in every field that the page shows. */
+function hostileParts(): Partial<Overview> {
+  const text = hostile;
+  const object = { kind: text, namespace: text, name: text };
+  const finding = { state: 'Degraded', reason: text, message: text } as const;
+  const at = new Date().toISOString();
+  const conditions = [
+    { type: text, status: 'True', reason: text, message: text, lastTransitionTime: at } as const,
+  ];
+  const health = { isUp: false, lastProbe: { at, result: text } };
+  return {
+    source: { kind: 'Cluster', name: text },
+    problems: [
+      {
+        ...finding,
+        severity: 'error',
+        object,
+        service: object,
+        remedy: text,
+        location: text,
+        directors: [text],
+      },
+    ],
+    gaps: [{ subject: text, reason: 'Forbidden', message: text }],
+    directors: [
+      {
+        ...finding,
+        name: text,
+        version: text,
+        addresses: [text],
+        isResponding: true,
+        isInMaintenance: false,
+        conditions,
+      },
+    ],
+    pools: [{ ...finding, name: text, ranges: [text], isDefault: true }],
+    events: [{ ...finding, at, type: 'Warning', object, service: object, director: text }],
+    services: [
+      {
+        ...makeService(0, 1),
+        ...finding,
+        object,
+        conditions,
+        location: text,
+        scheduler: text,
+        addresses: [{ ip: text, pool: text }],
+        ports: [text],
+        directors: [{ ...finding, name: text, addresses: [text] }],
+        realServers: [{ ...finding, state: 'Failing', address: text, podName: text, nodeName: text, health }],
+        listeners: [{ ...finding, name: text, port: text, hostname: text }],
+        routes: [{ ...finding, object, hostnames: [text], backends: [text] }],
+      },
+    ],
+  };
+}
+
+describe('the page', () => {
+  it('shows hostile names as text on every screen, and no screen scrolls sideways', async (t) => {
+    const { page } = await show(t, hostileParts);
+    const check = async (mark: string, least: number): Promise<void> => {
+      await page.locator(mark).first().waitFor();
+      const count = ((await page.locator('body').textContent()) ?? '').split(hostile).length - 1;
+      assert.ok(count >= least, `${mark}: ${count} times`);
+      assert.equal(await page.locator('body :is(script, img:not([src="icon.svg"]))').count(), 0);
+      for (const width of [360, 900, 1280]) {
+        await page.setViewportSize({ width, height: 800 });
+        assert.equal(await overflowOf(page), 0, `${mark} at ${width} pixels`);
+      }
+    };
+    await check('.service', 15);
+    await page.locator('.service h2 a').click();
+    await page.reload();
+    await check('.u-legend', 35);
+    await page.getByRole('link', { name: /^Directors/ }).click();
+    await check('text=Address pools', 15);
+    await page.getByRole('searchbox').fill(hostile);
+    await check('text=1 service found', 15);
+  });
+
+  it('is kept by its policy from running inline code and from calling out, and the tests would notice', async (t) => {
+    const { page, faults } = await show(t, () => ({}));
+    await page.getByText('There are no services yet').waitFor();
+    await assert.rejects(page.evaluate('document.body.innerHTML = "<b>x</b>"'), /Trusted/);
+    const violated = `new Promise((resolve) => {
+      addEventListener('securitypolicyviolation', (e) => e.effectiveDirective === 'connect-src' && resolve(true));
+      fetch('http://localhost:' + location.port).catch(() => {});
+    })`;
+    assert.ok(await page.evaluate(violated));
+    await page.close();
+    assert.match((faults as string[]).splice(0).join('\n'), /connect-src/);
+  });
+
+  it('works with the keyboard alone, and keeps the focus and the link', async (t) => {
+    let shown = services;
+    const { page } = await show(t, () => ({ services: shown }));
+    const { keyboard } = page;
+    await keyboard.press('/');
+    await keyboard.type('10.0.2');
+    await page.getByText('11 services found').waitFor();
+    for (const key of ['Enter', 'j', 'j', 'k']) await keyboard.press(key);
+    assert.equal(await focused(page), 'default/service-20');
+
+    shown = services.with(25, { ...makeService(25, 3), state: 'NotReady' });
+    await page.locator('.service:first-child', { hasText: 'service-25' }).waitFor();
+    assert.equal(await focused(page), 'default/service-20');
+    await keyboard.press('Tab');
+    await keyboard.press('Enter');
+    await page.getByRole('heading', { level: 1, name: 'default/service-21' }).waitFor();
+    await page.reload();
+    await page.getByRole('heading', { level: 1, name: 'default/service-21' }).waitFor();
+    assert.equal(await page.locator('.chart canvas').count(), 4);
+
+    await keyboard.press('Escape');
+    await page.getByText('1–20 of 30').waitFor();
+    for (let step = 0; step < 21; step++) await keyboard.press('Tab');
+    assert.equal(await focused(page), 'Next');
+    await keyboard.press('Enter');
+    await page.getByText('21–30 of 30').waitFor();
+  });
+
+  it('has problems with remedies on top, and all of them one step away', async (t) => {
+    const { page } = await show(t, () => ({ services, problems: services.map(makeProblem) }));
+    assert.match(
+      await page.locator('main > :first-child').innerText(),
+      /^Error.*No real server is ready.*Remedy Check/s,
+    );
+    assert.match(await page.title(), /^30 problems/);
+    await page.getByRole('link', { name: 'Show all 30 problems' }).click();
+    await page.getByText('1–25 of 30').waitFor();
+    await page.getByRole('link', { name: 'VirtualService default/service-7' }).click();
+    await page.getByRole('heading', { level: 1, name: 'default/service-7' }).waitFor();
+  });
+
+  it('follows the colour scheme of the system until the user chooses one', async (t) => {
+    const { page } = await show(t, () => ({}), { colorScheme: 'dark' });
+    const background = () => page.evaluate('getComputedStyle(document.body).backgroundColor');
+    const dark = await background();
+    await page.getByRole('button', { name: 'Theme: auto' }).press('Enter');
+    await page.reload();
+    await page.getByRole('button', { name: 'Theme: light' }).waitFor();
+    assert.notEqual(await background(), dark);
+    await page.getByRole('button').press('Space');
+    await page.getByRole('button', { name: 'Theme: dark' }).waitFor();
+    assert.equal(await background(), dark);
+  });
+
+  it('says when the source or its own server is gone, keeps the last state, and recovers', async (t) => {
+    let isGone = false;
+    const { page } = await show(t, () => {
+      if (isGone) throw new Error('The API server cannot be reached.');
+      return { services };
+    });
+    isGone = true;
+    await page
+      .getByRole('alert')
+      .getByText(/The source does not respond. This is the state at/)
+      .waitFor();
+    await page.getByText(/The API server cannot be reached/).waitFor();
+    assert.equal(await page.locator('main.stale .service').count(), 20);
+    isGone = false;
+    await page.locator('.live').waitFor();
+    await page.context().setOffline(true);
+    await page
+      .getByRole('alert')
+      .getByText(/"lvs-operator ui" does not respond/)
+      .waitFor();
+    await page.context().setOffline(false);
+    await page.locator('.live').waitFor();
+    assert.equal(await page.locator('.notice').count(), 0);
+  });
+});
