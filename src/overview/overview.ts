@@ -6,8 +6,12 @@ import type { Condition, ObjectRef } from '../api/index.ts';
 
 export interface Overview {
   readonly schemaVersion: 1;
-  /** `name` is the host name, or the context of the kubeconfig. */
-  readonly source: { readonly kind: 'Host' | 'Cluster'; readonly name: string };
+  /** `name` is the host name, or the context of the kubeconfig. With `namespace`, only its services were read. */
+  readonly source: {
+    readonly kind: 'Host' | 'Cluster';
+    readonly name: string;
+    readonly namespace?: string | undefined;
+  };
   readonly readAt: string;
   /** Errors come first. */
   readonly problems: readonly Problem[];

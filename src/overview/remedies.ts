@@ -18,7 +18,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['AddressTaken', 'Ask for another VIP, or have its owner set shareAddressesWith.'],
   ['AddressReserved', 'Ask for another VIP.'],
   [
-    'AddressInUse ClaimedByAnotherHost',
+    'AddressInUse ClaimedByAnotherHost HeldByAnotherHost',
     'Remove the address from the other host, or ask for another VIP. Behind proxy ARP, set "addressCheck: Off".',
   ],
   ['AddressCaptured', 'Remove the VIP from the externalIPs of the other Service.'],
@@ -26,6 +26,8 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['Conflicted', 'Change the address, port or hostname of one of the two.'],
   ['TooManyEntries', 'Use fewer VIPs, ports or servers, or endPort with "portGrouping: Together".'],
   ['NameTaken', 'Delete the hand-written object of that name, or rename this one.'],
+  ['NoClass OtherClass', 'If lvs-operator should serve it, create it again with our class.'],
+  ['ClassNotFound', 'Correct gatewayClassName, or create the GatewayClass.'],
   // Directors and the controller
   ['NoDirectors', 'Label a node: kubectl label node NODE networking.lvs-operator.io/director='],
   [
@@ -36,7 +38,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['Crashing NotStarted NotScheduled NoPod', "Read the events and the log of the director's pod."],
   ['DirectorsPending', 'Inspect the named directors, and read their logs.'],
   ['DirectorsInMaintenance Maintenance', 'When the work is done, run "lvs-operator undrain director".'],
-  ['ControllerSilent', "Check the controller's pods and their logs."],
+  ['ControllerSilent NotReconciled', "Check the controller's pods and their logs."],
   ['Uninstalled', 'Install the chart again.'],
   [
     'EndpointsNotStored AddressNotStored WriteRefused',

@@ -36,7 +36,7 @@ const whole = (user: object): string =>
     'current-context': 'shop',
     clusters: [cluster('c', 1)],
     users: [{ name: 'u', user }],
-    contexts: [context('shop', { namespace: 'shop' }), context('plain')],
+    contexts: [context('shop', { namespace: 'shop' }), context('plain', { namespace: 'default' })],
   });
 
 function credentialsOf(io: CommandIo): CredentialSource {
@@ -76,7 +76,10 @@ describe('the choice of host or cluster', () => {
       };
       const io = terminal({ HOME: folder.path, ...pod }, has.includes('plugin'));
       const chosen = chooseTarget(parse(line), io, folder.path);
-      if (typeof expected !== 'string') return assert.rejects(chosen, expected);
+      if (typeof expected !== 'string') {
+        await assert.rejects(chosen, expected);
+        return;
+      }
       const target = await chosen;
       if (target.kind === 'cluster') await target.connection.close();
       assert.equal(`${target.kind} ${target.namespace ?? ''}`.trim(), expected);

@@ -205,7 +205,7 @@ describe('status', () => {
     assert.equal(
       stderr,
       `lvs-operator status: ${file} cannot be read (ENOENT). Is a director or L7 switch running with this --state-dir? ` +
-        'A controller has no status file: use "kubectl get lvs -A".\n',
+        'A controller has no status file: for a cluster, omit --state-dir.\n',
     );
   });
 

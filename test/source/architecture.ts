@@ -32,6 +32,7 @@ const ranks: Readonly<Record<string, number>> = {
   controller: 5,
   director: 5,
   switch: 5,
+  'cluster-overview': 6,
   doctor: 6,
   cli: 7,
 };

@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { LvsError } from '../../base/index.ts';
 import type { ClusterConnection } from '../../cluster/index.ts';
@@ -16,7 +16,6 @@ import { clusterFlags, connectAsPerson, findKubeconfig, isClusterNamed } from '.
 import { stateDirFlag } from './common-flags.ts';
 
 const usualStateDirectory = String(stateDirFlag.default);
-const podNamespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
 
 /** The flags of the commands that show either this host or a cluster. */
 export const viewFlags: readonly Flag[] = [
@@ -34,6 +33,31 @@ export const viewFlags: readonly Flag[] = [
     type: 'string',
     placeholder: 'DIR',
     description: `Show the director of this host that has this state directory. Default: ${usualStateDirectory}, if it has a status file.`,
+  },
+  {
+    name: 'live-timeout',
+    type: 'string',
+    placeholder: 'SECONDS',
+    description: 'How long a director of a cluster may take for its live figures. 0 asks none.',
+    default: '10',
+  },
+  {
+    name: 'director-namespace',
+    type: 'string',
+    placeholder: 'NS',
+    description: 'Namespace of the pods of the directors. Default: search for them.',
+  },
+  {
+    name: 'controller-namespace',
+    type: 'string',
+    placeholder: 'NS',
+    description: 'Namespace of the Lease of the controllers. Default: search for it.',
+  },
+  {
+    name: 'lease-name',
+    type: 'string',
+    placeholder: 'NAME',
+    description: 'Name of that Lease, if the controllers have this flag.',
   },
 ];
 
@@ -63,7 +87,7 @@ export interface ClusterTarget {
   readonly connection: ClusterConnection;
   /** Undefined with the ServiceAccount of a pod. */
   readonly context: string | undefined;
-  /** That of -n, or else of the context. Undefined with -A, and if neither names one. */
+  /** That of -n, or else of the context unless it is `default`. Undefined with -A. */
   readonly namespace: string | undefined;
   /** Whether -A was given. */
   readonly isAllNamespaces: boolean;
@@ -96,7 +120,8 @@ export async function chooseTarget(
   const isInPod = io.env['KUBERNETES_SERVICE_HOST'] !== undefined && input.strings['context'] === undefined;
   if (kubeconfig === undefined && !isInPod) throw nothingToShow(isCluster ? undefined : defaultDirectory);
   const context = kubeconfig && (await readKubeContext(kubeconfig));
-  const namespace = named ?? (context === undefined ? readPodNamespace() : context.namespace);
+  // Many installers write `default` into the context. That is no choice to hide the other namespaces.
+  const namespace = named ?? (context?.namespace === 'default' ? undefined : context?.namespace);
   return {
     kind: 'cluster',
     connection: connectAsPerson(input, io, 'On a director, name its --state-dir.'),
@@ -115,14 +140,6 @@ function hasStatusFile(stateDirectory: string): boolean {
       return true;
     }
   });
-}
-
-function readPodNamespace(): string | undefined {
-  try {
-    return readFileSync(podNamespaceFile, 'utf8').trim();
-  } catch {
-    return undefined;
-  }
 }
 
 function nothingToShow(stateDirectory: string | undefined): LvsError {

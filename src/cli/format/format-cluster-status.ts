@@ -1,0 +1,193 @@
+import { formatObjectRef } from '../../api/index.ts';
+import { formatCount, formatNumber } from '../../base/index.ts';
+import {
+  compareFindings,
+  type Finding,
+  type Gap,
+  type Overview,
+  type Problem,
+  type ServiceOverview,
+} from '../../overview/index.ts';
+import { groupProblems, type ProblemGroup } from './problem-groups.ts';
+import { formatAmount, formatTable, wrap, type Row } from './screen.ts';
+
+/** How much is listed. The rest is counted. */
+const shortLimits = { services: 30, messages: 3, names: 3 };
+const noLimits = { services: Infinity, messages: Infinity, names: Infinity };
+type Limits = typeof shortLimits;
+
+/** Formats the status of a cluster for 80 columns, problems first. */
+export function formatClusterStatus(overview: Overview, isWide: boolean): string {
+  const limits = isWide ? noLimits : shortLimits;
+  const groups = groupProblems(overview.problems);
+  const sections = [
+    formatHeadline(overview, groups),
+    ...groups.map((group) => formatGroup(group, limits)),
+    formatGaps(overview.gaps),
+    formatDirectors(overview),
+    formatPools(overview),
+    formatServices(overview, limits),
+  ];
+  return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
+}
+
+/** Whether nothing is known to be broken, and everything that the user may ask has answered. */
+export function isClusterWell({ problems, gaps }: Overview): boolean {
+  return !problems.some(({ severity }) => severity === 'error') && !gaps.some(isFailure);
+}
+
+function isFailure({ reason }: Gap): boolean {
+  return reason === 'NotResponding' || reason === 'NotRunning' || reason === 'Unreadable';
+}
+
+function formatHeadline({ source, services, gaps }: Overview, groups: readonly ProblemGroup[]): string {
+  const scope = source.namespace === undefined ? 'all namespaces' : `namespace ${source.namespace}`;
+  const ours = services.filter((service) => !isOfAnother(service));
+  const serving = ours.filter(({ state }) => state === 'Ready' || state === 'Degraded');
+  const counts = [...Map.groupBy(groups, ({ severity }) => severity)].map(([severity, { length }]) =>
+    formatCount(length, severity),
+  );
+  const verdict = counts.join(', ') || (gaps.some(isFailure) ? 'incomplete' : 'no problems');
+  return wrap(
+    `Context ${source.name}, ${scope}: ${formatNumber(serving.length)} of ${formatCount(ours.length, 'service')} ready; ${verdict}.`,
+  );
+}
+
+function isOfAnother({ reason }: ServiceOverview): boolean {
+  return reason === 'OtherClass' || reason === 'NoClass' || reason === 'ClassNotFound';
+}
+
+function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limits: Limits): string {
+  const byMessage = [...Map.groupBy(problems, ({ message }) => message)];
+  const lines = byMessage.slice(0, limits.messages).map(([message, alike]) => {
+    const subjects = listSome(subjectsOf(alike), limits.names);
+    return wrap(subjects === '' ? message : `${subjects}: ${message}`, '  - ');
+  });
+  const rest = byMessage.slice(limits.messages).flatMap(([, alike]) => alike);
+  if (rest.length > 0) lines.push(wrap(`Likewise ${listSome(subjectsOf(rest), limits.names)}.`, '  - '));
+  for (const [effect, alike] of Map.groupBy(effects, (one) => one.reason))
+    lines.push(wrap(`${effect} for ${listSome(subjectsOf(alike), limits.names)}.`, '  Effect: '));
+  const remedy = problems.find((one) => one.remedy !== undefined)?.remedy;
+  if (remedy !== undefined) lines.push(wrap(remedy, '  Remedy: '));
+  return [wrap(`${severity.toUpperCase()} ${reason}`), ...lines].join('\n');
+}
+
+/** A route is named itself, because its owner may not be that of the Gateway. */
+function subjectsOf(problems: readonly Problem[]): readonly string[] {
+  const subjects = problems.flatMap(({ service, object }) =>
+    object?.kind.endsWith('Route') === true ? object : (service ?? object ?? []),
+  );
+  return [...new Set(subjects.map(formatObjectRef))];
+}
+
+function formatGaps(gaps: readonly Gap[]): string {
+  if (gaps.length === 0) return '';
+  // The five kinds of routes would take five lines.
+  const alike = Map.groupBy(gaps, ({ permission, message }) =>
+    permission?.resource.endsWith('.gateway.networking.k8s.io') === true
+      ? message.replace(permission.resource, '')
+      : message,
+  );
+  const lines = [...alike.values()].flatMap((group) =>
+    group.slice(0, 1).map(({ subject, message, permission }) => {
+      if (group.length === 1 || permission === undefined) return wrap(`${subject}: ${message}`, '  - ');
+      const kinds = group.map((gap) => gap.permission?.resource.split('.')[0]).join(', ');
+      return wrap(
+        `Gateway API: ${message.replace(permission.resource, `${kinds} (gateway.networking.k8s.io)`)}`,
+        '  - ',
+      );
+    }),
+  );
+  return ['NOT SHOWN', ...lines].join('\n');
+}
+
+function formatDirectors({ directors }: Overview): string {
+  return formatCells(
+    ['DIRECTOR', 'STATE', 'VRRP', 'VERSION', 'ACTIVE', 'CONN/S', 'VIPS'],
+    directors.map((director) => [
+      director.name,
+      stateOf(director),
+      director.role,
+      director.version,
+      figure(director.traffic?.activeConnections),
+      figure(director.traffic?.connectionsPerSecond),
+      director.addresses && firstOf(director.addresses),
+    ]),
+  );
+}
+
+function formatPools({ pools }: Overview): string {
+  // The size of an IPv6 network has up to 39 digits.
+  const sizeOf = (size: string): string =>
+    size.length > 7 ? Number(size).toExponential(1) : formatNumber(Number(size));
+  return formatCells(
+    ['POOL', 'STATE', 'USED', 'ADDRESSES'],
+    pools.map((pool) => [
+      pool.isDefault ? `${pool.name} (default)` : pool.name,
+      stateOf(pool),
+      pool.size && `${figure(pool.allocated)}/${sizeOf(pool.size)}`,
+      firstOf(pool.ranges),
+    ]),
+  );
+}
+
+function formatServices({ services, source }: Overview, limits: Limits): string {
+  const isOneNamespace = source.namespace !== undefined;
+  if (services.length === 0)
+    return isOneNamespace
+      ? 'This namespace has no services. -A shows all namespaces.'
+      : 'There are no services.';
+  const sorted = services.toSorted(
+    (a, b) => Number(isOfAnother(a)) - Number(isOfAnother(b)) || compareFindings(a, b),
+  );
+  const table = formatCells(
+    ['NAMESPACE', 'SERVICE', 'STATE', 'SERVERS', 'CONN/S', 'VIP'],
+    sorted.slice(0, limits.services).map((service) => {
+      const { object, counts, addresses, traffic } = service;
+      return [
+        isOneNamespace ? undefined : object.namespace,
+        `${object.kind === 'VirtualService' ? 'lvsvs' : object.kind.toLowerCase()}/${object.name}`,
+        stateOf(service),
+        counts && `${counts.serving}/${counts.total}`,
+        figure(traffic?.connectionsPerSecond),
+        firstOf(addresses.map(({ ip }) => ip)),
+      ];
+    }),
+  );
+  const rest = [...Map.groupBy(sorted.slice(limits.services), stateOf)].map(
+    ([state, { length }]) => `${formatNumber(length)} ${state}`,
+  );
+  const more = rest.length === 0 ? [] : [wrap(`Not listed: ${rest.join(', ')}. -o wide lists all.`)];
+  return [
+    table,
+    ...more,
+    '',
+    `Details: lvs-operator inspect KIND/NAME -n ${source.namespace ?? 'NAMESPACE'}`,
+  ].join('\n');
+}
+
+function stateOf({ state, reason }: Finding): string {
+  return state === 'Ready' ? state : reason;
+}
+
+function figure(value: number | undefined): string | undefined {
+  return value === undefined ? undefined : formatAmount(Math.round(value));
+}
+
+function firstOf([first = 'none', ...others]: readonly string[]): string {
+  return others.length === 0 ? first : `${first} +${others.length}`;
+}
+
+function listSome(names: readonly string[], most: number): string {
+  return (
+    names.slice(0, most).join(', ') +
+    (names.length > most ? ` and ${formatNumber(names.length - most)} more` : '')
+  );
+}
+
+function formatCells(head: readonly string[], rows: readonly Row['cells'][]): string {
+  return formatTable(
+    head,
+    rows.map((cells) => ({ cells })),
+  );
+}

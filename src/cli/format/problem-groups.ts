@@ -1,0 +1,51 @@
+import { formatObjectRef } from '../../api/index.ts';
+import type { Problem } from '../../overview/index.ts';
+
+/** The problems of one reason, and those that follow from them. */
+export interface ProblemGroup {
+  readonly reason: string;
+  readonly severity: Problem['severity'];
+  readonly problems: readonly Problem[];
+  readonly effects: readonly Problem[];
+}
+
+const ofDirectors: ReadonlySet<string> = new Set([
+  'DirectorAbsent',
+  'DirectorsPending',
+  'DirectorsInMaintenance',
+]);
+const ofChecks: ReadonlySet<string> = new Set([
+  'Degraded',
+  'QuorumLost',
+  'SorryServer',
+  'NoneUp',
+  'HealthIgnored',
+]);
+
+/** Groups problems so that one cause is told once, however many services it affects. Errors come first. */
+export function groupProblems(problems: readonly Problem[]): readonly ProblemGroup[] {
+  const byService = Map.groupBy(problems, ({ service }) => service && formatObjectRef(service));
+  const general = byService.get(undefined) ?? [];
+  const causeOf = ({ reason, message, service }: Problem): Problem | undefined => {
+    if (reason === 'NotReconciled') return general.find((one) => one.reason === 'ControllerSilent');
+    if (ofDirectors.has(reason)) {
+      const words = message.split(/[\s,:]+|\.(?: |$)/);
+      return general.find(({ object }) => object?.kind === 'Director' && words.includes(object.name));
+    }
+    if (!ofChecks.has(reason) || service === undefined) return undefined;
+    return byService
+      .get(formatObjectRef(service))
+      ?.find((one) => one.directors !== undefined && !ofChecks.has(one.reason));
+  };
+  const groups = Map.groupBy(problems, (problem) => (causeOf(problem) ?? problem).reason);
+  return [...groups]
+    .map(([reason, members]) => ({
+      reason,
+      severity: members.some(({ severity }) => severity === 'error')
+        ? ('error' as const)
+        : ('warning' as const),
+      problems: members.filter((one) => one.reason === reason),
+      effects: members.filter((one) => one.reason !== reason),
+    }))
+    .toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
+}

@@ -1,0 +1,44 @@
+import { openClusterSource } from '../../cluster-overview/index.ts';
+import { defaultLeaseName } from '../../controller/index.ts';
+import type { OverviewSource } from '../../overview/index.ts';
+import { UsageError, type CommandInput, type CommandIo } from '../command.ts';
+import { chooseTarget, type ClusterTarget } from '../flags/view-flags.ts';
+import { openHostSource } from './host-source.ts';
+
+export interface OpenedSource {
+  /** The caller closes it. */
+  readonly source: OverviewSource;
+  readonly kind: 'host' | 'cluster';
+  /** That of -n, or else of the context. Undefined with -A, and if neither names one. */
+  readonly namespace: string | undefined;
+  readonly isAllNamespaces: boolean;
+}
+
+/** Opens the host or the cluster that `viewFlags` choose. */
+export async function openOverviewSource(input: CommandInput, io: CommandIo): Promise<OpenedSource> {
+  const target = await chooseTarget(input, io);
+  const { kind, namespace } = target;
+  const source =
+    target.kind === 'host'
+      ? openHostSource({ stateDirectory: target.stateDirectory })
+      : openCluster(target, input);
+  return { source, kind, namespace, isAllNamespaces: input.booleans['all-namespaces'] === true };
+}
+
+export function openCluster(
+  { connection, context, isAllNamespaces }: ClusterTarget,
+  { strings }: CommandInput,
+): OverviewSource {
+  const { 'live-timeout': timeout = '' } = strings;
+  if (!/^\d{1,3}(?:\.\d+)?$/.test(timeout))
+    throw new UsageError(`--live-timeout must be a number of seconds below 1000, not "${timeout}"`);
+  return openClusterSource({
+    connection,
+    context,
+    fallbackNamespace: isAllNamespaces ? undefined : 'default',
+    directorNamespace: strings['director-namespace'] || undefined,
+    controllerNamespace: strings['controller-namespace'] || undefined,
+    leaseName: strings['lease-name'] || defaultLeaseName,
+    liveTimeoutMs: Number(timeout) * 1000,
+  });
+}

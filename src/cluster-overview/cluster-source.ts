@@ -1,0 +1,71 @@
+import { virtualServiceType } from '../cluster/index.ts';
+import {
+  finishOverview,
+  pollOverview,
+  type Overview,
+  type OverviewQuery,
+  type OverviewSource,
+} from '../overview/index.ts';
+import { describeCluster } from './describe-cluster.ts';
+import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
+import { discoverKinds, isForbidden, readCluster, type ControllerPlace } from './read-cluster.ts';
+import { readVirtualService } from './records.ts';
+import { errorOf, gapsOf, Watches } from './watches.ts';
+
+export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerPlace {
+  /** The name of the kubeconfig's context. */
+  readonly context: string | undefined;
+  /** Shown to a user who may not read all namespaces. If undefined, that is an error. */
+  readonly fallbackNamespace: string | undefined;
+}
+
+/** Nothing is sent before the first reading. The watches then stay open until `close`, which closes the connection too. */
+export function openClusterSource(options: ClusterSourceOptions): OverviewSource {
+  const { connection, context, fallbackNamespace } = options;
+  const watches = new Watches(connection);
+  const closed = new AbortController();
+  let kinds: Awaited<ReturnType<typeof discoverKinds>> | undefined;
+
+  async function read(asked: OverviewQuery, live: LiveFigures): Promise<Overview> {
+    kinds ??= await discoverKinds(connection, context === undefined ? 'this cluster' : `context ${context}`);
+    const all = await watches.read(virtualServiceType, readVirtualService, { namespace: asked.namespace });
+    const isNarrowed = isForbidden(all) && asked.namespace === undefined && fallbackNamespace !== undefined;
+    const query = isNarrowed ? { ...asked, namespace: fallbackNamespace } : asked;
+    const objects = await readCluster(watches, query, { ...options, ...kinds });
+    const { virtualServices, services } = objects;
+    // Services have conditions of ours, so the right to list them is enough for a first look.
+    if (!virtualServices.isKnown && !(isForbidden(virtualServices) && services.isKnown))
+      throw errorOf(virtualServices);
+    const overview = describeCluster(objects, query, {
+      name: context ?? 'in-cluster',
+      nowMs: connection.serverClock.wallMs(),
+    });
+    const gaps = [...(isNarrowed ? gapsOf(all, 'other namespaces') : []), ...overview.gaps];
+    return finishOverview(await live.addTo({ ...overview, gaps }, query));
+  }
+
+  return {
+    async read(query) {
+      const live = new LiveFigures(options, watches, closed.signal);
+      try {
+        return await read(query, live);
+      } finally {
+        await live.close();
+      }
+    },
+    async *follow(query, { intervalMs, signal }) {
+      const ended = AbortSignal.any([signal, closed.signal]);
+      const live = new LiveFigures({ ...options, intervalMs }, watches, ended);
+      try {
+        yield* pollOverview(() => read(query, live), connection.timers, { intervalMs, signal: ended });
+      } finally {
+        await live.close();
+      }
+    },
+    async close() {
+      closed.abort();
+      await watches.close();
+      await connection.close();
+    },
+  };
+}

@@ -1,0 +1,259 @@
+import { formatObjectRef, objectRefOf, type ObjectRef } from '../api/index.ts';
+import { compareText, formatTime } from '../base/index.ts';
+import { gatewayType, isOwnerOf, serviceType } from '../cluster/index.ts';
+import { objectKey, parseObjectKey } from '../kube/index.ts';
+import {
+  findService,
+  type Finding,
+  type Gap,
+  type Overview,
+  type OverviewQuery,
+  type PoolOverview,
+  type Problem,
+} from '../overview/index.ts';
+import { describeDirector, isRetired, problemsOfDirector } from './describe-directors.ts';
+import { describeGateway, describeService, problemsOfRoute } from './describe-owners.ts';
+import { collectFailedChecks, describeEndpoints } from './describe-servers.ts';
+import {
+  describeVirtualService,
+  type DescribedService,
+  type ServiceSurroundings,
+} from './describe-virtual-service.ts';
+import { conditionOf, findingOf, notReconciled, problemOf } from './findings.ts';
+import type { ClusterObjects } from './read-cluster.ts';
+import type { PoolRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
+import { gapsOf, type Listing } from './watches.ts';
+
+/** A new leader needs a moment after the Lease has expired, and the times are whole seconds. */
+const takeoverMs = 5000;
+
+/** Describes a cluster by the statuses and events of its objects. Problems are ordered from causes to effects. */
+export function describeCluster(
+  objects: ClusterObjects,
+  query: OverviewQuery,
+  { name, nowMs }: { readonly name: string; readonly nowMs: number },
+): Overview {
+  const directors = objects.directors.items
+    .filter((one) => !isRetired(one))
+    .toSorted((a, b) => compareText(a.name, b.name));
+  const pools = objects.pools.items.toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
+  const realServers = Map.groupBy(objects.realServers.items, ({ metadata: { namespace }, spec }) =>
+    objectKey({ namespace, name: spec.virtualServiceRef?.name ?? '' }),
+  );
+  const checks = collectFailedChecks(directors);
+  const serversOf = ({ namespace }: Pick<ObjectRef, 'namespace'>, virtualService: string) =>
+    realServers.get(objectKey({ namespace, name: virtualService })) ?? [];
+  const described = describeServices(objects, ({ metadata }) => ({
+    realServers: serversOf(metadata, metadata.name),
+    directors,
+    checks,
+  }));
+  const all = described.map(({ service }) => service);
+  const focus = query.focus && findService({ services: all }, query.focus);
+  const owners = new Map<string, ObjectRef>();
+  const truncated: RealServerRecord[] = [];
+  const services = all.map((service) => {
+    const { object, virtualServices } = service;
+    const servers = virtualServices.flatMap((one) => serversOf(object, one));
+    const parts = virtualServices.map((one) => ({ ...object, kind: 'VirtualService', name: one }));
+    for (const part of [
+      object,
+      ...parts,
+      ...servers.map(objectRefOf),
+      ...(service.routes ?? []).map((route) => route.object),
+    ])
+      owners.set(formatObjectRef(part), object);
+    if (query.detail !== 'RealServers' && service !== focus) return service;
+    truncated.push(
+      ...servers.filter(({ status }) => (status.counts?.endpoints ?? 0) > status.endpoints.length),
+    );
+    return { ...service, realServers: servers.flatMap((one) => describeEndpoints(one, checks)) };
+  });
+  const controller = problemsOfController(objects, nowMs);
+  const doubt = <Item extends Finding>(item: Item): Item =>
+    controller.length > 0 && item.state !== 'NotReady' && item.state !== 'Unknown'
+      ? { ...item, ...stale }
+      : item;
+  const isOwnerless = ({ object }: Problem): boolean =>
+    object !== undefined &&
+    !owners.has(formatObjectRef(object)) &&
+    (query.namespace ?? object.namespace) === object.namespace;
+  return {
+    schemaVersion: 1,
+    source: { kind: 'Cluster', name, namespace: query.namespace },
+    readAt: formatTime(nowMs),
+    problems: [
+      ...controller,
+      ...(isEmpty(objects.directors, directors) ? [noDirectors] : directors.flatMap(problemsOfDirector)),
+      ...(isEmpty(objects.pools, pools) ? [noPools] : pools.flatMap(problemsOfPool)),
+      ...[objects.pools, objects.directors, objects.virtualServices, objects.realServers].flatMap(
+        problemsOfMalformed,
+      ),
+      ...described.flatMap(({ service, problems }) =>
+        problems.map((problem) => ({ ...problem, service: service.object })),
+      ),
+      ...problemsOfStrays(objects).filter(isOwnerless),
+    ],
+    gaps: [...gapsOfCluster(objects, query), ...truncated.map(truncatedGap)],
+    directors: directors.map(describeDirector).map(doubt),
+    pools: pools.map(describePool).map(doubt),
+    services: services.map((service) => doubt({ ...service, directors: service.directors.map(doubt) })),
+    events: objects.events.items.map((event) => ({
+      ...event,
+      service: owners.get(formatObjectRef(event.object)),
+      director: event.object.kind === 'Director' ? event.object.name : undefined,
+    })),
+  };
+}
+
+function describeServices(
+  { virtualServices, services, gatewayApi }: ClusterObjects,
+  around: (virtualService: VirtualServiceRecord) => ServiceSurroundings,
+): readonly DescribedService[] {
+  const byOwner = new Map(
+    virtualServices.items.map((one) => [
+      formatObjectRef(ownerOf(one)),
+      describeVirtualService(one, around(one)),
+    ]),
+  );
+  const take = (kind: string, { namespace, name }: { readonly namespace: string; readonly name: string }) => {
+    const key = formatObjectRef({ kind, namespace, name });
+    const generated = byOwner.get(key);
+    byOwner.delete(key);
+    return generated;
+  };
+  const surroundings = {
+    classes: gatewayApi?.classes.isKnown === true ? gatewayApi.classes.items : undefined,
+    routes: gatewayApi?.routes.flatMap(({ items }) => items) ?? [],
+  };
+  const owned = [
+    ...services.items.map((one) => describeService(one, take('Service', one))),
+    ...(gatewayApi?.gateways.items ?? []).map((one) =>
+      describeGateway(one, take('Gateway', one), surroundings),
+    ),
+  ];
+  const orderOf = ({ service: { object } }: DescribedService): string =>
+    `${object.namespace} ${object.name} ${object.kind}`;
+  return [...owned, ...byOwner.values()].toSorted((a, b) => compareText(orderOf(a), orderOf(b)));
+}
+
+function ownerOf(virtualService: VirtualServiceRecord): ObjectRef {
+  const { namespace, controller } = virtualService.metadata;
+  const isGenerated =
+    controller !== undefined && [serviceType, gatewayType].some((type) => isOwnerOf(type, controller));
+  return isGenerated
+    ? { kind: controller.kind, namespace, name: controller.name }
+    : objectRefOf(virtualService);
+}
+
+const stale: Finding = {
+  state: 'Unknown',
+  reason: 'ControllerSilent',
+  message: 'No controller works, so its last status may be out of date.',
+};
+
+/** An idle controller writes nothing but its Lease, so that is the only sign of its life. */
+function problemsOfController({ leases }: ClusterObjects, nowMs: number): readonly Problem[] {
+  if (!leases.isKnown || leases.failure !== undefined) return [];
+  const [lease] = leases.items.toSorted((a, b) => b.renewedMs - a.renewedMs);
+  const effect =
+    'Directors keep serving, but changes of pods and objects are not applied, and statuses are stale.';
+  const { reason } = stale;
+  if (lease === undefined)
+    return [
+      {
+        severity: 'error',
+        reason,
+        message: `No controller has started: there is no Lease of one. ${effect}`,
+      },
+    ];
+  if (lease.isHeld && nowMs - lease.renewedMs <= lease.durationMs + takeoverMs) return [];
+  const { namespace, name } = lease;
+  const since = formatTime(lease.renewedMs);
+  const message = `No controller in namespace ${namespace} has held the Lease since ${since}. ${effect}`;
+  return [{ severity: 'error', object: { kind: 'Lease', namespace, name }, reason, message, since }];
+}
+
+function isEmpty({ isKnown, malformed }: Listing<unknown>, items: readonly unknown[]): boolean {
+  return isKnown && items.length + malformed.length === 0;
+}
+
+const noDirectors: Problem = {
+  severity: 'error',
+  reason: 'NoDirectors',
+  message: 'The cluster has no director.',
+};
+const noPools: Problem = {
+  severity: 'warning',
+  reason: 'NoDefaultPool',
+  message: 'The cluster has no AddressPool.',
+};
+
+function describePool(pool: PoolRecord): PoolOverview {
+  const { metadata, spec, ranges, status } = pool;
+  return {
+    name: metadata.name,
+    ...findingOf(problemsOfPool(pool), { reason: 'Ready', message: '' }),
+    ranges,
+    isDefault: spec.default,
+    size: status.counts?.addresses,
+    allocated: status.counts?.allocated,
+  };
+}
+
+function problemsOfPool(pool: PoolRecord): readonly Problem[] {
+  const object = objectRefOf(pool);
+  const ready = conditionOf(pool.status.conditions, 'Ready');
+  if (ready === undefined) return [notReconciled(object)];
+  if (ready.status !== 'True') return [problemOf('error', object, ready)];
+  const outside = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
+  return outside === undefined ? [] : [problemOf('warning', object, outside)];
+}
+
+function problemsOfMalformed({ type: { kind }, malformed }: Listing<unknown>): readonly Problem[] {
+  return malformed.map(({ key, message }) => {
+    const { namespace, name } = parseObjectKey(key);
+    const object = { kind, ...(namespace !== undefined && { namespace }), name };
+    return problemOf('error', object, { reason: 'Invalid', message: `It cannot be parsed: ${message}` });
+  });
+}
+
+/** Returns the problems of RealServers and routes, for those that belong to no service of the overview. */
+function problemsOfStrays({ realServers, gatewayApi }: ClusterObjects): readonly Problem[] {
+  return [
+    ...realServers.items.flatMap((one) => {
+      const refusal = conditionOf(one.status.conditions, 'Accepted', 'False');
+      return refusal === undefined ? [] : [problemOf('warning', objectRefOf(one), refusal)];
+    }),
+    ...(gatewayApi?.routes ?? []).flatMap(({ items }) => items.flatMap(problemsOfRoute)),
+  ];
+}
+
+function gapsOfCluster(
+  { leases, gatewayApi, ...own }: ClusterObjects,
+  { focus }: OverviewQuery,
+): readonly Gap[] {
+  const gaps = [
+    ...Object.values(own).flatMap((listing) => gapsOf(listing)),
+    ...gapsOf(leases, 'whether the controller works'),
+  ];
+  if (gatewayApi === undefined) {
+    const message = 'The cluster has no Gateways, because the CRDs of the Gateway API are not installed.';
+    return focus?.kind === 'Gateway'
+      ? [...gaps, { subject: 'Gateways', reason: 'Unsupported', message }]
+      : gaps;
+  }
+  const { gateways, classes, routes } = gatewayApi;
+  return [
+    ...gaps,
+    ...[gateways, ...routes, ...(gateways.items.length > 0 ? [classes] : [])].flatMap((listing) =>
+      gapsOf(listing),
+    ),
+  ];
+}
+
+function truncatedGap(realServer: RealServerRecord): Gap {
+  const { endpoints, counts } = realServer.status;
+  const message = `The status of ${formatObjectRef(objectRefOf(realServer))} lists only ${endpoints.length} of its ${counts?.endpoints} endpoints.`;
+  return { subject: 'real servers', reason: 'Truncated', message };
+}

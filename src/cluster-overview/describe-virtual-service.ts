@@ -1,0 +1,103 @@
+import { describeRequest, objectRefOf } from '../api/index.ts';
+import type { Problem, ServiceOverview } from '../overview/index.ts';
+import { serviceOnDirector } from './describe-directors.ts';
+import { problemsOfChecks, problemsOfRealServer, type FailedChecks } from './describe-servers.ts';
+import { conditionOf, findingOf, notReconciled, problemOf } from './findings.ts';
+import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
+
+/** A service with its problems, causes first. */
+export interface DescribedService {
+  readonly service: ServiceOverview;
+  readonly problems: readonly Problem[];
+}
+
+export interface ServiceSurroundings {
+  readonly realServers: readonly RealServerRecord[];
+  readonly directors: readonly DirectorRecord[];
+  readonly checks: FailedChecks;
+}
+
+export function describeVirtualService(
+  virtualService: VirtualServiceRecord,
+  around: ServiceSurroundings,
+): DescribedService {
+  const { metadata, spec, status } = virtualService;
+  const { conditions, counts } = status;
+  const problems = problemsOf(virtualService, around);
+  const failing = counts?.failing ?? 0;
+  const service: ServiceOverview = {
+    object: objectRefOf(virtualService),
+    virtualServices: [metadata.name],
+    ...findingOf(problems, conditionOf(conditions, 'Ready') ?? { reason: 'Ready', message: '' }),
+    requested: describeRequest(spec),
+    addresses: status.addresses.map(({ ip, pool }) => ({ ip, pool })),
+    ports: status.ports.map(formatPort),
+    scheduler: spec.scheduler,
+    conditions,
+    counts: counts && {
+      total: counts.realServers,
+      serving: Math.max(0, counts.serving - failing),
+      failing,
+      draining: counts.draining,
+    },
+    directors: around.directors.map((director) => serviceOnDirector(director, virtualService)),
+  };
+  return { service, problems };
+}
+
+export function formatPort({
+  port,
+  endPort,
+  protocol,
+}: {
+  readonly port: number;
+  readonly endPort?: number | undefined;
+  readonly protocol: string;
+}): string {
+  return `${port}${endPort === undefined || endPort === port ? '' : `-${endPort}`}/${protocol}`;
+}
+
+function problemsOf(virtualService: VirtualServiceRecord, around: ServiceSurroundings): readonly Problem[] {
+  const { metadata, status } = virtualService;
+  const { conditions, counts } = status;
+  const object = objectRefOf(virtualService);
+  if (conditions.length === 0 || (status.observedGeneration ?? 0) < (metadata.generation ?? 0))
+    return [notReconciled(object)];
+  const refusal =
+    conditionOf(conditions, 'Accepted', 'False') ?? conditionOf(conditions, 'AddressAssigned', 'False');
+  // Without an address, directors and servers do not matter yet.
+  if (refusal !== undefined && status.addresses.length === 0) return [problemOf('error', object, refusal)];
+  const inUse = conditionOf(conditions, 'AddressInUse', 'True');
+  const programmed = conditionOf(conditions, 'Programmed', 'False');
+  // Directors report one after the other, and the first already serves.
+  const isSpreading = programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0;
+  const outside = conditions.filter(({ reason }) => reason === 'OutsidePool');
+  return [
+    ...[refusal, inUse].flatMap((one) => (one === undefined ? [] : problemOf('error', object, one))),
+    // A director refuses an address in use, which is the same problem again.
+    ...(programmed === undefined || (inUse !== undefined && programmed.reason === 'AddressInUse')
+      ? []
+      : [problemOf(isSpreading ? 'warning' : 'error', object, programmed)]),
+    ...problemsOfServers(virtualService, around),
+    ...outside.map((one) => problemOf('warning', object, one)),
+  ];
+}
+
+/** The reasons that only say that RealServers give no endpoints. The RealServers say why. */
+const withoutEndpoints: ReadonlySet<string> = new Set(['NoRealServers', 'NoneServing']);
+
+function problemsOfServers(
+  virtualService: VirtualServiceRecord,
+  { realServers, checks }: ServiceSurroundings,
+): readonly Problem[] {
+  const available = conditionOf(virtualService.status.conditions, 'RealServersAvailable');
+  if (available === undefined) return [];
+  const severity = available.status === 'True' ? 'warning' : 'error';
+  const causes = realServers.flatMap((realServer) => [
+    ...problemsOfChecks(realServer, checks, severity),
+    ...problemsOfRealServer(realServer, severity),
+  ]);
+  const isTold =
+    available.reason === 'Serving' || (causes.length > 0 && withoutEndpoints.has(available.reason));
+  return isTold ? causes : [...causes, problemOf(severity, objectRefOf(virtualService), available)];
+}

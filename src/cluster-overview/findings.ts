@@ -1,0 +1,33 @@
+import type { Condition, ObjectRef } from '../api/index.ts';
+import type { Finding, Problem } from '../overview/index.ts';
+
+export function conditionOf(
+  conditions: readonly Condition[],
+  type: string,
+  status?: Condition['status'],
+): Condition | undefined {
+  return conditions.find((one) => one.type === type && (status === undefined || one.status === status));
+}
+
+export function problemOf(
+  severity: Problem['severity'],
+  object: ObjectRef,
+  { reason, message, lastTransitionTime: since }: Pick<Condition, 'reason' | 'message'> & Partial<Condition>,
+): Problem {
+  return { severity, object, reason, message, since };
+}
+
+/** The first error gives the state, or else the first warning. */
+export function findingOf(problems: readonly Problem[], well: Pick<Finding, 'reason' | 'message'>): Finding {
+  const worst = problems.find(({ severity }) => severity === 'error') ?? problems[0];
+  const { reason, message } = worst ?? well;
+  if (worst === undefined) return { state: 'Ready', reason, message };
+  return { state: worst.severity === 'error' ? 'NotReady' : 'Degraded', reason, message };
+}
+
+export function notReconciled(object: ObjectRef): Problem {
+  return problemOf('error', object, {
+    reason: 'NotReconciled',
+    message: 'The controller has not written a status for the current spec yet.',
+  });
+}

@@ -1,0 +1,140 @@
+import { apiGroup } from '../api/index.ts';
+import { formatErrorForPeople, LvsError } from '../base/index.ts';
+import {
+  addressPoolType,
+  directorType,
+  gatewayClassType,
+  gatewayType,
+  grpcRouteType,
+  httpRouteType,
+  loadBalancerServices,
+  parseGateway,
+  parseGatewayClass,
+  parseService,
+  realServerType,
+  serviceType,
+  tcpRouteType,
+  tlsRouteType,
+  udpRouteType,
+  virtualServiceType,
+  type ClusterConnection,
+} from '../cluster/index.ts';
+import { isKubeError, leaseType, type ResourceType } from '../kube/index.ts';
+import type { OverviewQuery } from '../overview/index.ts';
+import {
+  readDirector,
+  readEvent,
+  readLease,
+  readPool,
+  readRealServer,
+  readRoute,
+  readVirtualService,
+} from './records.ts';
+import type { Listing, Watches } from './watches.ts';
+
+const eventType: ResourceType = {
+  group: '',
+  version: 'v1',
+  plural: 'events',
+  kind: 'Event',
+  isNamespaced: true,
+};
+const routeTypes = [httpRouteType, grpcRouteType, tlsRouteType, tcpRouteType, udpRouteType];
+
+/** Where the controller is. Without a namespace, it is searched for. */
+export interface ControllerPlace {
+  readonly controllerNamespace: string | undefined;
+  readonly leaseName: string;
+}
+
+/** The namespace of the documented installation. It is tried for a user who may not search. */
+const usualNamespace = 'lvs-system';
+
+export type ClusterObjects = Awaited<ReturnType<typeof readCluster>>;
+
+/** Reads every kind that the overview shows. */
+export async function readCluster(
+  watches: Watches,
+  { namespace, focus }: OverviewQuery,
+  place: ControllerPlace & { readonly hasGatewayApi: boolean },
+) {
+  const ourEvents = { namespace, fieldSelector: `reportingComponent=${apiGroup}/controller` };
+  const [virtualServices, realServers, services, directors, pools, events, leases, gatewayApi] =
+    await Promise.all([
+      watches.read(virtualServiceType, readVirtualService, { namespace }),
+      watches.read(realServerType, readRealServer, { namespace }),
+      watches.read(serviceType, parseService, { ...loadBalancerServices, namespace }),
+      watches.read(directorType, readDirector),
+      watches.read(addressPoolType, readPool),
+      watches.read(eventType, readEvent, ourEvents),
+      readLeases(watches, place),
+      place.hasGatewayApi ? readGatewayApi(watches, namespace, focus?.kind === 'Gateway') : undefined,
+    ]);
+  return { virtualServices, realServers, services, directors, pools, events, leases, gatewayApi };
+}
+
+async function readLeases(watches: Watches, { controllerNamespace, leaseName }: ControllerPlace) {
+  const read = (namespace: string | undefined) =>
+    watches.read(leaseType, readLease, { namespace, fieldSelector: `metadata.name=${leaseName}` });
+  const found = await read(controllerNamespace);
+  if (!isForbidden(found) || controllerNamespace !== undefined) return found;
+  const usual = await read(usualNamespace);
+  return usual.items.length > 0 ? usual : found;
+}
+
+/** @param needsAllRoutes whether to try all namespaces, from which routes may attach to a Gateway */
+async function readGatewayApi(watches: Watches, namespace: string | undefined, needsAllRoutes: boolean) {
+  const readRoutes = async (type: ResourceType) => {
+    const all = needsAllRoutes ? await watches.read(type, readRoute, {}) : undefined;
+    return all?.isKnown === true ? all : watches.read(type, readRoute, { namespace });
+  };
+  const [gateways, classes, routes] = await Promise.all([
+    watches.read(gatewayType, parseGateway, { namespace }),
+    watches.read(gatewayClassType, parseGatewayClass),
+    Promise.all(routeTypes.map(readRoutes)),
+  ]);
+  return { gateways, classes, routes };
+}
+
+export function isForbidden({ failure }: Listing<unknown>): boolean {
+  return failure?.kind === 'Forbidden';
+}
+
+/**
+ * Asks discovery, which every user may read. A list would not do, because it is forbidden before it is not found.
+ * @throws LvsError if the API server cannot be used, or lacks our kinds
+ */
+export async function discoverKinds(
+  connection: ClusterConnection,
+  cluster: string,
+): Promise<{ readonly hasGatewayApi: boolean }> {
+  // This reads the credentials first, because a login may take longer than a request is allowed to.
+  await connection.serverAddress();
+  const [isInstalled, hasGatewayApi] = await Promise.all(
+    [apiGroup, gatewayType.group].map((group) => hasGroup(connection, group, cluster)),
+  );
+  if (isInstalled === true) return { hasGatewayApi: hasGatewayApi === true };
+  throw new LvsError(
+    'LVS_KUBE_NOT_FOUND',
+    `lvs-operator is not installed in ${cluster}: it has no API group ${apiGroup}.`,
+    {
+      hint: 'Install the chart, or choose another cluster with --context.',
+    },
+  );
+}
+
+async function hasGroup({ client }: ClusterConnection, group: string, cluster: string): Promise<boolean> {
+  try {
+    await client.transport.request({ method: 'GET', path: `/apis/${group}`, timeoutMs: 15_000 });
+    return true;
+  } catch (cause) {
+    if (!isKubeError(cause)) throw cause;
+    if (cause.code === 'LVS_KUBE_NOT_FOUND') return false;
+    const why = formatErrorForPeople(cause).replace(`${cause.operation}: `, '');
+    const [what, hint] =
+      cause.code === 'LVS_KUBE_DENIED'
+        ? ['rejects your credentials', 'Log in again.']
+        : ['cannot be reached', 'Check the context, and try "kubectl version".'];
+    throw new LvsError(cause.code, `The API server of ${cluster} ${what}: ${why}.`, { cause, hint });
+  }
+}
