@@ -5,6 +5,7 @@ import path from 'node:path';
 import { benchmarkCluster } from './cluster.ts';
 import { benchmarkDirector } from './director.ts';
 import { benchmarkFailover } from './failover.ts';
+import { benchmarkForwarding } from './forwarding/benchmark.ts';
 import { benchmarkHealth } from './health/benchmark.ts';
 import type { BenchmarkOptions, Part } from './options.ts';
 import { benchmarkProgramming } from './programming.ts';
@@ -21,6 +22,7 @@ const benchmarks = {
   programming: benchmarkProgramming,
   director: benchmarkDirector,
   traffic: benchmarkTraffic,
+  forwarding: benchmarkForwarding,
   cluster: benchmarkCluster,
   health: benchmarkHealth,
   failover: benchmarkFailover,

@@ -107,6 +107,7 @@ async function main(argv: readonly string[]): Promise<number> {
     product: needsProduct ? path.resolve(values.product ?? (await buildProduct()).file) : '',
     checkerProgram: chosen.includes('health') ? await buildChecker() : '',
     serverProgram: chosen.includes('health') ? await buildServers() : '',
+    senderProgram: chosen.includes('forwarding') ? await buildSender(progress) : '',
     healthAspects: chooseAspects(values.aspect, isQuick),
     healthSize: isQuick ? 'quick' : 'whole',
   };
@@ -163,6 +164,15 @@ async function buildChecker(): Promise<string> {
   const built = await buildProduct({
     entry: 'test/lab/farm/checker-program.ts',
     outfile: 'build/bench/checker.mjs',
+  });
+  return built.file;
+}
+
+async function buildSender(progress: (line: string) => void): Promise<string> {
+  ensureLabPackages(progress, { ethtool: 'switches the offloads of interfaces' });
+  const built = await buildProduct({
+    entry: 'bench/forwarding/sender-program.ts',
+    outfile: 'build/bench/sender.mjs',
   });
   return built.file;
 }

@@ -4,9 +4,17 @@ import type { HealthAspect } from './health/aspects.ts';
 /**
  * programming: the table alone. director: the whole product at that size. traffic: from start to first packet. cluster:
  * controller and director at that size, from the API server's events to the kernel. health: probes, of sizes of its own. failover:
- * power cuts, beside keepalived alone.
+ * power cuts, beside keepalived alone. forwarding: CPU for a packet and for a response.
  */
-export const parts = ['programming', 'director', 'traffic', 'cluster', 'health', 'failover'] as const;
+export const parts = [
+  'programming',
+  'director',
+  'traffic',
+  'forwarding',
+  'cluster',
+  'health',
+  'failover',
+] as const;
 export type Part = (typeof parts)[number];
 
 /** What the host asks of the program inside the lab. */
@@ -24,6 +32,8 @@ export interface BenchmarkOptions extends TableSize {
   readonly checkerProgram: string;
   /** Absolute path of the bundle of health/server-program.ts. */
   readonly serverProgram: string;
+  /** Absolute path of the bundle of forwarding/sender-program.ts. */
+  readonly senderProgram: string;
   readonly healthAspects: readonly HealthAspect[];
   readonly healthSize: 'quick' | 'whole';
 }

@@ -21,6 +21,8 @@ export interface LabNetwork {
   /** With `directors`; the first is `director`. */
   directors: readonly DirectorHost[];
   realServers: readonly RealServerHost[];
+  /** The namespace of both switches, whose ports are named like `director-eth0`. */
+  wires: LabHost;
   /** Every host, for loops and banners. */
   hosts: readonly LabHost[];
   /** The nth (from 0) VIP in the uplink's own subnet: reachable only if the director answers ARP or NDP for it. */
@@ -222,6 +224,7 @@ export async function layOutNetwork(
     director,
     directors,
     realServers,
+    wires,
     hosts,
     vip4: (n) => `192.0.2.${150 + n}`,
     vip6: (n) => `2001:db8:c::${(0x1000 + n).toString(16)}`,

@@ -1,0 +1,23 @@
+/** What forwarding costs the director's kernel. */
+import type { BenchmarkOptions } from '../options.ts';
+import type { PartResult } from '../report.ts';
+import { measureByteCost } from './byte-cost.ts';
+import { measurePacketCost } from './packet-cost.ts';
+
+export async function benchmarkForwarding(
+  options: BenchmarkOptions,
+  _folder: string,
+  progress: (line: string) => void,
+): Promise<PartResult> {
+  const results: PartResult[] = [];
+  for (const method of ['NAT', 'sourceNAT', 'DR', 'TUN'] as const) {
+    progress(`forwarding: packets with ${method}`);
+    results.push(await measurePacketCost(method, options));
+  }
+  progress('forwarding: responses of 100 kB');
+  results.push(await measureByteCost(options));
+  return {
+    measurements: results.flatMap(({ measurements }) => measurements),
+    comparisons: results.flatMap(({ comparisons }) => comparisons),
+  };
+}
