@@ -1,5 +1,6 @@
 import { ipFamily } from '../base/index.ts';
 import type { Link, VipBinding } from '../host-network/index.ts';
+import type { SharedGroup } from './address-groups.ts';
 import { ownerAddress, type AddressOnDevice } from './keepalived-configuration.ts';
 import type { SharedAddresses } from './shared-addresses.ts';
 import { hasOwnerAddress } from './shared-bindings.ts';
@@ -9,6 +10,9 @@ import { hasOwnerAddress } from './shared-bindings.ts';
  * again within 0.2 s, unless it hangs as well.
  */
 export const lifetimeSeconds = 60;
+const renewMs = 15_000;
+/** keepalived adds addresses without a lifetime. A renewal would add them back to a master that yields at once. */
+const settleMs = 3000;
 
 /**
  * Keeps the master's addresses on their interfaces. keepalived watches only those on the VRRP interface: it would leave
@@ -18,14 +22,26 @@ export class AddressLifetimes {
   readonly #shared: SharedAddresses;
   readonly #link: Pick<Link, 'observeAddresses' | 'limitVips' | 'announceVips'>;
   #missing: ReadonlySet<string> = new Set();
+  #owned: readonly number[] = [];
+  #renewAtMs = 0;
 
   constructor(shared: SharedAddresses, link: Pick<Link, 'observeAddresses' | 'limitVips' | 'announceVips'>) {
     this.#shared = shared;
     this.#link = link;
   }
 
+  /** Renews the lifetimes when that is due, which is expensive with thousands of addresses. Call it once a second. */
+  tend(groups: readonly SharedGroup[], nowMs: number): void {
+    const owned = groups.filter(({ isOwner }) => isOwner).map(({ virtualRouterId }) => virtualRouterId);
+    if (owned.some((id) => !this.#owned.includes(id))) this.#renewAtMs = nowMs + settleMs;
+    this.#owned = owned;
+    if (owned.length === 0 || nowMs < this.#renewAtMs) return;
+    this.#renewAtMs = nowMs + renewMs;
+    this.#renew();
+  }
+
   /** An instance without a watched VIP lets its placeholder expire too, so that keepalived adds all of them again. */
-  renew(): void {
+  #renew(): void {
     const { vrrpInterface, ownBindings } = this.#shared;
     const placeholders = this.#listOwn()
       .filter(({ addresses }) => addresses.every(({ device }) => device !== vrrpInterface?.device))

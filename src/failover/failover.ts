@@ -91,10 +91,7 @@ export interface FailoverOptions {
   readonly clock: Clock;
 }
 
-/**
- * How often the master renews the lifetimes and checks for other directors. The kernel needs a few seconds to notice
- * that a host is down.
- */
+/** How often the master checks for other directors. The kernel needs a few seconds to notice that a host is down. */
 const lookMs = 15_000;
 /** A keepalived that has just started needs this long to be elected routed master. */
 const electionMs = 5000;
@@ -211,6 +208,7 @@ class SharingDirector implements Failover {
     const syncProblem = attempt(() => this.#synchronize()) ?? relayProblem;
     if (!shared.isInUse && problem === undefined) return tellOfOneDirector(shared.ownVips);
     this.#lookAround();
+    this.#lifetimes.tend(this.#groups, this.#options.clock.monotonicMs());
     this.#lifetimes.restore(ability.hasLink);
     return {
       ...election,
@@ -232,10 +230,7 @@ class SharingDirector implements Failover {
     return this.#isRoutedMaster ? 'This' : 'Other';
   }
 
-  /**
-   * Renews the VIP lifetimes and checks for other directors, only every `lookMs`, because that is expensive with
-   * thousands of addresses or neighbours.
-   */
+  /** Checks for other directors, only every `lookMs`, because that is expensive with thousands of neighbours. */
   #lookAround(): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (!this.isOwner) {
@@ -244,7 +239,6 @@ class SharingDirector implements Failover {
     } else if (nowMs - this.#lookedMs >= lookMs) {
       this.#lookedMs = nowMs;
       this.#isAlone = this.#shared.isAlone;
-      this.#lifetimes.renew();
     }
   }
 
@@ -348,28 +342,38 @@ class SharingDirector implements Failover {
       claimedVips: (isOurs) => {
         // Conflicts over a VIP on another director are that director's concern.
         const isHere = (ip: IpAddress): boolean => isOurs(ip) && !this.isElsewhere(ip);
-        const heard = link.claimedVips((ip) => isHere(ip) || shared.handover.has(ip));
+        const isWatched = (ip: IpAddress): boolean => isHere(ip) || (this.isOwner && shared.isGateway(ip));
+        const heard = link.claimedVips((ip) => isWatched(ip) || shared.handover.has(ip));
         // A claim on a VIP in handover means that another director has been elected for it.
         shared.handover.end(shared.handover.bindings.filter(({ vip }) => heard.has(vip) && shared.has(vip)));
-        const claims = new Map([...heard].filter(([ip]) => isHere(ip)));
-        if (claims.size === 0) return claims;
-        const recognize = shared.recognizeDirectors();
-        const classified = [...claims].map(([vip, hardwareAddress]) => ({
-          vip,
-          hardwareAddress,
-          holder: recognize(vip, hardwareAddress),
-        }));
-        const known = classified.filter(({ holder }) => holder === 'Stranger');
-        const found = this.#rivals.hear(
-          classified
-            .filter(({ holder }) => holder !== 'Stranger')
-            .map(({ holder, ...claim }) => ({ ...claim, isDirector: holder === 'Director' })),
-          shared.canRecognize,
-          this.#options.clock.monotonicMs(),
-        );
-        return new Map([...known, ...found].map(({ vip, hardwareAddress }) => [vip, hardwareAddress]));
+        const strangers = this.#findStrangers([...heard].filter(([ip]) => isWatched(ip)));
+        return new Map(strangers.filter(([ip]) => isHere(ip)));
       },
     };
+  }
+
+  /** Passes the claims that may be a director's to the `RivalWatch`. @returns those of foreign hosts */
+  #findStrangers(claims: readonly [IpAddress, string][]): readonly [IpAddress, string][] {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (claims.length === 0) {
+      this.#rivals.hear([], false, nowMs);
+      return [];
+    }
+    const recognize = this.#shared.recognizeDirectors();
+    const classified = claims.map(([vip, hardwareAddress]) => ({
+      vip,
+      hardwareAddress,
+      holder: recognize(vip, hardwareAddress),
+    }));
+    const known = classified.filter(({ holder }) => holder === 'Stranger');
+    const found = this.#rivals.hear(
+      classified
+        .filter(({ holder }) => holder !== 'Stranger')
+        .map(({ holder, ...claim }) => ({ ...claim, isDirector: holder === 'Director' })),
+      this.#shared.canRecognize,
+      nowMs,
+    );
+    return [...known, ...found].map(({ vip, hardwareAddress }) => [vip, hardwareAddress]);
   }
 }
 

@@ -13,29 +13,38 @@ export interface Claim {
   readonly isDirector: boolean;
 }
 
+interface HeardClaim extends Claim {
+  readonly sinceMs: number;
+  readonly lastMs: number;
+  /** Whether this director has announced the address since. */
+  isAnswered?: true;
+}
+
 /**
  * Detects split brain, in which another director holds the same VIPs because the two miss each other's adverts. Each
- * announces its VIPs when it takes them, and replies to probes. Once the other director gives them up, this one must
- * announce them again.
+ * announces its VIPs when it takes them, and replies to probes. Once a probe gets no reply, this one must announce them
+ * again. That also repairs the neighbours' caches after a keepalived wakes from a hang and announces what it has lost.
  *
  * In a split brain, the other director takes all VIPs. A host that keeps claiming some is therefore a foreign host if
  * no director claims a VIP on the interface where directors can be recognised.
  */
 export class RivalWatch {
   readonly #link: Pick<Link, 'askForRivals' | 'announceVips'>;
-  readonly #claims = new Map<IpAddress, Claim & { readonly sinceMs: number; readonly lastMs: number }>();
+  readonly #claims = new Map<IpAddress, HeardClaim>();
   #askedMs = Number.NEGATIVE_INFINITY;
+  #listenedMs = Number.NEGATIVE_INFINITY;
 
   constructor(link: Pick<Link, 'askForRivals' | 'announceVips'>) {
     this.#link = link;
   }
 
   /**
-   * Records the claims of other hosts.
+   * Records the claims of other hosts. Call it once a second, also without any.
    * @param canTell whether this director has a VIP on the interface where directors can be recognised
    * @returns the claims of foreign hosts
    */
   hear(claims: readonly Claim[], canTell: boolean, nowMs: number): readonly Claim[] {
+    this.#listenedMs = nowMs;
     for (const claim of claims) {
       const { sinceMs = nowMs } = this.#claims.get(claim.vip) ?? {};
       this.#claims.set(claim.vip, { ...claim, sinceMs, lastMs: nowMs });
@@ -56,8 +65,7 @@ export class RivalWatch {
     const claimed = own.ownBindings.filter(({ vip }) => this.#claims.has(vip));
     const isOver = ({ vip }: VipBinding): boolean =>
       nowMs - (this.#claims.get(vip)?.lastMs ?? nowMs) > forgetMs;
-    const free = claimed.filter(isOver);
-    if (free.length > 0) this.#link.announceVips(free);
+    this.#announceFree(claimed);
     const open = claimed.filter((binding) => !isOver(binding));
     for (const vip of this.#claims.keys())
       if (!open.some((binding) => binding.vip === vip)) this.#claims.delete(vip);
@@ -68,6 +76,18 @@ export class RivalWatch {
     return [...this.#claims.values()].some(
       ({ vip, isDirector }) => this.#isProven(vip) && (isDirector || !own.canRecognize),
     );
+  }
+
+  #announceFree(claimed: readonly VipBinding[]): void {
+    if (this.#listenedMs <= this.#askedMs) return;
+    const free: VipBinding[] = [];
+    for (const binding of claimed) {
+      const claim = this.#claims.get(binding.vip);
+      if (claim === undefined || claim.isAnswered || claim.lastMs > this.#askedMs) continue;
+      claim.isAnswered = true;
+      free.push(binding);
+    }
+    if (free.length > 0) this.#link.announceVips(free);
   }
 
   #isProven(vip: IpAddress): boolean {

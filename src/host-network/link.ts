@@ -66,7 +66,7 @@ export interface Link {
    */
   keepLocalRoutes(vips: readonly IpAddress[]): void;
   /**
-   * Announces the VIPs again, as after a failover. Bindings without `announce` are skipped.
+   * Announces the VIPs again, as after a failover, while the host has them. Bindings without `announce` are skipped.
    * @returns the error of each announcement that failed
    */
   announceVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, LvsError>;
@@ -157,11 +157,11 @@ export function openLink(options: LinkOptions = {}): Link {
   const sourceNat = new SourceNatTable(socket);
   let isFirstPoll = true;
 
-  const announceVips = (bindings: readonly VipBinding[]) => {
+  const announceVips = (bindings: readonly VipBinding[], mayMove = false) => {
     const desired = bindings.filter((binding) => binding.announce);
     return desired.length === 0
       ? new Map<VipBinding, LvsError>()
-      : announcer.announce(desired, routes.listLinks());
+      : announcer.announce(desired, routes.listLinks(), mayMove ? () => listBound(routes) : undefined);
   };
 
   return {
@@ -180,7 +180,7 @@ export function openLink(options: LinkOptions = {}): Link {
     removeAddresses: (addresses) => routes.removeAddresses(addresses),
     limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
     keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
-    announceVips,
+    announceVips: (bindings) => announceVips(bindings, true),
     askForVips: (bindings) => routes.resolveNeighbours(bindings),
     answeredVips: (bindings) => routes.listNeighbours(bindings),
     probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
@@ -250,4 +250,14 @@ function openNetfilter(
     probe,
     backend: netfilterBackend,
   });
+}
+
+/** Runs in a timer, so it leaves an error to the next reconcile. */
+function listBound(routes: RouteClient): readonly Pick<VipBinding, 'vip' | 'device'>[] {
+  try {
+    return routes.listAddresses().map(({ ip, device }) => ({ vip: ip, device }));
+  } catch (error) {
+    if (isLvsError(error)) return [];
+    throw error;
+  }
 }

@@ -16,9 +16,10 @@ it('another director has an address too as long as it answers, and clients hear 
   let hasRival = true;
   let nowMs = 0;
   const announcedMs: number[] = [];
+  const replies = [byDirector];
   const watch: RivalWatch = new RivalWatch({
     askForRivals: () => {
-      if (hasRival) watch.hear([byDirector], true, nowMs);
+      if (hasRival) replies.push(byDirector);
     },
     announceVips: () => {
       announcedMs.push(nowMs);
@@ -26,14 +27,30 @@ it('another director has an address too as long as it answers, and clients hear 
     },
   });
   const found: string[] = [];
-  watch.hear([byDirector], true, 0);
   for (; nowMs <= 40_000; nowMs += 1000) {
+    watch.hear(replies.splice(0), true, nowMs);
     if (nowMs === 20_000) hasRival = false;
     found.push(watch.hasRival(own, nowMs) ? '2' : '1');
   }
   assert.match(found.join(''), /^1{5,9}2{12,24}1+$/);
-  assert.equal(announcedMs.length, 1);
-  assert.ok((announcedMs[0] ?? 0) > 20_000);
+  assert.deepEqual(announcedMs, [21_000]);
+});
+
+it('an announcement of a host that lacks the address is corrected once its reply is overdue', () => {
+  const announcedMs: number[] = [];
+  let nowMs = 0;
+  const watch = new RivalWatch({
+    askForRivals: () => {},
+    announceVips: () => {
+      announcedMs.push(nowMs);
+      return new Map();
+    },
+  });
+  for (; nowMs <= 10_000; nowMs += 250) {
+    if (nowMs % 1000 === 0) watch.hear(nowMs === 0 ? [byOther] : [], true, nowMs);
+    assert.equal(watch.hasRival(own, nowMs), false);
+  }
+  assert.deepEqual(announcedMs, [1000]);
 });
 
 it('an address that has moved is no reason to complain or to announce it', () => {

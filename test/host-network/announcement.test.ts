@@ -151,6 +151,19 @@ function setUp(errnoOfSocket?: number) {
   return { announcer, frames, timers, advanceTo };
 }
 
+test('announcer: no later copy for an address that has left the host', () => {
+  const { announcer, frames, advanceTo } = setUp();
+  let bound = [binding];
+  announcer.announce([binding], [eth0], () => bound);
+  advanceTo(1000);
+  bound = [];
+  advanceTo(60_000);
+  assert.deepEqual(
+    frames.map((frame) => frame.atMs),
+    [0, 100, 250, 500, 1000],
+  );
+});
+
 test('announcer: five copies spread over a second, and five more after five seconds', () => {
   const { announcer, frames, timers, advanceTo } = setUp();
   assert.equal(announcer.announce([binding], [eth0]).size, 0);

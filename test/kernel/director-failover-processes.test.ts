@@ -71,9 +71,14 @@ suite('shared addresses', () => {
       assert.equal(rig.owners.length, 2, 'the kernel of the first still has them: the control');
       await sleep(60_000);
       assert.notEqual(await rig.untilOwned(), owner);
-      for (const one of all) process.kill(one, 'SIGCONT');
     });
     assertMoved(harm);
+    // Its keepalived announces the expired addresses, and the master needs up to 2 seconds to correct that.
+    const atWaking = await rig.harmOf(t, () => {
+      for (const one of all) process.kill(one, 'SIGCONT');
+      return Promise.resolve();
+    });
+    assertMoved({ ...atWaking, pauseMs: 1000 });
     assert.equal(rig.owners.length, 1);
   });
 

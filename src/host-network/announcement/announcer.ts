@@ -26,6 +26,9 @@ export interface AnnouncerOptions {
   readonly startTimer?: StartTimer;
 }
 
+/** Lists the host's addresses. */
+export type ListBound = () => readonly Pick<VipBinding, 'vip' | 'device'>[];
+
 interface Announcement {
   readonly frame: AnnouncementFrame;
   readonly linkIndex: number;
@@ -48,10 +51,15 @@ export class Announcer {
 
   /**
    * Sends the first copy now and the others later. Links without ARP are skipped.
+   * @param listBound asked before each later copy, because an address that has moved must not be announced
    * @returns the error of each binding that failed. It is only a warning, because neighbours that query the VIP still
    * get a reply.
    */
-  announce(bindings: readonly VipBinding[], links: readonly ObservedLink[]): Map<VipBinding, LvsError> {
+  announce(
+    bindings: readonly VipBinding[],
+    links: readonly ObservedLink[],
+    listBound?: ListBound,
+  ): Map<VipBinding, LvsError> {
     const failures = new Map<VipBinding, LvsError>();
     const byName = new Map(links.map((link) => [link.name, link]));
     const started: [VipBinding, Announcement][] = [];
@@ -70,7 +78,7 @@ export class Announcer {
     }
     const keys = started.map(([binding, announcement]) => [burstKey(binding), announcement] as const);
     if (this.#bursts.size > 0)
-      for (const delayMs of announcementTimesMs.slice(1)) this.#sendLater(keys, delayMs);
+      for (const delayMs of announcementTimesMs.slice(1)) this.#sendLater(keys, delayMs, listBound);
     return failures;
   }
 
@@ -106,13 +114,18 @@ export class Announcer {
     this.#fd = -1;
   }
 
-  #sendLater(keys: readonly (readonly [string, Announcement])[], delayMs: number): void {
+  #sendLater(
+    keys: readonly (readonly [string, Announcement])[],
+    delayMs: number,
+    listBound: ListBound | undefined,
+  ): void {
     const isLast = delayMs === announcementTimesMs.at(-1);
     const cancel = this.#startTimer(() => {
       this.#cancels.delete(cancel);
       const current = keys.filter(([key, announcement]) => this.#bursts.get(key) === announcement);
+      const bound = listBound && new Set(listBound().map(burstKey));
       // Errors of later copies are ignored, because the first copy has reported them.
-      this.#send(current.map(([, announcement]) => announcement));
+      this.#send(current.filter(([key]) => bound?.has(key) ?? true).map(([, announcement]) => announcement));
       if (isLast) for (const [key] of current) this.#bursts.delete(key);
     }, delayMs);
     this.#cancels.add(cancel);
@@ -162,7 +175,7 @@ function announceError(value: number, operation: string): LvsError {
   );
 }
 
-function burstKey(binding: VipBinding): string {
+function burstKey(binding: Pick<VipBinding, 'vip' | 'device'>): string {
   return `${binding.vip} ${binding.device}`;
 }
 
