@@ -4,7 +4,7 @@ import type { Link, VipBinding } from '../host-network/index.ts';
 import type { SharedGroup } from './address-groups.ts';
 import { AddressLifetimes, lifetimeSeconds } from './address-lifetimes.ts';
 import { ConnectionPassing } from './connection-passing.ts';
-import { ConnectionSync, type SyncDaemons } from './connection-sync.ts';
+import { ConnectionSync, syncId, type SyncDaemons } from './connection-sync.ts';
 import { Election, type ElectionFacts, type ElectionState } from './election.ts';
 import { Handover } from './handover.ts';
 import { readInstances, type FailoverConfiguration } from './keepalived-configuration.ts';
@@ -70,6 +70,8 @@ export interface Failover {
   readonly isLastWithRouted: boolean;
   /** Whether the VRRP master synchronizes its connections to the other directors. */
   readonly synchronizesConnections: boolean;
+  /** The same text on all directors that copy each other's connections. */
+  readonly syncGroup: string | undefined;
   /** The VRRP peers, including directors that were removed a short while ago. */
   readonly peers: readonly IpAddress[];
   /** Whether this director is the master of any VRRP instance. */
@@ -154,6 +156,12 @@ class SharingDirector implements Failover {
 
   get synchronizesConnections(): boolean {
     return this.#options.configuration.synchronizeConnections && this.#shared.isInUse;
+  }
+
+  get syncGroup(): string | undefined {
+    const { vrrpInterface } = this.#shared;
+    if (!this.synchronizesConnections || vrrpInterface === undefined) return undefined;
+    return `${vrrpInterface.network} ${syncId(vrrpInterface)}`;
   }
 
   get isInUse(): boolean {

@@ -61,6 +61,17 @@ describe('connections of a real server', () => {
     assert.deepEqual([byGroup?.arrivals, byGroup?.meanActive], [400, 8]);
   });
 
+  it('of several virtual services in a sync group count once for each', () => {
+    const connections = new ServerConnections();
+    for (let atMs = 0; atMs <= 20_000; atMs += 1000)
+      for (const director of ['a', 'b'])
+        for (const virtualService of ['web', 'api', 'mail']) {
+          const reading = { director, virtualService, atMs, totalConnections: 0, activeConnections: 5 };
+          connections.add({ ...reading, member: 'pod', syncGroup: 'pair' }, virtualService === 'web');
+        }
+    assert.equal(connections.flowBetween(0, 20_000, 'Pod')?.meanActive, 15);
+  });
+
   it('of another virtual service count for the pod, but not for the weights of this one', () => {
     const connections = new ServerConnections();
     for (let second = 0; second <= 20; second++)

@@ -27,6 +27,8 @@ export interface CountersDocument {
   readonly monotonicMs: number;
   /** Changes whenever the counters may have been reset to 0. */
   readonly bootId: string;
+  /** Directors with the same text copy each other's connections, which must be counted once. */
+  readonly syncGroup?: string;
   readonly services: readonly {
     /** `namespace/name` */
     readonly virtualService: string;
@@ -40,6 +42,7 @@ export interface CountersDocument {
 export interface CountersSource {
   readonly traffic: TrafficSnapshot;
   readonly reports: readonly AgentReport[];
+  readonly syncGroup?: string | undefined;
   /** Returns the last health check result of a real server, keyed by `formatEntry`. */
   readonly recordOf: (entry: string) => Pick<ProbeRecord, 'outcome' | 'latencyMs'> | undefined;
 }
@@ -68,7 +71,7 @@ export function countersPage(node: string, read: () => Promise<CountersSource> |
 
 export function computeCounters(
   node: string,
-  { traffic, reports, recordOf }: CountersSource,
+  { traffic, reports, recordOf, syncGroup }: CountersSource,
 ): CountersDocument {
   const { bootId, wallMs, monotonicMs } = traffic;
   const byOwner = new Map<string, Map<string, RealServerCounters>>();
@@ -93,6 +96,7 @@ export function computeCounters(
     takenAtMs: Math.round(wallMs),
     monotonicMs: Math.round(monotonicMs),
     bootId,
+    ...(syncGroup === undefined ? {} : { syncGroup }),
     services: [...byOwner].map(([virtualService, sums]) => ({
       virtualService,
       realServers: [...sums.values()],

@@ -152,6 +152,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
         return {
           traffic: await traffic.read(),
           reports: reports.reports,
+          syncGroup: host.failover?.syncGroup,
           recordOf: (entry) => numbers.recordOf(entry),
         };
       },

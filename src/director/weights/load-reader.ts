@@ -27,6 +27,7 @@ export interface LoadReaderOptions {
   readonly host: {
     readonly state: { readonly table: IpvsTable };
     readonly traffic: TrafficReaderOptions['host'];
+    readonly failover?: { readonly syncGroup: string | undefined } | undefined;
   };
   readonly health: { numbers(): Pick<HealthNumbers, 'memory' | 'recordOf'> };
   readonly configuration: Pick<DirectorConfiguration, 'prometheus'>;
@@ -95,7 +96,9 @@ export class LoadReader {
     this.#prometheus?.client.close();
   }
 
-  #pass(director: string, document: CountersDocument, offsetMs: number): void {
+  #pass(director: string, counters: CountersDocument, offsetMs: number): void {
+    // The directors of one `failover.directors` list are one sync group.
+    const document = { ...counters, syncGroup: this.#options.host.failover?.syncGroup };
     const report = { director, document, offsetMs, takenAtMs: document.monotonicMs + offsetMs };
     for (const [pool, readings] of readingsOf(report, this.#index)) pool.observeConnections(readings);
     if (document.reports.length === 0) return;

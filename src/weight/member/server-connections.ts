@@ -21,7 +21,8 @@ export class ServerConnections {
   add(reading: ConnectionReading, isOwn: boolean): boolean {
     const key = `${reading.director} ${reading.virtualService ?? ''}`;
     const copies = reading.synchronisedConnections ?? 0;
-    const group = reading.syncGroup === undefined ? key : `${reading.syncGroup} ${isOwn} sync`;
+    const group =
+      reading.syncGroup === undefined ? key : `${reading.syncGroup} ${reading.virtualService ?? ''} sync`;
     let source = this.#sources.get(key);
     if (source === undefined) {
       source = { history: new ConnectionHistory(), isOwn, group, from: emptyPoint(), to: emptyPoint() };

@@ -144,6 +144,11 @@ describe('the counters for the controller', () => {
     );
   });
 
+  it('name the directors that copy the same connections, so that the controller counts them once', async () => {
+    const document = computeCounters('n', source(await new World().reader.read(), { syncGroup: 'pair' }));
+    assert.equal(parseCounters('n', JSON.stringify(document)).syncGroup, 'pair');
+  });
+
   it('go on for a service that is no longer wanted and drains, and end with it', async () => {
     const world = new World();
     world.servers.set('TCP 192.0.2.10:80', [realServer('198.51.100.1', [9n, 3, 0])]);
