@@ -5,6 +5,7 @@ import { directorCommand } from './commands/command-director.ts';
 import { doctorCommand } from './commands/command-doctor.ts';
 import { drainCommand, undrainCommand } from './commands/command-drain.ts';
 import { importCommand } from './commands/command-import.ts';
+import { inspectCommand } from './commands/command-inspect.ts';
 import { logLevelCommand } from './commands/command-log-level.ts';
 import { nodeTunnelCommand } from './commands/command-node-tunnel.ts';
 import { planCommand } from './commands/command-plan.ts';
@@ -28,6 +29,7 @@ export const commands: readonly Command[] = [
   validateCommand,
   importCommand,
   statusCommand,
+  inspectCommand,
   statsCommand,
   routesCommand,
   weightsCommand,

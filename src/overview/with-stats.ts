@@ -1,4 +1,3 @@
-import type { ObjectRef } from '../api/index.ts';
 import type { DirectorStats } from './director-stats.ts';
 import { keyOf } from './objects.ts';
 import type {
@@ -21,8 +20,10 @@ export function withStats(overview: Overview, all: readonly DirectorStats[]): Ov
       virtualServices.map((name) => [keyOf({ ...object, kind: 'VirtualService', name }), object] as const),
     ),
   );
-  const adopt = <Item extends { readonly service?: ObjectRef | undefined }>(item: Item): readonly Item[] => {
-    if (item.service === undefined) return [item];
+  const { namespace } = overview.source;
+  const adopt = <Item extends Pick<Problem, 'object' | 'service'>>(item: Item): readonly Item[] => {
+    const isForeign = namespace !== undefined && (item.object?.namespace ?? namespace) !== namespace;
+    if (item.service === undefined) return isForeign ? [] : [item];
     const service = owners.get(keyOf(item.service));
     return service === undefined ? [] : [{ ...item, service }];
   };

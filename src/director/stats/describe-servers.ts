@@ -50,7 +50,7 @@ export function describeServers(
       object: desired?.owner,
       forwarding: (there ?? desired)?.config.forwarding,
       ...(explainNoClients({ weight, desired, drain, failure, service }) ??
-        explainWeight({ desired, service, health, failure }, facts)),
+        explainWeight({ weight, desired, service, health, failure }, facts)),
       weight,
       configuredWeight: desired?.configuredWeight,
       health: desired?.check && health && describeHealth(entry, health, facts),
@@ -106,11 +106,11 @@ function explainNoClients(server: Omit<Server, 'health'>): Explanation | undefin
 
 /** Names the last step that has changed the weight. ARCHITECTURE.md lists the steps. */
 function explainWeight(
-  { desired, service, health, failure }: Omit<Server, 'weight' | 'drain'>,
+  { weight, desired, service, health, failure }: Omit<Server, 'drain'>,
   facts: ServerFacts,
 ): Explanation {
   const serving = (reason: string, message?: string): Explanation => ({ state: 'Serving', reason, message });
-  if (desired === undefined || desired.config.weight === 0)
+  if (desired === undefined || desired.config.weight !== weight)
     return serving('NotProgrammed', 'the kernel differs from the desired state');
   if (desired.isSorry) return serving('SorryServer', 'too few other servers are up');
   if (failure !== undefined) return serving('HealthIgnored', 'it fails, but too few servers are up');

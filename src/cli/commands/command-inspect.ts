@@ -1,0 +1,150 @@
+import {
+  formatPrintableJson,
+  printable,
+  type Overview,
+  type OverviewQuery,
+  type OverviewSource,
+} from '../../overview/index.ts';
+import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
+import { isJson, outputFlags, viewFlags } from '../flags/view-flags.ts';
+import { formatDirector, formatService } from '../format/format-inspect.ts';
+import { wrap } from '../format/screen.ts';
+import { openOverviewSource } from '../overview/open-source.ts';
+import { whileRead } from '../process/reader-gone.ts';
+import { nameProgram } from '../program-name.ts';
+import { describeMissing, findSubject, parseSubject, type Found, type Subject } from './inspect-subject.ts';
+
+/** The kernel updates its counters this often. */
+const watchMs = 2000;
+/** Moves the cursor to the top left corner, and clears the screen. */
+const clearScreen = '\u001B[H\u001B[2J';
+
+export const inspectCommand: Command = {
+  name: 'inspect',
+  summary: 'Show all about one service, Gateway or director.',
+  usage: 'inspect KIND/NAME [FLAGS]',
+  description: `
+Shows the problems of one object with their remedies, what it requested and was granted, which directors serve it, each
+real server with its weight, health, connections and drain, and recent events. KIND is service, virtualservice, gateway
+or director, or a short name as in kubectl. It changes nothing.
+
+Live figures need root on a host, and the permission to exec into the pods of directors in a cluster. Without them, it
+shows what statuses and events hold, and names what is missing.
+
+  lvs-operator inspect service/web -n shop
+  lvs-operator inspect director/node-1 --watch
+
+Exit status: 0 if the object serves clients, even if it is degraded. Otherwise 1.`,
+  flags: [
+    ...viewFlags,
+    ...outputFlags,
+    {
+      name: 'watch',
+      short: 'w',
+      type: 'boolean',
+      description: 'Show it again every 2 seconds. With -o json, each reading is one line.',
+    },
+    { name: 'full', type: 'boolean', description: 'Do not cut long lists.' },
+  ],
+  takesArguments: true,
+  run: runInspectCommand,
+};
+
+async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<number> {
+  const named = parseSubject(input.positionals);
+  const asJson = isJson(input);
+  const { source, namespace, isAllNamespaces } = await openOverviewSource(input, io);
+  try {
+    const subject = await locate(named, isAllNamespaces ? undefined : (namespace ?? 'default'), source);
+    const { kind, name = '' } = subject;
+    const query: OverviewQuery =
+      subject.namespace === undefined
+        ? { namespace, detail: 'Services' }
+        : {
+            namespace: subject.namespace,
+            detail: 'Statuses',
+            focus: { kind, namespace: subject.namespace, name },
+          };
+    if (input.booleans['watch'] === true) return await watch(source, query, subject, { input, io });
+    const overview = await source.read(query);
+    const found = findSubject(overview, subject);
+    if (found === undefined) {
+      // The status file of a host has only the first services, and the name may be in another namespace.
+      const isHost = overview.source.kind === 'Host';
+      const all = isHost ? await source.read({ detail: 'Services' }) : overview;
+      io.err(`lvs-operator inspect: ${formatMissing(all, subject)}`);
+      return 1;
+    }
+    io.out(asJson ? `${formatPrintableJson(found.overview, 2)}\n` : formatFound(found, input, io));
+    const { state } = 'service' in found ? found.service : found.director;
+    return state === 'Ready' || state === 'Degraded' ? 0 : 1;
+  } finally {
+    await source.close();
+  }
+}
+
+/** Completes the namespace. @param namespace undefined to search all */
+async function locate(
+  subject: Subject,
+  namespace: string | undefined,
+  source: OverviewSource,
+): Promise<Subject> {
+  if (subject.kind === 'Director' || subject.namespace !== undefined) return subject;
+  if (namespace !== undefined) return { ...subject, namespace };
+  const overview = await source.read({ detail: 'Statuses' });
+  const [first = 'default', ...others] = [
+    ...new Set(overview.services.map(({ object }) => object.namespace)),
+  ].filter((one) => findSubject(overview, { ...subject, namespace: one }) !== undefined);
+  if (others.length === 0) return { ...subject, namespace: first };
+  throw new UsageError(
+    `it exists in several namespaces; choose one with -n: ${[first, ...others].join(', ')}`,
+  );
+}
+
+/** An object that does not exist may still appear, so the watch goes on. */
+function watch(
+  source: OverviewSource,
+  query: OverviewQuery,
+  subject: Subject,
+  { input, io }: { readonly input: CommandInput; readonly io: CommandIo },
+): Promise<number> {
+  return whileRead(async (signal) => {
+    for await (const overview of source.follow(query, { intervalMs: watchMs, signal })) {
+      const found = findSubject(overview, subject);
+      if (isJson(input)) {
+        const empty = { ...overview, problems: [], directors: [], pools: [], services: [], events: [] };
+        io.out(`${formatPrintableJson(found?.overview ?? empty)}\n`);
+        continue;
+      }
+      const text = found === undefined ? formatMissing(overview, subject) : formatFound(found, input, io);
+      io.out(
+        io.isTerminal ? `${clearScreen}${overview.readAt}\n${text}` : `--- ${overview.readAt}\n${text}\n`,
+      );
+    }
+    return 0;
+  });
+}
+
+function formatFound(found: Found, { booleans }: CommandInput, io: CommandIo): string {
+  const view = { overview: found.overview, isFull: booleans['full'] === true };
+  return nameProgram(
+    'service' in found ? formatService(found.service, view) : formatDirector(found.director, view),
+    io,
+  );
+}
+
+/** The object may be in what could not be read, or in a file that cannot be parsed. */
+function formatMissing(overview: Overview, subject: Subject): string {
+  const unreadable = overview.problems.filter(
+    ({ severity, location, object }) =>
+      severity === 'error' &&
+      location !== undefined &&
+      (object === undefined || object.name === subject.name),
+  );
+  return [
+    printable(describeMissing(overview, subject)),
+    ...unreadable.slice(0, 3).map(({ location, message }) => wrap(`${location}: ${message}`, 'ERROR    ')),
+    ...overview.gaps.map(({ message }) => wrap(message, 'Missing  ')),
+    '',
+  ].join('\n');
+}
