@@ -13,6 +13,7 @@ import {
 import type { FieldPath } from '../api/index.ts';
 import { formatNumber } from '../base/index.ts';
 import { maxDocumentTokens, maxNesting, maxObjectCharacters, maxObjectTokens } from './limits.ts';
+import { parseSimpleYaml } from './simple-yaml.ts';
 import {
   convertDocument,
   nestingMessage,
@@ -32,6 +33,15 @@ export interface YamlDocument extends YamlValue {
  * are omitted. Never throws for mistakes in the text.
  */
 export function parseYaml(text: string): readonly YamlDocument[] {
+  // Shorter text cannot exceed a limit on size.
+  const value = text.length <= maxObjectTokens ? parseSimpleYaml(text) : undefined;
+  return value === undefined
+    ? parseAnyYaml(text)
+    : [{ value, warnings: [], ambiguous: [], problem: undefined }];
+}
+
+/** `parseYaml` without its fast path. */
+export function parseAnyYaml(text: string): readonly YamlDocument[] {
   try {
     return composeDocuments(text).map((document) => readDocument(document, text));
   } catch (error) {

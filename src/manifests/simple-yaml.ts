@@ -1,0 +1,225 @@
+/**
+ * A fast parser for the YAML that nearly all manifests are written in: block mappings and lists, brackets on one line,
+ * scalars on one line, comments, and JSON. The library builds two trees with positions, and takes many times as long.
+ *
+ * It reports no mistakes. It gives up on anything that is wrong, deserves a warning or is merely unusual, and the library
+ * then parses the text. So it may accept only text for which the library returns the same value.
+ */
+
+const maxDepth = 32;
+/** YAML limits a key to 1,024 characters. */
+const maxKeyLength = 512;
+
+/** Tabs, carriage returns, control characters, other spaces and most characters beyond the alphabets. */
+const unusualCharacter = /[^\n -~\u00a1-\u167f\u2010-\u2027]/;
+const marker = /---(?: +(?:#.*)?)?\n/y;
+const quoted = /"[^"\\\n]*"|'[^'\n]*'/y;
+const plainKey = /[A-Za-z][\w./-]*/y;
+const plainInBlock = /[\w/](?:[^\n:#]|:(?=[^ \n#])){0,1000}/y;
+const plainInBrackets = /[\w/](?:[^\n:#,[\]{}]|:(?=:?\w)){0,1000}/y;
+const decimal = /^(?:0|[1-9]\d{0,14})(?:\.\d{1,15})?$/;
+/** Words that YAML 1.2 or kubectl's YAML 1.1 may not take for text. */
+const specialWord = /^(?:[yn]|yes|no|on|off|true|false|null)$/i;
+
+const giveUp = new Error('the text is not simple');
+
+/** Returns the mapping that is the only document of the text, or undefined if the library has to parse it. */
+export function parseSimpleYaml(text: string): Record<string, unknown> | undefined {
+  if (unusualCharacter.test(text)) return undefined;
+  try {
+    return new SimpleParser(text).parseDocument();
+  } catch (error) {
+    if (error === giveUp) return undefined;
+    throw error;
+  }
+}
+
+class SimpleParser {
+  readonly #text: string;
+  #at = 0;
+  /** The column of the next entry of a block, or -1 at the end of the text. */
+  #indent = 0;
+  #mayBreakInBrackets = false;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  parseDocument(): Record<string, unknown> {
+    this.#take(marker);
+    this.#findContent();
+    let value: Record<string, unknown>;
+    if (this.#next === '{') {
+      // Only at the root is the indentation of the following lines free.
+      this.#mayBreakInBrackets = this.#indent === 0;
+      value = this.#bracedMapping(0);
+      this.#endLine();
+    } else value = this.#blockMapping(0);
+    if (this.#indent !== -1) throw giveUp;
+    return value;
+  }
+
+  get #next(): string {
+    return this.#text.charAt(this.#at);
+  }
+
+  get #isAtDash(): boolean {
+    return this.#text.startsWith('- ', this.#at);
+  }
+
+  get #isAtLineEnd(): boolean {
+    const next = this.#next;
+    return next === '\n' || next === '' || (next === '#' && this.#text[this.#at - 1] === ' ');
+  }
+
+  #blockMapping(depth: number): Record<string, unknown> {
+    if (depth > maxDepth) throw giveUp;
+    const indent = this.#indent;
+    const mapping: Record<string, unknown> = {};
+    do {
+      const key = this.#key();
+      if (key === undefined || Object.hasOwn(mapping, key)) throw giveUp;
+      this.#skipSpaces();
+      mapping[key] = this.#isAtLineEnd ? this.#blockBelow(indent, depth + 1) : this.#restOfLine(depth + 1);
+    } while (this.#indent === indent);
+    // A line that is indented further continues a scalar, or is a mistake.
+    if (this.#indent > indent) throw giveUp;
+    return mapping;
+  }
+
+  /** Parses the value of a key that ends its line. A list may have the indentation of its key. */
+  #blockBelow(keyIndent: number, depth: number): unknown {
+    this.#endLine();
+    if (this.#indent >= keyIndent && this.#isAtDash) return this.#blockList(depth);
+    return this.#indent > keyIndent ? this.#blockMapping(depth) : null;
+  }
+
+  #blockList(depth: number): unknown[] {
+    const indent = this.#indent;
+    const list: unknown[] = [];
+    do {
+      const dash = this.#at++;
+      this.#skipSpaces();
+      const start = this.#at;
+      const isMapping = this.#key() !== undefined;
+      this.#at = start;
+      this.#indent = indent + start - dash;
+      list.push(isMapping ? this.#blockMapping(depth + 1) : this.#restOfLine(depth + 1));
+    } while (this.#indent === indent && this.#isAtDash);
+    if (this.#indent > indent) throw giveUp;
+    return list;
+  }
+
+  #restOfLine(depth: number): unknown {
+    const value = this.#value(plainInBlock, depth);
+    this.#endLine();
+    return value;
+  }
+
+  #value(plain: RegExp, depth: number): unknown {
+    if (depth > maxDepth) throw giveUp;
+    const next = this.#next;
+    if (next === '{') return this.#bracedMapping(depth);
+    if (next === '[') return this.#bracketedList(depth);
+    const isQuoted = next === '"' || next === "'";
+    const source = this.#take(isQuoted ? quoted : plain);
+    if (source === undefined) throw giveUp;
+    return isQuoted ? source.slice(1, -1) : resolvePlain(source.trimEnd());
+  }
+
+  #bracedMapping(depth: number): Record<string, unknown> {
+    const mapping: Record<string, unknown> = {};
+    for (let hasEntry = this.#open('}'); hasEntry; hasEntry = this.#continue('}')) {
+      const key = this.#key(true);
+      if (key === undefined || Object.hasOwn(mapping, key)) throw giveUp;
+      this.#skipSpaces();
+      mapping[key] = this.#value(plainInBrackets, depth + 1);
+    }
+    return mapping;
+  }
+
+  #bracketedList(depth: number): unknown[] {
+    const list: unknown[] = [];
+    for (let hasEntry = this.#open(']'); hasEntry; hasEntry = this.#continue(']'))
+      list.push(this.#value(plainInBrackets, depth + 1));
+    return list;
+  }
+
+  /** Passes an opening bracket or a comma. @returns whether an entry follows, and not the closing bracket */
+  #open(closing: string): boolean {
+    this.#at++;
+    this.#skipInBrackets();
+    if (this.#next !== closing) return true;
+    this.#at++;
+    return false;
+  }
+
+  /** Passes what follows an entry. @returns whether another entry follows */
+  #continue(closing: string): boolean {
+    this.#skipInBrackets();
+    if (this.#next === ',') return this.#open(closing);
+    if (this.#next !== closing) throw giveUp;
+    this.#at++;
+    return false;
+  }
+
+  /** Passes a key and its colon. As in JSON, a quoted key in brackets needs no space after them. */
+  #key(isInBrackets = false): string | undefined {
+    const isQuoted = this.#next === '"' || this.#next === "'";
+    const source = this.#take(isQuoted ? quoted : plainKey);
+    if (source === undefined || this.#text[this.#at++] !== ':') return undefined;
+    if (this.#next !== ' ' && !this.#isAtLineEnd && !(isQuoted && isInBrackets)) return undefined;
+    const key = isQuoted ? source.slice(1, -1) : source;
+    if (key.length > maxKeyLength || (isQuoted ? key === '__proto__' : specialWord.test(key))) throw giveUp;
+    return key;
+  }
+
+  #endLine(): void {
+    this.#skipSpaces();
+    if (!this.#isAtLineEnd) throw giveUp;
+    this.#skipLine();
+    this.#findContent();
+  }
+
+  /** Moves from the beginning of a line to the next character that is neither a space nor in a comment. */
+  #findContent(): void {
+    for (;;) {
+      const start = this.#at;
+      this.#skipSpaces();
+      const next = this.#next;
+      this.#indent = next === '' ? -1 : this.#at - start;
+      if (next !== '\n' && next !== '#') return;
+      this.#skipLine();
+    }
+  }
+
+  #skipLine(): void {
+    this.#at = this.#text.indexOf('\n', this.#at) + 1 || this.#text.length;
+  }
+
+  #skipSpaces(): void {
+    while (this.#next === ' ') this.#at++;
+  }
+
+  #skipInBrackets(): void {
+    while (this.#next === ' ' || (this.#mayBreakInBrackets && this.#next === '\n')) this.#at++;
+  }
+
+  #take(sticky: RegExp): string | undefined {
+    const start = this.#at;
+    sticky.lastIndex = start;
+    if (!sticky.test(this.#text)) return undefined;
+    this.#at = sticky.lastIndex;
+    return this.#text.slice(start, this.#at);
+  }
+}
+
+function resolvePlain(source: string): unknown {
+  if (source === 'true') return true;
+  if (source === 'false') return false;
+  if (source === 'null') return null;
+  if (decimal.test(source)) return Number(source);
+  // Any other number may be octal, or mean something else to kubectl.
+  if (specialWord.test(source) || !Number.isNaN(Number(source.replaceAll('_', '')))) throw giveUp;
+  return source;
+}
