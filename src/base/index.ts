@@ -8,7 +8,7 @@
 export { append } from './append.ts';
 export { assert, unreachable } from './assert.ts';
 export { formatTime, type Clock, type Timers } from './clock.ts';
-export { withEdits } from './edited-map.ts';
+export { inOrderOf, listEdits, SeriesMemory, summing, withEdits } from './edited-map.ts';
 export {
   LvsError,
   errorCodes,
@@ -27,6 +27,7 @@ export {
   ipFromBytes,
   ipToBigInt,
   ipToBytes,
+  ipv4ToNumber,
   isInCidr,
   isInIpRange,
   maskAddress,

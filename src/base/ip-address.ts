@@ -65,7 +65,25 @@ export function tryParseIpAddress(text: string): IpAddress | undefined {
 
 /** 4 or 16 bytes in network order. */
 export function ipToBytes(ip: IpAddress): Uint8Array {
-  return ip.includes(':') ? parseIpv6Bytes(ip) : Uint8Array.from(ip.split('.'), Number);
+  if (ip.includes(':')) return parseIpv6Bytes(ip);
+  const value = ipv4ToNumber(ip);
+  return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);
+}
+
+const [dot, zero] = ['.'.charCodeAt(0), '0'.charCodeAt(0)];
+
+/** An IPv4 address as a number in 0..2^32. It allocates nothing, because it is called several times for each server. */
+export function ipv4ToNumber(ip: IpAddress): number {
+  let value = 0;
+  let byte = 0;
+  for (let at = 0; at < ip.length; at++) {
+    const code = ip.charCodeAt(at);
+    if (code === dot) {
+      value = value * 256 + byte;
+      byte = 0;
+    } else byte = byte * 10 + code - zero;
+  }
+  return value * 256 + byte;
 }
 
 /** @param bytes 4 or 16 bytes in network order (a view is fine; it is not kept). */

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { withEdits } from '../../src/base/index.ts';
+import { inOrderOf, listEdits, summing, withEdits } from '../../src/base/index.ts';
 
 describe('a map with edits', () => {
-  const keys = Array.from({ length: 100 }, (_, key) => key);
+  const keys = Array.from({ length: 300 }, (_, key) => key);
 
   it('reads like a copy, and leaves every earlier map as it was', () => {
-    const history = fc.array(fc.array(fc.tuple(fc.nat(99), fc.record({ weight: fc.nat() }))), {
+    const history = fc.array(fc.array(fc.tuple(fc.nat(299), fc.record({ weight: fc.nat() }))), {
       size: 'large',
     });
     fc.assert(
@@ -27,7 +27,32 @@ describe('a map with edits', () => {
             [...edited.values()],
             [...edited.keys()].map((key) => edited.get(key)),
           );
-          assert.deepEqual([edited.size, edited.has(99), edited.has(100)], [100, true, false]);
+          assert.deepEqual([edited.size, edited.has(299), edited.has(300)], [300, true, false]);
+        }
+      }),
+      { numRuns: 10 },
+    );
+  });
+
+  it('tells how any two of its versions differ, and what they add up to', () => {
+    const edits = fc.array(fc.tuple(fc.nat(299), fc.record({ weight: fc.nat(9) })), { minLength: 1 });
+    fc.assert(
+      fc.property(fc.array(fc.tuple(fc.nat(), edits), { minLength: 2 }), (steps) => {
+        const first = new Map(keys.map((key) => [key, { weight: 1 }]));
+        const versions = [withEdits(first, new Map([[0, { weight: 2 }]]))];
+        const sum = summing(({ weight }: { weight: number }, key: number) => weight * key);
+        for (const [pick, changes] of steps) {
+          const [before = first, base = first] = [versions.at(-1), versions[pick % versions.length]];
+          const after = withEdits(base, new Map(changes));
+          versions.push(after);
+          const expected = keys.map((key) => ({ key, was: before.get(key), is: after.get(key) }));
+          assert.deepEqual(
+            listEdits(before, after),
+            expected.filter(({ was, is }) => was !== is),
+          );
+          assert.equal(sum(after), sum(new Map(after)));
+          assert.equal(listEdits(new Map(before), after), undefined);
+          assert.deepEqual(inOrderOf(after, new Set([200, 3, 17])), [3, 17, 200]);
         }
       }),
       { numRuns: 10 },
