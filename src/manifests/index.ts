@@ -24,6 +24,7 @@ export { formatPosition, type SourcePosition } from './position.ts';
 export { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
 export {
   groupResources,
+  regroupResources,
   type GroupedResources,
   type ManifestObject,
   type ManifestReading,

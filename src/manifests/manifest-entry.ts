@@ -98,22 +98,20 @@ function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: 
 
 /** Rejects a very long list or mapping at once, because the schema would first describe the mistake of each entry. */
 function parseBounded(value: unknown): ResourceResult {
-  const path = isRecord(value) ? findLongList(value['spec'], ['spec']) : undefined;
+  const path = isRecord(value) ? findLongList({ spec: value['spec'] }) : undefined;
   if (path === undefined) return parseResource(value);
   const message = `${formatFieldPath(path)} has more than ${formatNumber(maxListEntries)} entries, which no field may have; divide it among several objects`;
   return { ok: false, object: readObjectRef(value), problems: [{ path, message, reason: 'InvalidValue' }] };
 }
 
-function findLongList(value: unknown, path: FieldPath): FieldPath | undefined {
+function findLongList(value: unknown): FieldPath | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const entries = Object.entries(value);
-  if (entries.length > maxListEntries) return path;
-  for (const [key, inner] of entries) {
-    const found =
-      typeof inner === 'object'
-        ? findLongList(inner, [...path, Array.isArray(value) ? Number(key) : key])
-        : undefined;
-    if (found !== undefined) return found;
+  const values: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  if (values.length > maxListEntries) return [];
+  for (let index = 0; index < values.length; index++) {
+    const path = findLongList(values[index]);
+    if (path !== undefined)
+      return [Array.isArray(value) ? index : (Object.keys(value)[index] ?? ''), ...path];
   }
   return undefined;
 }

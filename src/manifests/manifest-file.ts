@@ -30,11 +30,15 @@ export interface LocatedDocument extends Omit<DocumentText, 'text'> {
   readonly document: ManifestDocument;
 }
 
-/** A file that is split but not parsed, so that the limits of all files together can be checked first. */
-export interface LoadedFile {
-  readonly path: string;
+/** What counts toward the limits of all files together. */
+export interface FileSize {
   readonly characters: number;
   readonly documentCount: number;
+}
+
+/** A file that is split but not parsed, so that the limits of all files together can be checked first. */
+export interface LoadedFile extends FileSize {
+  readonly path: string;
   parse(known?: KnownDocuments): ManifestFile;
 }
 
@@ -65,10 +69,15 @@ export function loadManifestInput(path: string): LoadedFile {
   return load(nameOfInput(path), readInput(path, asKubectl), undefined, undefined);
 }
 
-export function asLoaded(file: ManifestFile): LoadedFile {
-  const { path, documents, scanned } = file;
-  const characters = documents.length === 0 ? 0 : (scanned?.sizeBytes ?? 0);
-  return { path, characters, documentCount: documents.length, parse: () => file };
+export function sizeOf({ documents, scanned }: ManifestFile): FileSize {
+  return {
+    characters: documents.length === 0 ? 0 : (scanned?.sizeBytes ?? 0),
+    documentCount: documents.length,
+  };
+}
+
+function asLoaded(file: ManifestFile): LoadedFile {
+  return { path: file.path, ...sizeOf(file), parse: () => file };
 }
 
 function load(

@@ -1,12 +1,22 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { compareText, formatCount, formatNumber, isEqualJson, LvsError, type Clock } from '../base/index.ts';
+import {
+  compareText,
+  formatCount,
+  formatNumber,
+  isEqualJson,
+  LvsError,
+  summing,
+  withEdits,
+  type Clock,
+} from '../base/index.ts';
 import { maxFiles, maxTotalBytes, maxTotalDocuments } from './limits.ts';
 import type { KnownDocuments } from './manifest-document.ts';
 import {
-  asLoaded,
+  sizeOf,
   loadManifestFile,
   loadManifestInput,
+  type FileSize,
   type LoadedFile,
   type ManifestFile,
 } from './manifest-file.ts';
@@ -96,7 +106,7 @@ export function openManifestFolder(
 class FolderMemory {
   readonly #clock: Clock | undefined;
   #recall: (() => KnownDocuments) | undefined;
-  #files = new Map<string, ManifestFile>();
+  #files: ReadonlyMap<string, ManifestFile> = new Map();
   /** The object keys of each file when it last settled, by path. A removed file stays until its removal has settled. */
   readonly #settledKeys = new Map<string, ReadonlySet<string>>();
   #vanishedAtMs = new Map<string, number>();
@@ -124,7 +134,13 @@ class FolderMemory {
     const files = loadWithinLimits(loaders).map((file) => file.parse(known));
     if (scan.problems.length === 0) this.#sharedPaths = new Set(scan.sharedPaths);
     this.#files = byPath(files);
-    return this.#accept(folder, { files, unreadable: scan.problems, skipped: scan.skipped, nowMs });
+    return this.#accept(folder, {
+      files,
+      reread: files,
+      unreadable: scan.problems,
+      skipped: scan.skipped,
+      nowMs,
+    });
   }
 
   /**
@@ -135,40 +151,44 @@ class FolderMemory {
     const shared = this.#sharedPaths;
     if (shared === undefined || this.#last === undefined) return this.read(folder);
     const nowMs = this.#clock?.wallMs();
-    const files = this.#files;
+    const before = this.#files;
     const found = new Map<string, ScannedFile>();
+    const gone = new Set<string>();
     for (const path of new Set([...paths, ...shared])) {
       if (!isManifestPath(path)) continue;
       const file = scanFile(path);
       if (file === 'unclear') return this.read(folder);
-      if (file === 'gone') {
-        files.delete(path);
-        shared.delete(path);
-        continue;
-      }
-      if (file.isShared) shared.add(path);
+      if (file !== 'gone') found.set(path, file);
+      else if (before.has(path)) gone.add(path);
+      if (file !== 'gone' && file.isShared) shared.add(path);
       else shared.delete(path);
-      found.set(path, file);
     }
-    const added = [...found.keys()].filter((path) => !files.has(path)).length;
-    if (files.size + added === 0 || files.size + added > maxFiles) return this.read(folder);
-    const unchanged = [...files.values()].filter(({ path }) => !found.has(path)).map(asLoaded);
+    const replaced = [...found.keys(), ...gone].flatMap((path) => before.get(path) ?? []);
+    const count = before.size - replaced.length + found.size;
+    if (count === 0 || count > maxFiles) return this.read(folder);
     const loaders = [...found.values()].map(
-      (file) => () => loadManifestFile(file, files.get(file.path), nowMs),
+      (file) => () => loadManifestFile(file, before.get(file.path), nowMs),
     );
-    for (const file of loadWithinLimits(loaders, unchanged)) files.set(file.path, file.parse());
-    const list = [...files.values()];
-    // Restore the order of a scan, by code point. Only new names can be out of order.
-    if (added > 0) this.#files = byPath(list.sort((a, b) => compareText(a.path, b.path)));
-    return this.#accept(folder, { files: list, unreadable: [], skipped: this.#last.input.skipped, nowMs });
+    const reread = loadWithinLimits(loaders, sizeWithout(before, replaced)).map((file) => file.parse());
+    const { files: last, skipped } = this.#last.input;
+    const files = last.slice();
+    // The list keeps the order of a scan, by code point.
+    for (const path of gone) files.splice(findPlace(files, path), 1);
+    for (const file of reread) files.splice(findPlace(files, file.path), before.has(file.path) ? 1 : 0, file);
+    const hasSamePaths = gone.size === 0 && count === before.size;
+    this.#files = hasSamePaths ? withEdits(before, byPath(reread)) : byPath(files);
+    return this.#accept(folder, { files, reread, unreadable: [], skipped, nowMs });
   }
 
   #accept(
     folder: string,
-    found: Pick<ReadingInput, 'files' | 'unreadable' | 'skipped'> & { readonly nowMs: number | undefined },
+    found: Pick<ReadingInput, 'files' | 'unreadable' | 'skipped'> & {
+      readonly reread: readonly ManifestFile[];
+      readonly nowMs: number | undefined;
+    },
   ): ManifestReading {
-    const { files, unreadable, skipped, nowMs } = found;
-    const unsettledPaths = nowMs === undefined ? [] : this.#settle(files, nowMs);
+    const { files, reread, unreadable, skipped, nowMs } = found;
+    const unsettledPaths = nowMs === undefined ? [] : this.#settle(reread, nowMs);
     const input = { files, unreadable, skipped, unsettledPaths };
     const last = this.#last;
     const reading =
@@ -178,6 +198,7 @@ class FolderMemory {
     return reading;
   }
 
+  /** @param files those that were read now, which include all that had not settled */
   #settle(files: readonly ManifestFile[], nowMs: number): readonly string[] {
     const unsettled: string[] = [];
     const vanishedAtMs = new Map<string, number>();
@@ -188,7 +209,7 @@ class FolderMemory {
       if (isFresh && before !== undefined && !isSubset(before, keys)) unsettled.push(path);
       else this.#settledKeys.set(path, keys);
     }
-    for (const path of this.#settledKeys.size === files.length ? [] : this.#settledKeys.keys()) {
+    for (const path of this.#settledKeys.size === this.#files.size ? [] : this.#settledKeys.keys()) {
       if (this.#files.has(path)) continue;
       const sinceMs = this.#vanishedAtMs.get(path) ?? nowMs;
       // The clock may have been set back since.
@@ -239,14 +260,14 @@ export function readManifestPaths(paths: readonly string[]): ManifestReading {
 }
 
 /**
- * Loads files as long as they stay within the limits, together with the `others`.
+ * Loads files as long as they stay within the limits, together with the other files.
  * @throws LvsError LVS_MANIFEST_FOLDER
  */
 function loadWithinLimits(
   loaders: Iterable<() => LoadedFile>,
-  others: readonly LoadedFile[] = [],
+  others: FileSize = { characters: 0, documentCount: 0 },
 ): readonly LoadedFile[] {
-  let [characters, documents] = [0, 0];
+  let { characters, documentCount: documents } = others;
   const count = (file: LoadedFile): LoadedFile => {
     characters += file.characters;
     documents += file.documentCount;
@@ -264,12 +285,34 @@ function loadWithinLimits(
       },
     );
   };
-  for (const other of others) count(other);
   return Array.from(loaders, (load) => count(load()));
+}
+
+const sumCharacters = summing((file: ManifestFile) => sizeOf(file).characters);
+const sumDocuments = summing((file: ManifestFile) => sizeOf(file).documentCount);
+
+function sizeWithout(files: ReadonlyMap<string, ManifestFile>, left: readonly ManifestFile[]): FileSize {
+  let [characters, documentCount] = [sumCharacters(files), sumDocuments(files)];
+  for (const size of left.map(sizeOf)) {
+    characters -= size.characters;
+    documentCount -= size.documentCount;
+  }
+  return { characters, documentCount };
 }
 
 function byPath(files: readonly ManifestFile[]): Map<string, ManifestFile> {
   return new Map(files.map((file) => [file.path, file]));
+}
+
+/** Returns the number of files that sort before a path. */
+function findPlace(files: readonly ManifestFile[], path: string): number {
+  let [low, high] = [0, files.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareText(files[middle]?.path ?? '', path) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function isFolder(path: string): boolean {
@@ -318,11 +361,5 @@ function isSameInput(a: ReadingInput, b: ReadingInput): boolean {
 }
 
 function isSameFile(a: ManifestFile, b: ManifestFile | undefined): boolean {
-  return (
-    a.path === b?.path &&
-    a.documents === b.documents &&
-    a.failure?.message === b.failure?.message &&
-    a.failure?.line === b.failure?.line &&
-    a.failure?.column === b.failure?.column
-  );
+  return a === b || (a.path === b?.path && a.documents === b.documents && isEqualJson(a.failure, b.failure));
 }

@@ -48,15 +48,20 @@ export function readTextFile(path: string, options: DecodeOptions = {}): FileTex
 function readOpened(path: string, options: DecodeOptions): FileText {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
-    const problem = problemOf(fstatSync(fd, { bigint: true }));
-    return problem === undefined ? readToEnd(fd, path, options) : refuse(problem);
+    const stats = fstatSync(fd, { bigint: true });
+    const problem = problemOf(stats);
+    return problem === undefined ? readToEnd(fd, path, options, stats) : refuse(problem);
   } finally {
     closeSync(fd);
   }
 }
 
-function readToEnd(fd: number, path: string, options: DecodeOptions): FileText {
-  const stats = fstatSync(fd, { bigint: true });
+function readToEnd(
+  fd: number,
+  path: string,
+  options: DecodeOptions,
+  stats = fstatSync(fd, { bigint: true }),
+): FileText {
   const expected = Math.min(Number(stats.size), maxFileBytes);
   const bytes = readAtMost(fd, expected, stats.isFile() ? readSync : readWaiting);
   if (bytes === undefined) return refuse(tooLarge);

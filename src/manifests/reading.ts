@@ -7,7 +7,7 @@ import {
   type RequestRoute,
   type Resource,
 } from '../api/index.ts';
-import { append, isEqualJson, withEdits } from '../base/index.ts';
+import { append, compareText, isEqualJson, isSameList, listEdits, withEdits } from '../base/index.ts';
 import { FindingList, WrittenObject, type ManifestFindings } from './findings.ts';
 import type { ManifestFile, LocatedDocument } from './manifest-file.ts';
 import type { SourcePosition } from './position.ts';
@@ -105,6 +105,37 @@ export function groupResources(
   };
 }
 
+/** The lists that hold resources as they are. */
+const listOfKind: Partial<Record<Resource['kind'], 'virtualServices' | 'realServers'>> = {
+  VirtualService: 'virtualServices',
+  RealServer: 'realServers',
+};
+
+/**
+ * Updates the result of `groupResources` after VirtualServices and RealServers were edited. It is the same object if no
+ * resource has changed.
+ * @returns undefined if more has changed
+ */
+export function regroupResources(
+  grouped: GroupedResources,
+  before: ReadonlyMap<string, ManifestObject>,
+  after: ReadonlyMap<string, ManifestObject>,
+): GroupedResources | undefined {
+  const edits = listEdits(before, after)?.filter(({ was, is }) => was.resource !== is.resource);
+  if (edits === undefined || edits.length > mostRegrouped) return undefined;
+  let result = grouped;
+  for (const { was, is } of edits) {
+    const name = listOfKind[is.resource.kind];
+    if (name === undefined) return undefined;
+    const list: readonly Resource[] = result[name];
+    result = { ...result, [name]: list.with(list.indexOf(was.resource), is.resource) };
+  }
+  return result;
+}
+
+/** Each edit copies a list, so grouping anew is faster for more. */
+const mostRegrouped = 16;
+
 export interface ReadingInput {
   readonly files: readonly ManifestFile[];
   /** Other paths that could not be read. */
@@ -126,8 +157,8 @@ export function combineFiles(
 }
 
 /**
- * The fast path for an ordinary edit: if there were and are no problems, and each file contains objects with the same
- * names as before, only the changed objects are new.
+ * The fast path for an ordinary edit: if there were no problems, and all objects of the changed files were and are valid,
+ * only those files are looked at.
  * @returns undefined when more has changed
  */
 function replaceFiles(
@@ -136,39 +167,79 @@ function replaceFiles(
 ): ManifestReading | undefined {
   const { files, unreadable, unsettledPaths } = input;
   const { reading, input: before } = last;
-  const isFlawless = reading.isComplete && reading.problems.length === 0;
-  if (!isFlawless || files.length !== before.files.length) return undefined;
+  if (!reading.isComplete || reading.problems.length > 0) return undefined;
   if (unreadable.length > 0 || unsettledPaths.length > 0 || !isEqualJson(input.skipped, before.skipped))
     return undefined;
-  const isReplaceable = (file: ManifestFile, old: ManifestFile | undefined): boolean =>
-    old === file ||
-    (old?.path === file.path &&
-      holdsSameNames(old, file) &&
-      [old, file].every(({ documents }) => documents.every(isFullyValid)));
-  if (!files.every((file, index) => isReplaceable(file, before.files[index]))) return undefined;
-  const replaced = files.filter((file, index) => file !== before.files[index]);
+  const { removed, added } = compareFiles(before.files, files);
+  if (![...removed, ...added].every(({ failure, documents }) => !failure && documents.every(isFullyValid)))
+    return undefined;
+  const written = added.flatMap(({ path, documents }) =>
+    documents.flatMap((placed) =>
+      placed.document.entries.map((entry) => new WrittenObject(path, placed, entry)),
+    ),
+  );
   const edits = new Map<string, ManifestObject>();
-  for (const file of replaced) {
-    for (const placed of file.documents) {
-      for (const entry of placed.document.entries) {
-        const object = describeObject(new WrittenObject(file.path, placed, entry));
-        if (entry.key !== undefined && object !== undefined) edits.set(entry.key, object);
-      }
-    }
+  for (const one of written) {
+    const object = describeObject(one);
+    if (one.entry.key !== undefined && object !== undefined) edits.set(one.entry.key, object);
   }
-  return { ...reading, objects: withEdits(reading.objects, edits) };
+  if (edits.size < written.length) return undefined;
+  const isInPlace =
+    files.length === before.files.length &&
+    added.every((file, index) => file.path === removed[index]?.path && holdsSameNames(file, removed[index]));
+  if (isInPlace) return { ...reading, objects: withEdits(reading.objects, edits) };
+  // What is said about an object of another program depends on the names of ours.
+  const { notices, omitted } = reading;
+  if (omitted.warning + omitted.note > 0 || notices.some(({ reason }) => reason === 'ForeignKind'))
+    return undefined;
+  const objects = listObjects(files, (key) => edits.get(key) ?? reading.objects.get(key));
+  return objects && { ...reading, objects, files: files.map(({ path }) => path) };
+}
+
+/** Returns the files that are in only one of two lists, which are sorted by path. */
+function compareFiles(
+  before: readonly ManifestFile[],
+  after: readonly ManifestFile[],
+): Record<'removed' | 'added', readonly ManifestFile[]> {
+  const removed: ManifestFile[] = [];
+  const added: ManifestFile[] = [];
+  let next = 0;
+  for (const file of after) {
+    let old = before[next];
+    for (; old !== undefined && old !== file && compareText(old.path, file.path) <= 0; old = before[++next]) {
+      if (
+        old.path === file.path &&
+        old.documents === file.documents &&
+        isEqualJson(old.failure, file.failure)
+      )
+        break;
+      removed.push(old);
+    }
+    if (old === file || old?.path === file.path) next++;
+    else added.push(file);
+  }
+  return { removed: removed.concat(before.slice(next)), added };
 }
 
 function holdsSameNames(a: ManifestFile, b: ManifestFile): boolean {
-  const count = ({ documents }: ManifestFile) =>
-    documents.reduce((sum, { document }) => sum + document.entries.length, 0);
-  return (
-    a.failure === undefined &&
-    b.failure === undefined &&
-    a.keys.size === b.keys.size &&
-    count(b) === b.keys.size &&
-    [...b.keys].every((key) => a.keys.has(key))
-  );
+  return isSameList([...a.keys], [...b.keys]);
+}
+
+/** Returns the objects in the order of the files, or undefined if two files have the same name. */
+function listObjects(
+  files: readonly ManifestFile[],
+  find: (key: string) => ManifestObject | undefined,
+): ReadonlyMap<string, ManifestObject> | undefined {
+  const objects = new Map<string, ManifestObject>();
+  let count = 0;
+  for (const { keys } of files) {
+    count += keys.size;
+    for (const key of keys) {
+      const object = find(key);
+      if (object !== undefined) objects.set(key, object);
+    }
+  }
+  return objects.size === count ? objects : undefined;
 }
 
 function isFullyValid({ document }: LocatedDocument): boolean {

@@ -47,12 +47,12 @@ export function checkRules<Spec>(
   options?: ParseOptions,
 ): readonly ResourceProblem[] {
   const isStored = options?.unknownFields === 'ignore';
-  return rules.flatMap((rule) =>
-    rule
-      .violations(spec)
-      .filter(({ sparesStored = false }) => !(isStored && sparesStored))
-      .map(({ path, message }) => problem(path, message, rule.name)),
-  );
+  const problems: ResourceProblem[] = [];
+  for (const rule of rules) {
+    for (const { path, message, sparesStored = false } of rule.violations(spec))
+      if (!(isStored && sparesStored)) problems.push(problem(path, message, rule.name));
+  }
+  return problems;
 }
 
 /** Creates a problem with a message that begins with the field path. */

@@ -14,6 +14,7 @@ export function duplicateViolations<Entry>(
   path: FieldPath,
   field?: string,
 ): readonly RuleViolation[] {
+  if (entries.length < 2) return [];
   const firstIndex = new Map<string, number>();
   const violations: RuleViolation[] = [];
   entries.forEach((entry, index) => {
