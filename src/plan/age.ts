@@ -12,7 +12,7 @@ export function compareByAge(
   const left = a.metadata;
   const right = b.metadata;
   return (
-    createdMs(left) - createdMs(right) ||
+    (left.creationTimestamp === right.creationTimestamp ? 0 : createdMs(left) - createdMs(right)) ||
     compareText(left.uid ?? '', right.uid ?? '') ||
     compareText(left.namespace, right.namespace) ||
     compareText(left.name, right.name)
@@ -21,8 +21,11 @@ export function compareByAge(
 
 const neverMs = 8.64e15;
 
-function createdMs({ creationTimestamp }: NamespacedMetadata): number {
-  if (creationTimestamp === undefined) return neverMs;
-  const ms = Date.parse(creationTimestamp);
+/** Sorting thousands of objects asks for each of them many times. */
+const parsed = new WeakMap<NamespacedMetadata, number>();
+
+function createdMs(metadata: NamespacedMetadata): number {
+  let ms = parsed.get(metadata);
+  if (ms === undefined) parsed.set(metadata, (ms = Date.parse(metadata.creationTimestamp ?? '')));
   return Number.isNaN(ms) ? neverMs : ms;
 }

@@ -6,12 +6,13 @@ import {
   type RealServerSliceResource,
   type VirtualServiceResource,
 } from '../../src/api/index.ts';
-import { ipFamily, parseCidr, type IpAddress } from '../../src/base/index.ts';
+import { ipFamily, isSameList, parseCidr, withEdits, type IpAddress } from '../../src/base/index.ts';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
   type ConnectionCounts,
   type IpvsOperation,
+  type IpvsTable,
   type ObservedRealServer,
   type ObservedVirtualService,
 } from '../../src/ipvs/pure.ts';
@@ -29,6 +30,7 @@ import {
   type Allocations,
   type Change,
   type ChangePlan,
+  type ChangesInput,
   type DesiredState,
   type DesiredStateInput,
   type DirectorFacts,
@@ -170,6 +172,11 @@ export function desire(input: Partial<DesiredStateInput>): DesiredState {
   });
 }
 
+/** Makes a desired state comparable with `deepEqual`, whether or not its services are an edit of earlier ones. */
+export function withPlainMap(state: DesiredState): DesiredState {
+  return { ...state, services: new Map(state.services) };
+}
+
 /** `reason object path` of every error, for tables. */
 export function errorsOf(state: DesiredState): readonly string[] {
   return state.refusals
@@ -190,9 +197,16 @@ export class ModelHost {
   packetRules: PacketRules = emptyPacketRules;
   sysctls = new Map<string, string>();
 
+  #observed: IpvsTable = new Map();
+
+  /** As in a director, the table is an edit of the last one while its services are the same. */
   observe(): ObservedState {
+    const last = this.#observed;
+    this.#observed = isSameList([...last.keys()], [...this.table.keys()])
+      ? withEdits(last, new Map([...this.table].filter(([key, service]) => last.get(key) !== service)))
+      : new Map(this.table);
     return {
-      table: this.table,
+      table: this.#observed,
       addresses: this.addresses,
       packetRules: this.packetRules,
       sysctls: this.sysctls,
@@ -336,7 +350,7 @@ export class ModelDirector {
       lastAccepted: this.desired?.accepted,
     });
     this.#evaluated = this.evaluate(this.desired);
-    return computeChanges({
+    const input: ChangesInput = {
       desired: this.#evaluated,
       observed: this.host.observe(),
       ownedVips: this.ownedVips,
@@ -346,7 +360,16 @@ export class ModelDirector {
       previous: this.previous,
       previousPacketRules: this.previousPacketRules,
       previousSysctls: this.previousSysctls,
-    });
+    };
+    const plan = computeChanges(input);
+    // With copies of the maps, nothing is known from earlier passes.
+    const observed = { ...input.observed, table: new Map(input.observed.table) };
+    const full = computeChanges({ ...input, desired: withPlainMap(input.desired), observed });
+    assert.deepEqual(
+      [plan.changes, plan.drains, plan.ownedServices],
+      [full.changes, full.drains, full.ownedServices],
+    );
+    return plan;
   }
 
   /** One pass; `onChange` sees the host after every single change. */

@@ -2,6 +2,7 @@ import { BlockList } from 'node:net';
 import {
   formatCidr,
   ipFamily,
+  ipv4ToNumber,
   parseIpRange,
   type Cidr,
   type IpAddress,
@@ -15,26 +16,24 @@ export interface IpSet {
 }
 
 export function ipSet(cidrs: readonly Cidr[], ranges: readonly IpRange[] = []): IpSet {
-  // One list per family, because a single list would match IPv4 addresses against ::/0, which contains ::ffff:0:0/96.
-  const lists = { IPv4: new BlockList(), IPv6: new BlockList() };
-  for (const { address, prefixLength } of cidrs) {
-    const family = ipFamily(address);
-    lists[family].addSubnet(address, prefixLength, nodeFamily[family]);
-  }
-  for (const { first, last } of ranges) {
-    const family = ipFamily(first);
-    lists[family].addRange(first, last, nodeFamily[family]);
+  const all = [...cidrs.map(rangeOfCidr), ...ranges];
+  // A lookup in a BlockList creates a native object, which takes much longer than comparing numbers.
+  const ipv4: (readonly [first: number, last: number])[] = [];
+  const ipv6 = new BlockList();
+  for (const { first, last } of all) {
+    if (ipFamily(first) === 'IPv4') ipv4.push([ipv4ToNumber(first), ipv4ToNumber(last)]);
+    else ipv6.addRange(first, last, 'ipv6');
   }
   return {
-    isEmpty: cidrs.length === 0 && ranges.length === 0,
+    isEmpty: all.length === 0,
     has: (ip) => {
-      const family = ipFamily(ip);
-      return lists[family].check(ip, nodeFamily[family]);
+      if (all.length === 0) return false;
+      if (ipFamily(ip) === 'IPv6') return ipv6.check(ip, 'ipv6');
+      const value = ipv4ToNumber(ip);
+      return ipv4.some((range) => range[0] <= value && value <= range[1]);
     },
   };
 }
-
-const nodeFamily = { IPv4: 'ipv4', IPv6: 'ipv6' } as const;
 
 /** First and last address of a network. */
 export function rangeOfCidr(cidr: Cidr): IpRange {

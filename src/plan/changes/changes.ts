@@ -7,6 +7,7 @@ import {
   type SysctlProfile,
 } from '../../host-network/pure.ts';
 import { formatEntry } from '../format-entry.ts';
+import { compareTables } from './compare-tables.ts';
 import { nextDrainLookMs } from './drain.ts';
 import { computeDesiredRules } from './leftover-rules.ts';
 import { isKeepingClients } from './kept-clients.ts';
@@ -41,8 +42,9 @@ export function computeChanges(input: ChangesInput): ChangePlan {
     isKeepingClients: isKeepingClients(input),
     keepsClientsAfter: false,
   };
-  const leftover = leftoverServices(input);
-  diffTable(context, leftover);
+  const { outdated, undesired } = compareTables(input.desired.services, input.observed.table);
+  const leftover = leftoverServices(input.observed.table, undesired);
+  diffTable(context, outdated, leftover);
 
   const vips = computeVipOwnership(input);
   const { bound } = vips;
@@ -84,13 +86,15 @@ function listOwnedServices({ desired }: ChangesInput, leftover: IpvsTable): read
   return [...new Set([...desired.services.keys(), ...leftover.keys()])].toSorted();
 }
 
-function diffTable(context: DiffContext, leftover: IpvsTable): void {
+function diffTable(context: DiffContext, outdated: readonly string[], leftover: IpvsTable): void {
   const { desired, observed } = context.input;
-  desired.services.forEach((service, key) => {
+  for (const key of outdated) {
+    const service = desired.services.get(key);
+    if (service === undefined) continue;
     const there = observed.table.get(key);
     if (there === undefined) addService(key, service, context);
     else editService(key, holdBackOwnPods(service, there, desired.nodePaths), there, context);
-  });
+  }
   for (const [key, there] of leftover) removeService(key, there, context);
 }
 

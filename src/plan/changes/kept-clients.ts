@@ -1,12 +1,19 @@
+import { summing } from '../../base/index.ts';
 import { serviceFlags, type VirtualServiceConfig } from '../../ipvs/pure.ts';
-import type { ChangesInput } from '../types.ts';
+import type { ChangesInput, DesiredVirtualService } from '../types.ts';
 
 export function hasPersistence({ flags }: Pick<VirtualServiceConfig, 'flags'>): boolean {
   return (flags & serviceFlags.PERSISTENT) !== 0;
 }
 
+const countKeeping = summing(
+  ({ config, realServers }: DesiredVirtualService) =>
+    hasPersistence(config) && [...realServers.values()].some(({ keepsClients }) => keepsClients),
+);
+
 /** Whether the kernel has a drained server that keeps its clients. */
 export function isKeepingClients({ desired, observed }: Pick<ChangesInput, 'desired' | 'observed'>): boolean {
+  if (countKeeping(desired.services) === 0) return false;
   let isKeeping = false;
   desired.services.forEach(({ config, realServers }, key) => {
     if (isKeeping || !hasPersistence(config)) return;

@@ -1,5 +1,11 @@
-import type { IpAddress } from '../../base/index.ts';
-import type { IpvsTable, Protocol, RealServerConfig, VirtualServiceKey } from '../../ipvs/pure.ts';
+import { summing, type IpAddress } from '../../base/index.ts';
+import type {
+  IpvsTable,
+  ObservedVirtualService,
+  Protocol,
+  RealServerConfig,
+  VirtualServiceKey,
+} from '../../ipvs/pure.ts';
 import {
   isSamePacketRules,
   type PacketRules,
@@ -41,13 +47,32 @@ export interface DesiredRulesInput {
   readonly marks: Allocations['marks'];
 }
 
+interface OwnVips {
+  /** The desired addresses, and those that are still bound. */
+  readonly own: ReadonlySet<IpAddress>;
+  readonly hasStray: boolean;
+}
+
+const ownVips = new WeakMap<readonly VipBinding[], OwnVips & { readonly desired: readonly IpAddress[] }>();
+
+function listOwnVips(desired: readonly IpAddress[], bound: readonly VipBinding[]): OwnVips {
+  const last = ownVips.get(bound);
+  if (last?.desired === desired) return last;
+  const own = new Set(desired);
+  const wanted = own.size;
+  for (const { vip } of bound) own.add(vip);
+  const result = { desired, own, hasStray: own.size > wanted };
+  ownVips.set(bound, result);
+  return result;
+}
+
+const countForeign = summing(({ config }: ObservedVirtualService) => !hasOwnerFlag(config));
+
 function withLeftover(input: DesiredRulesInput): PacketRules {
   const { desired, leftover, table, bound, inForce, marks } = input;
-  const own = new Set(desired.vips);
-  const stray = bound.filter(({ vip }) => !own.has(vip)).map(({ vip }) => vip);
-  for (const vip of stray) own.add(vip);
-  const foreign = foreignSpans(table, own);
-  if (leftover.size === 0 && stray.length === 0 && foreign.length === 0) return desired;
+  const { own, hasStray } = listOwnVips(desired.vips, bound);
+  const foreign = countForeign(table) === 0 ? [] : foreignSpans(table, own);
+  if (leftover.size === 0 && !hasStray && foreign.length === 0) return desired;
 
   const byAddress = Map.groupBy(desired.claims, ({ vip, protocol }) => `${protocol} ${vip}`);
   const claims: VipClaim[] = foreign

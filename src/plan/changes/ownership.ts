@@ -6,14 +6,12 @@ import { hasOwnerFlag, type ChangesInput } from '../types.ts';
  * Returns our services that are in the kernel but not in the desired state, by key. Only the flag in the kernel proves
  * ownership: after a reboot, another program may have created a service that our state file still lists.
  */
-export function leftoverServices({
-  desired,
-  observed,
-}: Pick<ChangesInput, 'desired' | 'observed'>): IpvsTable {
+export function leftoverServices(table: IpvsTable, undesired: readonly string[]): IpvsTable {
   const leftover = new Map<string, ObservedVirtualService>();
-  observed.table.forEach((service, key) => {
-    if (!desired.services.has(key) && hasOwnerFlag(service.config)) leftover.set(key, service);
-  });
+  for (const key of undesired) {
+    const service = table.get(key);
+    if (service !== undefined && hasOwnerFlag(service.config)) leftover.set(key, service);
+  }
   return leftover;
 }
 

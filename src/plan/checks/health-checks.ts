@@ -1,4 +1,4 @@
-import { append } from '../../base/index.ts';
+import { append, summing } from '../../base/index.ts';
 import type { Beginning, Check } from '../../health/pure.ts';
 import type { IpvsTable, ObservedVirtualService } from '../../ipvs/pure.ts';
 import { formatEntry } from '../format-entry.ts';
@@ -39,7 +39,10 @@ function checkedOf(key: string, service: DesiredVirtualService): readonly Checke
   return list;
 }
 
+const countChecked = summing((service: DesiredVirtualService, key: string) => checkedOf(key, service).length);
+
 export function listCheckedServers(services: DesiredState['services']): readonly CheckedServer[] {
+  if (countChecked(services) === 0) return [];
   const list: CheckedServer[] = [];
   services.forEach((service, key) => append(list, checkedOf(key, service)));
   return list;

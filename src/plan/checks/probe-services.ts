@@ -1,4 +1,4 @@
-import { ipFamily, isInCidr, type Cidr, type IpAddress, type IpFamily } from '../../base/index.ts';
+import { ipFamily, isInCidr, summing, type Cidr, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
@@ -38,7 +38,7 @@ import {
  * one.
  */
 export function addProbeServices(desired: DesiredState, facts: DirectorFacts): DesiredState {
-  if (![...desired.services.values()].some(hasServersProbedThrough)) return desired;
+  if (countProbedThrough(desired.services) === 0) return desired;
   const marks = new ProbeMarks(desired.allocations.marks);
   const sources = new ProbeSources(facts);
   const routed = [...desired.services].map(
@@ -65,6 +65,8 @@ export function hasProbeRoute({ probe }: ServerCheck, table: IpvsTable): boolean
   const key = formatVirtualServiceKey({ kind: 'mark', family: ipFamily(ip), mark: route.mark });
   return (table.get(key)?.realServers.size ?? 0) > 0;
 }
+
+const countProbedThrough = summing(hasServersProbedThrough);
 
 function hasServersProbedThrough({ realServers }: DesiredVirtualService): boolean {
   for (const server of realServers.values()) if (isProbedThrough(server)) return true;

@@ -178,7 +178,6 @@ export class AcceptedServices {
     this.rules = reuseRules(facts, basis, () => ({
       pools,
       policy,
-      vips: new Set<string>(allVips),
       hasCluster: !isFromFiles,
       ownAddresses: new Set<string>(facts.ownAddresses),
       otherDirectors: facts.otherDirectors && new Set<string>(facts.otherDirectors),

@@ -1,4 +1,12 @@
-import { append, ipFamily, type IpAddress } from '../../base/index.ts';
+import {
+  append,
+  ipFamily,
+  isEqualJson,
+  isSameList,
+  listEdits,
+  withEdits,
+  type IpAddress,
+} from '../../base/index.ts';
 import { objectRefOf, type RealServerResource, type VirtualServiceResource } from '../../api/index.ts';
 import { warnOfCheck } from '../checks/server-check.ts';
 import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
@@ -6,9 +14,9 @@ import { enterRealServers, type RealServerGroup } from '../real-servers/enter-re
 import { limitServerEntries } from '../real-servers/entry-limit.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { RealServerCache } from './real-server-cache.ts';
-import { acceptServices, rememberAcceptedServices } from './accepted-services.ts';
+import { acceptServices, rememberAcceptedServices, type AcceptedServices } from './accepted-services.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
-import { groupRealServers } from '../real-servers/group-real-servers.ts';
+import { groupRealServers, type RealServerGroups } from '../real-servers/group-real-servers.ts';
 import { keepLastAccepted } from './last-accepted.ts';
 import { breakCircles } from '../host/circles.ts';
 import { warnOfOnePacketAnswers } from '../host/one-packet-answers.ts';
@@ -47,11 +55,79 @@ function computeFrom(input: DesiredStateInput): DesiredState {
     const whole = realServerSlices === undefined ? withStaticSlices(group) : group;
     return serveVirtualService(draft, whole, accepted.rules, facts.uplinks);
   };
+  const parts: Parts = {
+    groups,
+    refusals: [...unmatchedRealServers, ...excess.list],
+    serve: (draft, group) => cache.get(draft, group, accepted.rules, join),
+  };
+  const last = lastAssemblies.get(accepted);
+  const assembly = (last && reassemble(last, parts)) ?? assemble(input, accepted, parts);
+  lastAssemblies.set(accepted, assembly);
+  rememberAcceptedServices(assembly.state.services, accepted);
+  return assembly.state;
+}
+
+/** What the desired state consists of, besides the accepted services. */
+interface Parts extends Pick<RealServerGroups, 'groups'> {
+  /** About RealServers that are not in the groups. */
+  readonly refusals: readonly Refusal[];
+  readonly serve: (draft: VirtualServiceDraft, group: RealServerGroup) => ServedVirtualService;
+}
+
+interface Assembly extends Pick<Parts, 'groups' | 'refusals'> {
+  readonly served: ReadonlyMap<VirtualServiceDraft, ServedVirtualService>;
+  readonly state: DesiredState;
+}
+
+const lastAssemblies = new WeakMap<AcceptedServices, Assembly>();
+
+/** Each edited RealServer copies the list of all, so assembling anew is faster for more. */
+const mostReassembled = 64;
+
+/**
+ * The fast path for new weights and endpoints, which visits only the edited VirtualServices.
+ * @returns undefined if more than real servers would change: a message, an iptables rule or a sysctl
+ */
+function reassemble(last: Assembly, { groups, refusals, serve }: Parts): Assembly | undefined {
+  const edits = listEdits(last.groups, groups);
+  if (edits === undefined || edits.length > mostReassembled || !isEqualJson(last.refusals, refusals))
+    return undefined;
+  const served = new Map<VirtualServiceDraft, ServedVirtualService>();
+  const services = new Map<string, DesiredVirtualService>();
+  let { realServers } = last.state.accepted;
+  for (const { key: draft, is: group } of edits) {
+    const was = last.served.get(draft);
+    const is = serve(draft, group);
+    if (was === undefined || !hasSameSurroundings(was, is)) return undefined;
+    served.set(draft, is);
+    for (const { key, service } of is.draft.services) services.set(key, service);
+    const [first] = was.served;
+    if (first === undefined || isSameList(was.served, is.served)) continue;
+    const start = realServers.indexOf(first);
+    realServers = realServers.slice(0, start).concat(is.served, realServers.slice(start + is.served.length));
+  }
+  const accepted = { ...last.state.accepted, realServers };
+  const state = { ...last.state, services: withEdits(last.state.services, services), accepted };
+  return { groups, refusals, served: withEdits(last.served, served), state };
+}
+
+function hasSameSurroundings(a: ServedVirtualService, b: ServedVirtualService): boolean {
+  return (
+    a.packetRules === b.packetRules &&
+    a.served.length === b.served.length &&
+    isEqualJson([a.refusals, a.warnings, a.needs], [b.refusals, b.warnings, b.needs])
+  );
+}
+
+function assemble(input: DesiredStateInput, accepted: AcceptedServices, parts: Parts): Assembly {
+  const { groups, serve } = parts;
   // `refusals` and `accepted` have the order of the first real server of each VirtualService.
-  const refusals = [...accepted.refusals, ...unmatchedRealServers, ...excess.list];
+  const refusals = [...accepted.refusals, ...parts.refusals];
   const realServers: RealServerResource[] = [];
+  const served = new Map<VirtualServiceDraft, ServedVirtualService>();
   groups.forEach((group, draft) => {
-    const one = cache.get(draft, group, accepted.rules, join);
+    const one = serve(draft, group);
+    served.set(draft, one);
     append(refusals, one.refusals);
     append(realServers, one.served);
   });
@@ -59,13 +135,12 @@ function computeFrom(input: DesiredStateInput): DesiredState {
   const services = new Map<string, DesiredVirtualService>();
   const enter = ({ key, service }: ServiceDraft): void => void services.set(key, service);
   accepted.drafts.forEach((draft) => {
-    const one = cache.get(draft, groups.get(draft) ?? noRealServers, accepted.rules, join);
+    const one = served.get(draft) ?? serve(draft, noRealServers);
     list.push(one);
     append(refusals, one.warnings);
     one.draft.services.forEach(enter);
   });
-  rememberAcceptedServices(services, accepted);
-  return {
+  const state: DesiredState = {
     services,
     vips: accepted.bindings,
     packetRules: accepted.packetRules(list.map(({ packetRules }) => packetRules)),
@@ -73,7 +148,7 @@ function computeFrom(input: DesiredStateInput): DesiredState {
       joinSysctlNeeds(
         list.map(({ needs }) => needs),
         accepted.bindings,
-        facts,
+        input.facts,
       ),
     ),
     nodePaths: accepted.nodePaths,
@@ -85,6 +160,7 @@ function computeFrom(input: DesiredStateInput): DesiredState {
       addressPools: input.addressPools,
     },
   };
+  return { groups, refusals: parts.refusals, served, state };
 }
 
 const noRealServers: RealServerGroup = { realServers: [], slices: [] };

@@ -23,13 +23,15 @@ export function keepLastAccepted(
   if (lastAccepted === undefined || !answer.refusals.some(({ severity }) => severity === 'error'))
     return answer;
 
-  const last = indexResources(lastAccepted);
   const replaced = new Map<string, readonly Refusal[]>();
   let current = input;
   // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
   // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
   for (let round = 0; round < maxRounds; round++) {
-    const fallback = objectsToReplace(answer.refusals, current, last, replaced);
+    const names = new Set(answer.refusals.filter(isOfVersion).map(({ object }) => object.name));
+    if (names.size === 0) break;
+    const last = indexResources(lastAccepted, names);
+    const fallback = objectsToReplace(answer.refusals, indexResources(current, names), last, replaced);
     if (fallback.size === 0) break;
     for (const [ref, refusals] of fallback) replaced.set(ref, refusals);
     current = {
@@ -52,31 +54,39 @@ interface Index {
   readonly realServers: ReadonlyMap<string, RealServerResource>;
 }
 
-function indexResources({ virtualServices, realServers }: Resources): Index {
+/** Indexes only the objects with one of these names, because a few of thousands are rejected. */
+function indexResources({ virtualServices, realServers }: Resources, names: ReadonlySet<string>): Index {
   const byRef = <R extends VirtualServiceResource | RealServerResource>(list: readonly R[]) =>
-    new Map(list.map((resource) => [formatObjectRef(objectRefOf(resource)), resource]));
+    new Map(
+      list
+        .filter(({ metadata }) => names.has(metadata.name))
+        .map((resource) => [formatObjectRef(objectRefOf(resource)), resource]),
+    );
   return { virtualServices: byRef(virtualServices), realServers: byRef(realServers) };
+}
+
+/**
+ * Whether a version of an object is rejected. An error in one endpoint does not reject it, and a RealServer is served
+ * again when its VirtualService is.
+ */
+function isOfVersion({ severity, reason, endpoint }: Refusal): boolean {
+  return severity === 'error' && reason !== 'VirtualServiceNotAccepted' && endpoint === undefined;
 }
 
 /** Returns the rejected objects that have an older version, with the errors of the current version. */
 function objectsToReplace(
   refusals: readonly Refusal[],
-  current: DesiredStateInput,
+  present: Index,
   last: Index,
   replaced: ReadonlyMap<string, unknown>,
 ): ReadonlyMap<string, readonly Refusal[]> {
   const errors = new Map<string, Refusal[]>();
   for (const refusal of refusals) {
-    // The error lies in the VirtualService: the RealServer is served again when its VirtualService is.
-    if (refusal.severity !== 'error' || refusal.reason === 'VirtualServiceNotAccepted') continue;
-    // An error in one endpoint does not reject the version of the object.
-    if (refusal.endpoint !== undefined) continue;
+    if (!isOfVersion(refusal)) continue;
     const ref = formatObjectRef(refusal.object);
     if (replaced.has(ref)) continue;
     errors.set(ref, [...(errors.get(ref) ?? []), refusal]);
   }
-  if (errors.size === 0) return errors;
-  const present = indexResources(current);
   for (const ref of errors.keys()) {
     const now = present.virtualServices.get(ref) ?? present.realServers.get(ref);
     const before = last.virtualServices.get(ref) ?? last.realServers.get(ref);

@@ -35,7 +35,7 @@ const keyOf = ({ key }: { readonly key: string }): string => key;
 
 interface Memory<Joined> {
   readonly joined: Joined;
-  readonly rules: RealServerRules;
+  rules: RealServerRules;
   readonly group: RealServerGroup;
 }
 
@@ -51,16 +51,47 @@ export class RealServerCache<Joined> {
   ): Joined {
     const memory = this.#memories.get(draft);
     if (
-      memory?.rules === rules &&
+      memory !== undefined &&
       isSameList(memory.group.realServers, group.realServers) &&
-      isSameList(memory.group.slices, group.slices)
+      isSameList(memory.group.slices, group.slices) &&
+      haveSameEffect(memory.rules, rules, group)
     ) {
+      memory.rules = rules;
       return memory.joined;
     }
     const joined = join(draft, group);
     this.#memories.set(draft, { joined, rules, group });
     return joined;
   }
+}
+
+/** A new VIP concerns only the groups that have a server with its address. */
+function haveSameEffect(
+  a: RealServerRules,
+  b: RealServerRules,
+  { realServers, slices }: RealServerGroup,
+): boolean {
+  if (a === b) return true;
+  // Rules share their policy only if they differ in nothing but the VIPs; see `reuseRules`.
+  if (a.policy !== b.policy) return false;
+  const moved = listMovedVips(a.vips, b.vips);
+  return !(
+    realServers.some(({ spec }) => spec.addresses?.some((ip) => moved.has(ip))) ||
+    slices.some(({ spec }) => spec.endpoints.some(({ address }) => moved.has(address)))
+  );
+}
+
+type Vips = RealServerRules['vips'];
+
+const movedVips = new WeakMap<Vips, WeakMap<Vips, Vips>>();
+
+/** Returns the VIPs that only one of the sets has. Thousands of groups ask for the same pair. */
+function listMovedVips(before: Vips, after: Vips): Vips {
+  const known = movedVips.get(after) ?? new WeakMap<Vips, Vips>();
+  const moved =
+    known.get(before) ?? new Set([...before, ...after].filter((vip) => before.has(vip) !== after.has(vip)));
+  movedVips.set(after, known.set(before, moved));
+  return moved;
 }
 
 /** What `RealServerRules` depend on, besides the facts. */
@@ -78,24 +109,21 @@ interface RulesMemory extends RulesBasis {
 const rulesMemories = new WeakMap<DirectorFacts, RulesMemory>();
 
 /**
- * Returns the last rules if the new ones would be equal, because `RealServerCache` compares them with `===`. That
- * comparison covers the facts too.
+ * Returns the last rules if the new ones would be equal, and their parts if only the VIPs differ, because
+ * `RealServerCache` compares them with `===`. That comparison covers the facts too.
  */
 export function reuseRules(
   facts: DirectorFacts,
   basis: RulesBasis,
-  make: () => RealServerRules,
+  make: () => Omit<RealServerRules, 'vips'>,
 ): RealServerRules {
   const memory = rulesMemories.get(facts);
-  if (
+  const hasSamePools =
     memory !== undefined &&
     isSameList(memory.addressPools, basis.addressPools) &&
-    isSameList(memory.admissions, basis.admissions) &&
-    isSameList(memory.vips, basis.vips)
-  ) {
-    return memory.rules;
-  }
-  const rules = make();
+    isSameList(memory.admissions, basis.admissions);
+  if (hasSamePools && isSameList(memory.vips, basis.vips)) return memory.rules;
+  const rules = { ...(hasSamePools ? memory.rules : make()), vips: new Set<string>(basis.vips) };
   rulesMemories.set(facts, { ...basis, rules });
   return rules;
 }

@@ -1,4 +1,4 @@
-import { isSameMap } from '../../base/index.ts';
+import { isSameMap, summing } from '../../base/index.ts';
 import { isSuspect, detectIsolation, type ServiceView, type Verdict } from '../../health/pure.ts';
 import { formatEntry } from '../format-entry.ts';
 import { acceptedServicesOf, rememberAcceptedServices } from '../desired/accepted-services.ts';
@@ -48,7 +48,8 @@ export function applyHealth(input: HealthInput): AppliedHealth {
   let wakeAtMs = Infinity;
   let isTouched = false;
   let isRemembered = true;
-  desired.services.forEach((service, key) => {
+  const candidates = countNeedingHealth(desired.services) === 0 ? undefined : desired.services;
+  candidates?.forEach((service, key) => {
     if (!needsHealth(service)) return;
     const before = memory.services.get(key);
     const health =
@@ -67,6 +68,8 @@ export function applyHealth(input: HealthInput): AppliedHealth {
     wakeAtMs: wakeAtMs === Infinity ? undefined : wakeAtMs,
   };
 }
+
+const countNeedingHealth = summing(needsHealth);
 
 /** Whether evaluating the service again would give the same result. */
 function isUnchanged(

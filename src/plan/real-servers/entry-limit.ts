@@ -5,6 +5,7 @@ import {
   formatNumber,
   ipFamily,
   isSameList,
+  summing,
   type IpAddress,
   type IpFamily,
 } from '../../base/index.ts';
@@ -64,14 +65,12 @@ export function limitServerEntries(
 const remedy = 'use fewer VIPs, ports or servers, or portGrouping: Together.';
 
 /** A quick estimate that spares nearly all directors the exact count. */
-function upperBound(groups: Groups): number {
-  let entries = 0;
-  groups.forEach(({ realServers, slices }, { services }) => {
-    for (const { spec } of realServers) entries += services.length * (spec.addresses?.length ?? 1);
-    for (const { spec } of slices) entries += services.length * spec.endpoints.length;
-  });
-  return entries;
-}
+const upperBound = summing(({ realServers, slices }: RealServerGroup, { services }: VirtualServiceDraft) => {
+  let servers = 0;
+  for (const { spec } of realServers) servers += spec.addresses?.length ?? 1;
+  for (const { spec } of slices) servers += spec.endpoints.length;
+  return services.length * servers;
+});
 
 /** Returns the largest share with which all demands, each cut down to it, fit into the capacity. */
 function fairShare(demands: readonly number[], capacity: number): number {

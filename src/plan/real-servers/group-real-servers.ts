@@ -4,7 +4,7 @@ import {
   type RealServerSliceResource,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import { withEdits } from '../../base/index.ts';
+import { isSameList, withEdits } from '../../base/index.ts';
 import type { RealServerGroup } from './enter-real-servers.ts';
 import { RefusalList } from '../refusals.ts';
 import type { VirtualServiceDraft } from '../services/service-draft.ts';
@@ -25,21 +25,23 @@ export function groupRealServers(
   drafts: ReadonlyMap<string, VirtualServiceDraft>,
 ): RealServerGroups {
   const all = { realServers: input.realServers, slices: input.realServerSlices ?? noSlices };
+  const { pendingVirtualServices: pending = [], unreadableVirtualServices: unreadable = [] } = input;
   const last = lastGroups.get(drafts);
-  const edited = last && replaceEdited(last, all, drafts);
-  const answer = edited ? { groups: edited, unmatchedRealServers: [] } : groupAll(input, drafts);
-  // Why a RealServer has no VirtualService depends on more than the drafts.
-  const isMatched =
-    answer.unmatchedRealServers.length === 0 && (input.pendingVirtualServices ?? []).length === 0;
-  if (isMatched) lastGroups.set(drafts, { all, groups: answer.groups });
-  return answer;
+  // These lists decide why a RealServer has no VirtualService.
+  const isValid = last && isSameList(last.pending, pending) && isSameList(last.unreadable, unreadable);
+  const edited = isValid ? replaceEdited(last, all, drafts) : undefined;
+  const { groups, unmatchedRealServers } =
+    isValid && edited ? { ...last, groups: edited } : groupAll(input, drafts);
+  lastGroups.set(drafts, { all, groups, unmatchedRealServers, pending, unreadable });
+  return { groups, unmatchedRealServers };
 }
 
-interface Grouped extends Pick<RealServerGroups, 'groups'> {
+interface Grouped extends RealServerGroups {
   readonly all: RealServerGroup;
+  readonly pending: readonly VirtualServiceResource[];
+  readonly unreadable: readonly string[];
 }
 
-/** With 2,000 RealServers this saves half a megabyte of garbage at each edit. */
 const lastGroups = new WeakMap<ReadonlyMap<string, VirtualServiceDraft>, Grouped>();
 
 /**
@@ -75,14 +77,16 @@ function findEdited<Kind extends Member>(
   now: readonly Kind[],
 ): ReadonlyMap<Kind, Kind> | undefined {
   const edited = new Map<Kind, Kind>();
-  const staysInPlace = (one: Kind, index: number): boolean => {
+  if (before === now) return edited;
+  if (before.length !== now.length) return undefined;
+  for (let index = 0; index < now.length; index++) {
     const old = before[index];
-    if (old === one) return true;
-    if (old === undefined || placeOf(old) !== placeOf(one)) return false;
+    const one = now[index];
+    if (old === one) continue;
+    if (old === undefined || one === undefined || placeOf(old) !== placeOf(one)) return undefined;
     edited.set(old, one);
-    return true;
-  };
-  return before.length === now.length && now.every(staysInPlace) ? edited : undefined;
+  }
+  return edited;
 }
 
 /** Returns `namespace/name` of the member's VirtualService. */

@@ -10,6 +10,7 @@ import {
   realServer,
   slice,
   virtualService,
+  withPlainMap,
 } from '../world.ts';
 
 /** Objects keep their identity between calls, as in a director; clones have none that was seen before. */
@@ -89,7 +90,7 @@ describe('what is remembered between calls', () => {
             realServerSlices = realServerSlices.with(index, slice(pod, [`10.0.${index}.${value}`]));
           else realServers = realServers.with(index, pod);
           const input = { ...fixed, realServers, realServerSlices };
-          assert.deepEqual(desire(input), desire(structuredClone(input)));
+          assert.deepEqual(withPlainMap(desire(input)), desire(structuredClone(input)));
         }
       }),
     );
@@ -101,7 +102,7 @@ describe('what is remembered between calls', () => {
         for (const input of calls) {
           const remembered = desire(input);
           const fresh = desire(structuredClone(input));
-          assert.deepEqual(remembered, fresh);
+          assert.deepEqual(withPlainMap(remembered), fresh);
         }
       }),
       { numRuns: 200 },
