@@ -1,4 +1,4 @@
-import { isLvsError, type IpFamily, type LvsError } from '../../base/index.ts';
+import { isLvsError, withEdits, type IpFamily, type LvsError } from '../../base/index.ts';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
@@ -29,12 +29,12 @@ import { hasOwnerFlag } from '../../plan/index.ts';
  * fingerprint is computed, not read. An edit therefore needs no read, and a concurrent change by another program is
  * still detected.
  *
- * Services in the table are immutable: a changed service is a new object, so `plan` can compare them by identity.
+ * The table and its services are immutable, so `plan` can find what has changed without comparing everything.
  */
 export class KernelTable {
   readonly #client: IpvsClient;
   readonly #readFingerprint: () => string | undefined;
-  #table = new Map<string, ObservedVirtualService>();
+  #table: IpvsTable = new Map();
   #fingerprint: string | undefined;
   #isLoaded = false;
   #reads = 0;
@@ -137,7 +137,7 @@ export class KernelTable {
         return true;
       }
       if (isSameVirtualServiceConfig(believed.config, config)) continue;
-      this.#table.set(key, { ...believed, config });
+      this.#replace(key, { ...believed, config });
       isNews = true;
     }
     this.#unswept = [...services.keys()];
@@ -160,7 +160,7 @@ export class KernelTable {
         if (believed !== undefined) {
           const realServers = this.#client.observeRealServers(believed.key);
           if (!isSameRealServers(believed.realServers, realServers)) {
-            this.#table.set(key, { ...believed, realServers });
+            this.#replace(key, { ...believed, realServers });
             isNews = true;
           }
         }
@@ -206,8 +206,12 @@ export class KernelTable {
     const service = this.#table.get(key);
     if (service === undefined) return 0;
     const realServers = this.#client.observeRealServers(service.key);
-    this.#table.set(key, { ...service, realServers });
+    this.#replace(key, { ...service, realServers });
     return realServers.size;
+  }
+
+  #replace(key: string, service: ObservedVirtualService): void {
+    this.#table = withEdits(this.#table, new Map([[key, service]]));
   }
 
   /**
@@ -229,6 +233,7 @@ export class KernelTable {
       if (outcome === 'done') draft.fold(operation);
       else if (outcome === undefined || isUncertain(outcome)) isCertain = false;
     });
+    this.#table = draft.finish();
     if (!isCertain) this.#isLoaded = false;
     else if (!isPredictable) this.#fingerprint = this.#readFingerprint();
     else if (this.#fingerprint !== undefined)
@@ -252,14 +257,14 @@ const mostCountedAtOnce = 256;
 
 /** Applies operations to a table of immutable services: each changed service is copied once. */
 class TableDraft {
-  readonly #table: Map<string, ObservedVirtualService>;
+  readonly #table: IpvsTable;
   /** The original and the mutable copy of each touched service, by key. */
   readonly #touched = new Map<
     string,
     { readonly was: ObservedVirtualService | undefined; is: MutableVirtualService | undefined }
   >();
 
-  constructor(table: Map<string, ObservedVirtualService>) {
+  constructor(table: IpvsTable) {
     this.#table = table;
   }
 
@@ -267,9 +272,21 @@ class TableDraft {
     return this.#touched.values();
   }
 
+  /** Returns the table after all operations. */
+  finish(): IpvsTable {
+    const edits = new Map<string, ObservedVirtualService>();
+    for (const [key, { was, is }] of this.#touched) if (was && is) edits.set(key, is);
+    if (edits.size === this.#touched.size) return withEdits(this.#table, edits);
+    const table = new Map(this.#table);
+    for (const [key, { is }] of this.#touched) {
+      if (is === undefined) table.delete(key);
+      else table.set(key, is);
+    }
+    return table;
+  }
+
   fold(operation: IpvsOperation): void {
-    const serviceKey = formatVirtualServiceKey(operation.service);
-    const entry = this.#touch(serviceKey);
+    const entry = this.#touch(formatVirtualServiceKey(operation.service));
     switch (operation.type) {
       case 'addVirtualService':
       case 'editVirtualService':
@@ -280,14 +297,12 @@ class TableDraft {
             stats: undefined,
             realServers: new Map(),
           };
-          this.#table.set(serviceKey, entry.is);
         } else {
           entry.is.config = operation.config;
         }
         return;
       case 'deleteVirtualService':
         entry.is = undefined;
-        this.#table.delete(serviceKey);
         return;
       case 'addRealServer':
       case 'editRealServer': {
@@ -314,7 +329,6 @@ class TableDraft {
     const is = was === undefined ? undefined : { ...was, realServers: new Map(was.realServers) };
     const entry = { was, is };
     this.#touched.set(serviceKey, entry);
-    if (is !== undefined) this.#table.set(serviceKey, is);
     return entry;
   }
 }

@@ -14,6 +14,7 @@ export class SchedulerCatalogue {
   readonly #probe: SchedulerProbe;
   readonly #isAvailable = new Map<string, boolean>();
   #named: ReadonlySet<string> = new Set();
+  #namedBy: readonly VirtualServiceResource[] = [];
 
   constructor(probe: SchedulerProbe) {
     this.#probe = probe;
@@ -24,7 +25,11 @@ export class SchedulerCatalogue {
    * the others.
    */
   unavailable(virtualServices: readonly VirtualServiceResource[]): readonly string[] {
-    const named = new Set<string>(virtualServices.map(({ spec }) => spec.scheduler));
+    const named =
+      virtualServices === this.#namedBy
+        ? this.#named
+        : new Set<string>(virtualServices.map(({ spec }) => spec.scheduler));
+    this.#namedBy = virtualServices;
     for (const name of named) if (!this.#named.has(name)) this.#forgetMiss(name);
     this.#named = named;
     if ([...named].every((name) => this.#has(name))) return [];

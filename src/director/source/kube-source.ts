@@ -83,7 +83,8 @@ export class KubeSource implements DesiredSource {
   #lists = 0;
   #isStale = false;
   #areFactsStale = true;
-  #areResourcesStale = true;
+  /** The kinds whose lists in `#resources` may be outdated. */
+  readonly #staleKinds: Set<WatchedKind<unknown>>;
   /** The callbacks that wait for the first complete view. */
   readonly #waiters = new Set<() => void>();
   #burst: { readonly dueMs: number; readonly cancel: () => void } | undefined;
@@ -94,16 +95,17 @@ export class KubeSource implements DesiredSource {
     this.#options = options;
     const { resources, cluster } = options.remembered;
     this.#knownAddresses = new KnownAddresses(resources.virtualServices);
+    this.#staleKinds = new Set(clusterKindList(options.kinds));
     this.#facts = cluster ?? noFacts;
     this.#labels = resources.namespaceLabels ?? new Map();
     this.#resources = this.#rememberedResources();
     this.#view = this.#compute();
     this.#lastPublished = this.#view;
-    const { nodes, namespaces, serviceCidrs, apiServerSlices, virtualAddresses } = options.kinds;
+    const { nodes, namespaces, serviceCidrs, apiServerSlices } = options.kinds;
     const ofFacts = new Set<unknown>([nodes, namespaces, serviceCidrs, apiServerSlices]);
     this.#subscriptions = [
       ...clusterKindList(options.kinds).map((kind) =>
-        kind.store.subscribe((change) => this.#note(change, ofFacts.has(kind), kind === virtualAddresses)),
+        kind.store.subscribe((change) => this.#note(change, kind, ofFacts.has(kind))),
       ),
       options.ownDirector.store.subscribe(() => this.#noteOwn()),
     ];
@@ -163,11 +165,9 @@ export class KubeSource implements DesiredSource {
     this.#cancelSilence?.();
   }
 
-  /**
-   * @param isRecord whether a VirtualAddress changed. That is not urgent, because the status that names the address
-   * follows at once and is what matters.
-   */
-  #note(change: StoreChange<unknown>, isOfFacts: boolean, isRecord: boolean): void {
+  #note(change: StoreChange<unknown>, kind: WatchedKind<unknown>, isOfFacts: boolean): void {
+    // A VirtualAddress is not urgent, because the status that names the address follows at once and is what matters.
+    const isRecord = kind === this.#options.kinds.virtualAddresses;
     const isEcho = change.kind === 'changed' && change.before === change.after;
     // Nodes are written every few minutes without a relevant change.
     if (isOfFacts && isEcho) return;
@@ -177,7 +177,7 @@ export class KubeSource implements DesiredSource {
     }
     if (isRecord && !isEcho) this.#addressRecords = undefined;
     this.#areFactsStale ||= isOfFacts;
-    this.#areResourcesStale ||= !isEcho;
+    if (!isEcho) this.#staleKinds.add(kind);
     this.#touch(isEcho || isRecord ? echoMs : burstMs);
   }
 
@@ -277,20 +277,23 @@ export class KubeSource implements DesiredSource {
   #storedResources(): Resources {
     const { kinds } = this.#options;
     const last = this.#resources;
-    if (!this.#areResourcesStale) return last;
-    this.#areResourcesStale = false;
-    this.#stored = keepIfEqual(
-      this.#stored,
-      this.#knownAddresses.take([...kinds.virtualServices.store.values()]),
-    );
+    if (this.#staleKinds.size === 0) return last;
+    const list = <Item>(kind: WatchedKind<Item>, before: readonly Item[]): readonly Item[] =>
+      this.#staleKinds.has(kind) ? keepIfEqual(before, [...kind.store.values()]) : before;
+    if (this.#staleKinds.has(kinds.virtualServices))
+      this.#stored = keepIfEqual(
+        this.#stored,
+        this.#knownAddresses.take([...kinds.virtualServices.store.values()]),
+      );
     const resources: Resources = {
       ...this.#effective.take(this.#stored),
-      realServers: keepIfEqual(last.realServers, [...kinds.realServers.store.values()]),
-      addressPools: keepIfEqual(last.addressPools, [...kinds.addressPools.store.values()]),
-      realServerSlices: keepIfEqual(last.realServerSlices ?? [], [...kinds.realServerSlices.store.values()]),
+      realServers: list(kinds.realServers, last.realServers),
+      addressPools: list(kinds.addressPools, last.addressPools),
+      realServerSlices: list(kinds.realServerSlices, last.realServerSlices ?? []),
       addressRecords: (this.#addressRecords ??= readAddressRecords(kinds.virtualAddresses.store.values())),
       namespaceLabels: this.#labels,
     };
+    this.#staleKinds.clear();
     const names = Object.keys(resources) as (keyof Resources)[];
     return names.every((name) => last[name] === resources[name]) ? last : resources;
   }

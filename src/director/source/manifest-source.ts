@@ -14,6 +14,8 @@ import {
   formatOmitted,
   formatPosition,
   groupResources,
+  regroupResources,
+  type GroupedResources,
   type FolderState,
   type ManifestFolder,
   type ManifestObject,
@@ -43,6 +45,7 @@ export class ManifestSource implements DesiredSource {
   readonly #options: ManifestSourceOptions;
   readonly #source: FolderSource;
   #state: FolderState | undefined;
+  #resources = groupResources([]);
   #view: DesiredView;
   #peerProblems: readonly ProblemStatus[] = [];
   #reported = new Set<string>();
@@ -54,7 +57,7 @@ export class ManifestSource implements DesiredSource {
     const removalLimits = { fraction, entries, confirmMs: confirmSeconds * 1000 };
     this.#source = new FolderSource({ ...options, removalLimits }, (state) => this.#accept(state));
     this.#view = {
-      resources: groupResources([]),
+      resources: this.#resources,
       problems: [],
       status: {
         description: `manifests in ${options.path}`,
@@ -107,19 +110,15 @@ export class ManifestSource implements DesiredSource {
 
   #accept(state: FolderState): void {
     const { path } = this.#options;
-    const { objects, brokenObjects: broken, error, heldRemovals, isComplete } = state;
-    const last = this.#state;
-    const isSame =
-      last !== undefined &&
-      holdsSameResources(last.objects, objects) &&
-      isSameList([...last.brokenObjects.keys()], [...broken.keys()]);
+    const { objects, error, heldRemovals, isComplete } = state;
+    this.#resources = this.#group(state);
     this.#state = state;
     const problems = error === undefined ? listProblems(state, this.#options) : [folderProblem(path, error)];
     const errors = problems.filter(({ severity }) => severity === 'error');
     const held = heldRemovals === 0 ? [] : [heldProblem(path, heldRemovals, objects.size)];
     this.#view = {
       ...this.#view,
-      resources: isSame ? this.#view.resources : groupResources(objects.values(), broken.values()),
+      resources: this.#resources,
       problems: [...problems, ...held, ...this.#peerProblems],
       status: {
         ...this.#view.status,
@@ -135,6 +134,17 @@ export class ManifestSource implements DesiredSource {
       ...problems,
       ...state.notices.filter(({ severity }) => severity === 'note').map(describeProblem),
     ]);
+  }
+
+  /** The result keeps its identity while no resource changes. */
+  #group({ objects, brokenObjects: broken }: FolderState): GroupedResources {
+    const last = this.#state;
+    if (last !== undefined && isSameList([...last.brokenObjects.keys()], [...broken.keys()])) {
+      const edited = regroupResources(this.#resources, last.objects, objects);
+      if (edited !== undefined) return edited;
+      if (holdsSameResources(last.objects, objects)) return this.#resources;
+    }
+    return groupResources(objects.values(), broken.values());
   }
 
   /** Logs each problem once, and logs when the last one is resolved. */

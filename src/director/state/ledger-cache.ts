@@ -16,6 +16,8 @@ export class LedgerCache {
   readonly damage: string | undefined;
   #current: Ledger;
   #isBehind = false;
+  /** The last plan's list, which the ledger has a copy of. Comparing thousands of keys would cost more than an edit. */
+  #plannedServices: ChangePlan['ownedServices'] | undefined;
 
   constructor(options: LedgerCacheOptions) {
     this.#options = options;
@@ -41,8 +43,11 @@ export class LedgerCache {
       if (change.type === 'setPacketRules') hasPacketRules = true;
     }
     for (const [path, value] of writtenSysctls) sysctlsBefore[path] ??= value;
+    const isKnown = plan.ownedServices === this.#plannedServices;
+    const services = isKnown ? before.services : keepIfEqual(before.services, plan.ownedServices);
+    this.#plannedServices = plan.ownedServices;
     this.#current = sameLedgerOr(before, {
-      services: keepIfEqual(before.services, plan.ownedServices),
+      services,
       vips: keepIfEqual(before.vips, plan.ownedVips),
       drains: keepIfEqual(before.drains, plan.drains),
       allocations: keepIfEqual(before.allocations, plan.allocations),

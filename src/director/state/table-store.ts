@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import type { DirectorConfiguration } from '../../api/index.ts';
-import { isEqualJson, isSameMap, type Logger } from '../../base/index.ts';
+import { isEqualJson, isSameMap, listEdits, type Logger } from '../../base/index.ts';
 import {
   hasOwnerFlag,
   isSameRealServers,
   isSameVirtualServiceConfig,
+  type IpvsTable,
   type ObservedVirtualService,
 } from '../../ipvs/pure.ts';
 import { isSamePacketRules, type PacketRules, type VipBinding } from '../../host-network/pure.ts';
@@ -22,11 +23,14 @@ export interface TableStoreOptions {
 
 type Backend = SavedTable['netfilterBackend'];
 
+/** Holds the whole table, because listing our services for each change would cost more than the change. */
+type KernelState = Omit<SavedTable, 'services'> & { readonly table: IpvsTable };
+
 /** Saves this director's kernel state, which the next process restores after a reboot (see `restart`). */
 export class TableStore {
   readonly #options: TableStoreOptions;
   readonly #netfilterBackend: Backend;
-  readonly #file: QuietFile<SavedTable>;
+  readonly #file: QuietFile<KernelState>;
 
   constructor(options: TableStoreOptions, origin: string, netfilterBackend: Backend) {
     const { stateDirectory, logger } = options;
@@ -35,7 +39,7 @@ export class TableStore {
     this.#file = new QuietFile({
       path: join(stateDirectory, savedTableFile),
       isSame: isSameTable,
-      format: (table) => formatSavedTable(table, origin),
+      format: ({ table, ...rest }) => formatSavedTable({ services: listOwn(table), ...rest }, origin),
       // A stale table would restore services that have since been deleted and real servers that have since failed.
       isRemovedWhenOld: true,
       logger,
@@ -47,7 +51,7 @@ export class TableStore {
   saveSoon({ table, packetRules, sysctls }: ObservedState, vips: readonly VipBinding[]): void {
     const { configuration } = this.#options;
     this.#file.saveSoon({
-      services: [...table.values()].filter(({ config }) => hasOwnerFlag(config)),
+      table,
       // keepalived decides which director holds shared VIPs.
       vips: configuration.failover === undefined ? vips : noVips,
       packetRules: configuration.netfilter === 'Off' ? undefined : packetRules,
@@ -71,13 +75,28 @@ export function openTableStore(options: TableStoreOptions, backend: Backend): Ta
 const noVips: readonly VipBinding[] = [];
 const noSysctls: SavedTable['sysctls'] = new Map();
 
-function isSameTable(a: SavedTable, b: SavedTable): boolean {
+function listOwn(table: IpvsTable): readonly ObservedVirtualService[] {
+  return [...table.values()].filter(({ config }) => hasOwnerFlag(config));
+}
+
+function isSameTable(a: KernelState, b: KernelState): boolean {
   return (
     a.vips === b.vips &&
     isSameRules(a.packetRules, b.packetRules) &&
     isSameMap(a.sysctls, b.sysctls) &&
-    a.services.length === b.services.length &&
-    a.services.every((service, index) => isSameService(service, b.services[index]))
+    hasSameServices(a.table, b.table)
+  );
+}
+
+function hasSameServices(a: IpvsTable, b: IpvsTable): boolean {
+  const edits = listEdits(a, b);
+  if (edits !== undefined)
+    return edits.every(
+      ({ was, is }) => isSameService(was, is) || ![was, is].some(({ config }) => hasOwnerFlag(config)),
+    );
+  const [before, after] = [listOwn(a), listOwn(b)];
+  return (
+    before.length === after.length && before.every((service, index) => isSameService(service, after[index]))
   );
 }
 

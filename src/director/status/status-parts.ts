@@ -1,9 +1,10 @@
 import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '../../api/index.ts';
-import { formatErrorForPeople, formatTime, type LvsError } from '../../base/index.ts';
+import { formatErrorForPeople, formatTime, summing, type LvsError } from '../../base/index.ts';
 import {
   describeHealth,
   type ContestedVip,
   type DesiredState,
+  type DesiredVirtualService,
   type HealthSummary,
 } from '../../plan/index.ts';
 import type { ApplyResult, ChangeFailure } from '../host/apply.ts';
@@ -167,17 +168,17 @@ export function describeFailing(
   }));
 }
 
+const sumServices = summing(({ isForProbes }: DesiredVirtualService) => isForProbes !== true);
+const sumRealServers = summing(({ realServers, isForProbes }: DesiredVirtualService) =>
+  isForProbes === true ? 0 : realServers.size,
+);
+
 /** Counts the services for clients, without those for probes. */
 export function countServices(desired: DesiredState): number {
-  let count = 0;
-  for (const { isForProbes } of desired.services.values()) if (isForProbes !== true) count++;
-  return count;
+  return sumServices(desired.services);
 }
 
 /** Counts the real servers of the services for clients, without those for probes. */
 export function countRealServers(desired: DesiredState): number {
-  let count = 0;
-  for (const { realServers, isForProbes } of desired.services.values())
-    if (isForProbes !== true) count += realServers.size;
-  return count;
+  return sumRealServers(desired.services);
 }

@@ -1,7 +1,8 @@
 import { mergeCondition, type ConditionVerdict, type ObjectRef } from '../../api/index.ts';
-import { formatErrorForPeople, formatTime, type Clock } from '../../base/index.ts';
+import { formatErrorForPeople, formatTime, summing, type Clock } from '../../base/index.ts';
 import type { Isolation } from '../../health/index.ts';
 import type { OverviewEvent } from '../../overview/index.ts';
+import type { ObservedVirtualService } from '../../ipvs/pure.ts';
 import { hasOwnerFlag, isRepair } from '../../plan/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import type { ChangeFailure } from '../host/apply.ts';
@@ -379,10 +380,10 @@ type SetArguments = [
 
 /** Counts the IPVS services of other programs. */
 export function countForeign({ table }: HostState): number {
-  let count = 0;
-  for (const { config } of table.values()) if (!hasOwnerFlag(config)) count++;
-  return count;
+  return sumForeign(table);
 }
+
+const sumForeign = summing(({ config }: ObservedVirtualService) => !hasOwnerFlag(config));
 
 const isolationMessages: Readonly<Record<Isolation, string>> = {
   MostServersFail:

@@ -73,8 +73,10 @@ function gatherOwnedParts(
   );
   const deadLinkTo = findDeadLinkIn(pass.host);
   const vipsOfMark = vipsByMark(desired.allocations.marks);
+  const names = new Set(listed.map(({ metadata }) => metadata.name));
   for (const service of desired.services.values()) {
-    const parts = byOwner.get(formatObjectRef(service.owner));
+    // Only the first few of thousands are listed.
+    const parts = names.has(service.owner.name) ? byOwner.get(formatObjectRef(service.owner)) : undefined;
     if (parts === undefined || service.isForProbes === true) continue;
     const vips =
       service.key.kind === 'address' ? [service.key.vip] : (vipsOfMark.get(service.key.mark) ?? []);

@@ -6,7 +6,7 @@ import type { WeightLoop, WeightLoopOptions } from './weight-loop.ts';
 export class DirectorWeights {
   readonly #options: WeightLoopOptions;
   #loop: WeightLoop | undefined;
-  #checked: DesiredState | undefined;
+  #checked: DesiredState['accepted']['virtualServices'] | undefined;
 
   constructor(options: WeightLoopOptions) {
     this.#options = options;
@@ -14,10 +14,10 @@ export class DirectorWeights {
 
   /** Returns the declared state with computed weights. It is the same object if no VirtualService has any. */
   async apply(declared: DesiredState): Promise<DesiredState> {
-    if (this.#loop === undefined && declared !== this.#checked) {
-      this.#checked = declared;
-      if (declared.accepted.virtualServices.some(({ spec }) => followsLoadWithoutCluster(spec)))
-        await this.#load();
+    const { virtualServices } = declared.accepted;
+    if (this.#loop === undefined && virtualServices !== this.#checked) {
+      this.#checked = virtualServices;
+      if (virtualServices.some(({ spec }) => followsLoadWithoutCluster(spec))) await this.#load();
     }
     return this.#loop?.apply(declared) ?? declared;
   }
