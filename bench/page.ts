@@ -1,8 +1,9 @@
 /**
  * How fast the page of `lvs-operator ui` responds at size: the built page in Chromium, and its server in this process on
  * made-up overviews, with five minutes of history. Times run in the page, from an input to the frame after its result.
+ * The CPU times are those of the main threads, and say more on a busy machine.
  */
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { loadavg } from 'node:os';
 import type { Page } from 'playwright-core';
 import type { Overview, OverviewSource } from '../src/overview/index.ts';
 import { windowMs } from '../src/ui/history.ts';
@@ -28,34 +29,45 @@ export async function benchmarkPage({ services, realServers, rounds }: PageOptio
   const server = await serveSource(withPast(overviewAt, filled.resolve));
   await filled.promise;
   const browser = await launchChromium();
-  const block = monitorEventLoopDelay({ resolution: 1 });
   try {
     const { page } = await openPage(browser, server.url);
     await page.locator('.service').first().waitFor();
-    block.enable();
-    const times = new Map<string, number[]>();
-    const note = (what: string, ms: number) => times.set(what, [...(times.get(what) ?? []), ms]);
+    const session = await page.context().newCDPSession(page);
+    await session.send('Performance.enable', { timeDomain: 'threadTicks' });
+    const readCpu = async (): Promise<readonly [number, number]> => {
+      const { metrics } = await session.send('Performance.getMetrics');
+      const { user, system } = process.threadCpuUsage();
+      return [
+        1000 * (metrics.find(({ name }) => name === 'ThreadTime')?.value ?? NaN),
+        (user + system) / 1000,
+      ];
+    };
+    const results = new Map<string, number[][]>();
+    const step = async (what: string, action: string, result: string): Promise<void> => {
+      const before = await readCpu();
+      const ms = await measure(page, action, result);
+      const after = await readCpu();
+      results.set(what, [...(results.get(what) ?? []), [ms, after[0] - before[0], after[1] - before[1]]]);
+    };
     for (let round = 0; round < rounds; round++) {
       const number = services - 1 - round;
-      await page.reload({ waitUntil: 'commit' });
-      note('load', await measure(page, 'start = 0', '.service'));
       const type = `const field = document.querySelector('input'); field.value = 'service-${number}';
         field.dispatchEvent(new Event('input'))`;
-      note('search', await measure(page, type, `.service:only-child [href$="-${number}"]`));
-      note(
-        'open a service',
-        await measure(page, `document.querySelector('.service a').click()`, '.chart canvas'),
-      );
-      note('back to the list', await measure(page, `location.hash = ''`, '.pager'));
+      await step('search', type, `.service:only-child [href$="-${number}"]`);
+      await step('open a service', `document.querySelector('.service a').click()`, '.chart canvas');
+      await step('show the list', `location.hash = ''`, '.pager');
     }
-    const lines = [...times].map(([what, all]) => {
-      const sorted = all.toSorted((a, b) => a - b).map((ms) => ms.toFixed(0).padStart(5));
-      return `  ${what.padEnd(18)} median ${sorted[all.length >> 1]} ms   slowest ${sorted.at(-1)} ms`;
-    });
+    const row = (cells: readonly string[]): string => cells.map((cell) => cell.padStart(16)).join('');
+    const median = (all: readonly number[][], column: number): string =>
+      `${all
+        .map((each) => each[column] ?? NaN)
+        .toSorted((a, b) => a - b)
+        [all.length >> 1]?.toFixed(0)} ms`;
     return [
-      `The page with ${services} services of ${realServers} real servers, ${rounds} rounds:`,
-      ...lines,
-      `  the server's event loop was held for at most ${(block.max / 1e6).toFixed(0)} ms`,
+      `The page with ${services} services of ${realServers} real servers; medians of ${rounds} rounds, ` +
+        `load average ${loadavg()[0]?.toFixed(1)}:`,
+      row(['', 'until drawn', 'CPU of the page', 'of the server']),
+      ...[...results].map(([what, all]) => row([what, ...[0, 1, 2].map((column) => median(all, column))])),
     ].join('\n');
   } finally {
     await browser.close();
@@ -80,7 +92,7 @@ function withPast(overviewAt: (atMs: number) => Overview, onFilled: () => void):
 
 function measure(page: Page, action: string, result: string): Promise<number> {
   return page.evaluate(`(async () => {
-    let start = performance.now();
+    const start = performance.now();
     ${action};
     while (!document.querySelector(${JSON.stringify(result)})) await new Promise(requestAnimationFrame);
     await new Promise((resolve) => setTimeout(resolve));

@@ -72,4 +72,5 @@ chapter(
     ? 'Everything was as it was said'
     : `${mismatches} statement(s) were NOT as they were said`,
 );
+say('  To watch a director in your browser, as "lvs-operator ui" shows it: npm run demo -- --ui');
 process.exit(mismatches === 0 ? 0 : 1);

@@ -1,6 +1,6 @@
 /**
  * `npm run demo`: the product at work in a real Linux kernel, on nothing but this machine. `-- --shell` leaves you in a shell
- * inside the lab when the story is told.
+ * inside the lab when the story is told. `-- --ui` shows the live page in your browser instead.
  *
  * This half runs on the host: it sees that the lab can boot, builds the product and the story, and boots. The story
  * itself is inside.ts. Exits 0 only if everything that was shown is as it was said.
@@ -9,14 +9,19 @@ import path from 'node:path';
 import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
 import { LabUnavailable, ensureLabPackages } from '../test/lab/packages.ts';
 import { buildProduct } from '../tools/build.ts';
+import { showPage } from './page.ts';
 
 const root = path.resolve(import.meta.dirname, '..');
 
 async function main(argv: readonly string[]): Promise<number> {
   const hasShell = argv.includes('--shell');
-  const unknown = argv.find((argument) => argument !== '--shell');
+  const unknown = argv.find((argument) => argument !== '--shell' && argument !== '--ui');
   if (unknown !== undefined) {
-    console.error(`demo: unknown argument "${unknown}". Use: npm run demo [-- --shell]`);
+    console.error(`demo: unknown argument "${unknown}". Use: npm run demo [-- --shell | --ui]`);
+    return 2;
+  }
+  if (hasShell && argv.includes('--ui')) {
+    console.error('demo: choose --shell or --ui.');
     return 2;
   }
   if (hasShell && !(process.stdin.isTTY && process.stdout.isTTY)) {
@@ -24,6 +29,7 @@ async function main(argv: readonly string[]): Promise<number> {
     return 2;
   }
   ensureLabPackages((line) => console.log(line));
+  if (argv.includes('--ui')) return showPage();
   console.log('Building the director …');
   const product = await buildProduct();
   const story = await buildProduct({ entry: 'demo/inside.ts', outfile: 'build/demo/inside.mjs' });

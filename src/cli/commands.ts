@@ -13,6 +13,7 @@ import { routesCommand } from './commands/command-routes.ts';
 import { statsCommand } from './commands/command-stats.ts';
 import { statusCommand } from './commands/command-status.ts';
 import { switchCommand } from './commands/command-switch.ts';
+import { uiCommand } from './commands/command-ui.ts';
 import { validateCommand } from './commands/command-validate.ts';
 import { weightsCommand } from './commands/command-weights.ts';
 import { withdrawCommand } from './commands/command-withdraw.ts';
@@ -31,6 +32,7 @@ export const commands: readonly Command[] = [
   statusCommand,
   inspectCommand,
   statsCommand,
+  uiCommand,
   routesCommand,
   weightsCommand,
   logLevelCommand,

@@ -15,7 +15,6 @@ export interface LiveOverviewOptions {
 export interface LiveState {
   readonly reading: Reading;
   readonly history: History;
-  readonly namespace: string | undefined;
   readonly intervalMs: number;
   /** By the clock of the source. That of a cluster may differ from ours. */
   readonly nowMs: number;
@@ -51,17 +50,13 @@ export class LiveOverview {
   get state(): LiveState {
     const ageMs = this.#options.clock.wallMs() - this.#newest.arrivedMs;
     const isLate = ageMs > 3 * this.#intervalMs + 2000;
-    const { directors } = this.#reading.overview;
-    const isSilent = directors.length > 0 && directors.every(({ isResponding }) => !isResponding);
     return {
       reading: this.#reading,
       history: this.#history,
-      namespace: this.#options.namespace,
       intervalMs: this.#intervalMs,
       nowMs: this.#newest.readAtMs + ageMs,
       staleness:
-        this.#failure ??
-        (isLate ? 'The source does not respond.' : isSilent ? 'No director responds.' : undefined),
+        this.#failure ?? (isLate ? 'The source does not respond.' : findOutage(this.#reading.overview)),
     };
   }
 
@@ -102,6 +97,14 @@ export class LiveOverview {
     this.#history.add(readAtMs, takeSamples(reading));
     return reading;
   }
+}
+
+/** A source may still deliver readings, made of what it last heard. */
+function findOutage({ gaps, directors }: Overview): string | undefined {
+  if (gaps.some(({ subject, reason }) => subject === 'VirtualServices' && reason === 'Unreadable'))
+    return 'The API server cannot be read.';
+  const isSilent = directors.length > 0 && directors.every(({ isResponding }) => !isResponding);
+  return isSilent ? 'No director responds.' : undefined;
 }
 
 /** The kernel updates its rates every 2 seconds. A large table costs a director about as much as a scrape. */

@@ -60,7 +60,6 @@ export interface Paged<Item> {
 
 export interface View {
   readonly source: Overview['source'];
-  readonly namespace: string | undefined;
   /** By the clock of the source, as are all times. */
   readonly nowMs: number;
   readonly readAtMs: number;

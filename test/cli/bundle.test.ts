@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { listParts, plain } from '../../tools/build.ts';
+import { listBundledPackages } from '../../tools/release/licences.ts';
 import { productFile } from './run-product.ts';
 
 async function listCode(): Promise<readonly string[]> {
@@ -51,6 +52,21 @@ describe('the bundle', () => {
 
   it('restores the table of a director before it loads schemas, YAML or a client of Kubernetes', async () => {
     assert.deepEqual(packagesOf(await productFile()), []);
+  });
+
+  it('has the libraries of the page in a part that no other part loads, and lists their licences', async () => {
+    const parts = (await listCode()).filter((part) =>
+      packagesOf(part).some((name) => /preact|uplot/.test(name)),
+    );
+    assert.deepEqual(
+      parts.map((part) => path.basename(part)),
+      ['lvs-operator-page.mjs'],
+    );
+    const names = listBundledPackages(await productFile()).map(({ name }) => name);
+    assert.deepEqual(
+      names.filter((name) => /preact|uplot|playwright/.test(name)),
+      ['preact', 'uplot'],
+    );
   });
 
   it('has a part for the thread of the prober, without schemas', async () => {

@@ -43,7 +43,7 @@ export async function unpackImage(archive: string, architecture: string, folder:
   return path.join(folder, 'root');
 }
 
-/** The program validates the examples, and reaches the C library through koffi. */
+/** The program validates the examples, has its page, and reaches the C library through koffi. */
 export async function assertWorks(command: string, node: string, programFolder: string): Promise<void> {
   const output = await shell(
     '"$1" validate "$2" 2>&1',
@@ -52,6 +52,8 @@ export async function assertWorks(command: string, node: string, programFolder: 
     path.join(repository, 'examples/standalone'),
   );
   assert.match(output, /^\d+ objects in \d+ files: no errors/m);
+  for (const ending of ['mjs', 'css'])
+    assert.ok(readFileSync(path.join(programFolder, `lvs-operator-page.${ending}`)).length > 0);
   const script = `require('koffi').load(null).func('int getpid()')() === process.pid`;
   assert.equal(await shell('"$1" --print "$2"', programFolder, node, script), 'true\n');
 }

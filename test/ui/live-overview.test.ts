@@ -92,6 +92,16 @@ describe('the live overview', () => {
     );
   });
 
+  it('is stale while the watches of a cluster are broken', async () => {
+    const gap = {
+      subject: 'VirtualServices',
+      reason: 'Unreadable',
+      message: 'They may be out of date.',
+    } as const;
+    assert.equal((await look([], '', { gaps: [gap] })).staleness, 'The API server cannot be read.');
+    assert.equal((await look([], '', { gaps: [{ ...gap, subject: 'Events' }] })).staleness, undefined);
+  });
+
   it('reads a large table less often', async () => {
     const steps = [101, 501, 1].map((count) => makeOverview(0, { services: many(count, 10) }));
     const views = await play(makeOverview(0), steps);

@@ -13,7 +13,7 @@ import { serviceScreen } from './service-screen.ts';
 import { servicesScreen } from './services-screen.ts';
 import { useTheme } from './theme.ts';
 
-const mostGaps = 5;
+const mostGaps = 3;
 
 function App(): ComponentChildren {
   const [route, setRoute] = useState(() => parseRoute(location.hash));
@@ -55,7 +55,7 @@ function App(): ComponentChildren {
           'span.source',
           joinParts(
             `${view.source.kind} ${view.source.name}`,
-            view.namespace && `namespace ${view.namespace}`,
+            view.source.namespace && `namespace ${view.source.namespace}`,
           ),
         ),
       tabs(view, route),

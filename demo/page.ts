@@ -1,0 +1,35 @@
+/** `npm run demo -- --ui`: the live page of a director in the lab, for the browser of the user. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { bootPageLab, type PageLab } from '../test/browser/page-lab.ts';
+
+const rounds = 10;
+
+/** Under load, a real server fails and returns. Then one drains while another fails, which is how it ends. */
+export async function playTroubles({ call, ended }: PageLab, say: (text: string) => void): Promise<void> {
+  const step = async (text: string, action: Promise<unknown>, seconds: number): Promise<void> => {
+    await action;
+    say(text);
+    await sleep(seconds * 1000, undefined, { signal: ended });
+  };
+  await Promise.all([call('setFailing', 2, false), call('setDrained', 3, false)]);
+  await step('All real servers are serving.', call('holdConnections', 42), 25);
+  await step('198.51.100.14 of shop refuses new connections.', call('setFailing', 4, true), 12);
+  await step('It is back.', call('setFailing', 4, false), 12);
+  await step('198.51.100.13 is drained; its connections stay.', call('setDrained', 3, true), 10);
+  await step('198.51.100.12 refuses new connections.', call('setFailing', 2, true), 18);
+}
+
+export async function showPage(): Promise<number> {
+  console.log('Booting a Linux kernel with a director, four real servers and "lvs-operator ui" …');
+  const lab = await bootPageLab();
+  console.log(`\nOpen ${lab.url}\nThe story repeats for about a quarter of an hour. Ctrl-C ends it.\n`);
+  try {
+    await lab.call('startClients');
+    for (let round = 0; round < rounds; round++) await playTroubles(lab, (text) => console.log(`  ${text}`));
+  } catch (error) {
+    if (!lab.ended.aborted) throw error;
+  } finally {
+    await lab.stop();
+  }
+  return 0;
+}

@@ -1,0 +1,51 @@
+/** Boots lab-program.ts, and makes its `lvs-operator ui` reachable on a loopback port of this machine. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { buildProduct } from '../../tools/build.ts';
+import { makeCaller, type Caller } from '../lab/file-calls.ts';
+import { bootLab, describeLabResult } from '../lab/kernel.ts';
+import type { LabFunctions } from './lab-program.ts';
+
+export interface PageLab {
+  /** The printed link with another port, as behind `ssh -L`. */
+  readonly url: string;
+  readonly call: Caller<LabFunctions>;
+  /** Aborted when the lab has ended, for example by Ctrl-C. */
+  readonly ended: AbortSignal;
+  stop(): Promise<void>;
+}
+
+export async function bootPageLab(): Promise<PageLab> {
+  await buildProduct();
+  const program = await buildProduct({
+    entry: 'test/browser/lab-program.ts',
+    outfile: 'build/browser/lab-program.mjs',
+  });
+  const [stopping, ended] = [new AbortController(), new AbortController()];
+  const ready = Promise.withResolvers<string>();
+  let output = '';
+  const onStdout = (chunk: string): void => {
+    const scratch = /^ready in (.*)\n/m.exec((output += chunk))?.[1];
+    if (scratch !== undefined) ready.resolve(scratch);
+  };
+  const running = bootLab({ argv: [process.execPath, program.file] }, { onStdout, signal: stopping.signal })
+    .then((result) => ready.reject(new Error(`The lab's program ${describeLabResult(result)}`)), ready.reject)
+    .finally(() => ended.abort());
+  const call = makeCaller<LabFunctions>(await ready.promise, ended.signal);
+
+  const relay = createServer(({ method = 'GET', url = '/', headers }, response) => {
+    call('relay', method, url, headers).then(
+      (answer) => response.writeHead(answer.status, answer.headers).end(Buffer.from(answer.body, 'base64')),
+      () => response.destroy(),
+    );
+  });
+  await once(relay.listen(0, '127.0.0.1'), 'listening');
+  ended.signal.addEventListener('abort', () => relay.close().closeAllConnections());
+  return {
+    url: `http://127.0.0.1:${(relay.address() as AddressInfo).port}${await call('linkPath')}`,
+    call,
+    ended: ended.signal,
+    stop: () => (stopping.abort(), running),
+  };
+}
