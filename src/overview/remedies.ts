@@ -45,6 +45,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
     'Remove what blocks the controller: a quota, an admission policy, a webhook or a missing permission.',
   ],
   ['NotRunning', 'Start it, and read its log for why it ended.'],
+  ['NotResponding', 'Check whether the process hangs or lacks CPU time.'],
   ['StatusStale', 'Check whether the process runs or hangs, and whether its disk is full or read-only.'],
   ['WriteFailed', 'Check whether the disk of the state directory is full or read-only.'],
   ['NoLink NoUplink MostServersFail', "Check the director's links and routes."],

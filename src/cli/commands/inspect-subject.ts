@@ -77,7 +77,8 @@ function narrowToService(overview: Overview, service: ServiceOverview): Overview
     (service.state !== 'Ready' ||
       object?.kind === 'Director' ||
       (object === undefined && location === undefined) ||
-      (service.listeners !== undefined && object?.namespace === service.object.namespace) ||
+      (service.listeners !== undefined &&
+        (object?.kind === 'Switch' || object?.namespace === service.object.namespace)) ||
       (file !== undefined && location?.startsWith(file) === true));
   return {
     ...overview,

@@ -150,6 +150,7 @@ function formatProblem(problem: Problem, view: InspectView): string {
 }
 
 function formatCounts({ total, serving, failing, draining }: ServerCounts): string {
+  if (total === 0) return 'none';
   return [
     `${serving} of ${total} get new connections`,
     ...(failing > 0 ? [`${failing} failing`] : []),
@@ -275,6 +276,7 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
   const leftMs = drain && Date.parse(drain.deadline) - Date.parse(view.overview.readAt);
   return [
     reason !== 'Configured' && (message ? `${reason}: ${message.replace(/\.$/, '')}` : reason),
+    state === 'Failing' && health?.lastProbe?.result === 'Passed' && 'recovering',
     isSuspect && `last probe: ${result}`,
     state === 'Serving' &&
       configuredWeight !== undefined &&

@@ -11,6 +11,7 @@ import {
   parseDirectorStats,
   pollOverview,
   type DirectorStats,
+  type Finding,
   type Gap,
   type Overview,
   type OverviewQuery,
@@ -18,7 +19,6 @@ import {
   type StatsQuery,
 } from '../../overview/index.ts';
 import { readStoredFile } from '../../runtime/index.ts';
-import type { StatusAge } from '../format/format-status.ts';
 import { askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';
 import { withSwitch } from './host-switch.ts';
@@ -76,15 +76,12 @@ async function readDirector(stateDirectory: string, query: StatsQuery): Promise<
     subject: 'live figures',
     director: hostname(),
     reason,
-    message: `Weights, connections, probes, pools and events of the director are missing: ${cause}.`,
+    message: `The director gives no live figures, pools or events: ${cause}.`,
   };
-  const { gaps, directors, ...rest } = stored ?? nothing;
-  const isSilent = reason === 'NotResponding';
-  return {
-    ...rest,
-    directors: directors.map((one) => (isSilent ? { ...one, isResponding: false } : one)),
-    gaps: [gap, ...gaps],
-  };
+  const isSilent = reason === 'NotResponding' && stored?.directors[0]?.isResponding === true;
+  const silence = { reason, message: 'The director does not respond. All else is its last status.' };
+  const parts = isSilent ? markStale(stored, silence) : (stored ?? nothing);
+  return { ...parts, gaps: [gap, ...parts.gaps] };
 }
 
 function describeLive({ director, problems, pools, services, events }: DirectorStats): Parts {
@@ -104,7 +101,15 @@ function readStatusFile(stateDirectory: string): Parts | undefined {
   const parts = { ...nothing, directors: [director], services, problems, gaps: findTruncated(status) };
   const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const age = ageOfStatus(status, systemClock.wallMs() - writtenMs, stateDirectory);
-  return age.kind === 'current' ? parts : markStale(parts, age, formatTime(writtenMs));
+  if (age.kind === 'current') return parts;
+  const cause =
+    age.kind === 'ended'
+      ? { reason: 'NotRunning', message: 'The director is not running. All else is its last status.' }
+      : {
+          reason: 'StatusStale',
+          message: 'The director has stopped writing its status, which may be wrong now.',
+        };
+  return markStale(parts, cause, formatTime(writtenMs));
 }
 
 function findTruncated({
@@ -130,14 +135,7 @@ function findTruncated({
 }
 
 /** The kernel may still forward as the last status says, so the state of each service is unknown. */
-function markStale(parts: Parts, { kind }: StatusAge, since: string): Parts {
-  const cause =
-    kind === 'ended'
-      ? { reason: 'NotRunning', message: 'The director is not running. All else is its last status.' }
-      : {
-          reason: 'StatusStale',
-          message: 'The director has stopped writing its status, which may be wrong now.',
-        };
+function markStale(parts: Parts, cause: Pick<Finding, 'reason' | 'message'>, since?: string): Parts {
   const unknown = { state: 'Unknown', ...cause } as const;
   return {
     ...parts,

@@ -26,9 +26,10 @@ export async function withSwitch(
   if (value === undefined) return overview;
   const report = confirmServing(value);
   const finding = judgeSwitch(report);
-  const { stats, gaps } = await askSwitch(stateDirectory, query);
+  const focus = query.focus.filter((key) => report.listeners.some(({ name }) => name.includes(` ${key} `)));
+  const { stats, gaps } = await askSwitch(stateDirectory, { ...query, focus });
   const services = new Map(overview.services.map((service) => [formatObjectRef(service.object), service]));
-  const problems = finding.state === 'Ready' ? [] : [problemOf(finding)];
+  const problems = finding.state === 'Ready' ? [] : [problemOf(finding, overview)];
   for (const { name, openConnections } of report.listeners) {
     const [, key = '', port = ''] = /^(\S+ \S+) port (\d+)/.exec(name) ?? [];
     const object = parseObjectRef(key);
@@ -76,8 +77,8 @@ function judgeSwitch(report: SwitchReport): Finding {
     : { state: 'NotReady', reason: 'HaproxyNotServing', message: 'HAProxy does not serve all routes.' };
 }
 
-function problemOf({ reason, message }: Finding): Problem {
-  return { severity: 'error', reason, message };
+function problemOf({ reason, message }: Finding, { source }: Overview): Problem {
+  return { severity: 'error', object: { kind: 'Switch', name: source.name }, reason, message };
 }
 
 async function askSwitch(
@@ -91,7 +92,7 @@ async function askSwitch(
       stats: (JSON.parse(answer.line) as { listeners: readonly ListenerStats[] }).listeners,
       gaps: [],
     };
-  const message = `Routes and backends of the L7 switch are missing: ${answer.cause}.`;
+  const message = `The L7 switch gives no routes and backends: ${answer.cause}.`;
   return { stats: [], gaps: [{ subject: 'routes', reason: answer.reason, message }] };
 }
 

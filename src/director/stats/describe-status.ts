@@ -78,12 +78,13 @@ export function describeStatus(
 }
 
 function describeDirector(
-  { conditions, counts, version, kernel, startedAt }: DirectorStatus,
+  { conditions, counts, version, kernel, startedAt, failing, drains }: DirectorStatus,
   name: string,
 ): DirectorOverview {
   const ready = conditions.find(({ type }) => type === 'Ready');
   const owner = conditions.find(({ type }) => type === 'Owner');
   const { reason = 'Starting', message = '' } = ready ?? {};
+  const down = new Set(failing.map(({ service, realServer }) => `${service} ${realServer}`));
   // With `Incomplete`, the director serves all other objects.
   const isServing = ready?.status === 'True' || reason === 'Incomplete';
   return {
@@ -102,7 +103,8 @@ function describeDirector(
       virtualServices: counts.virtualServices,
       realServers: counts.realServers,
       failing: counts.failing,
-      draining: counts.drains,
+      // A failing server drains too, and counts only as failing.
+      draining: counts.drains - drains.filter((one) => down.has(`${one.service} ${one.realServer}`)).length,
     },
   };
 }
