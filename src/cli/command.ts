@@ -11,6 +11,8 @@ export interface Flag {
   readonly description: string;
   /** Shown in the help and used when the flag is absent. */
   readonly default?: string;
+  /** The command applies the default itself, because it must know whether the flag was given. */
+  readonly isDefaultDeferred?: boolean;
 }
 
 export interface Command {
@@ -77,7 +79,7 @@ export function parseCommandLine(
   const strings: Record<string, string> = {};
   const booleans: Record<string, boolean> = {};
   for (const flag of command.flags) {
-    const value = parsed.values[flag.name] ?? flag.default;
+    const value = parsed.values[flag.name] ?? (flag.isDefaultDeferred === true ? undefined : flag.default);
     if (typeof value === 'boolean') booleans[flag.name] = value;
     else if (typeof value === 'string') strings[flag.name] = value;
   }

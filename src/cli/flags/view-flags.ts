@@ -29,10 +29,10 @@ export const viewFlags: readonly Flag[] = [
   { name: 'all-namespaces', short: 'A', type: 'boolean', description: 'Show all namespaces.' },
   ...clusterFlags,
   {
-    name: stateDirFlag.name,
-    type: 'string',
-    placeholder: 'DIR',
-    description: `Show the director of this host that has this state directory. Default: ${usualStateDirectory}, if it has a status file.`,
+    ...stateDirFlag,
+    description:
+      'State directory of a director on this host. Without this flag, it is used only if it has a status file.',
+    isDefaultDeferred: true,
   },
   {
     name: 'live-timeout',
