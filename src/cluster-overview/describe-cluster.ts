@@ -22,7 +22,7 @@ import {
 import { conditionOf, findingOf, notReconciled, problemOf } from './findings.ts';
 import type { ClusterObjects } from './read-cluster.ts';
 import type { PoolRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
-import { gapsOf, type Listing } from './watches.ts';
+import { gapsOf, withNamespaceHint, type Listing } from './watches.ts';
 
 /** A new leader needs a moment after the Lease has expired, and the times are whole seconds. */
 const takeoverMs = 5000;
@@ -98,12 +98,24 @@ export function describeCluster(
     directors: directors.map(describeDirector).map(doubt),
     pools: pools.map(describePool).map(doubt),
     services: services.map((service) => doubt({ ...service, directors: service.directors.map(doubt) })),
-    events: objects.events.items.map((event) => ({
-      ...event,
-      service: owners.get(formatObjectRef(event.object)),
-      director: event.object.kind === 'Director' ? event.object.name : undefined,
-    })),
+    events: describeEvents(objects.events.items, owners),
   };
+}
+
+/** A Service or Gateway repeats events of its generated objects. Only its own copy is kept. */
+function describeEvents(
+  events: ClusterObjects['events']['items'],
+  owners: ReadonlyMap<string, ObjectRef>,
+): Overview['events'] {
+  const keyOf = (object: ObjectRef, { reason, message }: (typeof events)[number]): string =>
+    `${formatObjectRef(object)} ${reason} ${message}`;
+  const told = new Set(events.map((event) => keyOf(event.object, event)));
+  return events.flatMap((event) => {
+    const { object } = event;
+    const service = owners.get(formatObjectRef(object));
+    if (service !== undefined && service.kind !== object.kind && told.has(keyOf(service, event))) return [];
+    return { ...event, service, director: object.kind === 'Director' ? object.name : undefined };
+  });
 }
 
 function describeServices(
@@ -235,7 +247,7 @@ function gapsOfCluster(
 ): readonly Gap[] {
   const gaps = [
     ...Object.values(own).flatMap((listing) => gapsOf(listing)),
-    ...gapsOf(leases, 'whether the controller works'),
+    ...gapsOf(leases, 'whether the controller works').map((gap) => withNamespaceHint(gap, 'controller')),
   ];
   if (gatewayApi === undefined) {
     const message = 'The cluster has no Gateways, because the CRDs of the Gateway API are not installed.';

@@ -3,7 +3,7 @@ import { findService, withStats, type Gap, type Overview, type OverviewQuery } f
 import { isForbidden } from './read-cluster.ts';
 import { readDirectorPod } from './records.ts';
 import { liveFigures, StatsFeed, type FeedResult } from './stats-feed.ts';
-import { gapsOf, type Watches } from './watches.ts';
+import { gapsOf, withNamespaceHint, type Watches } from './watches.ts';
 
 export interface LiveFiguresOptions {
   readonly connection: ClusterConnection;
@@ -38,7 +38,14 @@ export class LiveFigures {
     const isAsked = detail !== 'Statuses' || service !== undefined || focus?.kind === 'Director';
     if (!isAsked || timeoutMs === 0) return overview;
     const pods = await this.#readPods();
-    if (!pods.isKnown) return { ...overview, gaps: [...overview.gaps, ...gapsOf(pods, liveFigures)] };
+    if (!pods.isKnown)
+      return {
+        ...overview,
+        gaps: [
+          ...overview.gaps,
+          ...gapsOf(pods, liveFigures).map((gap) => withNamespaceHint(gap, 'director')),
+        ],
+      };
     // A tenant can give its own pods the labels of a director, but not the host's network.
     const running = pods.items.filter(({ isRunning, hasHostNetwork }) => isRunning && hasHostNetwork);
     const namespaces = [...new Set(running.map(({ namespace }) => namespace))];

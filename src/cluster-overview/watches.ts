@@ -100,6 +100,12 @@ export function gapsOf(
   return [forbiddenGap(subject, { verb: 'list', resource, namespace }, type.isNamespaced)];
 }
 
+/** Adds to the gap of a search in all namespaces that the permission is needed in only one. */
+export function withNamespaceHint(gap: Gap, owner: 'controller' | 'director'): Gap {
+  if (gap.permission === undefined || gap.permission.namespace !== undefined) return gap;
+  return { ...gap, message: `${gap.message} That of the ${owner}s is enough: see --${owner}-namespace.` };
+}
+
 export function forbiddenGap(
   subject: string,
   permission: NonNullable<Gap['permission']>,

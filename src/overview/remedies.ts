@@ -26,7 +26,8 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['Conflicted', 'Change the address, port or hostname of one of the two.'],
   ['TooManyEntries', 'Use fewer VIPs, ports or servers, or endPort with "portGrouping: Together".'],
   ['NameTaken', 'Delete the hand-written object of that name, or rename this one.'],
-  ['NoClass OtherClass', 'If lvs-operator should serve it, create it again with our class.'],
+  ['NoClass', 'Create it again with our class, or set the chart value services.withoutClass.'],
+  ['OtherClass', 'If lvs-operator should serve it, create it again with our class.'],
   ['ClassNotFound', 'Correct gatewayClassName, or create the GatewayClass.'],
   // Directors and the controller
   ['NoDirectors', 'Label a node: kubectl label node NODE networking.lvs-operator.io/director='],

@@ -17,7 +17,7 @@ const alerts = parse(readPage('charts/lvs-operator/files/alerts.yaml')) as { ale
 const metrics = metricGroups.flatMap((group) => Object.keys(group.metrics));
 
 /** The schemas of these are not ours. The API server and the controller see the first in pages.real.test.ts. */
-const foreignGroups = /^(?:gateway\.networking\.k8s\.io|frrk8s\.metallb\.io)\//;
+const foreignGroups = /^(?:gateway\.networking\.k8s\.io|frrk8s\.metallb\.io|rbac\.authorization\.k8s\.io)\//;
 
 function checkCommand(line: string): void {
   const [name, ...words] = [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(

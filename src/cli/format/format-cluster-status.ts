@@ -68,7 +68,7 @@ function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limi
   for (const [effect, alike] of Map.groupBy(effects, (one) => one.reason))
     lines.push(wrap(`${effect} for ${listSome(subjectsOf(alike), limits.names)}.`, '  Effect: '));
   const remedy = problems.find((one) => one.remedy !== undefined)?.remedy;
-  if (remedy !== undefined) lines.push(wrap(remedy, '  Remedy: '));
+  if (remedy !== undefined) lines.push(wrap(remedy, '  Fix: '));
   return [wrap(`${severity.toUpperCase()} ${reason}`), ...lines].join('\n');
 }
 
@@ -140,20 +140,22 @@ function formatServices({ services, source }: Overview, limits: Limits): string 
   const sorted = services.toSorted(
     (a, b) => Number(isOfAnother(a)) - Number(isOfAnother(b)) || compareFindings(a, b),
   );
-  const table = formatCells(
-    ['NAMESPACE', 'SERVICE', 'STATE', 'SERVERS', 'CONN/S', 'VIP'],
-    sorted.slice(0, limits.services).map((service) => {
-      const { object, counts, addresses, traffic } = service;
-      return [
-        isOneNamespace ? undefined : object.namespace,
-        `${object.kind === 'VirtualService' ? 'lvsvs' : object.kind.toLowerCase()}/${object.name}`,
-        stateOf(service),
-        counts && `${counts.serving}/${counts.total}`,
-        figure(traffic?.connectionsPerSecond),
-        firstOf(addresses.map(({ ip }) => ip)),
-      ];
-    }),
-  );
+  const rows = sorted.slice(0, limits.services).map((service): Row => {
+    const { object, counts, addresses, traffic } = service;
+    const name = `${object.kind === 'VirtualService' ? 'lvsvs' : object.kind.toLowerCase()}/${object.name}`;
+    const vips = firstOf(addresses.map(({ ip }) => ip));
+    // A long IPv6 address would break every row of the table.
+    const isLong = vips.length > 20;
+    const cells = [
+      isOneNamespace ? name : `${name} -n ${object.namespace}`,
+      stateOf(service),
+      counts && `${counts.serving}/${counts.total}`,
+      figure(traffic?.connectionsPerSecond),
+      isLong ? undefined : vips,
+    ];
+    return { cells, note: isLong ? `VIP ${vips}` : undefined };
+  });
+  const table = formatTable(['SERVICE', 'STATE', 'SERVERS', 'CONN/S', 'VIP'], rows);
   const rest = [...Map.groupBy(sorted.slice(limits.services), stateOf)].map(
     ([state, { length }]) => `${formatNumber(length)} ${state}`,
   );
