@@ -66,4 +66,9 @@ function provideClientPrograms(bin: string): void {
   // Building the image has made the bundle.
   const command = `exec '${process.execPath}' '${path.join(repository, 'dist/lvs-operator.mjs')}' "$@"`;
   writeFileSync(path.join(bin, 'lvs-operator'), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
+  // The program knows by the name of its file that it is a plugin.
+  mkdirSync(path.join(bin, 'plugin'));
+  symlinkSync(path.join(repository, 'dist/lvs-operator.mjs'), path.join(bin, 'plugin/kubectl-lvs'));
+  const plugin = `exec '${process.execPath}' '${path.join(bin, 'plugin/kubectl-lvs')}' "$@"`;
+  writeFileSync(path.join(bin, 'kubectl-lvs'), `#!/bin/sh\n${plugin}\n`, { mode: 0o755 });
 }

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from './cluster.ts';
+import { faults } from './faults.ts';
 import type { KeeperMessage } from './keeper.ts';
 import { locateReaderFolder } from './release.ts';
 import { repository } from './run-program.ts';
@@ -14,6 +15,7 @@ const usage = `npm run cluster                        boots the cluster and leav
 npm run cluster -- shell [COMMAND...]  a shell on the client's host, with kubectl, helm, curl and lvs-operator
 npm run cluster -- node1 COMMAND...    runs a command as root of node1 (or node2)
 npm run cluster -- test [PATTERN]      runs the scenarios whose names match against this cluster
+npm run cluster -- break FAULT...      causes faults; "repair" ends them: ${Object.keys(faults).join(', ')}
 npm run cluster -- down                ends it`;
 
 const cluster = new Cluster(path.join(repository, 'build/cluster/kept'));
@@ -58,6 +60,14 @@ async function down(): Promise<void> {
   while (cluster.isRunning) await sleep(100);
 }
 
+async function applyFaults(command: 'break' | 'repair', names: readonly string[]): Promise<void> {
+  for (const name of names.length > 0 ? names : ['']) {
+    const [, fault] = Object.entries(faults).find(([known]) => known === name) ?? [];
+    if (fault === undefined) throw new Error(`There is no fault "${name}".\n${usage}`);
+    await (command === 'break' ? fault.cause(cluster) : fault.repair(cluster));
+  }
+}
+
 function runAttached([command = '', ...args]: readonly string[], env = process.env): void {
   process.exitCode = spawnSync(command, args, { stdio: 'inherit', env }).status ?? 1;
 }
@@ -67,6 +77,7 @@ async function main([command = 'up', ...words]: readonly string[]): Promise<void
   if (node !== undefined) process.stdout.write(await node.run(words.join(' ')));
   else if (command === 'up') await up();
   else if (command === 'down') await down();
+  else if (command === 'break' || command === 'repair') await applyFaults(command, words);
   else if (command === 'shell') {
     const terminal = [`TERM=${process.env['TERM'] ?? 'dumb'}`, 'PS1=client# '];
     runAttached(cluster.onClient([...terminal, ...(words.length > 0 ? words : ['bash', '--norc'])]));

@@ -8,6 +8,7 @@ import { runQuickStart } from './scenarios/quick-start.ts';
 import { recreateApplication, updateApplication } from './scenarios/rolling-update.ts';
 import { checkHealth, routeHttps, serveClusterService, serveLocalService } from './scenarios/serving.ts';
 import { installShop } from './scenarios/shop.ts';
+import { nameFaults } from './scenarios/status.ts';
 import { uninstall } from './scenarios/uninstall.ts';
 import { upgrade } from './scenarios/upgrade.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
@@ -31,6 +32,8 @@ describe('side by side', { concurrency: true }, () => {
   scenario('a rolling update of the application loses no request', updateApplication);
   scenario('an update that ends the only pod first does lose requests', recreateApplication);
 });
+
+scenario('status names six faults, and has live figures', nameFaults);
 
 scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
 
