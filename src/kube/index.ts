@@ -52,6 +52,7 @@ export { ServerClock } from './server-clock.ts';
 export { StatusWriter, type StatusOutcome, type StatusSubject, type StatusWriterOptions } from './status.ts';
 export {
   isOlderVersion,
+  sidesOf,
   Store,
   type IndexFunction,
   type MalformedObject,

@@ -9,7 +9,7 @@ import {
   type Timers,
 } from '../base/index.ts';
 import { Backoff } from './backoff.ts';
-import type { KubeClient, ListOptions } from './client.ts';
+import type { KubeClient, ListOptions, ListPage } from './client.ts';
 import { HealthRecord, type ReflectorCounters, type ReflectorHealth } from './reflector-health.ts';
 import { isKubeError, KubeError, kubeTimeout } from './kube-error.ts';
 import {
@@ -59,6 +59,14 @@ export interface ReflectorOptions<T, I extends string> extends ListOptions {
   readonly isOptional?: boolean | undefined;
   /** Called when `health` has changed. */
   readonly onHealth?: (health: ReflectorHealth) => void;
+}
+
+/** The pages of a list so far. */
+interface ParsedList<T> {
+  readonly entries: Map<ObjectKey, StoreEntry<T>>;
+  readonly malformed: Map<ObjectKey, MalformedObject>;
+  isComplete: boolean;
+  items: number;
 }
 
 /** The same limits as in client-go and kube-rs. */
@@ -198,55 +206,55 @@ export class Reflector<T, I extends string = never> {
   async #list(type: ResourceType, state: ListingState, signal: AbortSignal): Promise<WatcherOutcome> {
     const { client, clock, pageSize = 500 } = this.#options;
     const askedMs = clock.monotonicMs();
-    const items: unknown[] = [];
+    const list: ParsedList<T> = { entries: new Map(), malformed: new Map(), isComplete: true, items: 0 };
     let continueToken: string | undefined;
     let resourceVersion: string;
     do {
       const limit = state.isPaged ? { limit: pageSize } : {};
+      let page: ListPage;
       try {
-        const page = await client.listPage(type, this.#options, { ...limit, continueToken, signal });
-        this.#health.noteData();
-        for (const item of page.items) items.push(item);
-        ({ continueToken, resourceVersion } = page);
+        page = await client.listPage(type, this.#options, { ...limit, continueToken, signal });
       } catch (error) {
         if (continueToken !== undefined && isKubeError(error, 'LVS_KUBE_EXPIRED'))
           return { kind: 'token-expired' };
         throw error;
       }
+      this.#health.noteData();
+      ({ continueToken, resourceVersion } = page);
+      if (signal.aborted) return { kind: 'ended', resourceVersion, isAtOnce: true };
+      if (isOlderVersion(resourceVersion, this.#newestVersion) && state.staleLists < mostStaleLists)
+        return { kind: 'stale-list' };
+      this.#parsePage(type, page, list);
     } while (continueToken !== undefined);
-    if (signal.aborted) return { kind: 'ended', resourceVersion, isAtOnce: true };
-    if (isOlderVersion(resourceVersion, this.#newestVersion) && state.staleLists < mostStaleLists) {
-      return { kind: 'stale-list' };
-    }
     this.#newestVersion = resourceVersion;
     this.#type = type;
-    return this.#takeList({ resourceVersion, items, askedMs });
+    return this.#takeList(list, { resourceVersion, askedMs });
   }
 
-  #takeList(list: {
-    readonly resourceVersion: string;
-    readonly items: readonly unknown[];
-    readonly askedMs: number;
-  }): WatcherOutcome {
-    const { store, clock } = this.#options;
-    const { resourceVersion, items, askedMs } = list;
-    const entries = new Map<ObjectKey, StoreEntry<T>>();
-    const malformed = new Map<ObjectKey, MalformedObject>();
-    let isComplete = true;
+  /** Each page is parsed as it arrives. All raw pods of a large cluster would take gigabytes, and seconds to parse. */
+  #parsePage(type: ResourceType, { items }: ListPage, list: ParsedList<T>): void {
+    list.items += items.length;
     for (const item of items) {
       const meta = readStoredMeta(item);
       if (meta === undefined || !isRecord(item)) {
-        isComplete = false;
+        list.isComplete = false;
         this.#warn('a listed object has no metadata, so this list removes nothing', {});
         continue;
       }
-      const found = this.#parse(meta, item);
-      if (found.entry !== undefined) entries.set(found.entry.key, found.entry);
-      if (found.kind === 'bad') malformed.set(found.problem.key, found.problem);
+      const found = this.#parse(type, meta, item);
+      if (found.entry !== undefined) list.entries.set(found.entry.key, found.entry);
+      if (found.kind === 'bad') list.malformed.set(found.problem.key, found.problem);
     }
+  }
+
+  #takeList(
+    { entries, malformed, isComplete, items }: ParsedList<T>,
+    { resourceVersion, askedMs }: { readonly resourceVersion: string; readonly askedMs: number },
+  ): WatcherOutcome {
+    const { store, clock } = this.#options;
     const removed = [...store.keys()].filter((key) => !entries.has(key) && !malformed.has(key));
     // An incomplete list proves no removal: it neither begins a wait nor ends one.
-    if (isComplete) this.#holdMassRemoval(new Set(removed), items.length, askedMs);
+    if (isComplete) this.#holdMassRemoval(new Set(removed), items, askedMs);
     const held = this.#heldRemoval;
     if (held !== undefined && store.state.kind === 'unsynced')
       return { kind: 'unconfirmed', afterMs: held.confirmableMs - clock.monotonicMs() };
@@ -277,13 +285,13 @@ export class Reflector<T, I extends string = never> {
 
   /** Parses an object, or returns the stored one if its version is the same. */
   #parse(
+    type: ResourceType,
     meta: StoredMeta,
     object: Readonly<Record<string, unknown>>,
   ):
     | { readonly kind: 'good'; readonly entry: StoreEntry<T> }
     | { readonly kind: 'bad'; readonly problem: MalformedObject; readonly entry: StoreEntry<T> | undefined } {
     const { store, parse, substitute } = this.#options;
-    const type = this.#type;
     const { uid, resourceVersion } = meta;
     const key = objectKey(meta);
     const known = store.entry(key);
@@ -383,7 +391,7 @@ export class Reflector<T, I extends string = never> {
     progress.events++;
     switch (event.kind) {
       case 'put': {
-        const found = this.#parse(event.meta, event.object);
+        const found = this.#parse(this.#type, event.meta, event.object);
         if (found.entry !== undefined) this.#options.store.put(found.entry);
         if (found.kind === 'bad') this.#options.store.putMalformed(found.problem);
         this.#advance(progress, event.meta.resourceVersion);

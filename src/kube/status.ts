@@ -180,12 +180,12 @@ export class StatusWriter {
 function withoutEmptyObjects(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutEmptyObjects);
   if (!isRecord(value)) return value;
-  const fields = Object.entries(value).map(([name, field]) => [name, withoutEmptyObjects(field)] as const);
-  return Object.fromEntries(
-    fields.filter(
-      ([, field]) => field !== undefined && !(isRecord(field) && Object.keys(field).length === 0),
-    ),
-  );
+  const kept: Record<string, unknown> = {};
+  for (const name in value) {
+    const field = withoutEmptyObjects(value[name]);
+    if (field !== undefined && !(isRecord(field) && Object.keys(field).length === 0)) kept[name] = field;
+  }
+  return kept;
 }
 
 /** Returns one object for both if they are equal, to save memory. */

@@ -42,6 +42,21 @@ export type StoreChange<T> =
   | { readonly kind: 'malformed'; readonly key: ObjectKey; readonly problem: MalformedObject }
   | { readonly kind: 'listed'; readonly resourceVersion: string };
 
+/** The object before and after a change, as far as it exists. */
+export function sidesOf<T>(change: StoreChange<T>): readonly T[] {
+  switch (change.kind) {
+    case 'added':
+      return [change.after];
+    case 'changed':
+      return [change.before, change.after];
+    case 'removed':
+      return [change.before];
+    case 'malformed':
+    case 'listed':
+      return [];
+  }
+}
+
 /** Unsynced: there was no complete list yet, so an empty store proves nothing. */
 export type StoreState =
   | { readonly kind: 'unsynced' }
@@ -55,6 +70,9 @@ export interface StoreOptions<T, I extends string> {
   /** Called when a listener throws. The store continues. */
   readonly onListenerError: (error: unknown) => void;
 }
+
+/** Most values belong to one object, such as the address of a pod, and a set would take ten times the memory. */
+type IndexedKeys = ObjectKey | Set<ObjectKey>;
 
 /** A store without the methods that change it. */
 export interface ReadableStore<T, I extends string = never> {
@@ -90,7 +108,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
   readonly #options: StoreOptions<T, I>;
   readonly #entries = new Map<ObjectKey, StoreEntry<T>>();
   readonly #malformed = new Map<ObjectKey, MalformedObject>();
-  readonly #indexes = new Map<string, { find: IndexFunction<T>; keys: Map<string, Set<ObjectKey>> }>();
+  readonly #indexes = new Map<string, { find: IndexFunction<T>; keys: Map<string, IndexedKeys> }>();
   readonly #listeners = new Set<(change: StoreChange<T>) => void>();
   #state: StoreState = { kind: 'unsynced' };
   #heldRemovals = new Set<ObjectKey>();
@@ -144,10 +162,12 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
 
   byIndex(index: I, value: string): readonly T[] {
     const keys = this.#indexes.get(index)?.keys.get(value) ?? [];
-    return [...keys].flatMap((key) => {
+    const objects: T[] = [];
+    for (const key of typeof keys === 'string' ? [keys] : keys) {
       const entry = this.#entries.get(key);
-      return entry === undefined ? [] : [entry.object];
-    });
+      if (entry !== undefined) objects.push(entry.object);
+    }
+    return objects;
   }
 
   subscribe(listener: (change: StoreChange<T>) => void): () => void {
@@ -277,8 +297,9 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     for (const { find, keys } of this.#indexes.values()) {
       for (const value of find(object)) {
         const found = keys.get(value);
-        if (found === undefined) keys.set(value, new Set([key]));
-        else found.add(key);
+        if (found === undefined) keys.set(value, key);
+        else if (typeof found !== 'string') found.add(key);
+        else if (found !== key) keys.set(value, new Set([found, key]));
       }
     }
   }
@@ -287,8 +308,8 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     for (const { find, keys } of this.#indexes.values()) {
       for (const value of find(object)) {
         const found = keys.get(value);
-        found?.delete(key);
-        if (found?.size === 0) keys.delete(value);
+        if (typeof found === 'object') found.delete(key);
+        if (typeof found === 'object' ? found.size === 0 : found === key) keys.delete(value);
       }
     }
   }

@@ -112,7 +112,7 @@ class Transport implements KubeTransport {
     const timeoutMs = this.#options.timeoutMs ?? 30_000;
     const life = AbortSignal.any([this.#closing.signal, ...(request.signal ? [request.signal] : [])]);
     const answer = await this.#withDeadline(operation, timeoutMs, life, (signal) =>
-      this.#send({ method: 'GET', ...request }, signal, 'watches'),
+      this.#send({ method: 'GET', ...request }, AbortSignal.any([signal, life]), 'watches'),
     );
     return readBody(operation, answer.body, life);
   }
@@ -264,7 +264,13 @@ class Transport implements KubeTransport {
     const cancel = this.#options.timers.after(timeoutMs, () =>
       deadline.abort(kubeTimeout(operation, timeoutMs)),
     );
-    const signal = AbortSignal.any([deadline.signal, this.#closing.signal, ...(caller ? [caller] : [])]);
+    const { signal } = deadline;
+    // `AbortSignal.any` costs several times as much, and only the garbage collector takes it off its sources.
+    const sources = [this.#closing.signal, ...(caller ? [caller] : [])];
+    const follow = (): void => deadline.abort(sources.find(({ aborted }) => aborted)?.reason);
+    for (const source of sources)
+      if (source.aborted) follow();
+      else source.addEventListener('abort', follow);
     try {
       signal.throwIfAborted();
       return await work(signal);
@@ -273,6 +279,7 @@ class Transport implements KubeTransport {
       throw isLvsError(error) ? error : kubeErrorFromNetwork(operation, error);
     } finally {
       cancel();
+      for (const source of sources) source.removeEventListener('abort', follow);
     }
   }
 }

@@ -64,6 +64,12 @@ interface ReadyItem {
   readonly turn: number;
 }
 
+/**
+ * Work that sends no request never returns to the event loop. Thousands of such keys in a row, as after a start, would
+ * hold up the watches and the renewal of the Lease.
+ */
+const keysPerTurn = 50;
+
 function compareReady(a: ReadyItem, b: ReadyItem): number {
   return b.item.priority - a.item.priority || a.turn - b.turn || a.item.sequence - b.item.sequence;
 }
@@ -96,6 +102,8 @@ export class WorkQueue {
   #resumeMs: number | undefined;
   #sequence = 0;
   #added = 0;
+  /** How many keys were started in this turn of the event loop. */
+  #startedInTurn = 0;
   #isStarted = false;
   #timer: { readonly dueMs: number; readonly cancel: () => void } | undefined;
 
@@ -169,7 +177,11 @@ export class WorkQueue {
     const nowMs = clock.monotonicMs();
     this.#promote(nowMs);
     if (this.#resumeMs !== undefined && this.#resumeMs <= nowMs) this.#resumeMs = undefined;
-    while (this.#running.size < workers && this.#resumeMs === undefined) {
+    while (
+      this.#running.size < workers &&
+      this.#resumeMs === undefined &&
+      this.#startedInTurn < keysPerTurn
+    ) {
       const next = this.#ready.pop();
       if (next === undefined) break;
       const { item, group, turn } = next;
@@ -189,11 +201,18 @@ export class WorkQueue {
         this.#resumeMs = nowMs + pace.refillMs;
         break;
       }
+      if (this.#startedInTurn++ === 0) setImmediate(() => this.#beginTurn());
       this.#turns.begin(turn);
       this.#runningOfGroup.set(group, running + 1);
       this.#running.set(item.key, this.#run(item, group));
     }
     this.#armTimer(nowMs);
+  }
+
+  #beginTurn(): void {
+    const wasFull = this.#startedInTurn === keysPerTurn;
+    this.#startedInTurn = 0;
+    if (wasFull) this.#dispatch();
   }
 
   /** Moves due keys from waiting to ready. */

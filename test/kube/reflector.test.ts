@@ -50,6 +50,7 @@ describe('reflector', () => {
     await until(() => hold !== undefined);
     assert.deepEqual(rig.store.state, { kind: 'unsynced' });
     assert.equal(rig.store.size, 0);
+    assert.deepEqual(rig.parsed, ['a'], 'but it keeps no page in its raw form');
     hold?.json(widgetList(10, []));
     await rig.store.whenSynced();
     assert.deepEqual(rig.contents(), ['a=1']);

@@ -47,6 +47,20 @@ function openQueue(options: Partial<WorkQueueOptions> = {}) {
 }
 
 describe('work queue', () => {
+  it('lets the event loop turn between keys that wait for nothing', async () => {
+    let done = 0;
+    const work = (): Promise<WorkResult> => {
+      done++;
+      return Promise.resolve({ kind: 'done' });
+    };
+    const { queue } = openQueue({ work });
+    for (let key = 0; key < 1000; key++) queue.add(`${key}`);
+    await new Promise(setImmediate);
+    assert.ok(done > 0 && done <= 100, `${done} in one turn`);
+    while (queue.size > 0) await settle();
+    assert.equal(done, 1000);
+  });
+
   it('works on a key once, however often it was added', async () => {
     const { queue, keys } = openQueue();
     for (let i = 0; i < 5; i++) queue.add('a');

@@ -6,7 +6,7 @@ import {
   type NodeRecord,
   type PodRecord,
 } from '../../cluster/index.ts';
-import { objectKey, type StoreChange } from '../../kube/index.ts';
+import { objectKey, sidesOf } from '../../kube/index.ts';
 import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
 import { asksTheSame } from './virtual-service-needs.ts';
 
@@ -113,18 +113,4 @@ function keysOfService(
 
 function keysBehind({ realServers }: EndpointStores, virtualServiceKey: string): readonly string[] {
   return realServers.byIndex('virtualService', virtualServiceKey).map(({ metadata }) => objectKey(metadata));
-}
-
-function sidesOf<T>(change: StoreChange<T>): readonly T[] {
-  switch (change.kind) {
-    case 'added':
-      return [change.after];
-    case 'changed':
-      return [change.before, change.after];
-    case 'removed':
-      return [change.before];
-    case 'malformed':
-    case 'listed':
-      return [];
-  }
 }

@@ -9,7 +9,7 @@ import {
   type ReferredObject,
 } from '../../cluster/index.ts';
 import { endsTls, type ServedRoute } from '../../gateway/index.ts';
-import type { ReadableStore, StoreChange } from '../../kube/index.ts';
+import { sidesOf, type ReadableStore } from '../../kube/index.ts';
 import { asksTheSame } from '../endpoints/virtual-service-needs.ts';
 import { followExternalIps } from '../services/external-ips.ts';
 import { refusalOfAll } from '../status/refusal-of-all.ts';
@@ -213,12 +213,6 @@ function on<T>(store: Pick<ReadableStore<T>, 'subscribe'>, call: (object: T) => 
   return store.subscribe((change) => {
     for (const object of sidesOf(change)) call(object);
   });
-}
-
-/** The object before and after a change, as far as there is one. */
-function sidesOf<T>(change: StoreChange<T>): readonly T[] {
-  const before = 'before' in change ? [change.before] : [];
-  return 'after' in change ? [...before, change.after] : before;
 }
 
 /** Returns the ports of an EndpointSlice if one of its endpoints is ready or serving. */
