@@ -56,6 +56,8 @@ export function parseIpAddress(text: string): IpAddress {
 
 /** The address, or undefined where `parseIpAddress` would throw. */
 export function tryParseIpAddress(text: string): IpAddress | undefined {
+  // An error costs a hundred times as much, because of its stack trace.
+  if (isIP(text) === 0) return undefined;
   try {
     return parseIpAddress(text);
   } catch {

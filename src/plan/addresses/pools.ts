@@ -104,20 +104,15 @@ function compilePool({ metadata, spec }: AddressPoolResource, labels: NamespaceL
       const gaps = without
         .filter(({ address }) => ipFamily(address) === family)
         .map(rangeOfCidr)
-        .toSorted(compareRanges);
+        .toSorted(compareRanges)
+        .map(({ first, last }) => ({ first: ipToBigInt(first), behind: ipToBigInt(last) + 1n }));
       const ranges = spec.addresses.filter(({ first }) => ipFamily(first) === family).toSorted(compareRanges);
       for (const { first, last } of ranges) {
         const end = ipToBigInt(last);
         let next = 0;
         for (let value = ipToBigInt(first); value <= end; value++) {
-          for (
-            let gap = gaps[next];
-            gap !== undefined && ipToBigInt(gap.first) <= value;
-            gap = gaps[++next]
-          ) {
-            const behind = ipToBigInt(gap.last) + 1n;
-            if (behind > value) value = behind;
-          }
+          for (let gap = gaps[next]; gap !== undefined && gap.first <= value; gap = gaps[++next])
+            if (gap.behind > value) value = gap.behind;
           if (value <= end) yield ipFromBigInt(value, family);
         }
       }
