@@ -17,34 +17,37 @@ export function addressOwnersOf(
   { services, gateways, gatewayClasses }: OwnerKinds,
   servesWithoutClass: boolean,
 ): AddressOwners {
-  const known = new WeakMap<ServiceRecord, AddressOwner>();
-  const ofService = (service: ServiceRecord): AddressOwner => {
-    const owner = known.get(service) ?? serviceOwner(service, isOurService(service, servesWithoutClass));
-    known.set(service, owner);
-    return owner;
-  };
+  const ofService = (service: ServiceRecord): AddressOwner =>
+    serviceOwner(service, isOurService(service, servesWithoutClass));
   const ofGateway = (gateway: GatewayRecord): AddressOwner =>
     gatewayOwner(gateway, gatewayClasses.store.get(gateway.className)?.controllerName === gatewayController);
+  const ofGateways = () =>
+    [...gateways.store.values()].filter(({ isDeleting }) => !isDeleting).map(ofGateway);
   return {
     list: () => [
       ...[...services.store.values()].filter(({ isDeleting }) => !isDeleting).map(ofService),
-      ...[...gateways.store.values()].filter(({ isDeleting }) => !isDeleting).map(ofGateway),
+      ...ofGateways(),
     ],
     follow: (onChange) => {
       const listen =
         <T extends { readonly isDeleting: boolean }>(read: (object: T) => AddressOwner) =>
         (change: StoreChange<T>): void => {
+          if (change.kind === 'listed' || change.kind === 'malformed') return;
+          if (change.kind === 'removed') return onChange(read(change.before).key, undefined);
+          const owner = read(change.after);
+          const { isDeleting } = change.after;
           const isSame =
             change.kind === 'changed' &&
-            change.before.isDeleting === change.after.isDeleting &&
-            isEqualJson(read(change.before), read(change.after));
-          if (change.kind !== 'listed' && !isSame) onChange();
+            change.before.isDeleting === isDeleting &&
+            isEqualJson(read(change.before), owner);
+          if (!isSame) onChange(owner.key, isDeleting ? undefined : owner);
         };
       const unsubscribe = [
         services.store.subscribe(listen(ofService)),
         gateways.store.subscribe(listen(ofGateway)),
         gatewayClasses.store.subscribe(({ kind }) => {
-          if (kind === 'added' || kind === 'removed') onChange();
+          if (kind === 'added' || kind === 'removed')
+            for (const owner of ofGateways()) onChange(owner.key, owner);
         }),
       ];
       return () => unsubscribe.forEach((end) => end());

@@ -1,13 +1,13 @@
 import { isEqualJson } from '../base/index.ts';
-import type { Decisions } from './decide.ts';
-import type { ClusterView } from './stores/cluster-view.ts';
+import type { DecidedPart } from './cluster-decisions.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 
 /** Finds the VirtualServices and AddressPools that need their status compared with a decision. */
 export class ChangedStatuses {
   readonly #kinds: Pick<ControllerKinds, 'virtualServices' | 'addressPools'>;
-  /** The store entries at the last decision, by work queue key. */
-  #compared: ReadonlyMap<string, unknown> = new Map();
+  /** The store entries at their last decisions, by work queue key. */
+  readonly #compared = new Map<string, unknown>();
+  #addressPools: readonly string[] = [];
 
   constructor(kinds: Pick<ControllerKinds, 'virtualServices' | 'addressPools'>) {
     this.#kinds = kinds;
@@ -17,24 +17,32 @@ export class ChangedStatuses {
    * @returns the keys, such as `VirtualService shop/web`, of objects that have a new decision, were written by another
    * client since the last call, or were deleted
    */
-  list(view: ClusterView, last: Decisions | undefined, next: Decisions): ReadonlySet<string> {
-    const compared = new Map<string, unknown>();
-    const changed = new Set<string>();
-    const compare = (key: string, entry: unknown, before?: unknown, now?: unknown): void => {
-      compared.set(key, entry);
-      if (this.#compared.get(key) !== entry || !isEqualJson(before, now)) changed.add(key);
-    };
-    for (const kind of ['virtualServices', 'addressPools'] as const) {
-      const name = kind === 'virtualServices' ? 'VirtualService' : 'AddressPool';
-      const { malformed } = this.#kinds[kind].store;
-      // The newest version cannot be parsed, so its status has to say that.
-      for (const [key, problem] of malformed) compare(`${name} ${key}`, problem);
-      for (const { entry } of view[kind])
-        if (!malformed.has(entry.key))
-          compare(`${name} ${entry.key}`, entry, last?.[kind].get(entry.key), next[kind].get(entry.key));
+  list(part: DecidedPart): readonly string[] {
+    const { store } = this.#kinds.addressPools;
+    const pools = [...store.keys(), ...store.malformed.keys()];
+    const named = new Set([...this.#addressPools, ...pools]);
+    this.#addressPools = pools;
+    return [
+      ...this.#listOf('virtualServices', part.services, part),
+      ...this.#listOf('addressPools', named, part),
+    ];
+  }
+
+  *#listOf(
+    kind: 'virtualServices' | 'addressPools',
+    keys: Iterable<string>,
+    { last, next }: DecidedPart,
+  ): Generator<string> {
+    const { store } = this.#kinds[kind];
+    for (const key of keys) {
+      const id = `${kind === 'virtualServices' ? 'VirtualService' : 'AddressPool'} ${key}`;
+      // If the newest version cannot be parsed, its status has to say that.
+      const stored = store.malformed.get(key) ?? store.entry(key);
+      const isSame =
+        this.#compared.get(id) === stored && isEqualJson(last?.[kind].get(key), next[kind].get(key));
+      if (stored === undefined) this.#compared.delete(id);
+      else this.#compared.set(id, stored);
+      if (!isSame) yield id;
     }
-    for (const key of this.#compared.keys()) if (!compared.has(key)) changed.add(key);
-    this.#compared = compared;
-    return changed;
   }
 }

@@ -1,12 +1,8 @@
-import {
-  readAddressPoolStatus,
-  readDirectorStatus,
-  readVirtualServiceStatus,
-  type Condition,
-} from '../api/index.ts';
+import { readAddressPoolStatus, readDirectorStatus, type Condition } from '../api/index.ts';
 import type { Clock } from '../base/index.ts';
 import { provideQueueMetrics, provideWatchMetrics } from '../cluster/index.ts';
 import type { WorkQueue } from '../kube/index.ts';
+import { storedStatus } from './addresses/stored-status.ts';
 import type { ControllerMetrics } from './all-metrics.ts';
 import type { AbsentDirector } from './directors/absent-directors.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
@@ -34,7 +30,7 @@ export function provideControllerMetrics(metrics: ControllerMetrics, source: Con
   metrics.provideValue('lvs_controller_leader', () => (controller.isLeading ? 1 : 0));
   metrics.provideValue('lvs_controller_ready', () => (controller.isReady ? 1 : 0));
   metrics.provide('lvs_controller_virtual_services', () =>
-    countReady([...kinds.virtualServices.store.values()].map((object) => readVirtualServiceStatus(object))),
+    countReady([...kinds.virtualServices.store.values()].map((object) => storedStatus(object).status)),
   );
   metrics.provide('lvs_controller_directors', () =>
     countReady([...kinds.directors.store.values()].map((object) => readDirectorStatus(object))),

@@ -3,6 +3,8 @@ import type { Urgency } from './stores/view-builder.ts';
 
 /** Events come in bursts, so one decision handles all events within this window. */
 const gatherMs = 15;
+/** While users keep changing objects, decisions are this far apart. Each has a cost of its own, and causes writes. */
+const soonIntervalMs = 100;
 /**
  * Changes that no user made are batched longer, so that endpoint updates go first and our own writes come back in the
  * same batch. An endpoint that is added or removed causes four such changes, and each would need a decision.
@@ -43,7 +45,11 @@ export class DecisionTimer {
 
   onChange(urgency: Urgency): void {
     const sinceMs = this.#options.clock.monotonicMs() - this.#decidedMs;
-    this.wake(urgency === 'soon' ? gatherMs : Math.max(gatherLaterMs, laterIntervalMs - sinceMs));
+    this.wake(
+      urgency === 'soon'
+        ? Math.max(gatherMs, soonIntervalMs - sinceMs)
+        : Math.max(gatherLaterMs, laterIntervalMs - sinceMs),
+    );
   }
 
   /** Schedules a decision after this delay, unless an earlier one is pending. */

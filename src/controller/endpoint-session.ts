@@ -39,7 +39,7 @@ export interface EndpointSessionOptions extends ReconcileQueueOptions {
 /** What the endpoint session needs from the rest of the leader. */
 interface Leader {
   readonly failures: FailureReports;
-  decisions(): Decisions | undefined;
+  readonly decisions: Pick<Decisions, 'realServers' | 'health'>;
   /** Whether an uninstall has withdrawn all directors. */
   isWithdrawn(): boolean;
   /** Enqueues a VirtualService because its status may have to change. */
@@ -85,10 +85,10 @@ export class EndpointSession {
       policy: () => this.#policies.current,
       weights: this.weights,
       refusals: this.#refusals,
-      refusalsOf: (key) => leader.decisions()?.realServers.get(key)?.refusals ?? [],
+      refusalsOf: (key) => leader.decisions.realServers.get(key)?.refusals ?? [],
       healthOf: (key) => ({
-        health: leader.decisions()?.health.realServerOf(key),
-        directors: leader.decisions()?.health.directors ?? 0,
+        health: leader.decisions.health.realServerOf(key),
+        directors: leader.decisions.health.directors,
         isWithdrawn: leader.isWithdrawn(),
       }),
       relist: (signal) => relist([kinds.pods, kinds.endpointSlices] as WatchedKind<unknown>[], signal),

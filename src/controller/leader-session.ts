@@ -6,7 +6,7 @@ import type { AddressRecords } from '../plan/index.ts';
 import { whenGatewaysListed } from './address-owners.ts';
 import { RecordWriter } from './addresses/record-writer.ts';
 import { ChangedStatuses } from './changed-statuses.ts';
-import { decide, type Decisions } from './decide.ts';
+import { ClusterDecisions } from './cluster-decisions.ts';
 import { DecisionTimer } from './decision-timer.ts';
 import { areWithdrawn, type AbsentDirector } from './directors/absent-directors.ts';
 import { DirectorReconciler } from './director-reconciler.ts';
@@ -56,6 +56,7 @@ export class LeaderSession {
   readonly #statuses: StatusReconciler;
   readonly #timer: DecisionTimer;
   readonly #changedStatuses: ChangedStatuses;
+  readonly #decisions = new ClusterDecisions();
   /** Rejected writes, by VirtualAddress name. The statuses of the address's holders report them. */
   readonly #recordRefusals = new WriteRefusals((name) => {
     const ip = addressOfName(name);
@@ -63,7 +64,6 @@ export class LeaderSession {
       this.#queue.add(`VirtualService ${objectKey(holder)}`);
   });
   #view: ViewBuilder | undefined;
-  #decisions: Decisions | undefined;
   #unfollow: () => void = () => {};
 
   constructor(options: LeaderSessionOptions) {
@@ -78,7 +78,7 @@ export class LeaderSession {
     this.#directors = new DirectorReconciler(options);
     this.#endpoints = new EndpointSession(options, {
       failures,
-      decisions: () => this.#decisions,
+      decisions: this.#decisions,
       isWithdrawn: () => areWithdrawn(this.absentDirectors),
       enqueueVirtualService: (key) => this.#queue.add(`VirtualService ${key}`),
     });
@@ -97,7 +97,7 @@ export class LeaderSession {
       addressRecords: this.#addressRecords,
       events: this.#events,
       clock,
-      decisions: () => this.#decisions,
+      decisions: this.#decisions,
       weightVerdict: (key) => this.#endpoints.weights.verdictOf(key),
       isWithdrawn: () => areWithdrawn(this.absentDirectors),
       recordRefusal: (ip) => this.#recordRefusals.get(virtualAddressName(ip)),
@@ -167,26 +167,25 @@ export class LeaderSession {
 
   /** The address records of the last decision. */
   get #records(): AddressRecords {
-    return this.#decisions?.state.allocations.addresses ?? {};
+    return this.#decisions.records;
   }
 
   #decide(): void {
     const { clock, metrics } = this.#options;
     const beganMs = clock.monotonicMs();
-    const view = this.#view?.build();
-    if (view === undefined) return;
+    const cluster = this.#view?.build();
+    if (cluster === undefined) return;
     const nowMs = this.#timer.wallMs();
-    const last = this.#decisions;
     const wasWithdrawn = areWithdrawn(this.absentDirectors);
     const { names, wakeInMs } = this.#directors.look(beganMs);
-    const next = decide(view, last?.state, nowMs, this.absentDirectors);
-    this.#decisions = next;
+    const part = this.#decisions.update(cluster, nowMs, this.absentDirectors);
+    const { view, last, next } = part;
     for (const name of names) this.#queue.add(`Director ${name}`);
     if (wasWithdrawn !== areWithdrawn(this.absentDirectors)) this.#enqueueAll();
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
     recordAddressChanges(this.#options.recorder, view, { last, next });
     for (const ip of next.state.unstored) this.#queue.add(`VirtualAddress ${virtualAddressName(ip)}`);
-    for (const key of this.#changedStatuses.list(view, last, next)) this.#queue.add(key);
+    for (const key of this.#changedStatuses.list(part)) this.#queue.add(key);
     this.#endpoints.noteDecision(view, last, next);
     if (next.wakeAtMs !== undefined) this.#timer.wake(Math.max(next.wakeAtMs - nowMs, 0));
     metrics?.count('lvs_controller_decisions_total', {});
@@ -208,8 +207,7 @@ export class LeaderSession {
       case 'VirtualAddress':
         return this.#addressRecords.write(name, signal);
       case 'AddressPool':
-        await this.#statuses.addressPool(name, signal);
-        return { kind: 'done' };
+        return this.#statuses.addressPool(name, signal);
       default:
         return this.#directors.reconcile(name, signal);
     }

@@ -18,7 +18,9 @@ import { decide, type Decisions } from '../../src/controller/decide.ts';
 import { liveDirectors, possibleHolders } from '../../src/controller/directors/live-directors.ts';
 import type { LeaderState } from '../../src/controller/addresses/leader-state.ts';
 import { virtualServiceStatus } from '../../src/controller/status/virtual-service-status.ts';
+import type { AbsentDirector } from '../../src/controller/directors/absent-directors.ts';
 import type { StoreEntry } from '../../src/kube/index.ts';
+import { IncrementalLeader } from './incremental-leader.ts';
 
 type Kind = 'VirtualService' | 'RealServer' | 'RealServerSlice' | 'AddressPool' | 'Director';
 type Raw = Readonly<Record<string, unknown>>;
@@ -47,6 +49,8 @@ export interface DirectorReport {
     readonly message: string;
   }[];
   readonly vips?: number;
+  /** Further fields of the status. */
+  readonly more?: Raw;
 }
 
 export class History {
@@ -60,11 +64,18 @@ export class History {
   #state: LeaderState | undefined;
   #decisions: Decisions | undefined;
   #forms = this.#newForms();
+  #incremental: IncrementalLeader | undefined;
   readonly #unreadable = new Set<string>();
   #records: ReadonlyMap<IpAddress, VirtualAddressSpec> = new Map();
   nowMs = Date.UTC(2026, 0, 1);
+  absent: readonly AbsentDirector[] = [];
   /** Services and Gateways, by the key of the VirtualService that they own. */
   readonly owners = new Map<string, AddressOwner>();
+
+  /** @param comparesParts whether the controller's partial decisions must agree too, which triples the time */
+  constructor({ comparesParts = true } = {}) {
+    if (comparesParts) this.#incremental = new IncrementalLeader();
+  }
 
   #newForms() {
     return {
@@ -163,6 +174,7 @@ export class History {
       releasing,
       addressesInUse: addressesInUse.map((one) => ({ ...one, hardwareAddress: '02:00:00:00:00:01' })),
       refused,
+      ...report.more,
       counts: {
         virtualServices: 0,
         services: 0,
@@ -202,13 +214,32 @@ export class History {
     this.#state = undefined;
     this.#decisions = undefined;
     this.#forms = this.#newForms();
-    // It lists the records by their names.
-    this.#records = new Map([...this.#records].toSorted(([a], [b]) => compareText(a, b)));
+    this.#incremental &&= new IncrementalLeader();
   }
 
-  /** Decides once and stores nothing. */
+  /** The VirtualServices that the controller has looked at for the last decision. */
+  get scope(): readonly string[] {
+    return this.#incremental?.scope ?? [];
+  }
+
+  /** Decides once for the whole cluster, and stores nothing. The controller's partial decision must agree. */
   decide(): Decisions {
-    const decisions = decide(this.#view(), this.#state, this.nowMs);
+    const view = this.#view();
+    const state = this.#state && {
+      ...this.#state,
+      allocations: {
+        addresses: Object.fromEntries(sorted(Object.entries(this.#state.allocations.addresses))),
+        marks: {},
+      },
+    };
+    const decisions = decide(view, state, this.nowMs, this.absent);
+    const directors = this.#of('Director');
+    this.#incremental?.assertAgrees(decisions, view, {
+      directors,
+      nodes: this.#nodes,
+      nowMs: this.nowMs,
+      absent: this.absent,
+    });
     this.#state = decisions.state;
     this.#decisions = decisions;
     return decisions;
@@ -370,7 +401,7 @@ export class History {
   }
 
   #of<K extends Kind & ResourceKind>(kind: K): StoreEntry<ResourceOf<K>>[] {
-    return [...this.#entries]
+    return sorted(this.#entries)
       .filter(([id]) => id.startsWith(`${kind} `))
       .map(([, entry]) => entry as StoreEntry<ResourceOf<K>>);
   }
@@ -388,10 +419,14 @@ export class History {
       facts,
       version: String(this.#observed),
       unreadableServices: this.#unreadable,
-      addressOwners: [...this.owners.values()],
-      virtualAddresses: this.#records,
+      addressOwners: sorted(this.owners).map(([, owner]) => owner),
+      virtualAddresses: new Map(sorted(this.#records)),
     };
   }
+}
+
+function sorted<Entry extends readonly [string, unknown]>(entries: Iterable<Entry>): Entry[] {
+  return [...entries].toSorted(([a], [b]) => compareText(a, b));
 }
 
 const facts: ClusterView['facts'] = {

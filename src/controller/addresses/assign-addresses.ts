@@ -179,6 +179,7 @@ function computeDesired(
     allocations,
     releases,
     addressClaims: claims,
+    otherAddresses: view.otherAddresses,
     lastAccepted: { virtualServices: inForce, realServers: [], addressPools: [] },
   });
 }

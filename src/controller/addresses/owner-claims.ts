@@ -87,7 +87,7 @@ export class OwnerClaims {
   }
 }
 
-function claimedBy({ published, named, assigned, hinted }: AddressOwner): readonly IpAddress[] {
+export function claimedBy({ published, named, assigned, hinted }: AddressOwner): readonly IpAddress[] {
   return [...new Set([...published, ...named, ...assigned, ...(hinted?.ips ?? [])])];
 }
 

@@ -1,9 +1,9 @@
-import { readDirectorStatus, type DirectorResource } from '../../api/index.ts';
+import type { DirectorResource } from '../../api/index.ts';
 import { compareText, isEqualJson } from '../../base/index.ts';
 import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '../../cluster/index.ts';
 import type { ReadableStore, StoreEntry } from '../../kube/index.ts';
 import { describeTrouble, isMarkedAbsent, type DirectorTrouble } from './director-trouble.ts';
-import { compareVersions, type ProgrammedKind } from './live-directors.ts';
+import { compareVersions, statusOfDirector, type ProgrammedKind } from './live-directors.ts';
 
 /** A node that should run a director but has no working one. */
 export interface AbsentDirector {
@@ -141,7 +141,7 @@ export class AbsentDirectors {
 
   /** Whether objects have changed since the last report of the director. */
   #isBehind(entry: StoreEntry<DirectorResource> | undefined): boolean {
-    const through = entry && readDirectorStatus(entry.object).programmedThrough;
+    const through = entry && statusOfDirector(entry.object).programmedThrough;
     return kinds.some((kind) => {
       const newest = this.#stores[kind].observedVersion;
       const reached = through?.[kind];
@@ -166,5 +166,5 @@ function patienceFor({ kind, detail }: DirectorTrouble, hasReported: boolean): n
 
 /** Checks both spec and status, because a dead director cannot report that its maintenance has ended. */
 function isInMaintenance(director: DirectorResource): boolean {
-  return director.spec.maintenance !== undefined && readDirectorStatus(director).maintenance !== undefined;
+  return director.spec.maintenance !== undefined && statusOfDirector(director).maintenance !== undefined;
 }

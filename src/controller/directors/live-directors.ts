@@ -93,10 +93,19 @@ function listDirectors(
 
 /** A director has the name of its node, unless it reports another one. */
 export function nodeOf(director: DirectorResource): string {
-  return readDirectorStatus(director).nodeName ?? director.metadata.name;
+  return statusOfDirector(director).nodeName ?? director.metadata.name;
 }
 
-/** A parse cache: statuses change at most about once a second, and every decision reads them. */
+const statuses = new WeakMap<DirectorResource, DirectorStatus>();
+
+/** Parses a status once. It may list hundreds of objects, and every decision and every Service reads it. */
+export function statusOfDirector(director: DirectorResource): DirectorStatus {
+  const status = statuses.get(director) ?? readDirectorStatus(director);
+  statuses.set(director, status);
+  return status;
+}
+
+/** Unchanged reports keep their identity. */
 const known = new WeakMap<DirectorResource, ReadDirector>();
 
 type ReadDirector = Omit<LiveDirector, 'isServing'> & { readonly isRetired: boolean };
@@ -113,7 +122,7 @@ function readDirector(director: DirectorResource): ReadDirector {
     conditions,
     maintenance,
     ...health
-  } = readDirectorStatus(director);
+  } = statusOfDirector(director);
   const read: ReadDirector = {
     name: director.metadata.name,
     isRetired: conditions.some(({ type, reason }) => type === 'Ready' && reason === 'Retired'),

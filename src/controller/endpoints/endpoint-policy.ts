@@ -1,6 +1,7 @@
 import { assert, isSameList, type IpAddress } from '../../base/index.ts';
 import {
   createServerPolicy,
+  selectorAdmissions,
   type ServerCandidate,
   type ServerPolicy,
   type ServerPolicyInput,
@@ -31,9 +32,12 @@ export class EndpointPolicies {
     const before = this.#newest;
     if (
       before?.input.facts === facts &&
-      before.input.namespaceLabels === namespaceLabels &&
       before.input.lacksAddressPools === lacksAddressPools &&
-      isSameList(before.input.addressPools, addressPools)
+      isSameList(before.input.addressPools, addressPools) &&
+      isSameList(
+        selectorAdmissions(addressPools, before.input.namespaceLabels),
+        selectorAdmissions(addressPools, namespaceLabels),
+      )
     )
       return false;
     const input = { facts, addressPools, namespaceLabels, lacksAddressPools };

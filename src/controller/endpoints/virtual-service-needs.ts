@@ -20,7 +20,8 @@ function needsOf(virtualService: VirtualServiceResource): Needs {
   const last = known.get(virtualService);
   if (last !== undefined) return last;
   // Directors serve the accepted ports. Before there are any, the requested ones are the best guess.
-  const { addresses, ports } = readVirtualServiceStatus(virtualService);
+  const { conditions: _unused, ...status } = virtualService.status ?? {};
+  const { addresses, ports } = readVirtualServiceStatus({ status });
   const families =
     addresses.length > 0
       ? addresses.map(({ ip }) => ipFamily(ip))

@@ -1,11 +1,11 @@
 import {
   readRealServerStatus,
-  readVirtualServiceStatus,
   type Condition,
   type RealServerResource,
   type VirtualServiceResource,
 } from '../../api/index.ts';
 import type { ServiceRecord } from '../../cluster/index.ts';
+import { storedStatus } from '../addresses/stored-status.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
 import { refusalOfAll } from '../status/refusal-of-all.ts';
 import { uninstalled } from '../status/uninstalled.ts';
@@ -28,7 +28,7 @@ export function outagesOf(
   virtualService: VirtualServiceResource,
   realServer: RealServerResource | undefined,
 ): readonly Outage[] {
-  const { conditions, counts } = readVirtualServiceStatus(virtualService);
+  const { conditions, counts } = storedStatus(virtualService).status;
   const failed = (type: string) => conditions.find((one) => one.type === type && one.status === 'False');
   const address = failed('AddressAssigned');
   // Without an address, directors and pods do not matter yet.

@@ -1,7 +1,5 @@
 import {
   addressOfName,
-  readDirectorStatus,
-  readVirtualServiceStatus,
   type Condition,
   type DirectorResource,
   type RealServerResource,
@@ -32,6 +30,8 @@ import {
   type StoreEntry,
   type WorkResult,
 } from '../../kube/index.ts';
+import { storedStatus } from '../addresses/stored-status.ts';
+import { statusOfDirector } from '../directors/live-directors.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
 import { refusalOfAll } from '../status/refusal-of-all.ts';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
@@ -193,9 +193,7 @@ export class ServiceReconciler {
     const isStranded = virtualService === undefined && (problems.length > 0 || refusal !== undefined);
     const isDecided = isStranded || virtualService?.status !== undefined;
     if (virtualService !== undefined) this.#served.set(key, service.uid);
-    const granted = virtualService
-      ? readVirtualServiceStatus(virtualService).addresses.map(({ ip }) => ip)
-      : [];
+    const granted = virtualService ? storedStatus(virtualService).status.addresses.map(({ ip }) => ip) : [];
     const assigned = granted.length > 0 ? granted : service.hints.assigned;
     const status = serviceStatus(service, {
       problems,
@@ -401,7 +399,7 @@ const noRefusals: ReadonlyMap<ObjectKey, string> = new Map();
 /** Why a director does not serve endpoints, by the Service that they belong to. */
 function refusedPods(director: DirectorResource): ReadonlyMap<ObjectKey, string> {
   const prefix = 'RealServer ';
-  const refused = readDirectorStatus(director).refused.filter(({ object }) => object.startsWith(prefix));
+  const refused = statusOfDirector(director).refused.filter(({ object }) => object.startsWith(prefix));
   return refused.length === 0
     ? noRefusals
     : new Map(refused.map(({ object, message }) => [object.slice(prefix.length), message]));

@@ -1,6 +1,5 @@
 import {
   mergeCondition,
-  readVirtualServiceStatus,
   type Condition,
   type VirtualServiceResource,
   type VirtualServiceStatus,
@@ -13,6 +12,7 @@ import {
   type ServiceRecord,
 } from '../../cluster/index.ts';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
+import { storedStatus } from '../addresses/stored-status.ts';
 import { uninstalled } from '../status/uninstalled.ts';
 import type { ObjectProblem } from './annotations.ts';
 
@@ -47,7 +47,7 @@ export function serviceStatus(
   service: Pick<ServiceRecord, 'ingress' | 'accepted' | 'ready' | 'ipFamilies' | 'hints'>,
   { problems, outages, virtualService, hasRival, isReleased, now }: ServiceFacts,
 ): ServiceStatus {
-  const status = virtualService && readVirtualServiceStatus(virtualService);
+  const status = virtualService && storedStatus(virtualService).status;
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
   const { ingress } = service;
   const verdict = failureOf(problems) ?? accepted;

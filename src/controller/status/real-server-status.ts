@@ -61,7 +61,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     verdict('ResolvedEndpoints', resolved, generation),
     ...healthConditions(input).map((healthy) => verdict('Healthy', healthy, generation)),
   ];
-  let conditions: readonly Condition[] = lastConditions ?? readRealServerStatus(realServer).conditions;
+  let conditions: readonly Condition[] = lastConditions ?? storedConditions(realServer);
   for (const condition of verdicts) conditions = mergeCondition(conditions, condition, now);
   const { refused, draining, serving } = found;
   return describeRealServerStatus({
@@ -81,6 +81,11 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
       ...[...draining, ...serving].slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),
     ].slice(0, mostEndpoints),
   });
+}
+
+/** Parses only the conditions, because the list of endpoints costs several times as much. */
+export function storedConditions({ status }: RealServerResource): readonly Condition[] {
+  return readRealServerStatus({ status: { conditions: status?.['conditions'] } }).conditions;
 }
 
 interface Found {

@@ -1,6 +1,6 @@
 import { readRealServerStatus, type RealServerResource } from '../../api/index.ts';
 import { podNotConfirmed } from '../../plan/index.ts';
-import { endpointsRefused } from './real-server-status.ts';
+import { endpointsRefused, storedConditions } from './real-server-status.ts';
 
 /**
  * Returns why all endpoints of a RealServer are rejected, for example because no AddressPool allows their addresses.
@@ -8,11 +8,11 @@ import { endpointsRefused } from './real-server-status.ts';
  */
 export function refusalOfAll(realServer: RealServerResource | undefined): string | undefined {
   if (realServer === undefined) return undefined;
-  const { conditions, counts, endpoints } = readRealServerStatus(realServer);
+  const resolved = storedConditions(realServer).find(({ type }) => type === 'ResolvedEndpoints');
+  if (resolved?.reason !== endpointsRefused || resolved.observedGeneration !== realServer.metadata.generation)
+    return undefined;
+  const { counts, endpoints } = readRealServerStatus(realServer);
   // The pod may be known a moment later than its EndpointSlice, and clients should not be refused for that.
   if (endpoints.some(({ reason }) => reason === podNotConfirmed)) return undefined;
-  const resolved = conditions.find(({ type }) => type === 'ResolvedEndpoints');
-  const isEvaluated =
-    resolved?.reason === endpointsRefused && resolved.observedGeneration === realServer.metadata.generation;
-  return isEvaluated && counts?.serving === 0 && counts.draining === 0 ? resolved.message : undefined;
+  return counts?.serving === 0 && counts.draining === 0 ? resolved.message : undefined;
 }

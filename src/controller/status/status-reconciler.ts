@@ -24,6 +24,7 @@ import {
   type ResourceType,
   type StatusWriter,
   type StoreEntry,
+  type WorkResult,
 } from '../../kube/index.ts';
 import type { WeightVerdict } from '../../weight/index.ts';
 import { addressPoolStatus } from './address-pool-status.ts';
@@ -43,8 +44,8 @@ export interface StatusReconcilerOptions {
   readonly addressRecords: Pick<RecordWriter, 'isStored'>;
   readonly events: ConditionEvents;
   readonly clock: Clock;
-  /** The newest decisions; undefined before the first. */
-  readonly decisions: () => Decisions | undefined;
+  /** Always the newest decisions. */
+  readonly decisions: Pick<Decisions, 'virtualServices' | 'addressPools'>;
   /** Whether lvs-operator is being uninstalled. */
   readonly isWithdrawn: () => boolean;
   /** Why the API server does not store the record of an address. */
@@ -80,7 +81,12 @@ function notStoredVerdicts(why: string): readonly Verdict<VirtualServiceConditio
   ];
 }
 
+/** The shortest time between two status writes of an AddressPool, whose counts change with every new Service. */
+const poolIntervalMs = 1000;
+
 interface Written {
+  /** Monotonic. */
+  readonly atMs: number;
   readonly uid: string;
   /** The version in the store at the time of our write. */
   readonly basis: string;
@@ -103,7 +109,7 @@ export class StatusReconciler {
     if (problem !== undefined)
       return this.#unreadable(virtualServiceType, unreadable.virtualServices.get(problem), signal);
     const entry = this.#options.kinds.virtualServices.store.entry(key);
-    const decision = this.#options.decisions()?.virtualServices.get(key);
+    const decision = this.#options.decisions.virtualServices.get(key);
     if (entry === undefined) return this.#forget(virtualServiceType, key);
     // The object is newer than the decision, and another decision follows.
     if (decision?.uid !== entry.uid) return;
@@ -129,13 +135,21 @@ export class StatusReconciler {
     await this.#write(virtualServiceType, entry, { before: conditions, status, signal });
   }
 
-  async addressPool(name: string, signal: AbortSignal): Promise<void> {
+  async addressPool(name: string, signal: AbortSignal): Promise<WorkResult> {
+    const { atMs = -Infinity } = this.#written.get(`${addressPoolType.plural}/${name}`) ?? {};
+    const afterMs = atMs + poolIntervalMs - this.#options.clock.monotonicMs();
+    if (afterMs > 0) return { kind: 'again', afterMs };
+    await this.#writePool(name, signal);
+    return { kind: 'done' };
+  }
+
+  async #writePool(name: string, signal: AbortSignal): Promise<void> {
     const { kinds, unreadable } = this.#options;
     const problem = kinds.addressPools.store.malformed.get(name);
     if (problem !== undefined)
       return this.#unreadable(addressPoolType, unreadable.addressPools.get(problem), signal);
     const entry = this.#options.kinds.addressPools.store.entry(name);
-    const decision = this.#options.decisions()?.addressPools.get(name);
+    const decision = this.#options.decisions.addressPools.get(name);
     if (entry === undefined) return this.#forget(addressPoolType, name);
     if (decision?.uid !== entry.uid) return;
     const stored = readAddressPoolStatus(entry.object);
@@ -214,6 +228,7 @@ export class StatusReconciler {
     const outcome = await statusWriter.write({ type, metadata, status: object.status }, status, signal);
     if (outcome !== 'written') return;
     this.#written.set(`${type.plural}/${key}`, {
+      atMs: this.#options.clock.monotonicMs(),
       uid,
       basis: resourceVersion,
       conditions: status.conditions,

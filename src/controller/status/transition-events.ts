@@ -1,10 +1,6 @@
-import {
-  apiVersion,
-  readRealServerStatus,
-  type Condition,
-  type RealServerResource,
-} from '../../api/index.ts';
+import { apiVersion, type Condition, type RealServerResource } from '../../api/index.ts';
 import type { EventNote, EventRecorder } from '../../kube/index.ts';
+import { storedConditions } from './real-server-status.ts';
 
 export type TransitionNote = Pick<EventNote, 'type' | 'reason' | 'action' | 'note'>;
 
@@ -31,7 +27,7 @@ export function recordTransitions(
 ): void {
   const { name, namespace, uid = '' } = realServer.metadata;
   const regarding = { apiVersion, kind: realServer.kind, name, namespace, uid };
-  const before = readRealServerStatus(realServer).conditions;
+  const before = storedConditions(realServer);
   for (const note of transitionNotes(before, conditions)) recorder.record({ regarding, ...note });
 }
 

@@ -31,6 +31,9 @@ export interface AddressOwner {
 
 export interface AddressOwners {
   list(): readonly AddressOwner[];
-  /** @returns a function that unsubscribes */
-  follow(onChange: () => void): () => void;
+  /**
+   * Reports each change by the key of the owner's VirtualService. The owner is undefined if it is gone.
+   * @returns a function that unsubscribes
+   */
+  follow(onChange: (key: ObjectKey, owner: AddressOwner | undefined) => void): () => void;
 }

@@ -21,12 +21,9 @@ export interface StoredObject<R> {
   readonly specVersion: string;
 }
 
-/** The cluster as one decision sees it. A list stays the same object while nothing in it changes. */
-export interface ClusterView {
-  readonly virtualServices: readonly StoredObject<VirtualServiceResource>[];
-  readonly realServers: readonly StoredObject<RealServerResource>[];
+/** What concerns all VirtualServices. A list stays the same object while nothing in it changes. */
+export interface ClusterContext {
   readonly addressPools: readonly StoredObject<AddressPoolResource>[];
-  readonly realServerSlices: readonly StoreEntry<RealServerSliceResource>[];
   /** The directors on ready nodes. */
   readonly directors: readonly LiveDirector[];
   /** All directors that may have virtual addresses in their kernels. */
@@ -39,10 +36,43 @@ export interface ClusterView {
   readonly unreadableServices: ReadonlySet<ObjectKey>;
   /** Whether `addressPools` lacks an AddressPool because no version of it could be parsed. @default false */
   readonly lacksAddressPools?: boolean;
+}
+
+/** The cluster as one decision sees it: all of it, or some VirtualServices with everything that affects them. */
+export interface ClusterView extends ClusterContext {
+  readonly virtualServices: readonly StoredObject<VirtualServiceResource>[];
+  readonly realServers: readonly StoredObject<RealServerResource>[];
+  readonly realServerSlices: readonly StoreEntry<RealServerSliceResource>[];
   /** The stored records of virtual addresses, by address. */
   readonly virtualAddresses: ReadonlyMap<IpAddress, VirtualAddressSpec>;
   /** The Services of type LoadBalancer and the Gateways, also those of other programs. */
   readonly addressOwners: readonly AddressOwner[];
+  /** The addresses of the VirtualServices that the view leaves out. */
+  readonly otherAddresses?: Pick<ReadonlySet<string>, 'has'>;
+}
+
+/** The objects that name one VirtualService, which itself may not exist. */
+export interface ServiceObjects {
+  readonly virtualService: StoredObject<VirtualServiceResource> | undefined;
+  readonly realServers: readonly StoredObject<RealServerResource>[];
+  readonly slices: readonly StoreEntry<RealServerSliceResource>[];
+  readonly owner: AddressOwner | undefined;
+}
+
+/** The keys of some VirtualServices, and some virtual addresses. */
+export interface ClusterPart {
+  readonly services: Iterable<ObjectKey>;
+  readonly addresses: Iterable<IpAddress>;
+}
+
+/** The stores, from which a decision takes only what it needs. Valid until they change. */
+export interface ClusterLookup {
+  readonly context: ClusterContext;
+  /** What has changed since the last lookup, apart from the context. */
+  readonly changed: ClusterPart;
+  everything(): ClusterPart;
+  objectsOf(key: ObjectKey): ServiceObjects;
+  recordOf(ip: IpAddress): VirtualAddressSpec | undefined;
 }
 
 /** The stored objects of one kind. Keeps `specOnly` of each from view to view. */
@@ -51,14 +81,13 @@ export class StoredObjects<
 > {
   #last = new Map<ObjectKey, StoredObject<R>>();
 
-  take(entries: Iterable<StoreEntry<R>>): readonly StoredObject<R>[] {
-    const next = new Map<ObjectKey, StoredObject<R>>();
-    for (const entry of entries) next.set(entry.key, this.#see(entry));
-    this.#last = next;
-    return [...next.values()];
+  /** Sees these objects, and forgets all others. */
+  take(entries: readonly StoreEntry<R>[]): readonly StoredObject<R>[] {
+    this.#last = new Map(entries.map((entry) => [entry.key, this.see(entry)]));
+    return [...this.#last.values()];
   }
 
-  #see(entry: StoreEntry<R>): StoredObject<R> {
+  see(entry: StoreEntry<R>): StoredObject<R> {
     const last = this.#last.get(entry.key);
     if (last?.entry === entry) return last;
     const { generation } = entry.object.metadata;
@@ -66,8 +95,15 @@ export class StoredObjects<
       last?.entry.uid === entry.uid &&
       generation !== undefined &&
       last.entry.object.metadata.generation === generation;
-    if (isSameSpec) return { entry, specOnly: last.specOnly, specVersion: last.specVersion };
     const { status: _written, ...specOnly } = entry.object;
-    return { entry, specOnly: specOnly as unknown as R, specVersion: entry.resourceVersion };
+    const seen = isSameSpec
+      ? { ...last, entry }
+      : { entry, specOnly: specOnly as unknown as R, specVersion: entry.resourceVersion };
+    this.#last.set(entry.key, seen);
+    return seen;
+  }
+
+  forget(key: ObjectKey): void {
+    this.#last.delete(key);
   }
 }

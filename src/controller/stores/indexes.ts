@@ -19,7 +19,7 @@ import {
 import type { ReadableStore } from '../../kube/index.ts';
 
 export type RealServerIndex = 'virtualService' | 'selector' | 'service' | 'address';
-export type RealServerSliceIndex = 'realServer' | 'owner';
+export type RealServerSliceIndex = 'virtualService' | 'realServer' | 'owner';
 
 /** The stores of endpoints and slices. Each has the indexes of its kind. */
 export interface EndpointStores {
@@ -55,6 +55,7 @@ export const realServerIndexes: Readonly<
 export const realServerSliceIndexes: Readonly<
   Record<RealServerSliceIndex, (slice: RealServerSliceResource) => readonly string[]>
 > = {
+  virtualService: ({ metadata, spec }) => [`${metadata.namespace}/${spec.virtualServiceName}`],
   realServer: ({ metadata, spec }) => [`${metadata.namespace}/${spec.realServerName}`],
   owner: ({ metadata }) => (metadata.controller === undefined ? [] : [metadata.controller.uid]),
 };

@@ -1,15 +1,31 @@
 import {
   addressOfName,
+  virtualAddressName,
   type AddressPoolResource,
   type RealServerResource,
+  type RealServerSliceResource,
   type VirtualServiceResource,
 } from '../../api/index.ts';
 import { isEqualJson, type IpAddress } from '../../base/index.ts';
 import { computeClusterFacts, type WatchedKind } from '../../cluster/index.ts';
-import type { ObjectKey, StoreChange } from '../../kube/index.ts';
+import {
+  objectKey,
+  sidesOf,
+  type ObjectKey,
+  type ReadableStore,
+  type StoreChange,
+  type StoreEntry,
+} from '../../kube/index.ts';
 import type { DirectorFacts } from '../../plan/index.ts';
-import type { AddressOwners } from './address-owner.ts';
-import { StoredObjects, type ClusterView } from './cluster-view.ts';
+import type { AddressOwner, AddressOwners } from './address-owner.ts';
+import {
+  StoredObjects,
+  type ClusterContext,
+  type ClusterLookup,
+  type ClusterPart,
+  type ServiceObjects,
+} from './cluster-view.ts';
+import { realServerIndexes, realServerSliceIndexes } from './indexes.ts';
 import type { ControllerKinds } from './controller-stores.ts';
 import { liveDirectors, possibleHolders } from '../directors/live-directors.ts';
 
@@ -26,20 +42,18 @@ export interface ViewBuilderOptions {
  */
 export type Urgency = 'soon' | 'later';
 
-/**
- * Builds the view of a decision from the stores. A part stays the same object while its stores are unchanged, so the
- * cost of an event depends on its change only.
- */
+/** Follows the stores for decisions: it notes what has changed, and finds the objects of each VirtualService. */
 export class ViewBuilder {
   readonly #kinds: ControllerKinds;
-  readonly #addressOwners: AddressOwners;
   readonly #apiServerAddresses: readonly IpAddress[];
   readonly #virtualServiceForms = new StoredObjects<VirtualServiceResource>();
   readonly #realServerForms = new StoredObjects<RealServerResource>();
   readonly #addressPoolForms = new StoredObjects<AddressPoolResource>();
-  readonly #changed = new Set<keyof ControllerKinds>();
+  /** By the key of their VirtualService. */
+  readonly #owners: Map<ObjectKey, AddressOwner>;
   readonly #unsubscribe: readonly (() => void)[];
-  #last: ClusterView | undefined;
+  #changed = noChanges();
+  #context: ClusterContext | undefined;
 
   /** @param onChange called when something in the view has changed */
   constructor(
@@ -47,12 +61,14 @@ export class ViewBuilder {
     onChange: (urgency: Urgency) => void,
   ) {
     this.#kinds = kinds;
-    this.#addressOwners = addressOwners;
     this.#apiServerAddresses = apiServerAddresses;
+    this.#owners = new Map(addressOwners.list().map((owner) => [owner.key, owner]));
     this.#unsubscribe = [
       // Most of these changes are our own writes, or are followed by a change of a VirtualService.
-      addressOwners.follow(() => {
-        this.#changed.add('services');
+      addressOwners.follow((key, owner) => {
+        if (owner === undefined) this.#owners.delete(key);
+        else this.#owners.set(key, owner);
+        this.#changed.services.add(key);
         onChange('later');
       }),
       ...viewed.map((name) => {
@@ -61,7 +77,7 @@ export class ViewBuilder {
           if (change.kind === 'listed' && !this.#isFirstList(name)) return;
           const urgency = urgencyOf(name, change);
           if (urgency === undefined) return;
-          this.#changed.add(name);
+          this.#note(name, change);
           onChange(urgency);
         });
       }),
@@ -72,27 +88,75 @@ export class ViewBuilder {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
   }
 
-  build(): ClusterView {
+  build(): ClusterLookup {
+    const changed = this.#changed;
+    this.#changed = noChanges();
+    this.#context = this.#readContext(changed.kinds);
+    return {
+      context: this.#context,
+      changed,
+      everything: () => this.#everything(),
+      objectsOf: (key) => this.#objectsOf(key),
+      recordOf: (ip) => this.#kinds.virtualAddresses.store.get(virtualAddressName(ip))?.spec,
+    };
+  }
+
+  #note(name: ViewedKind, change: StoreChange<unknown>): void {
+    const { kinds, services, addresses } = this.#changed;
+    kinds.add(name);
+    if (change.kind === 'listed') return;
+    if (name === 'virtualAddresses') for (const ip of addressesNamed([change.key])) addresses.add(ip);
+    if (name === 'virtualServices') {
+      services.add(change.key);
+      if (change.kind === 'removed') this.#virtualServiceForms.forget(change.key);
+    }
+    if (name === 'realServers') {
+      const sides = sidesOf(change) as readonly RealServerResource[];
+      for (const key of sides.flatMap(realServerIndexes.virtualService)) services.add(key);
+      if (change.kind === 'removed') this.#realServerForms.forget(change.key);
+    }
+    if (name === 'realServerSlices') {
+      const sides = sidesOf(change) as readonly RealServerSliceResource[];
+      for (const key of sides.flatMap(realServerSliceIndexes.virtualService)) services.add(key);
+    }
+  }
+
+  #everything(): ClusterPart {
+    const { virtualServices, realServers, realServerSlices, virtualAddresses } = this.#kinds;
+    return {
+      services: [
+        ...virtualServices.store.keys(),
+        ...[...realServers.store.values()].flatMap(realServerIndexes.virtualService),
+        ...[...realServerSlices.store.values()].flatMap(realServerSliceIndexes.virtualService),
+        ...this.#owners.keys(),
+      ],
+      addresses: addressesNamed([...virtualAddresses.store.keys()]),
+    };
+  }
+
+  #objectsOf(key: ObjectKey): ServiceObjects {
+    const { virtualServices, realServers, realServerSlices } = this.#kinds;
+    const entry = virtualServices.store.entry(key);
+    return {
+      virtualService: entry && this.#virtualServiceForms.see(entry),
+      realServers: entriesNaming(key, realServers.store).map((one) => this.#realServerForms.see(one)),
+      slices: entriesNaming(key, realServerSlices.store),
+      owner: this.#owners.get(key),
+    };
+  }
+
+  #readContext(changed: ReadonlySet<ViewedKind>): ClusterContext {
     const kinds = this.#kinds;
-    const last = this.#last;
-    const isSame = (...names: (keyof ControllerKinds)[]) => !names.some((name) => this.#changed.has(name));
-    const keep = <Key extends keyof ClusterView>(
+    const last = this.#context;
+    const keep = <Key extends keyof ClusterContext>(
       key: Key,
-      names: readonly (keyof ControllerKinds)[],
-      make: () => ClusterView[Key],
-    ): ClusterView[Key] => (last !== undefined && isSame(...names) ? last[key] : make());
-    const view: ClusterView = {
-      virtualServices: keep('virtualServices', ['virtualServices'], () =>
-        this.#virtualServiceForms.take(entriesOf(kinds.virtualServices)),
-      ),
-      realServers: keep('realServers', ['realServers'], () =>
-        this.#realServerForms.take(entriesOf(kinds.realServers)),
-      ),
+      names: readonly ViewedKind[],
+      make: () => ClusterContext[Key],
+    ): ClusterContext[Key] =>
+      last === undefined || names.some((name) => changed.has(name)) ? make() : last[key];
+    return {
       addressPools: keep('addressPools', ['addressPools'], () =>
         this.#addressPoolForms.take(entriesOf(kinds.addressPools)),
-      ),
-      realServerSlices: keep('realServerSlices', ['realServerSlices'], () =>
-        entriesOf(kinds.realServerSlices),
       ),
       directors: keep('directors', ['directors', 'nodes'], () =>
         liveDirectors(kinds.directors.store.values(), kinds.nodes.store),
@@ -107,28 +171,9 @@ export class ViewBuilder {
       ),
       facts: keep('facts', ['nodes', 'serviceCidrs', 'apiServerSlices'], () => this.#facts(last?.facts)),
       version: kinds.virtualServices.store.observedVersion,
-      unreadableServices: keep(
-        'unreadableServices',
-        ['virtualServices'],
-        () => new Set(unreadableKeys(kinds.virtualServices)),
-      ),
+      unreadableServices: new Set(unreadableKeys(kinds.virtualServices)),
       lacksAddressPools: unreadableKeys(kinds.addressPools).length > 0,
-      virtualAddresses: keep(
-        'virtualAddresses',
-        ['virtualAddresses'],
-        () =>
-          new Map(
-            [...kinds.virtualAddresses.store.values()].flatMap(({ metadata, spec }) => {
-              const ip = addressOfName(metadata.name);
-              return ip === undefined ? [] : [[ip, spec] as const];
-            }),
-          ),
-      ),
-      addressOwners: keep('addressOwners', ['services'], () => this.#addressOwners.list()),
     };
-    this.#changed.clear();
-    this.#last = view;
-    return view;
   }
 
   /** Returns the same object for equal facts, because `plan` compares them by `===`. */
@@ -144,7 +189,7 @@ export class ViewBuilder {
     return { ownAddresses: [], uplinks: [], unavailableSchedulers: [], reservedCidrs: [], cluster };
   }
 
-  #isFirstList(name: (typeof viewed)[number]): boolean {
+  #isFirstList(name: ViewedKind): boolean {
     const { state } = this.#kinds[name].store;
     return state.kind === 'synced' && state.lists === 1;
   }
@@ -164,8 +209,14 @@ const viewed = [
   'apiServerSlices',
 ] as const satisfies readonly (keyof ControllerKinds)[];
 
+type ViewedKind = (typeof viewed)[number];
+
+function noChanges() {
+  return { kinds: new Set<ViewedKind>(), services: new Set<ObjectKey>(), addresses: new Set<IpAddress>() };
+}
+
 /** Returns undefined if the change does not affect the view. */
-function urgencyOf(name: (typeof viewed)[number], change: StoreChange<unknown>): Urgency | undefined {
+function urgencyOf(name: ViewedKind, change: StoreChange<unknown>): Urgency | undefined {
   switch (name) {
     case 'realServerSlices':
     case 'virtualAddresses':
@@ -205,4 +256,17 @@ function unreadableKeys<T>({ store }: WatchedKind<T>): readonly ObjectKey[] {
 
 function entriesOf<T, I extends string>({ store }: WatchedKind<T, I>) {
   return [...store.keys()].flatMap((key) => store.entry(key) ?? []);
+}
+
+/** Sorted by key, because the order of an index changes with every write. */
+function entriesNaming<T extends RealServerResource | RealServerSliceResource>(
+  virtualService: ObjectKey,
+  store: ReadableStore<T, 'virtualService'>,
+): readonly StoreEntry<T>[] {
+  const keys = store.byIndex('virtualService', virtualService).map(({ metadata }) => objectKey(metadata));
+  return keys.toSorted().flatMap((key) => store.entry(key) ?? []);
+}
+
+function addressesNamed(names: readonly string[]): readonly IpAddress[] {
+  return names.flatMap((name) => addressOfName(name) ?? []);
 }

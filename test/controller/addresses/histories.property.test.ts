@@ -163,7 +163,7 @@ interface Wish {
 }
 
 class World {
-  readonly history = new History();
+  readonly history = new History({ comparesParts: false });
   /** Addresses that other hosts have. */
   readonly others = new Set<string>();
   /** What is in the kernel of each director: the namespaces whose VirtualServices it serves, by address. */

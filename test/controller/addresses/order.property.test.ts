@@ -34,7 +34,7 @@ function serviceOf({ namespace, port, age, source, ip }: Wish, name: string) {
 
 /** @returns the addresses of each Service */
 function outcome(all: readonly Wish[], steps: readonly { index: number; decides: boolean }[]) {
-  const history = new History();
+  const history = new History({ comparesParts: false });
   history.pool('public', ['192.0.2.10-192.0.2.29']);
   history.director('a');
   const services = all.map((wish, index) => serviceOf(wish, `s${index}`));

@@ -98,11 +98,11 @@ describe('a view of the cluster', () => {
       });
     rig.put('realServers', realServer({ addresses: ['192.0.2.1'] }));
     rig.put('nodes', node('2026-01-01T00:00:00Z'));
-    const { realServers } = rig.builder.build();
+    rig.builder.build();
     rig.take();
     rig.put('realServers', realServer({ addresses: ['192.0.2.1'] }));
     rig.put('nodes', node('2026-01-01T00:05:00Z'));
     assert.deepEqual(rig.take(), []);
-    assert.equal(rig.builder.build().realServers, realServers, 'the same list');
+    assert.deepEqual([...rig.builder.build().changed.services], []);
   });
 });

@@ -1,0 +1,266 @@
+import { requestedAddresses, type VirtualAddressSpec } from '../api/index.ts';
+import type { IpAddress } from '../base/index.ts';
+import { objectKey, type ObjectKey } from '../kube/index.ts';
+import { compilePools, type AddressRecords, type RealServerSummary } from '../plan/index.ts';
+import { describePools, type AddressPoolDecision } from './addresses/address-pool-decision.ts';
+import type { ServiceState } from './addresses/leader-state.ts';
+import { decide, type Decisions, type VirtualServiceDecision } from './decide.ts';
+import type { AbsentDirector } from './directors/absent-directors.ts';
+import { FleetHealth } from './directors/fleet-health.ts';
+import type { Programming } from './directors/programming.ts';
+import { affectsAll, changedReports, type DecisionContext } from './scope/context-change.ts';
+import { findScope, pick, viewOf, type Scope } from './scope/find-scope.ts';
+import { Footprints, hasSharingKey, serverAddresses, sizeOf, wantedAddresses } from './scope/footprints.ts';
+import type {
+  ClusterContext,
+  ClusterLookup,
+  ClusterPart,
+  ClusterView,
+  ServiceObjects,
+} from './stores/cluster-view.ts';
+
+/** One decision. Its view, `last` and `next` have only the VirtualServices that it was made for. */
+export interface DecidedPart {
+  readonly services: readonly ObjectKey[];
+  readonly view: ClusterView;
+  /** Undefined for the first decision. */
+  readonly last: Decisions | undefined;
+  readonly next: Decisions;
+}
+
+/**
+ * The decisions for the whole cluster, at a cost that follows the size of each change.
+ *
+ * Most VirtualServices are settled: they have their addresses, and matter to others only because these are taken. So
+ * `decide` gets only the services that have changed or are unsettled, and those that are tied to them (`findScope`).
+ * Guarantee: the result is that of `decide` for the whole cluster.
+ */
+export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
+  readonly virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
+  readonly realServers = new Map<ObjectKey, RealServerSummary>();
+  addressPools: ReadonlyMap<string, AddressPoolDecision> = new Map();
+  health = new FleetHealth([]);
+  readonly #records: Record<string, VirtualAddressSpec> = {};
+  readonly #unstored = new Set<IpAddress>();
+  readonly #states = new Map<ObjectKey, ServiceState>();
+  readonly #members = new Map<ObjectKey, string>();
+  readonly #footprints = new Footprints();
+  /** What may change with time or with other services. Every decision includes it. */
+  #unsettled: ClusterPart = { services: [], addresses: [] };
+  /** The VirtualServices that wait for the next report of a director. */
+  readonly #unprogrammed = new Set<ObjectKey>();
+  #last: { readonly context: DecisionContext; readonly decisions: Decisions } | undefined;
+
+  /** The address records as decided, which may not be stored yet. */
+  get records(): AddressRecords {
+    return this.#records;
+  }
+
+  update(cluster: ClusterLookup, nowMs: number, absent: readonly AbsentDirector[]): DecidedPart {
+    const context = { ...cluster.context, absent };
+    const partial = this.#findPartialScope(cluster, context);
+    const scope = partial ?? this.#findWholeScope(cluster);
+    const view = viewOf(scope, cluster, this.#records);
+    const last = this.#last && this.#recall(scope, this.#last.decisions);
+    const decided = decide(view, last?.state, nowMs, absent);
+    const next =
+      partial === undefined || last === undefined
+        ? decided
+        : { ...decided, addressPools: countWholePools(view, last, decided) };
+    this.#keepRecords(scope, next);
+    this.#keepServices(scope, last, next);
+    const part = { services: [...scope.services.keys()], view, last, next };
+    this.#unsettled = this.#findUnsettled(scope, part);
+    this.#noteUnprogrammed(part, absent);
+    this.addressPools = next.addressPools;
+    this.health = next.health;
+    this.#last = { context, decisions: next };
+    return part;
+  }
+
+  /** @returns undefined if the change may affect every VirtualService */
+  #findPartialScope(cluster: ClusterLookup, context: DecisionContext): Scope | undefined {
+    const before = this.#last?.context;
+    if (before === undefined || affectsAll(before, context)) return undefined;
+    const scope =
+      before.directors === context.directors
+        ? this.#findScope(cluster)
+        : this.#findScope(cluster, changedReports(before.directors, context.directors), {
+            services: this.#unprogrammed,
+            addresses: [],
+          });
+    const isInPool = poolTestOf(context);
+    for (const ip of scope.addresses) {
+      const [decided, stored] = [this.#records[ip], cluster.recordOf(ip)];
+      // Adoption marks all records. A restored record outside the pools may have the address of any real server.
+      if (decided?.adopting === true || stored?.adopting === true) return undefined;
+      if (decided === undefined && stored !== undefined && !isInPool(ip)) return undefined;
+    }
+    const sizes = [...scope.services].map(
+      ([key, objects]) => [key, sizeOf(objects, this.#states.get(key)?.assignment)] as const,
+    );
+    return this.#footprints.mayExceedLimits(sizes) ? undefined : scope;
+  }
+
+  #findScope(cluster: ClusterLookup, ...more: readonly ClusterPart[]): Scope {
+    const { unreadableServices, possibleHolders } = cluster.context;
+    const releasing = possibleHolders.flatMap((director) => [...director.releasing] as IpAddress[]);
+    const parts = [
+      ...more,
+      cluster.changed,
+      this.#unsettled,
+      { services: unreadableServices, addresses: releasing },
+    ];
+    return findScope(parts, cluster, { records: this.#records, footprints: this.#footprints });
+  }
+
+  #findWholeScope(cluster: ClusterLookup): Scope {
+    const addresses = Object.keys(this.#records) as IpAddress[];
+    return this.#findScope(cluster, cluster.everything(), { services: [], addresses });
+  }
+
+  /** The last decisions for the services of a scope. */
+  #recall({ services, addresses }: Scope, last: Decisions): Decisions {
+    const keys = [...services.keys()];
+    const realServers = keys.flatMap((key) => this.#footprints.get(key)?.realServers ?? []);
+    return {
+      ...last,
+      virtualServices: pick(keys, (key) => this.virtualServices.get(key)),
+      realServers: pick(realServers, (key) => this.realServers.get(key)),
+      state: {
+        allocations: { addresses: Object.fromEntries(pick(addresses, (ip) => this.#records[ip])), marks: {} },
+        unstored: new Set([...addresses].filter((ip) => this.#unstored.has(ip))),
+        releases: last.state.releases,
+        claims: {
+          ...last.state.claims,
+          members: Object.fromEntries(pick(keys, (key) => this.#members.get(key))),
+        },
+        virtualServices: pick(keys, (key) => this.#states.get(key)),
+      },
+    };
+  }
+
+  #keepRecords({ addresses }: Scope, { state }: Decisions): void {
+    for (const ip of addresses) {
+      if (state.allocations.addresses[ip] === undefined) delete this.#records[ip];
+      this.#unstored.delete(ip);
+    }
+    Object.assign(this.#records, state.allocations.addresses);
+    for (const ip of state.unstored) this.#unstored.add(ip);
+  }
+
+  #keepServices({ services }: Scope, last: Decisions | undefined, next: Decisions): void {
+    for (const key of last?.realServers.keys() ?? []) this.realServers.delete(key);
+    for (const [key, summary] of next.realServers) this.realServers.set(key, summary);
+    const held = addressesByHolder(next.state.allocations.addresses);
+    for (const [key, objects] of services) {
+      const state = next.state.virtualServices.get(key);
+      setOrDelete(this.virtualServices, key, next.virtualServices.get(key));
+      setOrDelete(this.#states, key, state);
+      setOrDelete(this.#members, key, next.state.claims.members[key]);
+      const footprint = {
+        ...sizeOf(objects, state?.assignment),
+        addresses: held.get(key) ?? [],
+        realServers: objects.realServers.map(({ entry }) => entry.key),
+        hasSharingKey: hasSharingKey(objects),
+      };
+      const isGone = !held.has(key) && !state && !objects.owner && objects.realServers.length === 0;
+      this.#footprints.set(key, isGone ? undefined : footprint);
+    }
+  }
+
+  #findUnsettled({ services, addresses }: Scope, { view, last, next }: DecidedPart): ClusterPart {
+    const { allocations, unstored } = next.state;
+    const isInPool = poolTestOf(view);
+    const isVirtual = (ip: IpAddress): boolean => this.#records[ip] !== undefined || isInPool(ip);
+    const isAtRest = (ip: IpAddress): boolean => {
+      const record = allocations.addresses[ip];
+      const before =
+        last === undefined ? view.virtualAddresses.get(ip) : last.state.allocations.addresses[ip];
+      return record === undefined ? !unstored.has(ip) : record === before && isHeld(record);
+    };
+    const unsettled = [...services].filter(
+      ([key, objects]) => !isSettled(objects, next.virtualServices.get(key), isVirtual),
+    );
+    return {
+      services: [...view.unreadableServices, ...unsettled.map(([key]) => key)],
+      addresses: [...addresses, ...(Object.keys(allocations.addresses) as IpAddress[])].filter(
+        (ip) => !isAtRest(ip),
+      ),
+    };
+  }
+
+  #noteUnprogrammed({ services, next }: DecidedPart, absent: readonly AbsentDirector[]): void {
+    for (const key of services) {
+      const programming = next.virtualServices.get(key)?.programming;
+      // Until its status has the assignment, no report can change the result.
+      const isStored = next.state.virtualServices.get(key)?.present !== undefined;
+      if (isStored && programming !== undefined && lacksDirectors(programming, absent))
+        this.#unprogrammed.add(key);
+      else this.#unprogrammed.delete(key);
+    }
+  }
+}
+
+/**
+ * Whether a VirtualService has all that it asks for, and is in no other's way except by its own addresses.
+ * @param isVirtual whether an address is a VIP, or may become one
+ */
+function isSettled(
+  objects: ServiceObjects,
+  decision: VirtualServiceDecision | undefined,
+  isVirtual: (ip: IpAddress) => boolean,
+): boolean {
+  const spec = objects.virtualService?.specOnly.spec;
+  const own = decision?.assignment?.addresses.map(({ ip }) => ip) ?? [];
+  const isServed =
+    decision?.acceptance.kind === 'accepted' &&
+    !decision.warnings.some(({ reason }) => reason === 'OutsidePool');
+  return (
+    (spec === undefined || (isServed && own.length >= requestedAddresses(spec).length)) &&
+    wantedAddresses(objects).every((ip) => own.includes(ip) || !isVirtual(ip)) &&
+    !serverAddresses(objects).some(isVirtual)
+  );
+}
+
+function isHeld({ holders, adopting = false }: VirtualAddressSpec): boolean {
+  return !adopting && holders.length > 0 && holders.every(({ releasedAt }) => releasedAt === undefined);
+}
+
+function lacksDirectors(
+  { verdict, programmed, directors }: Programming,
+  absent: readonly AbsentDirector[],
+): boolean {
+  return verdict.kind === 'refused' || programmed < directors - absent.length;
+}
+
+/** Adds the addresses outside a view to the counts of its pools. None of them is released. */
+function countWholePools(view: ClusterView, last: Decisions, next: Decisions): Decisions['addressPools'] {
+  const inView = describePools(view, last.state.allocations.addresses);
+  return new Map(
+    [...next.addressPools].map(([name, pool]) => {
+      const others = (last.addressPools.get(name)?.allocated ?? 0) - (inView.get(name)?.allocated ?? 0);
+      return [name, { ...pool, allocated: pool.allocated + others }];
+    }),
+  );
+}
+
+function poolTestOf({ addressPools }: ClusterContext): (ip: IpAddress) => boolean {
+  const { list } = compilePools(
+    addressPools.map(({ specOnly }) => specOnly),
+    undefined,
+  );
+  return (ip) => list.some(({ addresses }) => addresses.has(ip));
+}
+
+function addressesByHolder(records: AddressRecords): ReadonlyMap<ObjectKey, readonly IpAddress[]> {
+  const held = new Map<ObjectKey, readonly IpAddress[]>();
+  for (const [ip, { holders }] of Object.entries(records))
+    for (const key of holders.map(objectKey)) held.set(key, [...(held.get(key) ?? []), ip as IpAddress]);
+  return held;
+}
+
+function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: Value | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}

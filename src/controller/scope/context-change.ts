@@ -1,0 +1,60 @@
+import { isEqualJson, isSameList } from '../../base/index.ts';
+import { selectorAdmissions } from '../../plan/index.ts';
+import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
+import type { AbsentDirector } from '../directors/absent-directors.ts';
+import { hasProgrammed, type LiveDirector, type ProgrammedKind } from '../directors/live-directors.ts';
+import type { ClusterContext, ClusterPart } from '../stores/cluster-view.ts';
+
+export interface DecisionContext extends ClusterContext {
+  readonly absent: readonly AbsentDirector[];
+}
+
+/** Whether a change of pools, nodes or directors may affect any VirtualService. */
+export function affectsAll(before: DecisionContext, after: DecisionContext): boolean {
+  const specsOf = ({ addressPools }: ClusterContext) => addressPools.map(({ specOnly }) => specOnly);
+  const admissionsOf = (context: ClusterContext) =>
+    selectorAdmissions(specsOf(context), context.namespaceLabels);
+  const factsOf = ({ facts, directors }: ClusterContext) => addNetworkFacts(facts, directors);
+  return !(
+    isSameList(specsOf(before), specsOf(after)) &&
+    isSameList(admissionsOf(before), admissionsOf(after)) &&
+    isEqualJson(factsOf(before), factsOf(after)) &&
+    isEqualJson(before.absent, after.absent) &&
+    before.directors.length === after.directors.length &&
+    before.directors.every((director, index) => isContinuedBy(director, after.directors[index]))
+  );
+}
+
+/** Whether it is the same director in the same role, and has lost nothing that it had programmed. */
+function isContinuedBy(before: LiveDirector, after: LiveDirector | undefined): boolean {
+  return (
+    before.name === after?.name &&
+    before.isServing === after.isServing &&
+    before.isInMaintenance === after.isInMaintenance &&
+    (before.through === undefined) === (after.through === undefined) &&
+    Object.entries(before.through ?? {}).every(
+      ([kind, version]) => version === undefined || hasProgrammed(after, kind as ProgrammedKind, version),
+    )
+  );
+}
+
+/** The VirtualServices and addresses about which the same directors report something else than before. */
+export function changedReports(before: readonly LiveDirector[], after: readonly LiveDirector[]): ClusterPart {
+  const prefix = 'VirtualService ';
+  const pairs = before.map((director, index) => [director, after[index] ?? director] as const);
+  return {
+    services: pairs.flatMap(([a, b]) => [
+      ...changedKeys(a.troubledServices, b.troubledServices),
+      ...changedKeys(a.refused, b.refused).flatMap((object) =>
+        object.startsWith(prefix) ? object.slice(prefix.length) : [],
+      ),
+    ]),
+    addresses: pairs.flatMap(([{ addressesInUse: a }, { addressesInUse: b }]) =>
+      isEqualJson(a, b) ? [] : [...a, ...b].map(({ ip }) => ip),
+    ),
+  };
+}
+
+function changedKeys(a: ReadonlyMap<string, unknown>, b: ReadonlyMap<string, unknown>): readonly string[] {
+  return a === b ? [] : [...a.keys(), ...b.keys()].filter((key) => !isEqualJson(a.get(key), b.get(key)));
+}

@@ -1,0 +1,95 @@
+import type { IpAddress } from '../../base/index.ts';
+import { objectKey, type ObjectKey } from '../../kube/index.ts';
+import type { AddressRecords } from '../../plan/index.ts';
+import type { ClusterLookup, ClusterPart, ClusterView, ServiceObjects } from '../stores/cluster-view.ts';
+import {
+  hasSharingKey,
+  namespaceOf,
+  serverAddresses,
+  wantedAddresses,
+  type Footprints,
+} from './footprints.ts';
+
+/** The VirtualServices and addresses of one decision. Both are sorted, so that no result depends on what changed. */
+export interface Scope {
+  readonly services: ReadonlyMap<ObjectKey, ServiceObjects>;
+  readonly addresses: ReadonlySet<IpAddress>;
+}
+
+interface Decided {
+  readonly records: AddressRecords;
+  readonly footprints: Footprints;
+}
+
+/**
+ * Extends these parts until nothing outside affects them. A service brings the addresses that it has or names, and an
+ * address brings its holders. A sharing key or a limit of a pool brings the whole namespace.
+ */
+export function findScope(
+  parts: readonly ClusterPart[],
+  cluster: ClusterLookup,
+  { records, footprints }: Decided,
+): Scope {
+  const services = new Map<ObjectKey, ServiceObjects>();
+  const addresses = new Set<IpAddress>();
+  const namespaces = new Set<string>();
+  // The loop below also visits the keys that are added meanwhile.
+  const keys = new Set(parts.flatMap((part) => [...part.services]));
+  const addAddress = (ip: IpAddress): void => {
+    if (addresses.has(ip)) return;
+    addresses.add(ip);
+    for (const record of [records[ip], cluster.recordOf(ip)])
+      for (const holder of record?.holders ?? []) keys.add(objectKey(holder));
+  };
+  const hasLimits = cluster.context.addressPools.some(
+    ({ specOnly }) => specOnly.spec.maxAddressesPerNamespace !== undefined,
+  );
+  for (const part of parts) for (const ip of part.addresses) addAddress(ip);
+  for (const key of keys) {
+    const objects = cluster.objectsOf(key);
+    const footprint = footprints.get(key);
+    services.set(key, objects);
+    for (const ip of [...(footprint?.addresses ?? []), ...wantedAddresses(objects)]) addAddress(ip);
+    for (const ip of serverAddresses(objects)) if (records[ip] !== undefined) addAddress(ip);
+    const namespace = namespaceOf(key);
+    if (
+      namespaces.has(namespace) ||
+      !(hasLimits || footprint?.hasSharingKey === true || hasSharingKey(objects))
+    )
+      continue;
+    namespaces.add(namespace);
+    for (const neighbour of footprints.keysIn(namespace)) keys.add(neighbour);
+  }
+  return {
+    services: pick([...keys].toSorted(), (key) => services.get(key)),
+    addresses: new Set([...addresses].toSorted()),
+  };
+}
+
+/** @param records the decided records of the whole cluster */
+export function viewOf(
+  { services, addresses }: Scope,
+  cluster: ClusterLookup,
+  records: AddressRecords,
+): ClusterView {
+  const all = [...services.values()];
+  return {
+    ...cluster.context,
+    virtualServices: all.flatMap(({ virtualService }) => virtualService ?? []),
+    realServers: all.flatMap(({ realServers }) => realServers),
+    realServerSlices: all.flatMap(({ slices }) => slices),
+    addressOwners: all.flatMap(({ owner }) => owner ?? []),
+    virtualAddresses: pick(addresses, (ip) => cluster.recordOf(ip)),
+    otherAddresses: { has: (ip) => records[ip] !== undefined && !addresses.has(ip as IpAddress) },
+  };
+}
+
+/** The entries for those of the keys that have a value. */
+export function pick<Key, Value>(keys: Iterable<Key>, get: (key: Key) => Value | undefined): Map<Key, Value> {
+  const picked = new Map<Key, Value>();
+  for (const key of keys) {
+    const value = get(key);
+    if (value !== undefined) picked.set(key, value);
+  }
+  return picked;
+}

@@ -1,0 +1,103 @@
+import { requestedAddresses } from '../../api/index.ts';
+import type { IpAddress } from '../../base/index.ts';
+import { parseObjectKey, type ObjectKey } from '../../kube/index.ts';
+import { maxServerEntries, maxServices } from '../../plan/index.ts';
+import type { Assignment } from '../addresses/assignment.ts';
+import { claimedBy } from '../addresses/owner-claims.ts';
+import type { ServiceObjects } from '../stores/cluster-view.ts';
+
+/** Upper bounds of what a VirtualService needs in a kernel. */
+export interface TableSize {
+  readonly services: number;
+  readonly entries: number;
+}
+
+/** What a VirtualService had at its last decision. It outlasts the objects until the next one. */
+export interface Footprint extends TableSize {
+  /** The addresses whose records name it. */
+  readonly addresses: readonly IpAddress[];
+  readonly realServers: readonly ObjectKey[];
+  readonly hasSharingKey: boolean;
+}
+
+/** The footprints of all VirtualServices, by key and by namespace. */
+export class Footprints {
+  readonly #namespaces = new Map<string, Map<ObjectKey, Footprint>>();
+  #total: TableSize = nothing;
+
+  get(key: ObjectKey): Footprint | undefined {
+    return this.#namespaces.get(namespaceOf(key))?.get(key);
+  }
+
+  keysIn(namespace: string): Iterable<ObjectKey> {
+    return this.#namespaces.get(namespace)?.keys() ?? [];
+  }
+
+  set(key: ObjectKey, footprint: Footprint | undefined): void {
+    this.#total = replace(this.#total, this.get(key), footprint);
+    const namespace = namespaceOf(key);
+    const own = this.#namespaces.get(namespace) ?? new Map<ObjectKey, Footprint>();
+    if (footprint === undefined) own.delete(key);
+    else own.set(key, footprint);
+    if (own.size === 0) this.#namespaces.delete(namespace);
+    else this.#namespaces.set(namespace, own);
+  }
+
+  /** Whether `plan` may have to share out a director's limits, before or after these services get new sizes. */
+  mayExceedLimits(sizes: Iterable<readonly [ObjectKey, TableSize]>): boolean {
+    let next = this.#total;
+    for (const [key, size] of sizes) next = replace(next, this.get(key), size);
+    return [this.#total, next].some(
+      ({ services, entries }) => services > maxServices.perTenant || entries > maxServerEntries,
+    );
+  }
+}
+
+const nothing: TableSize = { services: 0, entries: 0 };
+
+function replace(total: TableSize, before = nothing, after = nothing): TableSize {
+  return {
+    services: total.services - before.services + after.services,
+    entries: total.entries - before.entries + after.entries,
+  };
+}
+
+export function namespaceOf(key: ObjectKey): string {
+  return parseObjectKey(key).namespace ?? '';
+}
+
+/** @param assignment stays in force if the spec is rejected */
+export function sizeOf(
+  { virtualService, realServers, slices, owner }: ServiceObjects,
+  assignment: Assignment | undefined,
+): TableSize {
+  if (virtualService === undefined) return nothing;
+  const { spec } = virtualService.specOnly;
+  const requested = requestedAddresses(spec).length + (owner?.hinted?.ips.length ?? 0);
+  const services = Math.max(
+    requested * spec.ports.length,
+    assignment === undefined ? 0 : assignment.addresses.length * assignment.ports.length,
+  );
+  let servers = 0;
+  for (const { specOnly } of realServers) servers += specOnly.spec.addresses?.length ?? 1;
+  for (const { object } of slices) servers += object.spec.endpoints.length;
+  return { services, entries: services * servers };
+}
+
+export function hasSharingKey({ virtualService, owner }: ServiceObjects): boolean {
+  const { addresses = [] } = virtualService?.specOnly.spec ?? {};
+  return owner?.sharingKey !== undefined || addresses.some(({ sharedAs }) => sharedAs !== undefined);
+}
+
+/** The addresses that the spec, the Service or the Gateway asks for. */
+export function wantedAddresses({ virtualService, owner }: ServiceObjects): readonly IpAddress[] {
+  const { addresses = [] } = virtualService?.specOnly.spec ?? {};
+  return [...addresses.flatMap(({ ip }) => ip ?? []), ...(owner === undefined ? [] : claimedBy(owner))];
+}
+
+/** No real server can have a virtual address, and no pool assigns the address of one. */
+export function serverAddresses({ realServers, slices }: ServiceObjects): readonly IpAddress[] {
+  const addresses = realServers.flatMap(({ specOnly }) => specOnly.spec.addresses ?? []);
+  for (const { object } of slices) for (const { address } of object.spec.endpoints) addresses.push(address);
+  return addresses;
+}
