@@ -4,6 +4,7 @@
  * `programming`, `director`, `traffic`, `health`, `failover`) runs one part; `-- health --aspect cpu` a part of that. `-- weights` is
  * another benchmark: weights that follow the load, on simulated servers, without the lab; `-- weights --plot FILE` draws it,
  * and `-- weights --aspect loads` (or `hardships`, `troubles`, `steadiness`) runs a part.
+ * `-- burst` and `-- scale` measure the controller on a real API server; `--services N` sets their size.
  * `-- real-weights` measures them with real pods, on the real cluster.
  * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
  * `-- page` is the live page in Chromium.
@@ -15,12 +16,14 @@ import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
-import { ensureLabPackages, LabUnavailable } from '../test/lab/packages.ts';
+import { ensureLabPackages, labPackages, LabUnavailable } from '../test/lab/packages.ts';
 import { buildProduct } from '../tools/build.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
 import { benchmarkPage } from './page.ts';
 import { benchmarkRealWeights } from './real-weights.ts';
+import { benchmarkBurst } from './scale/burst.ts';
+import { benchmarkScale } from './scale/scale.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
 import { benchmarkWeights, weightsAspects } from './weights/benchmark.ts';
@@ -40,6 +43,7 @@ async function main(argv: readonly string[]): Promise<number> {
       product: { type: 'string' },
       'own-time': { type: 'boolean' },
       plot: { type: 'string' },
+      services: { type: 'string' },
     },
     allowPositionals: true,
   });
@@ -86,11 +90,17 @@ async function main(argv: readonly string[]): Promise<number> {
     process.stdout.write(`${await benchmarkRealWeights(values.quick === true, console.error)}\n`);
     return 0;
   }
+  if (asked.includes('burst') || asked.includes('scale')) {
+    if (asked.length > 1)
+      throw new Error('"burst" and "scale" are benchmarks of their own: name no part beside them.');
+    print(await measureOnRealServer(asked.includes('scale'), values), values.json);
+    return 0;
+  }
   if (values.plot !== undefined) throw new Error('--plot belongs to "weights".');
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
     throw new Error(
-      `There is no part "${unknown}": ${parts.join(', ')}, weights, real-weights, scrape, page, switch.`,
+      `There is no part "${unknown}": ${parts.join(', ')}, burst, scale, weights, real-weights, scrape, page, switch.`,
     );
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   ensureLabPackages(progress);
@@ -145,6 +155,21 @@ async function main(argv: readonly string[]): Promise<number> {
   };
   print(found, values.json);
   return 0;
+}
+
+async function measureOnRealServer(
+  isScale: boolean,
+  values: { readonly quick?: boolean; readonly services?: string; readonly product?: string },
+): Promise<Report> {
+  const services = Number(values.services ?? (isScale ? 10_000 : 500) / (values.quick === true ? 50 : 1));
+  if (!(services % 10 === 0 && services > 0 && services <= 30_000))
+    throw new Error('--services must be a multiple of 10, up to 30,000.');
+  const load = `${(os.loadavg()[0] ?? 0).toFixed(2)} on ${os.cpus().length} CPUs before the start`;
+  if (isScale)
+    ensureLabPackages(console.error, { ...labPackages, slirp4netns: 'connects the lab to the API server' });
+  const product = path.resolve(values.product ?? (await buildProduct()).file);
+  const result = await (isScale ? benchmarkScale : benchmarkBurst)(product, services, console.error);
+  return { ...result, environment: { kernel: os.release(), node: process.version, load } };
 }
 
 function print(report: Report, isJson: boolean | undefined): void {

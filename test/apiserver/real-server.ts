@@ -22,6 +22,8 @@ export interface RealServer {
   listKeys(): Promise<string[]>;
   /** Removes objects from etcd, whatever finalizers and controllers would have to say. */
   deleteKeys(keys: readonly string[]): Promise<void>;
+  /** Writes at most 128 objects into etcd by their keys, which costs a fraction of a request each. Nothing is validated. */
+  putKeys(objects: readonly (readonly [key: string, json: string])[]): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -100,6 +102,11 @@ class Run implements RealServer {
       const success = keys.slice(at, at + 128).map((key) => ({ request_delete_range: { key: btoa(key) } }));
       await this.#askEtcd('txn', { success });
     }
+  }
+
+  async putKeys(objects: readonly (readonly [key: string, json: string])[]): Promise<void> {
+    const success = objects.map(([key, json]) => ({ request_put: { key: btoa(key), value: btoa(json) } }));
+    await this.#askEtcd('txn', { success });
   }
 
   async #askEtcd(method: string, body: object): Promise<unknown> {

@@ -14,15 +14,16 @@ const subjectAltNameId = Buffer.from('0603551d11', 'hex');
 const basicConstraintsId = Buffer.from('0603551d13', 'hex');
 
 /**
- * An X.509 certificate (RFC 5280) for 127.0.0.1.
+ * An X.509 certificate (RFC 5280) for 127.0.0.1, and for 10.0.2.2, at which a lab can reach that address of its host.
  * @param ends as UTCTime
  */
 export function makeCertificate(commonName: string, ends = '491231235959Z'): TestCertificate {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const name = sequence(der(0x31, sequence(commonNameId, der(0x0c, Buffer.from(commonName)))));
   const validity = sequence(utcTime('200101000000Z'), utcTime(ends));
+  const addresses = [der(0x87, Buffer.from([127, 0, 0, 1])), der(0x87, Buffer.from([10, 0, 2, 2]))];
   const extensions = sequence(
-    sequence(subjectAltNameId, der(0x04, sequence(der(0x87, Buffer.from([127, 0, 0, 1]))))),
+    sequence(subjectAltNameId, der(0x04, sequence(...addresses))),
     sequence(basicConstraintsId, der(0x04, sequence(der(0x01, Buffer.from([0xff]))))),
   );
   const content = sequence(

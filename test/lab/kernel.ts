@@ -32,6 +32,8 @@ export interface LabOptions extends BootOptions {
   hasOwnTime?: boolean;
   /** Node.js starts faster and has a larger resident size (see prefault.c), so not for benchmarks. @default false */
   prefaults?: boolean;
+  /** The socket of `slirp4netns --target-type=bess`, which becomes the device `vec0`. @default no way to the host */
+  slirpSocket?: string;
 }
 
 /**
@@ -73,6 +75,9 @@ export async function bootLab(program: LabProgram, options: LabOptions = {}): Pr
       'quiet',
       'con=null',
       ...(interactive ? ['con0=fd:0,fd:1'] : ['con0=null,fd:1', 'con1=null,fd:3', 'con2=null,fd:4']),
+      ...(options.slirpSocket === undefined
+        ? []
+        : [`vec0:transport=bess,dst=${options.slirpSocket},depth=128,gro=1`]),
       'LAB_KERNEL=uml',
       `LAB_DIR=${labDir}`,
       `LAB_MODULES=${join(labDir, 'modules')}`,

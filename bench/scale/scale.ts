@@ -1,0 +1,241 @@
+/** The controller on a real API server and a director in the lab, at some size and at a tenth of it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatNumber } from '../../src/base/index.ts';
+import { directorLabel } from '../../src/cluster/index.ts';
+import { crdBase } from '../../test/apiserver/client.ts';
+import { valueAt } from '../../test/apiserver/objects.ts';
+import type { ProductProcess } from '../product-process.ts';
+import type { Measurement, PartResult } from '../report.ts';
+import { withLabDirector, type LabDirector } from './lab-director.ts';
+import { describeWrites, RealCluster, waitFor } from './real-cluster.ts';
+import { copyFirstService } from './served-copies.ts';
+import {
+  directorAddress,
+  directorNode,
+  podAddress,
+  podsPerService,
+  storedEndpointSlice,
+  storedNamespace,
+  storedPod,
+  storedPods,
+  workloadOf,
+  type Workload,
+} from './workload.ts';
+
+const podChanges = 12;
+const newServices = 4;
+/** Long enough for the statuses and reports that follow a change, which count as its cost. */
+const pauseMs = 1500;
+
+/** `growth` is how much a figure may grow with ten times the size. */
+const figures = {
+  podMs: { title: 'a pod changes, until the kernel has it', unit: 'ms', growth: 2 },
+  podControllerMs: { title: 'a pod changes: controller CPU', unit: 'ms', growth: 2 },
+  podDirectorMs: { title: 'a pod changes: director CPU', unit: 'ms', growth: 2 },
+  serviceMs: { title: 'a new Service, until the kernel has it', unit: 'ms', growth: 2 },
+  serviceControllerMs: { title: 'a new Service: controller CPU', unit: 'ms', growth: 2 },
+  serviceDirectorMs: { title: 'a new Service: director CPU', unit: 'ms', growth: 2 },
+  directorStartMs: { title: 'director: start until it reports the whole table', unit: 'ms', growth: 10 },
+  controllerStartMs: { title: 'controller: start until a change is in the kernel', unit: 'ms', growth: 10 },
+  controllerStartCpuMs: { title: 'controller: CPU from start to rest', unit: 'ms', growth: 10 },
+  directorIdle: { title: 'director: idle CPU', unit: '%', growth: 10 },
+  controllerMb: { title: 'controller: peak memory', unit: 'MB', growth: 10 },
+  directorMb: { title: 'director: peak memory', unit: 'MB', growth: 10 },
+} as const;
+
+type Figures = Readonly<Record<keyof typeof figures, readonly number[]>>;
+
+interface Bench {
+  readonly cluster: RealCluster;
+  readonly product: string;
+  readonly progress: (line: string) => void;
+}
+
+interface Running extends Bench {
+  readonly controller: ProductProcess;
+  readonly director: LabDirector;
+}
+
+export async function benchmarkScale(
+  product: string,
+  services: number,
+  progress: (line: string) => void,
+): Promise<PartResult> {
+  const cluster = await RealCluster.start();
+  try {
+    const bench = { cluster, product, progress };
+    await serveFirstService(bench);
+    const copyOf = await copyFirstService(cluster);
+    const results = new Map<number, Figures>();
+    let existing = 1;
+    for (const size of [services / 10, services]) {
+      for (; existing < size; existing += 50) {
+        const indexes = Array.from({ length: Math.min(50, size - existing) }, (_, i) => existing + i);
+        await cluster.put([
+          ...new Map(indexes.map(workloadOf).map(storedNamespace)),
+          ...indexes.flatMap(copyOf),
+        ]);
+      }
+      progress(`${size} Services are stored`);
+      results.set(size, await measureAt(size, bench));
+      progress(
+        JSON.stringify(results.get(size), (_, value: unknown) =>
+          typeof value === 'number' ? Math.round(value) : value,
+        ),
+      );
+      existing = size + newServices;
+    }
+    return describe(results);
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function serveFirstService({ cluster, product }: Bench): Promise<void> {
+  await cluster.ask('POST', '/api/v1/nodes', {
+    metadata: { name: directorNode, labels: { [directorLabel]: '' } },
+    status: {
+      addresses: [{ type: 'InternalIP', address: directorAddress }],
+      conditions: [{ type: 'Ready', status: 'True' }],
+    },
+  });
+  const first = workloadOf(0);
+  await cluster.put([storedNamespace(first), ...storedPods(first)]);
+  await cluster.createService(first);
+  const controller = await cluster.startController(product);
+  const path = `/api/v1/namespaces/${first.namespace}/services/${first.name}`;
+  const isServed = async () =>
+    valueAt(await cluster.ask('GET', path), '.status.loadBalancer.ingress[0].ip') === first.vip;
+  await withLabDirector({ product, access: cluster.administrator }, async () => {
+    await waitFor('the first Service is served', isServed);
+    await cluster.untilQuiet();
+  }).finally(() => controller.stop());
+}
+
+/** The director starts first, as the statuses would otherwise have to say that it is missing. */
+function measureAt(size: number, bench: Bench): Promise<Figures> {
+  const { cluster, product, progress } = bench;
+  return withLabDirector({ product, access: cluster.administrator }, async (director) => {
+    const directorStartMs = await timeOf(() =>
+      waitFor('the director reports the whole table', async () => {
+        const object = await cluster.ask('GET', `${crdBase}/directors/${directorNode}`);
+        return valueAt(object, '.status.counts.realServers') === size * podsPerService;
+      }),
+    );
+    progress(`the director has the table after ${directorStartMs.toFixed(0)} ms`);
+    const writes = cluster.writes().length;
+    const controller = await cluster.startController(product);
+    try {
+      const running = { ...bench, controller, director };
+      const controllerStartMs = await timeOf(() => setReady(running, workloadOf(size - 1), false));
+      await waitFor(
+        'the controller rests',
+        async () => (await costOf(running, () => sleep(1000))).controllerMs < 20,
+      );
+      const controllerStartCpuMs = controller.cpuMs();
+      progress(`writes of the start: ${describeWrites(cluster.writes().slice(writes), 1)}`);
+      await setReady(running, workloadOf(size - 1), true);
+      const changes = await measureChanges(size, running);
+      return {
+        ...changes,
+        directorStartMs: [directorStartMs],
+        controllerStartMs: [controllerStartMs],
+        controllerStartCpuMs: [controllerStartCpuMs],
+        controllerMb: [controller.memory().peakMb],
+        directorMb: [(await director.ask()).peakMb],
+      };
+    } finally {
+      await controller.stop();
+      if (/"level":"(?:warn|error)".*[Ll]ease/.test(controller.log)) progress(controller.log);
+    }
+  });
+}
+
+async function measureChanges(size: number, running: Running) {
+  const { cluster, director, progress } = running;
+  const added = Array.from({ length: newServices }, (_, i) => workloadOf(size + i));
+  await cluster.put([...new Map(added.map(storedNamespace)), ...added.flatMap(storedPods)]);
+  await cluster.untilQuiet();
+  const idle = await costOf(running, () => sleep(5000));
+  const measure = async (changes: readonly (() => Promise<unknown>)[]) => {
+    const ms: number[] = [];
+    const cost = await costOf(running, async () => {
+      for (const change of changes) {
+        ms.push(await timeOf(change));
+        await sleep(pauseMs);
+      }
+    });
+    const each = (of: 'controllerMs' | 'directorMs') => [
+      (cost[of] - (idle[of] * cost.ms) / idle.ms) / changes.length,
+    ];
+    return { ms, controllerMs: each('controllerMs'), directorMs: each('directorMs') };
+  };
+  // Each pod twice in a row: away, and back.
+  const pod = await measure(
+    Array.from(
+      { length: podChanges },
+      (_, i) => () => setReady(running, workloadOf(((i >> 1) * 37) % size), i % 2 === 1),
+    ),
+  );
+  const writes = cluster.writes().length;
+  const service = await measure(
+    added.map((workload) => async () => {
+      await cluster.createService(workload);
+      await director.ask({ awaited: { vip: workload.vip, rip: podAddress(workload, 0), isServing: true } });
+    }),
+  );
+  progress(`writes for each new Service: ${describeWrites(cluster.writes().slice(writes), newServices)}`);
+  return {
+    podMs: pod.ms,
+    podControllerMs: pod.controllerMs,
+    podDirectorMs: pod.directorMs,
+    serviceMs: service.ms,
+    serviceControllerMs: service.controllerMs,
+    serviceDirectorMs: service.directorMs,
+    directorIdle: [(100 * idle.directorMs) / idle.ms],
+  };
+}
+
+/** Changes the first pod as its kubelet and kube-controller-manager would, and waits for the kernel. */
+async function setReady({ cluster, director }: Running, workload: Workload, isReady: boolean): Promise<void> {
+  await cluster.put([
+    storedPod(workload, 0, isReady),
+    storedEndpointSlice(workload, isReady ? undefined : 0),
+  ]);
+  await director.ask({ awaited: { vip: workload.vip, rip: podAddress(workload, 0), isServing: isReady } });
+}
+
+async function timeOf(work: () => Promise<unknown>): Promise<number> {
+  const beganMs = performance.now();
+  await work();
+  return performance.now() - beganMs;
+}
+
+async function costOf({ controller, director }: Running, work: () => Promise<unknown>) {
+  const before = { director: (await director.ask()).cpuMs, controller: controller.cpuMs() };
+  const ms = await timeOf(work);
+  controller.checkAlive();
+  const controllerMs = controller.cpuMs() - before.controller;
+  return { ms, controllerMs, directorMs: (await director.ask()).cpuMs - before.director };
+}
+
+function describe(results: ReadonlyMap<number, Figures>): PartResult {
+  const [small, large] = results.keys();
+  const rows = Object.entries(figures);
+  return {
+    measurements: rows.flatMap(([id, { title, unit }]) =>
+      [...results].map(([size, samples]): Measurement => ({
+        id: `scale-${id}-${size}`,
+        title: `${formatNumber(size)} Services: ${title}`,
+        unit,
+        samples: samples[id as keyof Figures],
+      })),
+    ),
+    comparisons: rows.map(([id, { title, growth }]) => ({
+      title: `ten times the size: ${title}`,
+      of: `scale-${id}-${large}`,
+      to: `scale-${id}-${small}`,
+      aim: { statistic: 'median', atMost: growth },
+    })),
+  };
+}
