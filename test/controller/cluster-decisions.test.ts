@@ -216,24 +216,32 @@ const steps = fc.oneof(
     history.setRecord(address, holders && { holders });
   }),
   step(3, 'wait', fc.constantFrom(1000, 61_000, 700_000), (history, ms) => void (history.nowMs += ms)),
-  step(4, 'decide', fc.constant(0), (history) => void history.decide()),
-  step(16, 'decide and write', fc.constant(0), (history) => void history.write(history.decide())),
+  step(6, 'write', fc.constant(0), (history) => void history.write(history.decide())),
+  step(4, 'settle', fc.constant(0), (history) => void history.settle({ directors })),
   step(2, 'write only', fc.constantFrom('VirtualAddress', 'VirtualService'), (history, kind) => {
     history.write(history.decide(), (id) => id.startsWith(kind));
   }),
 );
 
 it('partial decisions agree with those for the whole cluster in every history', () => {
-  let partial = 0;
+  const seen = { decisions: 0, partial: 0 };
   const pool = fc.constantFrom({}, {}, { keepReleasedSeconds: 0 }, { maxAddressesPerNamespace: 3 });
+  const batch = fc.array(steps, { minLength: 1, maxLength: 3 });
+  const { LVS_FUZZ_RUNS: runs = 30, LVS_FUZZ_SEED: seed = 1 } = process.env;
   fc.assert(
-    fc.property(pool, fc.array(steps, { minLength: 20, maxLength: 60 }), (limits, list) => {
+    fc.property(pool, fc.array(batch, { minLength: 4, maxLength: 12 }), (limits, list) => {
       const history = settledCluster(4, limits);
-      for (const { take } of list) take(history);
-      history.decide();
-      if (history.scope.length < 4) partial++;
+      for (const changes of list) {
+        for (const { take } of changes) take(history);
+        const { virtualServices } = history.decide();
+        seen.decisions++;
+        if ([...virtualServices.keys()].some((one) => !history.scope.includes(one))) seen.partial++;
+      }
     }),
-    { numRuns: Number(process.env['LVS_FUZZ_RUNS'] ?? 20) },
+    { numRuns: Number(runs), seed: Number(seed) },
   );
-  assert.ok(partial > 0, 'some decisions leave services out');
+  assert.ok(
+    seen.partial > seen.decisions / 2,
+    `only ${seen.partial} of ${seen.decisions} left a service out`,
+  );
 });

@@ -14,7 +14,7 @@ export interface TableSize {
 
 /** What a VirtualService had at its last decision. It outlasts the objects until the next one. */
 export interface Footprint extends TableSize {
-  /** The addresses whose records name it. */
+  /** The addresses that are recorded for it. */
   readonly addresses: readonly IpAddress[];
   readonly realServers: readonly ObjectKey[];
   readonly hasSharingKey: boolean;

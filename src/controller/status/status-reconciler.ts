@@ -81,7 +81,7 @@ function notStoredVerdicts(why: string): readonly Verdict<VirtualServiceConditio
   ];
 }
 
-/** The shortest time between two status writes of an AddressPool, whose counts change with every new Service. */
+/** The shortest time between two status writes of an AddressPool. Its counts change with every new Service. */
 const poolIntervalMs = 1000;
 
 interface Written {
