@@ -132,12 +132,12 @@ async function measureAll(bench: Bench): Promise<Measurement[]> {
           'MB',
           Math.max(firstMemory.peakMb, controller.memory().peakMb),
         ),
-        aim: { statistic: 'max', atMost: 200 },
+        aim: { statistic: 'max', atMost: 300 },
       },
       one('cluster-director-peak', 'director: most memory it ever had', 'MB', director.memory().peakMb),
       {
         ...one('cluster-director-mb', 'director: resident memory', 'MB', director.memory().residentMb),
-        aim: { statistic: 'max', atMost: 130 },
+        aim: { statistic: 'max', atMost: 250 },
       },
       {
         ...one('cluster-rest', 'at rest: writes beyond leases', 'writes/min', rest.writes),

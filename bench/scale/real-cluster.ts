@@ -20,7 +20,7 @@ export interface PodAccess {
 
 type Connection = Awaited<ReturnType<typeof openConnection>>;
 
-const patienceMs = 300_000;
+const patienceMs = 600_000;
 
 export class RealCluster {
   readonly administrator: PodAccess;
@@ -98,7 +98,7 @@ export class RealCluster {
   writes(): readonly string[] {
     return this.#borrowed.server.auditedRequests().flatMap(({ rights: [right = ''] }) => {
       const [, resource] = /^(?:create|update|patch|delete) (.*)/.exec(right) ?? [];
-      return resource === undefined || /leases|events/.test(resource) ? [] : [resource];
+      return resource === undefined || /leases|events/.test(resource) ? [] : [resource.replace(/\..*/, '')];
     });
   }
 

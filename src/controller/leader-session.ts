@@ -1,7 +1,7 @@
 import { addressOfName, virtualAddressName } from '../api/index.ts';
 import type { Clock, IpAddress } from '../base/index.ts';
 import type { WatchedKind } from '../cluster/index.ts';
-import { objectKey, type ObjectKey, type WorkQueue, type WorkResult } from '../kube/index.ts';
+import { objectKey, pause, type ObjectKey, type WorkQueue, type WorkResult } from '../kube/index.ts';
 import type { AddressRecords } from '../plan/index.ts';
 import { whenGatewaysListed } from './address-owners.ts';
 import { RecordWriter } from './addresses/record-writer.ts';
@@ -32,6 +32,9 @@ export interface LeaderSessionOptions extends EndpointSessionOptions {
   /** Addresses that this process uses for the API server. */
   readonly apiServerAddresses: readonly IpAddress[];
 }
+
+/** A pause in which a renewal of the Lease can complete. */
+const renewalMs = 250;
 
 export type QueueName = 'status' | 'endpoints';
 
@@ -130,11 +133,11 @@ export class LeaderSession {
 
   /** Resolves after the first decision, or when the session ends before it. */
   async start(): Promise<void> {
-    const { kinds } = this.#options;
+    const { kinds, clock, timers } = this.#options;
     const { signal } = this.#stop;
     try {
       await whenKindsSynced(kinds, signal);
-      await whenGatewaysListed(kinds, this.#options.timers, signal);
+      await whenGatewaysListed(kinds, timers, signal);
       await relist(
         [kinds.virtualServices, kinds.addressPools, kinds.virtualAddresses] as WatchedKind<unknown>[],
         signal,
@@ -145,12 +148,16 @@ export class LeaderSession {
     }
     if (signal.aborted) return;
     this.#view = new ViewBuilder(this.#options, (urgency) => this.#timer.onChange(urgency));
+    const beganMs = clock.monotonicMs();
     this.#decide();
     const unfollow = [
       this.#options.kinds.directorPods?.store.subscribe(() => this.#timer.onChange('later')),
       recordOwners(this.#options.kinds.directors.store, this.#options.recorder),
     ];
     this.#unfollow = () => unfollow.forEach((end) => end?.());
+    // In a large cluster, the first decision and the first look at all endpoints take seconds each.
+    if (clock.monotonicMs() - beganMs > renewalMs) await pause(timers, renewalMs, signal);
+    if (signal.aborted) return;
     this.#endpoints.start(signal);
     this.#queue.start();
   }
