@@ -43,7 +43,9 @@ export async function withLabDirector<T>(
   });
   const folder = mkdtempSync(path.join(tmpdir(), 'lvs-slirp-'));
   const slirpSocket = path.join(folder, 'socket');
-  const slirp = spawn('setpriv', ['--pdeathsig', 'TERM', 'slirp4netns', '--target-type=bess', slirpSocket], { stdio: 'ignore' });
+  const slirp = spawn('setpriv', ['--pdeathsig', 'TERM', 'slirp4netns', '--target-type=bess', slirpSocket], {
+    stdio: 'ignore',
+  });
   const server = createServer({ noDelay: true }).listen(0, '127.0.0.1');
   const end = new AbortController();
   try {
