@@ -30,8 +30,13 @@ export function formatDuration(ms: number): string {
   return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
+/** The default status of a new object has the year 1970. */
+export function isKnownTime(time: string | undefined): time is string {
+  return Date.parse(time ?? '') > 0;
+}
+
 export function formatAge(time: string, nowMs: number): string {
-  return formatDuration(nowMs - Date.parse(time));
+  return isKnownTime(time) ? formatDuration(nowMs - Date.parse(time)) : unknown;
 }
 
 export function formatClock(ms: number): string {

@@ -1,7 +1,7 @@
 import { h, type ComponentChildren } from 'preact';
 import type { ProblemView, View } from '../view.ts';
 import { badge, el, pager, toneOf } from './elements.ts';
-import { formatAge, formatCount, formatName, formatSome, joinParts } from './format.ts';
+import { formatAge, formatCount, formatName, formatSome, isKnownTime, joinParts } from './format.ts';
 import { linkTo, type Route } from './route.ts';
 
 /** The most urgent problems, above everything else. */
@@ -43,7 +43,7 @@ function problemItem(problem: ProblemView, nowMs: number): ComponentChildren {
           joinParts(
             location,
             directors.length > 0 && `on ${formatSome(directors, 3)}`,
-            since && `for ${formatAge(since, nowMs)}`,
+            isKnownTime(since) && `for ${formatAge(since, nowMs)}`,
           ),
         ),
       ),
