@@ -64,7 +64,7 @@ export { followsLoadWithoutCluster } from './needs-cluster.ts';
 export { joinPorts } from './real-servers/port-join.ts';
 export { effectiveWeightOf, advisedWeightUnit, sharedWeights } from './real-servers/effective-weight.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';
-export { applyHealth, noHealthMemory, type AppliedHealth } from './health/apply-health.ts';
+export { applyHealth, noHealthMemory, updateHealth, type AppliedHealth } from './health/apply-health.ts';
 export {
   describeHealth,
   type FailingServer,
@@ -77,6 +77,7 @@ export { quorumOf } from './checks/health-policy.ts';
 export { checkProblem, serverCheck } from './checks/server-check.ts';
 export {
   describeChecks,
+  isEditWithSameChecks,
   isSameChecks,
   listCheckedServers,
   type CheckedServer,

@@ -20,13 +20,16 @@ import {
   applyHealth,
   describeChecks,
   hasProbeRoute,
+  isEditWithSameChecks,
   isSameChecks,
   listCheckedServers,
   noHealthMemory,
+  updateHealth,
   type CheckedServer,
   type DesiredState,
   type AppliedHealth,
   type HealthMemory,
+  type HealthView,
 } from '../../plan/index.ts';
 import type { CheckReferences, ReferenceProblem, ReferenceUse } from './check-references.ts';
 import { TransitionCounter, type TransitionCounts } from './transition-counter.ts';
@@ -152,25 +155,21 @@ export class DirectorHealth {
     const { verdictsVersion } = verdicts;
     const { memory } = this.#state;
     const last = this.#settled;
-    if (
-      last?.desired === desired &&
-      last.isUplinkDown === isUplinkDown &&
+    const isCurrent =
+      last?.isUplinkDown === isUplinkDown &&
       last.verdictsVersion === verdictsVersion &&
-      nowMs < (last.answer.wakeAtMs ?? Infinity)
-    )
-      return last.answer;
-    const answer = applyHealth({
-      desired,
-      view: {
-        verdictOf: (entry) => this.#waiting.get(entry) ?? verdicts.verdictOf(entry),
-        weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
-        isUplinkDown,
-      },
-      memory,
-      nowMs,
-    });
-    // A changed memory can lead to a different result, so it is not cached.
-    this.#settled = answer.memory === memory ? { desired, isUplinkDown, verdictsVersion, answer } : undefined;
+      nowMs < (last.answer.wakeAtMs ?? Infinity);
+    if (isCurrent && last.desired === desired) return last.answer;
+    const view: HealthView = {
+      verdictOf: (entry) => this.#waiting.get(entry) ?? verdicts.verdictOf(entry),
+      weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
+      isUplinkDown,
+    };
+    const updated = isCurrent ? updateHealth(last, { desired, view, nowMs }) : undefined;
+    const answer = updated ?? applyHealth({ desired, view, memory, nowMs });
+    // After `applyHealth`, a changed memory can lead to a different result, so it is not cached.
+    const isSettled = updated !== undefined || answer.memory === memory;
+    this.#settled = isSettled ? { desired, isUplinkDown, verdictsVersion, answer } : undefined;
     return answer;
   }
 
@@ -200,9 +199,10 @@ export class DirectorHealth {
   #ask(services: DesiredState['services'], table: IpvsTable): void {
     const { references, verdicts } = this.#options;
     const hasNews = this.#referencesVersion !== (references?.version ?? 0);
-    if (services === this.#services && this.#waiting.size === 0 && !hasNews) return;
-    const isFirst = this.#services === undefined;
+    const last = this.#services;
+    const isFirst = last === undefined;
     this.#services = services;
+    if (!isFirst && this.#waiting.size === 0 && !hasNews && isEditWithSameChecks(last, services)) return;
     const checked = listCheckedServers(services);
     const isSame = isSameChecks(checked, this.#checked);
     this.#checked = checked;

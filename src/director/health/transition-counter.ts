@@ -1,3 +1,4 @@
+import { listEdits } from '../../base/index.ts';
 import { failureReasons, type FailureReason } from '../../health/index.ts';
 import type { HealthMemory, ServerHealth } from '../../plan/index.ts';
 
@@ -28,7 +29,8 @@ export class TransitionCounter {
 
   compare(before: HealthMemory, after: HealthMemory): void {
     if (before === after) return;
-    for (const [key, health] of after.services) {
+    const edited = listEdits(before.services, after.services)?.map(({ key, is }) => [key, is] as const);
+    for (const [key, health] of edited ?? after.services) {
       const last = before.services.get(key);
       if (last === undefined || last === health) continue;
       for (const [serverKey, server] of health.servers) {

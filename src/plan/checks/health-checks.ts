@@ -1,4 +1,4 @@
-import { append, summing } from '../../base/index.ts';
+import { append, listEdits, summing } from '../../base/index.ts';
 import type { Beginning, Check } from '../../health/pure.ts';
 import type { IpvsTable, ObservedVirtualService } from '../../ipvs/pure.ts';
 import { formatEntry } from '../format-entry.ts';
@@ -46,6 +46,15 @@ export function listCheckedServers(services: DesiredState['services']): readonly
   const list: CheckedServer[] = [];
   services.forEach((service, key) => append(list, checkedOf(key, service)));
   return list;
+}
+
+/** Whether services are known to be an edit of earlier ones that changed no check. */
+export function isEditWithSameChecks(
+  before: DesiredState['services'],
+  after: DesiredState['services'],
+): boolean {
+  const edits = listEdits(before, after);
+  return edits?.every(({ key, was, is }) => isSameChecks(checkedOf(key, was), checkedOf(key, is))) === true;
 }
 
 /** Whether two lists contain the same checks of the same servers. Other fields of the servers may differ. */

@@ -1,4 +1,4 @@
-import { isSameMap, summing } from '../../base/index.ts';
+import { isEqualJson, isSameMap, listEdits, summing, withEdits } from '../../base/index.ts';
 import { isSuspect, detectIsolation, type ServiceView, type Verdict } from '../../health/pure.ts';
 import { formatEntry } from '../format-entry.ts';
 import { acceptedServicesOf, rememberAcceptedServices } from '../desired/accepted-services.ts';
@@ -70,6 +70,41 @@ export function applyHealth(input: HealthInput): AppliedHealth {
 }
 
 const countNeedingHealth = summing(needsHealth);
+const countTouched = summing(({ base, effective }: ServiceHealth) => base !== effective);
+
+/**
+ * Returns what `applyHealth` would, but evaluates only the edited services.
+ * @param last an earlier call that had the same verdicts and left its memory unchanged, and whose `wakeAtMs` has not come
+ * @returns undefined if the edits may affect other services
+ */
+export function updateHealth(
+  last: { readonly desired: DesiredState; readonly answer: AppliedHealth },
+  { desired, view, nowMs }: Omit<HealthInput, 'memory'>,
+): AppliedHealth | undefined {
+  const { memory, wakeAtMs } = last.answer;
+  const edits = listEdits(last.desired.services, desired.services);
+  if (edits === undefined || memory.isolation !== undefined) return undefined;
+  const { isolatedUntilMs } = memory;
+  const evaluated = new Map<string, ServiceHealth>();
+  for (const { key, was, is: service } of edits) {
+    const before = memory.services.get(key);
+    if (needsHealth(service) !== (before !== undefined)) return undefined;
+    if (before === undefined) continue;
+    const health = evaluateService({ key, service, view, isIsolated: false, isolatedUntilMs, nowMs, before });
+    // The same counts cannot begin an isolation, now or in the next call.
+    const counts = viewService(key, was, before, view);
+    const isSame = [before, health].every((each) =>
+      isEqualJson(viewService(key, service, each, view), counts),
+    );
+    if (!isSame || health.wakeAtMs !== before.wakeAtMs) return undefined;
+    evaluated.set(key, health);
+  }
+  const services = withEdits(memory.services, evaluated);
+  const next = { memory: evaluated.size === 0 ? memory : { ...memory, services }, wakeAtMs };
+  if (countTouched(services) === 0) return { ...next, desired };
+  const effective = new Map(edits.map(({ key, is }) => [key, evaluated.get(key)?.effective ?? is]));
+  return { ...next, desired: assemble(desired, withEdits(last.answer.desired.services, effective)) };
+}
 
 /** Whether evaluating the service again would give the same result. */
 function isUnchanged(
@@ -103,24 +138,34 @@ function countFailing({ desired, view, memory }: HealthInput): {
 } {
   const hosts = new Set<string>();
   const services: ServiceView[] = [];
-  for (const [key, { servers }] of memory.services) {
+  memory.services.forEach((health, key) => {
     const service = desired.services.get(key);
-    if (service === undefined) continue;
-    let serving = 0;
-    let failing = 0;
-    for (const [serverKey, { isUp, verdict: last }] of servers) {
-      if (!isUp || last === undefined) continue;
-      const verdict = view.verdictOf(formatEntry(key, serverKey));
-      const server = service.realServers.get(serverKey);
-      if (verdict === undefined || server === undefined) continue;
-      serving++;
-      if (verdict.isUp && !isSuspect(verdict)) continue;
-      failing++;
-      hosts.add(server.key.rip);
-    }
-    services.push({ tenant: service.owner.namespace ?? '', serving, failing });
-  }
+    if (service === undefined) return;
+    const counts = viewService(key, service, health, view);
+    for (const host of counts.hosts) hosts.add(host);
+    services.push(counts);
+  });
   return { services, failingHosts: hosts.size };
+}
+
+/** @returns also the addresses of the failing servers */
+function viewService(
+  key: string,
+  service: DesiredVirtualService,
+  { servers }: ServiceHealth,
+  view: HealthView,
+): ServiceView & { readonly hosts: readonly string[] } {
+  let serving = 0;
+  const hosts: string[] = [];
+  for (const [serverKey, { isUp, verdict: last }] of servers) {
+    if (!isUp || last === undefined) continue;
+    const verdict = view.verdictOf(formatEntry(key, serverKey));
+    const server = service.realServers.get(serverKey);
+    if (verdict === undefined || server === undefined) continue;
+    serving++;
+    if (!verdict.isUp || isSuspect(verdict)) hosts.push(server.key.rip);
+  }
+  return { tenant: service.owner.namespace ?? '', serving, failing: hosts.length, hosts };
 }
 
 /** The last assembled desired state, so that the same parts give the same object. */
@@ -131,6 +176,10 @@ function withServices(desired: DesiredState, evaluated: ReadonlyMap<string, Serv
   desired.services.forEach((service, key) => services.set(key, evaluated.get(key)?.effective ?? service));
   const last = assembled.get(desired);
   if (last !== undefined && isSameMap(services, last.services)) return last;
+  return assemble(desired, services);
+}
+
+function assemble(desired: DesiredState, services: DesiredState['services']): DesiredState {
   const accepted = acceptedServicesOf(desired);
   if (accepted !== undefined) rememberAcceptedServices(services, accepted);
   const effective = { ...desired, services };

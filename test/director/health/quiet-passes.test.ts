@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import fc from 'fast-check';
 import { DirectorHealth, knownVerdicts } from '../../../src/director/health/director-health.ts';
 import { firstVerdict, type Verdict } from '../../../src/health/index.ts';
-import { desire, realServer, virtualService } from '../../plan/world.ts';
+import { addressPool, desire, realServer, virtualService, withPlainMap } from '../../plan/world.ts';
 
 const key = 'TCP 192.0.2.10:80';
 const up = firstVerdict({ kind: 'kept', isUp: true }, 0);
@@ -57,5 +58,60 @@ describe('health in a pass with nothing new', () => {
       ({ config }) => config.weight,
     );
     assert.deepEqual(weights, [0, 0]);
+  });
+});
+
+describe('health after an edit', () => {
+  const check = { healthCheck: { tcp: {} } };
+  const virtualServices = [check, { ...check, slowStart: { durationSeconds: 10 } }, check, {}].map(
+    (spec, index) => virtualService(`s${index}`, { addresses: [{ ip: `192.0.2.${index + 1}` }], ...spec }),
+  );
+  const addressPools = [addressPool('public')];
+  const serversOf = (index: number, spec = {}) =>
+    realServer(`s${index}`, `s${index}`, [`10.0.${index}.5`, `10.0.${index}.6`], spec);
+  const step = fc.oneof(
+    { weight: 6, arbitrary: fc.record({ index: fc.nat(3), spec: fc.record({ weight: fc.nat(3) }) }) },
+    fc.record({ index: fc.nat(3), spec: fc.constantFrom({ state: 'Drained' }, check) }),
+    fc.record({ failing: fc.subarray(['10.0.0.', '10.0.1.5', '10.0.1.', '10.0.2.']) }),
+    fc.record({ waitMs: fc.constantFrom(1000, 60_000) }),
+  );
+
+  it('equals that of a director that evaluates all services', () => {
+    let quickPasses = 0;
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 15, maxLength: 25 }), (steps) => {
+        const world = { failing: [] as readonly string[], version: 1, nowMs: 1000, reads: 0 };
+        const verdicts = knownVerdicts((entry) => {
+          world.reads++;
+          return world.failing.some((prefix) => entry.includes(prefix)) ? down : up;
+        });
+        const clocks = { nowMs: () => world.nowMs, wallMs: () => world.nowMs };
+        // Without a version of its verdicts, it can reuse no result.
+        const full = new DirectorHealth({ ...clocks, verdicts });
+        const versioned = Object.create(verdicts, {
+          verdictsVersion: { get: () => world.version },
+        }) as typeof verdicts;
+        const quick = new DirectorHealth({ ...clocks, verdicts: versioned });
+        let realServers = [0, 1, 2, 3].map((index) => serversOf(index));
+        for (const one of steps) {
+          if ('index' in one) realServers = realServers.with(one.index, serversOf(one.index, one.spec));
+          else if ('waitMs' in one) world.nowMs += one.waitMs;
+          else Object.assign(world, one, { version: world.version + 1 });
+          const desired = desire({ virtualServices, realServers, addressPools });
+          for (let pass = 0; pass < 2; pass++) {
+            const [expected, actual] = [full, quick].map((health) => {
+              world.reads = 0;
+              const result = health.evaluate(desired, new Map(), false);
+              const memory = { ...result.health.memory, services: new Map(result.health.memory.services) };
+              return [withPlainMap(result.desired), memory, result.wakeInMs, health.numbers().transitions];
+            });
+            assert.deepEqual(actual, expected);
+            quickPasses += Number(pass === 1 && world.reads === 0 && 'index' in one && one.index < 3);
+          }
+        }
+      }),
+      { numRuns: 30 },
+    );
+    assert.ok(quickPasses > 10, `only ${quickPasses} edits were applied without a full evaluation`);
   });
 });
