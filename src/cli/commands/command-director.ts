@@ -4,7 +4,7 @@ import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { describeOrigin } from '../flags/director-origin.ts';
 import { objectSourceFlags, readObjectSource } from '../flags/object-source.ts';
 import { logFlags } from '../flags/log-flags.ts';
-import { sizeHeapFor, withoutOptimizing } from '../process/v8-flags.ts';
+import { withoutOptimizing } from '../process/v8-flags.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 
@@ -67,7 +67,6 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const restored = await withoutOptimizing(() =>
     restoreTable({ stateDirectory, origin, clock: systemClock }),
   );
-  sizeHeapFor('director');
   keepCompiledCode(stateDirectory);
   const { serveAsDirector } = await import('./serve-as-director.ts');
   return serveAsDirector(input, io, { objectSource, origin, restored, stopped });

@@ -15,6 +15,7 @@ import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { takeServiceManager } from '../process/service-manager.ts';
+import { sizeHeapFor } from '../process/v8-flags.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
@@ -81,6 +82,8 @@ export async function serveAsDirector(
   running = director;
   // Flush now instead of at exit, because a power cut would skip that.
   flushCompileCache();
+  // Only now, because the compiled code of Node.js and of the cache is for the default flags.
+  sizeHeapFor('director');
   const cancelReturn = systemTimers.after(settledMs, returnFreedMemory);
   process.on('SIGHUP', () => director.reload());
   reportReady();

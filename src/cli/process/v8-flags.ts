@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * Sets how the heap of a command grows. V8 reads these flags at each garbage collection, so they take effect in a running
- * process. Call it before most code is loaded, because V8 hardly returns memory once the heap has grown.
+ * process.
  *
  * Commands that end soon keep V8's defaults. They are the fastest, and after any change of a flag Node.js compiles its
  * own modules anew.
