@@ -137,7 +137,9 @@ function parsePieces(
       };
       break;
     }
-    const document = known.get(text) ?? parseManifestDocument(detach(text), recalled);
+    // Even an empty map would hash the whole text.
+    const document =
+      (known.size === 0 ? undefined : known.get(text)) ?? parseManifestDocument(detach(text), recalled);
     documents.push({ document, firstLine, firstColumn });
     if (!isUnreadable(document)) continue;
     unreadable.documents++;

@@ -29,9 +29,9 @@ const scalars = String.raw`a|web-1|x y|0|7|80|0.50|true|false|null|10.0.0.1|1::2
 const oddScalars = String.raw`010|0o7|0x1F|0b1|1_0|1e3|1.|.5|-1|+1|1e999|12345678901234567890|1:30|2024-01-01|Infinity|yes|N|oN|Off|True|NULL|~|.inf|"a\n"|'a''b'|*a|&a b|!!str 1|a#b|a:|::1|<<|"<<"|"__proto__"|__proto__|a,b|a]|é|-|?|%a|@a|>`;
 const words = scalars.split('|');
 const oddWords = [...oddScalars.split('|'), '', '|', 'k'.repeat(1030), `"${'k'.repeat(1030)}"`];
-const keys = [...'abcdefghijklm', 'kind', 'a.b/c', '"a"', "'b c'", '"1"', 'toString'];
+const keys = [...'abcdefghijklm'.split(''), 'kind', 'a.b/c', '"a"', "'b c'", '"1"', 'toString'];
 const insertions = [
-  ...' \n\t\r:-#,[]{}"\'\\&*!|>?%.0_\u00a0\u0085\u2028\ufeff\ufffd\u0000',
+  ...' \n\t\r:-#,[]{}"\'\\&*!|>?%.0_\u00a0\u0085\u2028\ufeff\ufffd\u0000'.split(''),
   ...'  |: |- | #|\n  |\n- |\n#\n|\n   # c\n|\n---\n|\n...\n|--- '.split('|'),
 ];
 
