@@ -1,6 +1,6 @@
 /**
  * One table in four spellings: for our client, for `ipvsadm -R`, for keepalived, and as manifests for the director.
- * Addresses are those of RFC 2544 benchmarks.
+ * Addresses are those of RFC 2544 benchmarks, up to 65,000 real servers.
  */
 import { ipFromBigInt, ipToBigInt, parseIpAddress, type IpAddress } from '../src/base/index.ts';
 import type { IpvsOperation, RealServerConfig, VirtualServiceKey } from '../src/ipvs/pure.ts';
@@ -107,7 +107,7 @@ metadata:
   name: bench
 spec:
   addresses: [198.18.0.0/16]
-  realServerCIDRs: [198.19.0.0/16]
+  realServerCIDRs: [198.19.0.0/16, 198.20.0.0/16]
   namespaces: ["*"]
 `,
     },

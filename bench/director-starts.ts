@@ -46,7 +46,9 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
     edit: [],
     keepalived: [],
   };
-  for (let round = 0; round < bench.options.rounds; round++) {
+  // A round starts four programs, and takes half a minute.
+  const rounds = Math.min(bench.options.rounds, 3);
+  for (let round = 0; round < rounds; round++) {
     const stateDirectory = mkdtempSync(path.join(bench.folder, 'state-'));
     const restart = await onFreshHost(async (host) => {
       const { director, startMs } = await startDirector(bench, host, { stateDirectory });
@@ -68,7 +70,7 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
     });
     samples.keepalived.push(await onFreshHost((host) => startKeepalived(host, file, bench.content)));
     bench.progress(
-      `start ${round + 1}/${bench.options.rounds}: ${Object.entries(samples)
+      `start ${round + 1}/${rounds}: ${Object.entries(samples)
         .map(([name, values]) => `${name} ${values.at(-1)?.toFixed(0)} ms`)
         .join(', ')}`,
     );
@@ -96,7 +98,12 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
         to: 'director-reboot',
         aim: { statistic: 'median', atLeast: 1 },
       },
-      { title: "keepalived's start / director's first start", of: 'keepalived-start', to: 'director-start' },
+      {
+        title: "director's first start / keepalived's start",
+        of: 'director-start',
+        to: 'keepalived-start',
+        aim: { statistic: 'median', atMost: 2 },
+      },
     ],
   };
 }

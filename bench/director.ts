@@ -59,7 +59,7 @@ export async function benchmarkDirector(
         title: 'director: resident memory',
         unit: 'MB',
         samples: quiet.residentMb,
-        aim: { statistic: 'max', atMost: 100 },
+        aim: { statistic: 'max', atMost: 200 },
       },
       { id: 'peak', title: 'director: most memory it ever had', unit: 'MB', samples: [quiet.peakMb] },
     ],

@@ -18,6 +18,7 @@ import { parseArgs } from 'node:util';
 import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
 import { ensureLabPackages, labPackages, LabUnavailable } from '../test/lab/packages.ts';
 import { buildProduct } from '../tools/build.ts';
+import { measureDirectorNatively } from './director-scale.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
 import { benchmarkPage } from './page.ts';
@@ -128,6 +129,9 @@ async function main(argv: readonly string[]): Promise<number> {
     print({ ...native, environment: { kernel: os.release(), node: process.version, load } }, values.json);
     return 0;
   }
+  const scale = chosen.includes('director')
+    ? measureDirectorNatively(options, await buildScale(), progress)
+    : undefined;
   let report: Report | undefined;
   const result = await bootLab(
     { argv: [process.execPath, inside.file, JSON.stringify(options), resultFile] },
@@ -146,7 +150,8 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const found: Report = {
     ...report,
-    measurements: [...report.measurements, ...(native?.measurements ?? [])],
+    measurements: [...report.measurements, ...(native?.measurements ?? []), ...(scale?.measurements ?? [])],
+    comparisons: [...report.comparisons, ...(scale?.comparisons ?? [])],
     environment: {
       ...report.environment,
       load,
@@ -198,6 +203,14 @@ async function buildSender(progress: (line: string) => void): Promise<string> {
   const built = await buildProduct({
     entry: 'bench/forwarding/sender-program.ts',
     outfile: 'build/bench/sender.mjs',
+  });
+  return built.file;
+}
+
+async function buildScale(): Promise<string> {
+  const built = await buildProduct({
+    entry: 'bench/director-scale-program.ts',
+    outfile: 'build/bench/director-scale.mjs',
   });
   return built.file;
 }
