@@ -6,7 +6,7 @@ import { runCommandLine } from './run.ts';
 async function runProcess(): Promise<void> {
   obeyStopSignals();
   // A director calls it later, after its first reconcile.
-  if (process.argv[2] !== 'director') sizeHeapFor(process.argv[2]);
+  if (process.argv[2] !== 'director') sizeHeapFor(process.argv[2] ?? '');
   // A closed pipe ("| head", or a log collector that exited) must not terminate the process.
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {

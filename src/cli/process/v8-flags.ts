@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8';
  * Commands that end soon keep V8's defaults. They are the fastest, and after any change of a flag Node.js compiles its
  * own modules anew.
  */
-export function sizeHeapFor(command: string | undefined): void {
+export function sizeHeapFor(command: string): void {
   switch (command) {
     case 'controller':
     case 'director':
