@@ -25,7 +25,7 @@ import { FailoverWatch } from '../host/failover-watch.ts';
 import type { Host } from '../host/host.ts';
 import { RetryGate } from '../host/retry-gate.ts';
 import { SettingsWatch } from '../host/settings-watch.ts';
-import type { DesiredSource } from '../source/desired-source.ts';
+import type { DesiredSource, DesiredView } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import { LedgerCache } from '../state/ledger-cache.ts';
 import type { LedgerStore } from '../state/ledger.ts';
@@ -57,6 +57,8 @@ export interface DirectorAgentOptions {
 
 /** Timers may fire this much early. */
 const timerSlackMs = 20;
+/** How long a drift check may be late, so that changed objects reach the kernel before it. */
+const lookPatienceMs = 250;
 /** Smaller clock steps come from time synchronization and have no relevant effect on drains. */
 const clockJumpMs = 1000;
 /**
@@ -86,6 +88,7 @@ export class DirectorAgent {
   #wakeAtMs: number | undefined;
   #lastFullCheckMs = Number.NEGATIVE_INFINITY;
   #lastLookMs = Number.NEGATIVE_INFINITY;
+  #lastResources: DesiredView['resources'] | undefined;
   #lastPassMs: number | undefined;
   #passFailure: string | undefined;
   #hasReconciledFully = false;
@@ -149,8 +152,8 @@ export class DirectorAgent {
 
   /**
    * Runs one reconcile, in as many rounds as are needed.
-   * @param isLookDue whether to start with a drift check. A reconcile triggered by an event checks only if the last
-   * check is a second old, so that an edit does not wait for it.
+   * @param isLookDue whether to start with a drift check. A reconcile triggered by an event checks only if one
+   * is due, so that an edit does not wait for it.
    */
   async pass(isLookDue = true): Promise<void> {
     const { clock, metrics } = this.#options;
@@ -194,11 +197,13 @@ export class DirectorAgent {
   }
 
   #nextLook(mustLook: boolean): Look {
-    const { clock, configuration } = this.#options;
+    const { clock, configuration, source } = this.#options;
     const nowMs = clock.monotonicMs();
-    const isFull = nowMs - this.#lastFullCheckMs >= configuration.fullCheckSeconds * 1000;
-    const isDue = nowMs - this.#lastLookMs >= configuration.driftCheckSeconds * 1000 - timerSlackMs;
-    const isLook = isFull || mustLook || isDue;
+    const { resources } = source.current();
+    const graceMs = resources === this.#lastResources ? -timerSlackMs : lookPatienceMs;
+    this.#lastResources = resources;
+    const isLook = mustLook || nowMs - this.#lastLookMs >= configuration.driftCheckSeconds * 1000 + graceMs;
+    const isFull = isLook && nowMs - this.#lastFullCheckMs >= configuration.fullCheckSeconds * 1000;
     // The times are set before the check, so that a failed check is not repeated at once.
     if (isFull) this.#lastFullCheckMs = nowMs;
     if (isLook) this.#lastLookMs = nowMs;

@@ -186,6 +186,22 @@ describe('the director', () => {
     assert.deepEqual(world.status.problems, [problem]);
   });
 
+  it('applies an edit before a check that is due, but not before one that is late', async () => {
+    const edit = (count: number) => (world.view = world.list([pool, ...services(count)]));
+    edit(1);
+    await world.agent.pass();
+    world.wallMs += 29_000;
+    await world.agent.pass();
+    world.dumpFailure = new LvsError('LVS_NETLINK_NO_ANSWER', 'The table was read.');
+    world.wallMs += 1100;
+    edit(2);
+    await world.agent.pass(false);
+    assert.equal(world.table.size, 2);
+    world.wallMs += 200;
+    edit(3);
+    await assert.rejects(world.agent.pass(false), /The table was read/);
+  });
+
   it('has the deprecated parts of the status', async () => {
     world.view = { ...world.list([pool, ...services(1)]), heldRemovals: 3 };
     await world.agent.pass();
