@@ -72,7 +72,7 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   if (asked.includes('page')) {
     if (asked.length > 1) throw new Error('"page" is a benchmark of its own: name no part beside it.');
-    const size = values.quick === true ? { services: 50, rounds: 1 } : { services: 1000, rounds: 7 };
+    const size = values.quick === true ? { services: 50, rounds: 1 } : { services: 1000, rounds: 5 };
     process.stdout.write(`${await benchmarkPage({ ...size, realServers: 10 })}\n`);
     return 0;
   }

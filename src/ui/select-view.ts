@@ -167,8 +167,13 @@ function countStates(entries: readonly ServiceEntry[]): View['totals']['services
   return Object.fromEntries([...groups].map(([state, { length }]) => [state, length]));
 }
 
-/** Puts the first problem of each reason ahead, so that one fault with many victims does not hide another. */
+/** The top has different reasons, in the old order, so that one fault with many victims does not hide another. */
 function varyReasons(problems: readonly Problem[]): readonly Problem[] {
   const groups = [...Map.groupBy(problems, ({ reason }) => reason).values()];
-  return [...groups.flatMap((group) => group.slice(0, 1)), ...groups.flatMap((group) => group.slice(1))];
+  const varied = [
+    ...groups.flatMap((group) => group.slice(0, 1)),
+    ...groups.flatMap((group) => group.slice(1)),
+  ];
+  const top = new Set(varied.slice(0, pageSizes.problemsOnTop));
+  return [...problems.filter((problem) => top.has(problem)), ...varied.slice(top.size)];
 }

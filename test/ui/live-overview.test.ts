@@ -184,7 +184,7 @@ describe('a view', () => {
     const { items } = (await look([], '', { problems })).problems;
     assert.deepEqual(
       items.map(({ reason }) => reason),
-      ['NoReadyServers', 'NoPool', 'NoReadyServers'],
+      ['NoReadyServers', 'NoReadyServers', 'NoPool'],
     );
   });
 
