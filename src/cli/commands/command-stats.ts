@@ -66,12 +66,13 @@ function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
   const stdin = input.booleans['until-stdin-ends'] === true ? process.stdin : undefined;
   return whileRead(async (signal) => {
     for (let printed = 1; ; printed++) {
-      const answer = await askStats(requireString(input, 'state-dir'), { detail, focus });
+      const answer = await askStats(requireString(input, 'state-dir'), { detail, focus }, (part) =>
+        io.out(part),
+      );
       if (!('line' in answer)) {
         io.err(`lvs-operator stats: the director gives no figures: ${answer.cause}.\n`);
         return 1;
       }
-      io.out(answer.line);
       io.out('\n');
       if (printed >= count || !(await sleep(intervalMs, true, { signal }).catch(() => false))) return 0;
     }

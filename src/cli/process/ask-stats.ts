@@ -5,12 +5,25 @@ import { askControlSocket, controlSocketFile } from './control-socket.ts';
 export type StatsAnswer =
   { readonly line: string } | { readonly reason: Gap['reason']; readonly cause: string };
 
-/** Asks the process of a state directory for its live figures. They are not parsed here, which saves memory. */
-export async function askStats(folder: string, stats: StatsQuery): Promise<StatsAnswer> {
+/**
+ * Asks the process of a state directory for its live figures.
+ * @param relay gets their text in parts as it arrives, which saves memory. `line` is then empty.
+ */
+export async function askStats(
+  folder: string,
+  stats: StatsQuery,
+  relay?: (part: string) => void,
+): Promise<StatsAnswer> {
   const file = controlSocketFile(folder);
+  let isFigures = false;
+  const take = (text: string): boolean => {
+    isFigures ||= text.startsWith('{"schemaVersion":');
+    if (isFigures) relay?.(text);
+    return isFigures && relay !== undefined;
+  };
   try {
-    const line = await askControlSocket(file, JSON.stringify({ stats }));
-    if (line.startsWith('{"schemaVersion":')) return { line };
+    const line = await askControlSocket(file, JSON.stringify({ stats }), take);
+    if (isFigures) return { line };
     const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
     return problem.includes('version')
       ? { reason: 'Unsupported', cause: 'it runs an older version and needs a restart' }

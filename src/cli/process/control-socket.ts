@@ -11,6 +11,8 @@ export interface ControlSocket {
 /** One line without its end, as a whole or in parts. */
 export type Answer = string | AsyncIterable<string>;
 
+type Taker = (text: string) => boolean;
+
 /** A request and its response are one line each. A response can describe thousands of real servers. */
 const longestQuestion = 65_536;
 const longestAnswer = 64 * 1024 * 1024;
@@ -48,13 +50,17 @@ export async function openControlSocket(
   return { close: () => new Promise((resolve) => server.close(() => resolve())) };
 }
 
-/** @returns the response to one line @throws Error from the system when no process responds */
-export async function askControlSocket(file: string, line: string): Promise<string> {
+/**
+ * @param take is offered the response so far, after each part. What it takes is not kept.
+ * @returns the response to one line
+ * @throws Error from the system when no process responds
+ */
+export async function askControlSocket(file: string, line: string, take?: Taker): Promise<string> {
   const socket = connect(file);
   socket.setTimeout(patienceMs, () => socket.destroy(new Error(`no response within ${patienceMs / 1000} s`)));
   socket.write(`${line}\n`);
   try {
-    return await readLine(socket, longestAnswer);
+    return await readLine(socket, longestAnswer, take);
   } finally {
     socket.destroy();
   }
@@ -73,11 +79,12 @@ async function serve(socket: Socket, answer: (line: string) => Answer): Promise<
   }
 }
 
-async function readLine(socket: Socket, longest: number): Promise<string> {
+async function readLine(socket: Socket, longest: number, take?: Taker): Promise<string> {
   let text = '';
   for await (const chunk of socket.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
     const end = String(chunk).indexOf('\n');
     text += end < 0 ? String(chunk) : String(chunk).slice(0, end);
+    if (take?.(text) === true) text = '';
     if (text.length > longest) break;
     if (end >= 0) return text;
   }
