@@ -270,7 +270,7 @@ onRealServer(
         execs.map((exec) => exec.command.join(' ')),
         [command, command],
       );
-      await until('the streams are closed', () => execs.every(({ isOpen }) => !isOpen));
+      await until('the streams are closed', () => Promise.resolve(execs.every(({ isOpen }) => !isOpen)));
     });
 
     it('says why a Service or a route is not served', async () => {
