@@ -68,10 +68,12 @@ export async function withLabDirector<T>(
         },
       });
     };
-    return await Promise.race([work(), failure]).finally(() => {
+    try {
+      return await Promise.race([work(), failure]);
+    } finally {
       end.abort();
-      return lab;
-    });
+      await lab;
+    }
   } finally {
     slirp.kill();
     server.close();

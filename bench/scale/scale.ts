@@ -106,10 +106,14 @@ async function serveFirstService({ cluster, product }: Bench): Promise<void> {
   const path = `/api/v1/namespaces/${first.namespace}/services/${first.name}`;
   const isServed = async () =>
     valueAt(await cluster.ask('GET', path), '.status.loadBalancer.ingress[0].ip') === first.vip;
-  await withLabDirector({ product, access: cluster.administrator }, async () => {
-    await waitFor('the first Service is served', isServed);
-    await cluster.untilQuiet();
-  }).finally(() => controller.stop());
+  try {
+    await withLabDirector({ product, access: cluster.administrator }, async () => {
+      await waitFor('the first Service is served', isServed);
+      await cluster.untilQuiet();
+    });
+  } finally {
+    await controller.stop();
+  }
 }
 
 /** The director starts first, as the statuses would otherwise have to say that it is missing. */
