@@ -66,7 +66,8 @@ class Run implements RealServer {
     const url = `https://127.0.0.1:${port}`;
     this.#spawn('etcd', etcdArguments(this.#folder, etcdUrl, `http://127.0.0.1:${peerPort}`));
     const token = randomBytes(16).toString('hex');
-    const certificate = makeCertificate('kube-apiserver');
+    // A lab reaches the host's loopback address as 10.0.2.2.
+    const certificate = makeCertificate('kube-apiserver', undefined, ['10.0.2.2']);
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const files = {
       certificate: this.#write('server.crt', certificate.cert),

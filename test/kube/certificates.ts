@@ -14,14 +14,19 @@ const subjectAltNameId = Buffer.from('0603551d11', 'hex');
 const basicConstraintsId = Buffer.from('0603551d13', 'hex');
 
 /**
- * An X.509 certificate (RFC 5280) for 127.0.0.1, and for 10.0.2.2, at which a lab can reach that address of its host.
+ * An X.509 certificate (RFC 5280) for 127.0.0.1.
  * @param ends as UTCTime
+ * @param others further IPv4 addresses
  */
-export function makeCertificate(commonName: string, ends = '491231235959Z'): TestCertificate {
+export function makeCertificate(
+  commonName: string,
+  ends = '491231235959Z',
+  others: readonly string[] = [],
+): TestCertificate {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const name = sequence(der(0x31, sequence(commonNameId, der(0x0c, Buffer.from(commonName)))));
   const validity = sequence(utcTime('200101000000Z'), utcTime(ends));
-  const addresses = [der(0x87, Buffer.from([127, 0, 0, 1])), der(0x87, Buffer.from([10, 0, 2, 2]))];
+  const addresses = ['127.0.0.1', ...others].map((ip) => der(0x87, Buffer.from(ip.split('.').map(Number))));
   const extensions = sequence(
     sequence(subjectAltNameId, der(0x04, sequence(...addresses))),
     sequence(basicConstraintsId, der(0x04, sequence(der(0x01, Buffer.from([0xff]))))),
