@@ -34,6 +34,6 @@ export function keepIfEqual<T>(before: T | undefined, after: T): T {
 function isEqualList(a: readonly unknown[], b: readonly unknown[]): boolean {
   if (a.length !== b.length) return false;
   for (let index = 0; index < a.length; index++)
-    if (a[index] !== b[index] && !isEqualJson(a[index], b[index])) return false;
+    if (!Object.is(a[index], b[index]) && !isEqualJson(a[index], b[index])) return false;
   return true;
 }

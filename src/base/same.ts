@@ -1,11 +1,14 @@
-/** Whether two lists hold identical objects. Values are never mutated, so identity implies equality. */
+/**
+ * Whether two lists hold identical objects. Values are never mutated, so identity implies equality.
+ * `Object.is` compares two addresses, while `===` also reads each object, which misses the cache in a long list.
+ */
 export function isSameList<Element>(
   a: readonly Element[] | undefined,
   b: readonly Element[] | undefined,
 ): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined || a.length !== b.length) return false;
-  for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false;
+  for (let index = 0; index < a.length; index++) if (!Object.is(a[index], b[index])) return false;
   return true;
 }
 

@@ -361,5 +361,8 @@ function isSameInput(a: ReadingInput, b: ReadingInput): boolean {
 }
 
 function isSameFile(a: ManifestFile, b: ManifestFile | undefined): boolean {
-  return a === b || (a.path === b?.path && a.documents === b.documents && isEqualJson(a.failure, b.failure));
+  return (
+    Object.is(a, b) ||
+    (a.path === b?.path && a.documents === b.documents && isEqualJson(a.failure, b.failure))
+  );
 }

@@ -206,7 +206,11 @@ function compareFiles(
   let next = 0;
   for (const file of after) {
     let old = before[next];
-    for (; old !== undefined && old !== file && compareText(old.path, file.path) <= 0; old = before[++next]) {
+    if (Object.is(old, file)) {
+      next++;
+      continue;
+    }
+    for (; old !== undefined && compareText(old.path, file.path) <= 0; old = before[++next]) {
       if (
         old.path === file.path &&
         old.documents === file.documents &&
@@ -215,7 +219,7 @@ function compareFiles(
         break;
       removed.push(old);
     }
-    if (old === file || old?.path === file.path) next++;
+    if (old?.path === file.path) next++;
     else added.push(file);
   }
   return { removed: removed.concat(before.slice(next)), added };

@@ -104,7 +104,9 @@ function reassemble(last: Assembly, { groups, refusals, serve }: Parts): Assembl
     const [first] = was.served;
     if (first === undefined || isSameList(was.served, is.served)) continue;
     const start = realServers.indexOf(first);
-    realServers = realServers.slice(0, start).concat(is.served, realServers.slice(start + is.served.length));
+    const copy = realServers.slice();
+    is.served.forEach((resource, index) => (copy[start + index] = resource));
+    realServers = copy;
   }
   const accepted = { ...last.state.accepted, realServers };
   const state = { ...last.state, services: withEdits(last.state.services, services), accepted };

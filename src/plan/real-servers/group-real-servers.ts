@@ -82,7 +82,7 @@ function findEdited<Kind extends Member>(
   for (let index = 0; index < now.length; index++) {
     const old = before[index];
     const one = now[index];
-    if (old === one) continue;
+    if (Object.is(old, one)) continue;
     if (old === undefined || one === undefined || placeOf(old) !== placeOf(one)) return undefined;
     edited.set(old, one);
   }
