@@ -74,6 +74,42 @@ describe('a decision', () => {
   });
 });
 
+describe('addresses that sort in another order than they were assigned', () => {
+  const [nine, ten, eleven] = ['192.0.2.9', '192.0.2.10', '192.0.2.11'];
+
+  it('stay with their sharing keys, also under a new leader', () => {
+    const history = new History();
+    history.pool('one', ['192.0.2.9-192.0.2.20']);
+    const keys = { ab: ['a', 'b'], bc: ['b', 'c'], x: ['a'], y: ['c'] };
+    for (const [index, [name, own]] of Object.entries(keys).entries()) {
+      history.nowMs += 1000;
+      history.service(name, {
+        addresses: own.map((sharedAs) => ({ sharedAs })),
+        ports: [{ port: 80 + index }],
+      });
+    }
+    for (let leader = 0; leader < 2; leader++) {
+      history.settle({ directors });
+      assert.deepEqual(
+        Object.keys(keys).map((name) => history.vips(name)),
+        [[nine, ten], [ten, eleven], [nine], [eleven]],
+      );
+      history.failOver();
+    }
+  });
+
+  it('keep their order, so that the last one goes when a request is removed', () => {
+    const history = new History();
+    history.pool('one', ['192.0.2.9-192.0.2.20']);
+    history.service('web', { addresses: [{}, {}] });
+    history.settle({ directors });
+    assert.deepEqual(history.vips('web'), [nine, ten]);
+    history.service('web', { addresses: [{}] });
+    history.settle({ directors });
+    assert.deepEqual(history.vips('web'), [nine]);
+  });
+});
+
 interface Step {
   readonly take: (history: History) => void;
   readonly [fc.toStringMethod]: () => string;
@@ -109,6 +145,8 @@ const spec = fc.oneof(
     { addresses: [{ sharedAs: 'k' }] },
     { addresses: [{}, { family: 'IPv6' }], missingAddresses: 'LeaveOut' },
     { addresses: [{ pool: 'two' }] },
+    { addresses: [{}, {}] },
+    { addresses: [{ sharedAs: 'j' }, { sharedAs: 'k' }] },
   ),
   fc.record({
     addresses: ip.map((one) => [{ ip: one }]),
@@ -121,6 +159,7 @@ const owner = fc
     key,
     state: fc.constantFrom<AddressOwner['state']>('ours', 'ours', 'refused', 'foreign'),
     port: fc.constantFrom(80, 443),
+    named: someIps,
     published: someIps,
     assigned: someIps,
     hinted: someIps,
@@ -134,7 +173,6 @@ const owner = fc
     name: nameOf(rest.key),
     createdAt: '2026-01-01T00:00:00Z',
     ports: [{ protocol: 'TCP', port }],
-    named: [],
     hinted: hinted.length === 0 ? undefined : { key: 'metallb.io/loadBalancerIPs', ips: hinted },
     hintedPool: undefined,
     sharingKey: isSharing ? 'k' : undefined,
@@ -215,6 +253,7 @@ const steps = fc.oneof(
           ];
     history.setRecord(address, holders && { holders });
   }),
+  step(1, 'new leader', fc.constant(0), (history) => history.failOver()),
   step(3, 'wait', fc.constantFrom(1000, 61_000, 700_000), (history, ms) => void (history.nowMs += ms)),
   step(6, 'write', fc.constant(0), (history) => void history.write(history.decide())),
   step(4, 'settle', fc.constant(0), (history) => void history.settle({ directors })),

@@ -1,5 +1,5 @@
 import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '../../api/index.ts';
-import { formatTime, isEqualJson, type IpAddress } from '../../base/index.ts';
+import { formatTime, isEqualJson, isSameList, type IpAddress } from '../../base/index.ts';
 import { objectKey, type ObjectKey } from '../../kube/index.ts';
 import {
   adoptFromStatuses,
@@ -75,9 +75,40 @@ export function recallAllocations(
     isSame = false;
     foreign.push(ip);
   }
-  if (isSame) return last.allocations;
   const assignmentOf = (key: ObjectKey) => last.virtualServices.get(key)?.assignment;
-  return { addresses: releaseUnused(records, foreign, assignmentOf, nowMs), marks: {} };
+  const current = isSame ? decided : releaseUnused(records, foreign, assignmentOf, nowMs);
+  const addresses = inAssignedOrder(current, assignmentOf);
+  return addresses === decided ? last.allocations : { addresses, marks: {} };
+}
+
+/**
+ * Puts the records of each VirtualService into the order of its assignment. `plan` matches like requests with records
+ * in that order, so in any other, two sharing keys would swap their addresses. Ordered records keep their identity.
+ */
+function inAssignedOrder(
+  records: AddressRecords,
+  assignmentOf: (virtualService: ObjectKey) => Assignment | undefined,
+): AddressRecords {
+  const listEarlier = (holder: AddressHolder, ip: string): readonly string[] => {
+    const own = assignmentOf(objectKey(holder))?.addresses.map((address): string => address.ip) ?? [];
+    return own.slice(0, Math.max(own.indexOf(ip), 0));
+  };
+  const ordered: Record<string, VirtualAddressSpec> = {};
+  const seen = new Set<string>();
+  // A topological sort: an address is taken when it comes up again, after those that precede it.
+  const stack = Object.keys(records).toReversed();
+  for (let ip = stack.pop(); ip !== undefined; ip = stack.pop()) {
+    const record = records[ip];
+    if (record === undefined) continue;
+    if (seen.has(ip)) ordered[ip] = record;
+    else {
+      seen.add(ip);
+      stack.push(ip);
+      for (const holder of record.holders)
+        for (const earlier of listEarlier(holder, ip)) if (!seen.has(earlier)) stack.push(earlier);
+    }
+  }
+  return isSameList(Object.keys(ordered), Object.keys(records)) ? records : ordered;
 }
 
 /** Returns a new leader's records: the stored ones, plus addresses that appear only in statuses. */
@@ -97,11 +128,12 @@ function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
     addressPools.map(({ specOnly }) => specOnly),
     namespaceLabels,
   );
-  return adoptFromStatuses(
+  const adopted = adoptFromStatuses(
     records,
     virtualServices.map(({ entry }) => entry.object),
     { pools, policy: createAddressPolicy(facts) },
   );
+  return inAssignedOrder(adopted, (key) => statuses.get(key));
 }
 
 /**
