@@ -32,7 +32,7 @@ it('the page of a cluster follows its objects, and says when the API server is g
   const browser = cleanup.adopt(await launchChromium(), (own) => own.close());
   const { page, faults } = await openPage(browser, link);
   await page.locator('.service').getByText('No VIP').waitFor();
-  await page.locator('.problems li', { hasText: '/web' }).getByText('Remedy').first().waitFor();
+  await page.locator('.problems li', { hasText: '/web' }).getByText('Fix', { exact: true }).first().waitFor();
 
   await rig.pool('public', { addresses: ['192.0.2.10-192.0.2.10'], default: true });
   await rig.waitFor('web', 'AddressAssigned', 'True Assigned');

@@ -70,7 +70,7 @@ describe('the page of a real director', () => {
   it('equals the kernel while a server fails and returns, and names the problem', async () => {
     await lab.call('setFailing', 2, true);
     await expectSecond(/^0 [1-9] Failing$/);
-    assert.match(await page.getByRole('region', { name: 'Problems' }).innerText(), /default\/shop.*Remedy/s);
+    assert.match(await page.getByRole('region', { name: 'Problems' }).innerText(), /default\/shop.*Fix/s);
     await lab.call('setFailing', 2, false);
     await expectSecond(/^20 \d Serving$/);
   });
@@ -79,7 +79,7 @@ describe('the page of a real director', () => {
     await lab.call('holdConnections', 14);
     await lab.call('setDrained', 2, true);
     await expectSecond(/^0 [1-9] Draining$/);
-    await page.getByText(/at most .* left/).waitFor();
+    await page.getByText(/drain ends within/).waitFor();
     await lab.call('holdConnections', 0);
     await expectSecond(/^$|Idle$/);
     await lab.call('setDrained', 2, false);

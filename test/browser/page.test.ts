@@ -157,7 +157,7 @@ describe('the page', () => {
     const { page } = await show(t, () => ({ services, problems: services.map(makeProblem) }));
     assert.match(
       await page.locator('main > :first-child').innerText(),
-      /^Error.*No real server is ready.*Remedy Check/s,
+      /^Error.*No real server is ready.*Fix Check/s,
     );
     assert.match(await page.title(), /^30 problems/);
     await page.getByRole('link', { name: 'Show all 30 problems' }).click();

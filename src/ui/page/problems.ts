@@ -48,7 +48,7 @@ function problemItem(problem: ProblemView, nowMs: number): ComponentChildren {
         ),
       ),
       el('p', message),
-      remedy && el('p.remedy', el('strong', 'Remedy'), ' ', remedy),
+      remedy && el('p.remedy', el('strong', 'Fix'), ' ', remedy),
     ),
   );
 }

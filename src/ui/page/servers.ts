@@ -69,7 +69,7 @@ function describeWeight({ weight, configuredWeight = weight }: ServerView): Comp
 
 function explain({ state, message, reason, drain }: ServerView, nowMs: number): string {
   if (state === 'Gone') return 'no longer listed';
-  const deadline = drain && `at most ${formatDuration(Date.parse(drain.deadline) - nowMs)} left`;
+  const deadline = drain && `drain ends within ${formatDuration(Date.parse(drain.deadline) - nowMs)}`;
   return joinParts(message ?? (reason !== 'Configured' && reason), deadline);
 }
 
