@@ -1,3 +1,4 @@
+import { formatObjectRef } from '../../api/index.ts';
 import { formatTime } from '../../base/index.ts';
 import type { ProbeRecord } from '../../health/index.ts';
 import type { ObservedRealServer, TrafficStats } from '../../ipvs/index.ts';
@@ -23,6 +24,8 @@ export interface ServerFacts {
   readonly drains: ReadonlyMap<string, DrainRecord>;
   /** The servers that the status lists as failing, by `formatEntry`. */
   readonly failing: ReadonlyMap<string, { readonly reason: string; readonly since: string }>;
+  /** The RealServers with `state: Drained`, by `formatObjectRef`. */
+  readonly drained: ReadonlySet<string>;
   recordOf(entry: string): ProbeRecord | undefined;
   /** Returns why the weight of an IP address follows the load, or undefined if it does not. */
   explainLoad(ip: string): Omit<Explanation, 'state'> | undefined;
@@ -49,7 +52,7 @@ export function describeServers(
       director,
       object: desired?.owner,
       forwarding: (there ?? desired)?.config.forwarding,
-      ...(explainNoClients({ weight, desired, drain, failure, service }) ??
+      ...(explainNoClients({ weight, desired, drain, failure, service }, facts) ??
         explainWeight({ weight, desired, service, health, failure }, facts)),
       weight,
       configuredWeight: desired?.configuredWeight,
@@ -84,7 +87,7 @@ interface Server {
 }
 
 /** @returns undefined if the kernel sends it new connections */
-function explainNoClients(server: Omit<Server, 'health'>): Explanation | undefined {
+function explainNoClients(server: Omit<Server, 'health'>, facts: ServerFacts): Explanation | undefined {
   const { weight = 0, desired, drain, failure, service } = server;
   const idle = (reason: string, message: string): Explanation => ({ state: 'Idle', reason, message });
   if (desired?.refuses) return idle('Refusing', 'the director refuses this share of the clients');
@@ -92,16 +95,32 @@ function explainNoClients(server: Omit<Server, 'health'>): Explanation | undefin
   if (failure !== undefined) return explainFailure(failure);
   if (desired?.isSorry === true && service?.isSorryServing !== true && drain === undefined)
     return idle('Standby', 'a sorry server that is not needed');
-  if (drain !== undefined) return explainDrain(drain.reason);
+  if (drain !== undefined)
+    return desired?.isDrained ? explainDrained(desired, facts) : explainDrain(drain.reason);
   if (desired?.isInMaintenance) return idle('Maintenance', 'the director is in maintenance');
   if (desired === undefined || desired.config.weight > 0)
     return idle('NotProgrammed', 'the kernel differs from the desired state');
   if (desired.configuredWeight === 0) return idle('ConfiguredZero', 'its configured weight is 0');
   if (service?.startsAtMs !== undefined) return idle('StartDelay', 'the service waits for its start delay');
-  if (desired.isDrained) return { ...explainDrain('Drained'), state: 'Idle' };
+  if (desired.isDrained) return { ...explainDrained(desired, facts), state: 'Idle' };
   return service?.isSorryServing === true
     ? idle('QuorumLost', 'the sorry server gets all clients')
     : idle('NoShare', 'it has no ready endpoint or no share of the weight');
+}
+
+/** Apart from its RealServer, only an endpoint in a cluster can drain a server. The controller knows more about that. */
+function explainDrained(
+  { owner, isSorry, drainDeadlineMs }: DesiredRealServer,
+  { drained }: ServerFacts,
+): Explanation {
+  const because = (message: string): Explanation => ({ ...explainDrain('Drained'), message });
+  if (isSorry) return because('a sorry server that is no longer needed');
+  if (drained.has(formatObjectRef(owner))) return because('its RealServer has "state: Drained"');
+  return because(
+    drainDeadlineMs === undefined
+      ? 'its endpoint is not ready, or its node is drained'
+      : 'its pod is terminating',
+  );
 }
 
 /** Names the last step that has changed the weight. ARCHITECTURE.md lists the steps. */

@@ -26,7 +26,7 @@ const failures: Readonly<Record<string, string>> = {
 
 const drainCauses: Readonly<Record<string, string>> = {
   Removed: 'its object or endpoint is gone',
-  Drained: 'it is drained, or its pod is not ready or terminating',
+  Drained: 'it is drained',
   ServiceRemoved: 'its address or port was removed',
 };
 
@@ -52,6 +52,12 @@ export function describeStatus(
     const key = `${service.object.namespace}/${service.object.name}`;
     return describeService(service, name, { failing: failing.get(key) ?? [], drains: drains.get(key) ?? [] });
   });
+  const listed = new Set(services.map(({ object }) => `${object.namespace}/${object.name}`));
+  // A status file may list only some VirtualServices.
+  const isWhole = services.length >= status.counts.virtualServices;
+  const deleted = [...drains].flatMap(([key, own]) =>
+    key === undefined || listed.has(key) || !isWhole ? [] : describeDeleted(key, own, name),
+  );
   const stated = status.problems.map(
     ({ where, object, virtualService, severity, reason, message }): Problem => ({
       severity,
@@ -72,7 +78,7 @@ export function describeStatus(
   ];
   return {
     director: describeDirector(status, name),
-    services,
+    services: [...services, ...deleted],
     problems: problems.map((problem) => ({ ...problem, directors: [name] })),
   };
 }
@@ -154,6 +160,36 @@ function describeService(
     directors: [{ name: director, ...finding }],
     realServers: rows,
   };
+}
+
+/** A deleted VirtualService stays in the kernel until its connections have ended. That is no problem. */
+function describeDeleted(
+  key: string,
+  drains: readonly DrainStatus[],
+  director: string,
+): readonly ServiceOverview[] {
+  const object = parseObjectRef(`VirtualService ${key}`);
+  if (object === undefined) return [];
+  const finding: Finding = {
+    state: 'NotReady',
+    reason: 'Deleted',
+    message: 'It is deleted. It gets no new connections, and its open ones drain.',
+  };
+  const places = drains
+    .map(({ service }) => /^(\w+) \[?(.+?)\]?:(\d+)$/.exec(service))
+    .filter((one) => one !== null);
+  const service: ServiceOverview = {
+    object,
+    ...finding,
+    virtualServices: [object.name],
+    addresses: [...new Set(places.map(([, , ip = '']) => ip))].map((ip) => ({ ip })),
+    ports: [...new Set(places.map(([, protocol, , port]) => `${port}/${protocol}`))],
+    conditions: [],
+    counts: { total: drains.length, serving: 0, failing: 0, draining: drains.length },
+    directors: [{ name: director, ...finding }],
+    realServers: listTroubledServers([], drains, director),
+  };
+  return [service];
 }
 
 function listTroubledServers(

@@ -97,6 +97,11 @@ class ServiceReader {
       director: name,
       pass,
       recordOf,
+      drained: new Set(
+        pass.view.resources.realServers
+          .filter(({ spec }) => spec.state === 'Drained')
+          .map((one) => formatObjectRef(objectRefOf(one))),
+      ),
       drains: new Map(pass.ledger.drains.map((one) => [formatEntry(one.service, one.realServer), one])),
       failing: new Map(status.failing.map((one) => [formatEntry(one.service, one.realServer), one])),
     };

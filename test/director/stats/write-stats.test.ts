@@ -206,6 +206,27 @@ describe('the figures of a director', () => {
     );
   });
 
+  it('keep a deleted VirtualService while it drains, without a problem', async () => {
+    const world = new World(objects({}, [one])).connect().want({ ...objects({}, []), virtualServices: [] });
+    const { services, problems } = await world.stats();
+    assert.deepEqual(
+      services.map(({ object, reason, addresses, ports, realServers }) =>
+        [object.name, reason, addresses[0]?.ip, ports[0], realServers?.[0]?.state].join(' '),
+      ),
+      ['web Deleted 192.0.2.10 80/TCP Draining'],
+    );
+    assert.deepEqual(problems, []);
+  });
+
+  it('name the cause of a drain, during it and after it', async () => {
+    const drained = objects({}, [realServer('one', 'web', ['10.0.0.11'], { state: 'Drained' })]);
+    for (const world of [new World(objects({}, [one])).connect().want(drained), new World(drained)])
+      assert.equal(
+        (await world.stats()).services[0]?.realServers?.[0]?.message,
+        'its RealServer has "state: Drained"',
+      );
+  });
+
   it('tell each transition once, and none at the start', async () => {
     const world = new World(objects()).connect();
     world.health.down(11);
