@@ -101,7 +101,8 @@ async function parseKubeconfig(
 /** Paths in a file are relative to its directory. A command without a slash is looked up in PATH. */
 function loadFile(config: KubeConfig, { file, text }: KubeconfigFile): KubeConfig {
   try {
-    config.loadFromString(text);
+    // As in kubectl, an incomplete entry matters only if it is used.
+    config.loadFromString(text, { onInvalidEntry: 'filter' });
   } catch (cause) {
     // The further lines of a YAML error quote the file, which holds secrets.
     throw configError({ file }, formatErrorForPeople(cause).replace(/\n.*/s, ''), cause);

@@ -49,6 +49,7 @@ describe('the choice of host or cluster', () => {
   const rows: [scenario: string, line: string, has: string, expected: string | RegExp][] = [
     ['a status file means the host', '', 'status kubeconfig', 'host'],
     ['so does that of a switch', '', 'switch kubeconfig', 'host'],
+    ['so does a director that could not write one', '', 'ledger kubeconfig', 'host'],
     ['also in a pod', '', 'status pod', 'host'],
     ['-n filters the host', '-n a', 'status kubeconfig', 'host a'],
     ['--state-dir means the host without a file', '--state-dir /nowhere', 'kubeconfig', 'host'],
@@ -68,6 +69,7 @@ describe('the choice of host or cluster', () => {
     it(scenario, async () => {
       using folder = temporaryFolder();
       if (has.includes('status')) folder.write('status.json', '{}');
+      if (has.includes('ledger')) folder.write('ledger.json', '{}');
       if (has.includes('switch')) folder.write('switch/status.json', '{}');
       if (has.includes('kubeconfig')) folder.write('.kube/config', whole({}));
       const pod = has.includes('pod') && {
@@ -113,6 +115,16 @@ describe('KUBECONFIG', () => {
       [server, headers['authorization'], tls.cert],
       ['https://127.0.0.1:1', 'Bearer third', 'CERT'],
     );
+  });
+
+  it('may have incomplete entries that the context does not use', async () => {
+    const stale = {
+      clusters: [{ name: 'old', cluster: { server: '' } }],
+      contexts: [context('old', { cluster: '' })],
+    };
+    using folder = temporaryFolder({ stale: JSON.stringify(stale), good: whole({}) });
+    const io = terminal({ KUBECONFIG: `${folder.path}/stale:${folder.path}/good` });
+    assert.equal((await credentialsOf(io).read(false)).server, 'https://127.0.0.1:1');
   });
 
   it('names the broken file, and quotes nothing of it', async () => {

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { utimesSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { openControlSocket } from '../../src/cli/process/control-socket.ts';
 import type { DirectorStatus } from '../../src/director/index.ts';
 import { loadLibc } from '../../src/netlink/index.ts';
 import type { SwitchReport } from '../../src/switch/index.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { statsOf } from '../overview/samples.ts';
 import { runCommand } from './run-command.ts';
 
 const instant = '2026-01-02T03:04:05Z';
@@ -97,6 +99,26 @@ describe('status', () => {
     );
     assert.match(stdout, /^ {2}… and 1 more$/m);
     assert.doesNotMatch(stdout, /undefined|Problems/);
+  });
+
+  it('fails if a VirtualService beyond the limit of the status file is not served', async () => {
+    const counts = { ...statusOf().counts, virtualServices: 201 };
+    using folder = temporaryFolder({
+      'status.json': JSON.stringify(statusOf({ virtualServices: [web], counts })),
+    });
+    const problem = {
+      severity: 'error',
+      service: { ...web.object, name: 'last' },
+      reason: 'NoneUp',
+      message: '',
+    } as const;
+    const socket = await openControlSocket(folder.path, () =>
+      JSON.stringify(statsOf('a', { problems: [problem] })),
+    );
+    const { code, stderr } = await runCommand(['status', '--state-dir', folder.path]);
+    await socket.close();
+    assert.equal(code, 1);
+    assert.match(stderr, /not served: shop\/last \(NoneUp\)/);
   });
 
   it('lists who fails, since when, and why', async () => {
@@ -291,6 +313,39 @@ describe('status of a switch', () => {
       const { code, stdout } = await runCommand(['status', '--state-dir', folder.path]);
       assert.equal(code, isServing ? 0 : 1);
       assert.match(stdout, /^Director [^]*\n\nSwitch, running/);
+      const json = await runCommand(['status', '--state-dir', folder.path, '--json']);
+      assert.deepEqual([json.code, json.stdout], [code, JSON.stringify(statusOf())]);
+    }
+  });
+
+  it('decides what inspect says of a service that the director finds well', async () => {
+    const object = { ...web.object, namespace: 'default' };
+    for (const [isServing, states, expected] of [
+      [true, ['Serving'], 'Ready'],
+      [false, ['Serving'], 'NOT READY (HaproxyNotServing)'],
+      [true, ['Serving', 'Failing'], 'Degraded'],
+      [true, ['Failing'], 'NOT READY (NoneUp)'],
+    ] as const) {
+      using folder = temporaryFolder({
+        'status.json': JSON.stringify(statusOf({ virtualServices: [{ ...web, object }] })),
+        'switch/status.json': JSON.stringify({ ...report, isServing, updatedAt: new Date().toISOString() }),
+      });
+      const realServers = states.map((state, at) => ({
+        address: `10.0.0.${at}:80`,
+        backend: 'b',
+        state,
+        reason: 'R',
+      }));
+      const listeners = [{ name: report.listeners[0]?.name, routes: [], realServers }];
+      const socket = await openControlSocket(`${folder.path}/switch`, () =>
+        JSON.stringify({ schemaVersion: 1, listeners }),
+      );
+      const { code, stdout } = await runCommand(['inspect', 'vs/web', '--state-dir', folder.path]);
+      await socket.close();
+      assert.deepEqual(
+        [stdout.split('\n')[0], code],
+        [`VirtualService default/web: ${expected}`, Number(expected.startsWith('NOT'))],
+      );
     }
   });
 

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { statusFormat } from '../../director/index.ts';
-import { formatPrintableJson } from '../../overview/index.ts';
+import { statusFormat, type DirectorStatus } from '../../director/index.ts';
+import { formatPrintableJson, parseDirectorStats } from '../../overview/index.ts';
 import { readStoredFile } from '../../runtime/index.ts';
 import { confirmServing, readReport, type SwitchReport } from '../../switch/index.ts';
 import { oneOf, UsageError, type Command, type CommandIo } from '../command.ts';
@@ -11,6 +11,7 @@ import { describeAge, formatStatus } from '../format/format-status.ts';
 import { formatSwitchStatus, isSwitchWell } from '../format/format-switch-status.ts';
 import { openCluster } from '../overview/open-source.ts';
 import { ageOfStatus, isRunning } from '../overview/status-age.ts';
+import { askStats } from '../process/ask-stats.ts';
 import { nameProgram } from '../program-name.ts';
 import { systemClock } from '../system-clock.ts';
 
@@ -74,7 +75,7 @@ if the API server or a director does not respond. On a host: 0 if every virtual 
 };
 
 /** @returns the exit status */
-function showHost(stateDirectory: string, asJson: boolean, io: CommandIo): number {
+async function showHost(stateDirectory: string, asJson: boolean, io: CommandIo): Promise<number> {
   const path = join(stateDirectory, 'status.json');
   const { value: report, problem: switchProblem } = readReport(stateDirectory);
   const { value: status, text = '', problem } = readStoredFile(path, statusFormat, { keepAside: false });
@@ -100,12 +101,34 @@ function showHost(stateDirectory: string, asJson: boolean, io: CommandIo): numbe
   const isReady = status.conditions.some(
     (condition) => condition.type === 'Ready' && condition.status === 'True',
   );
-  const areAllServed = status.virtualServices.every(({ ready }) => ready);
-  const isWell = isReady && areAllServed && age.kind === 'current';
+  const isWell =
+    isReady &&
+    status.virtualServices.every(({ ready }) => ready) &&
+    age.kind === 'current' &&
+    (await areUnlistedServed(status, stateDirectory, io));
   if (report === undefined) return isWell ? 0 : 1;
   if (!asJson) io.out('\n');
-  const switchCode = asJson ? 0 : showSwitch(report, asJson, io);
+  // With --json, only the director's status is printed, but both count.
+  const switchCode = showSwitch(report, asJson, asJson ? { ...io, out: () => {} } : io);
   return isWell ? switchCode : 1;
+}
+
+/** A status file lists only the first VirtualServices. The director knows the others, but only root may ask it. */
+async function areUnlistedServed(
+  { virtualServices, counts }: DirectorStatus,
+  stateDirectory: string,
+  io: CommandIo,
+): Promise<boolean> {
+  if (virtualServices.length >= counts.virtualServices) return true;
+  const answer = await askStats(stateDirectory, { detail: 'Statuses', focus: [] });
+  const { problems = [] } = ('line' in answer ? parseDirectorStats(answer.line) : undefined) ?? {};
+  const outages = problems.flatMap(({ severity, service, reason }) =>
+    severity === 'error' && service !== undefined ? `${service.namespace}/${service.name} (${reason})` : [],
+  );
+  if (outages.length === 0) return true;
+  const more = outages.length > 5 ? ` and ${outages.length - 5} more` : '';
+  io.err(`lvs-operator status: not listed, and not served: ${outages.slice(0, 5).join(', ')}${more}.\n`);
+  return false;
 }
 
 /** @returns the exit status */

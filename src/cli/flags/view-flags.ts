@@ -131,11 +131,15 @@ export async function chooseTarget(
   };
 }
 
-/** A directory that this user may not enter counts, so that the user is told about that. */
+/**
+ * A directory that this user may not enter counts, so that the user is told about that. So does a director that could
+ * not write its status, for which a healthy cluster must not answer.
+ */
 function hasStatusFile(stateDirectory: string): boolean {
-  return [stateDirectory, switchFolderOf(stateDirectory)].some((folder) => {
+  const files = ['status.json', 'ledger.json'].map((name) => join(stateDirectory, name));
+  return [...files, join(switchFolderOf(stateDirectory), 'status.json')].some((file) => {
     try {
-      return statSync(join(folder, 'status.json'), { throwIfNoEntry: false }) !== undefined;
+      return statSync(file, { throwIfNoEntry: false }) !== undefined;
     } catch {
       return true;
     }

@@ -1,5 +1,13 @@
 import { formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
-import type { Finding, Gap, Overview, Problem, ServiceOverview, StatsQuery } from '../../overview/index.ts';
+import {
+  compareFindings,
+  type Finding,
+  type Gap,
+  type Overview,
+  type Problem,
+  type ServiceOverview,
+  type StatsQuery,
+} from '../../overview/index.ts';
 import {
   confirmServing,
   readReport,
@@ -43,7 +51,7 @@ export async function withSwitch(
       ...(live && joinListener(service, live)),
     });
   }
-  const all = [...services.values()];
+  const all = [...services.values()].map(judgeService);
   return {
     ...overview,
     services: all,
@@ -75,6 +83,21 @@ function judgeSwitch(report: SwitchReport): Finding {
   return report.isServing
     ? { state: 'Unknown', reason: 'StatusStale', message: 'The L7 switch has stopped writing its status.' }
     : { state: 'NotReady', reason: 'HaproxyNotServing', message: 'HAProxy does not serve all routes.' };
+}
+
+/** The director only knows that it reaches HAProxy. Clients also need the listeners, and the servers behind them. */
+function judgeService(service: ServiceOverview): ServiceOverview {
+  const { listeners = [], realServers = [] } = service;
+  const behind = realServers.filter(({ backend }) => backend !== undefined);
+  const failing = behind.filter(({ state }) => state === 'Failing').length;
+  const message = `${failing} of ${behind.length} real servers behind the L7 switch fail their health check.`;
+  const ofServers: Finding = behind.some(({ state }) => state === 'Serving')
+    ? { state: 'Degraded', reason: 'Degraded', message }
+    : { state: 'NotReady', reason: 'NoneUp', message };
+  const [worst = service] = [service, ...listeners, ...(failing > 0 ? [ofServers] : [])].toSorted(
+    compareFindings,
+  );
+  return { ...service, state: worst.state, reason: worst.reason, message: worst.message };
 }
 
 function problemOf({ reason, message }: Finding, { source }: Overview): Problem {
