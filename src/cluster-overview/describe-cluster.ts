@@ -70,9 +70,10 @@ export function describeCluster(
     return { ...service, realServers: servers.flatMap((one) => describeEndpoints(one, checks)) };
   });
   const controller = problemsOfController(objects, nowMs);
+  const isCutOff = objects.virtualServices.failure?.kind === 'Unreadable';
   const doubt = <Item extends Finding>(item: Item): Item =>
-    controller.length > 0 && item.state !== 'NotReady' && item.state !== 'Unknown'
-      ? { ...item, ...stale }
+    (isCutOff || controller.length > 0) && item.state !== 'NotReady' && item.state !== 'Unknown'
+      ? { ...item, ...(isCutOff ? cutOff : stale) }
       : item;
   const isOwnerless = ({ object }: Problem): boolean =>
     object !== undefined &&
@@ -93,6 +94,7 @@ export function describeCluster(
         problems.map((problem) => ({ ...problem, service: service.object })),
       ),
       ...problemsOfStrays(objects).filter(isOwnerless),
+      ...problemsOfMissingGateways(objects.gatewayApi, query),
     ],
     gaps: [...gapsOfCluster(objects, query), ...truncated.map(truncatedGap)],
     directors: directors.map(describeDirector).map(doubt),
@@ -164,6 +166,12 @@ const stale: Finding = {
   message: 'No controller works, so its last status may be out of date.',
 };
 
+const cutOff: Finding = {
+  state: 'Unknown',
+  reason: 'ApiServerSilent',
+  message: 'The API server cannot be read, so its last status may be out of date.',
+};
+
 /** An idle controller writes nothing but its Lease, so that is the only sign of its life. */
 function problemsOfController({ leases }: ClusterObjects, nowMs: number): readonly Problem[] {
   if (!leases.isKnown || leases.failure !== undefined) return [];
@@ -216,7 +224,8 @@ function describePool(pool: PoolRecord): PoolOverview {
 function problemsOfPool(pool: PoolRecord): readonly Problem[] {
   const object = objectRefOf(pool);
   const ready = conditionOf(pool.status.conditions, 'Ready');
-  if (ready === undefined) return [notReconciled(object)];
+  const isOutdated = (ready?.observedGeneration ?? Infinity) < (pool.metadata.generation ?? 0);
+  if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciled(object)];
   if (ready.status !== 'True') return [problemOf('error', object, ready)];
   const outside = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
   return outside === undefined ? [] : [problemOf('warning', object, outside)];
@@ -239,6 +248,31 @@ function problemsOfStrays({ realServers, gatewayApi }: ClusterObjects): readonly
     }),
     ...(gatewayApi?.routes ?? []).flatMap(({ items }) => items.flatMap(problemsOfRoute)),
   ];
+}
+
+/** No controller writes a status for a parent that does not exist, so a misspelt name leaves no other trace. */
+function problemsOfMissingGateways(
+  gatewayApi: ClusterObjects['gatewayApi'],
+  query: OverviewQuery,
+): readonly Problem[] {
+  if (gatewayApi?.gateways.isKnown !== true) return [];
+  const { items, malformed } = gatewayApi.gateways;
+  const known = new Set([...items.map((one) => objectKey(one)), ...malformed.map(({ key }) => key)]);
+  const isRead = (namespace: string): boolean => (query.namespace ?? namespace) === namespace;
+  return gatewayApi.routes
+    .flatMap((listing) => listing.items)
+    .flatMap(({ kind, namespace, name, parentRefs }) =>
+      parentRefs
+        .filter((parent) => parent.group === gatewayType.group && parent.kind === gatewayType.kind)
+        .filter((parent) => isRead(namespace) && isRead(parent.namespace) && !known.has(objectKey(parent)))
+        .map((parent) =>
+          problemOf(
+            'warning',
+            { kind, namespace, name },
+            { reason: 'GatewayNotFound', message: `There is no Gateway ${objectKey(parent)}.` },
+          ),
+        ),
+    );
 }
 
 function gapsOfCluster(

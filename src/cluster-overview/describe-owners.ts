@@ -119,8 +119,13 @@ export function describeGateway(
     return { name: listener, port: formatPort(port), hostname, attachedRoutes, ...findingOfPart(conditions) };
   });
   const attached = routes.flatMap((route) => describeRoute(route, gateway));
-  // A listener repeats the Gateway's error.
-  const parts = own.some(({ severity }) => severity === 'error') ? [] : listeners;
+  // A listener repeats the Gateway's error, unless it has a fault of its own.
+  const errors = own.filter(({ severity }) => severity === 'error');
+  const parts = listeners.filter(
+    ({ reason, message }) =>
+      errors.length === 0 ||
+      (reason !== 'Pending' && reason !== 'Invalid' && !errors.some((one) => one.message.includes(message))),
+  );
   const problems = [
     ...own,
     ...parts
@@ -137,6 +142,12 @@ export function describeGateway(
   };
 }
 
+/** The VirtualService asks for a RealServer, which the user of a Gateway does not write. */
+const withoutBackends = {
+  message: 'No route or L7 switch gives it an endpoint.',
+  remedy: 'Attach a route whose backend has ready pods. For HTTP and TLS, check that an L7 switch is ready.',
+};
+
 function problemsOfGateway(
   object: ObjectRef,
   { generation, status }: GatewayRecord,
@@ -145,7 +156,11 @@ function problemsOfGateway(
   const programmed = conditionOf(status.conditions, 'Programmed');
   if (programmed === undefined || (programmed.observedGeneration ?? 0) < generation)
     return [notReconciled(object)];
-  const inherited = generated.map((problem) => ({ ...problem, object }));
+  const inherited = generated.map((problem) => ({
+    ...problem,
+    object,
+    ...(problem.reason === 'NoRealServers' && withoutBackends),
+  }));
   const refusal = conditionOf(status.conditions, 'Accepted', 'False');
   if (refusal !== undefined) return [problemOf('error', object, refusal), ...inherited];
   // The reasons of the VirtualService are more exact than those of the Gateway API.

@@ -72,6 +72,9 @@ function problemsOf(virtualService: VirtualServiceRecord, around: ServiceSurroun
   // Directors report one after the other, and the first already serves.
   const isSpreading = programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0;
   const outside = conditions.filter(({ reason }) => reason === 'OutsidePool');
+  const blind = conditions.filter(
+    ({ type, reason }) => type === 'WeightsFromLoad' && withoutLoad.has(reason),
+  );
   return [
     ...[refusal, inUse].flatMap((one) => (one === undefined ? [] : problemOf('error', object, one))),
     // A director refuses an address in use, which is the same problem again.
@@ -79,9 +82,12 @@ function problemsOf(virtualService: VirtualServiceRecord, around: ServiceSurroun
       ? []
       : [problemOf(isSpreading ? 'warning' : 'error', object, programmed)]),
     ...problemsOfServers(virtualService, around),
-    ...outside.map((one) => problemOf('warning', object, one)),
+    ...[...outside, ...blind].map((one) => problemOf('warning', object, one)),
   ];
 }
+
+/** The reasons for which weights do not follow the load until a user acts. */
+const withoutLoad: ReadonlySet<string> = new Set(['StaleMetrics', 'FewFreshMetrics', 'NoConnectionReadings']);
 
 /** The reasons that only say that RealServers give no endpoints. The RealServers say why. */
 const withoutEndpoints: ReadonlySet<string> = new Set(['NoRealServers', 'NoneServing']);

@@ -14,7 +14,8 @@ export function problemOf(
   object: ObjectRef,
   { reason, message, lastTransitionTime: since }: Pick<Condition, 'reason' | 'message'> & Partial<Condition>,
 ): Problem {
-  return { severity, object, reason, message, since };
+  // The default statuses of CRDs are dated 1970.
+  return { severity, object, reason, message, since: Date.parse(since ?? '') > 0 ? since : undefined };
 }
 
 /** The first error gives the state, or else the first warning. */

@@ -35,7 +35,10 @@ export class LiveFigures {
   async addTo(overview: Overview, { detail, focus }: OverviewQuery): Promise<Overview> {
     const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
     const service = focus && findService(overview, focus);
-    const isAsked = detail !== 'Statuses' || service !== undefined || focus?.kind === 'Director';
+    // A VirtualService that is deleted may still drain.
+    const unknown = focus?.kind === 'VirtualService' ? [`${focus.namespace}/${focus.name}`] : [];
+    const isAsked =
+      detail !== 'Statuses' || service !== undefined || unknown.length > 0 || focus?.kind === 'Director';
     if (!isAsked || timeoutMs === 0) return overview;
     const pods = await this.#readPods();
     if (!pods.isKnown)
@@ -52,7 +55,7 @@ export class LiveFigures {
     if (namespaces.length > 1) return { ...overview, gaps: [...overview.gaps, ambiguousGap(namespaces)] };
     const query = {
       detail,
-      focus: service?.virtualServices.map((name) => `${service.object.namespace}/${name}`) ?? [],
+      focus: service?.virtualServices.map((name) => `${service.object.namespace}/${name}`) ?? unknown,
     };
     const [last, next] = [this.#feeds, new Map<string, StatsFeed>()];
     const readings = overview.directors.map(async ({ name: director, reason }): Promise<FeedResult> => {

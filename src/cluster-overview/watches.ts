@@ -1,3 +1,4 @@
+import { apiGroup } from '../api/index.ts';
 import { LvsError, type ErrorCode, type Logger } from '../base/index.ts';
 import { watchKind, type ClusterConnection, type WatchedKind } from '../cluster/index.ts';
 import type { KubeObject, ListOptions, MalformedObject, ResourceType } from '../kube/index.ts';
@@ -86,12 +87,16 @@ function failureOf(code: ErrorCode | undefined, message: string): Failure {
   return { kind: code === 'LVS_KUBE_NOT_FOUND' ? 'Absent' : 'Unreadable', code, message };
 }
 
-/** Returns the gap that a failure leaves. A kind that the cluster lacks has no objects, so nothing is missing. */
+/** Returns the gap that a failure leaves. The kinds of other projects are optional, and ours are not. */
 export function gapsOf(
   { type, namespace, isKnown, failure }: Listing<unknown>,
   subject = pluralOf(type),
 ): readonly Gap[] {
-  if (failure === undefined || failure.kind === 'Absent') return [];
+  if (failure === undefined) return [];
+  if (failure.kind === 'Absent') {
+    const message = `The cluster lacks the CRD ${type.plural}.${type.group}. Apply the CRDs of your release.`;
+    return type.group === apiGroup ? [{ subject, reason: 'Unreadable', message }] : [];
+  }
   if (failure.kind === 'Unreadable') {
     const effect = isKnown ? 'may be out of date' : 'cannot be read';
     return [{ subject, reason: 'Unreadable', message: `${pluralOf(type)} ${effect}: ${failure.message}` }];

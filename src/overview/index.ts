@@ -31,7 +31,7 @@ export type {
   Traffic,
 } from './overview.ts';
 export { finishOverview } from './finish-overview.ts';
-export { findService } from './objects.ts';
+export { findService, isMeantToServe } from './objects.ts';
 export { pollOverview } from './poll-overview.ts';
 export { formatPrintableJson, printable } from './printable.ts';
 export { compareFindings, sumRealServers, sumTraffic, type SummedRealServer } from './sums.ts';

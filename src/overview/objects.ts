@@ -7,6 +7,13 @@ export function keyOf(ref: ObjectRef | undefined): string {
   return `${ref.kind} ${ref.namespace === undefined ? '' : `${ref.namespace}/`}${ref.name}`;
 }
 
+const notOurs: ReadonlySet<string> = new Set(['OtherClass', 'NoClass', 'ClassNotFound', 'Deleted']);
+
+/** False for a service that is deleted or belongs to another controller. It is listed last, and is not counted. */
+export function isMeantToServe({ reason }: Pick<ServiceOverview, 'reason'>): boolean {
+  return !notOurs.has(reason);
+}
+
 /** Finds a service by its object, or by one of its VirtualServices. */
 export function findService(
   { services }: Pick<Overview, 'services'>,

@@ -1,7 +1,10 @@
 import type { Timers } from '../base/index.ts';
 import type { Gap, Overview } from './overview.ts';
 
-/** Implements `OverviewSource.follow` by reading again and again. A failed reading repeats the last with a gap. */
+/**
+ * Implements `OverviewSource.follow` by reading again and again. A failed reading repeats the last
+ * with a gap and unknown states.
+ */
 export async function* pollOverview(
   read: () => Promise<Overview>,
   timers: Timers,
@@ -16,7 +19,14 @@ export async function* pollOverview(
     try {
       next = last = await read();
     } catch (error) {
-      next = { ...last, gaps: [describeFailure(error, last), ...last.gaps] };
+      const gap = describeFailure(error, last);
+      const unknown = { state: 'Unknown', reason: gap.reason, message: gap.message } as const;
+      next = {
+        ...last,
+        gaps: [gap, ...last.gaps],
+        directors: last.directors.map((director) => ({ ...director, ...unknown })),
+        services: last.services.map((service) => ({ ...service, ...unknown })),
+      };
     }
   }
 }

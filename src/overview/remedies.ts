@@ -82,6 +82,11 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ],
   ['PodsNotServed', 'Use a tunnel to nodes that directors cannot reach directly.'],
   ['ClientsBesideServers', 'Use SNAT, DR or TUN.'],
+  [
+    'StaleMetrics FewFreshMetrics',
+    'Check the source of the metrics. "lvs-operator weights explain" has details.',
+  ],
+  ['NoConnectionReadings', 'Open port 9441 of the directors to the controller.'],
   // Health checks
   ['HealthCheckThroughNat', 'Set "through: realServer".'],
   ['HealthCheckPort', 'Set healthCheck.port.'],
@@ -115,6 +120,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
     'NotAllowedByListeners NoMatchingParent NoMatchingListenerHostname',
     "Align the route's parentRefs and hostnames with the listeners and their allowedRoutes.",
   ],
+  ['GatewayNotFound', "Create the Gateway, or correct its name and namespace in the route's parentRefs."],
   ['BackendNotFound', 'Create the backend, or correct its name and port in the route.'],
   ['HaproxyNotServing', 'Read the log of the L7 switch.'],
   // Failover

@@ -1,7 +1,8 @@
 import type { DirectorStats } from './director-stats.ts';
-import { keyOf } from './objects.ts';
+import { findService, keyOf } from './objects.ts';
 import type {
   DirectorOverview,
+  Finding,
   Overview,
   Problem,
   RealServerOverview,
@@ -11,10 +12,11 @@ import type {
 import { compareFindings, sumTraffic } from './sums.ts';
 
 /**
- * Adds the live figures of directors to an overview that was built from statuses. It adds no service, so whatever
- * belongs to other namespaces is left out.
+ * Adds the live figures of directors to an overview that was built from statuses. Whatever belongs to other
+ * namespaces is left out.
  */
-export function withStats(overview: Overview, all: readonly DirectorStats[]): Overview {
+export function withStats(statuses: Overview, all: readonly DirectorStats[]): Overview {
+  const overview = { ...statuses, services: [...statuses.services, ...listDeleted(statuses, all)] };
   const owners = new Map(
     overview.services.flatMap(({ object, virtualServices }) =>
       virtualServices.map((name) => [keyOf({ ...object, kind: 'VirtualService', name }), object] as const),
@@ -35,13 +37,48 @@ export function withStats(overview: Overview, all: readonly DirectorStats[]): Ov
   const problems = all
     .flatMap((stats) => stats.problems.flatMap(adopt))
     .filter((problem) => !subjectsOf(problem).some((subject) => told.has(subject)));
+  const news = Map.groupBy(problems, ({ service }) => keyOf(service));
   return {
     ...overview,
     directors: joinDirectors(overview.directors, all),
-    services: overview.services.map((service) => joinService(service, live.get(keyOf(service.object)) ?? [])),
+    services: overview.services.map((service) => {
+      const key = keyOf(service.object);
+      return withNews(joinService(service, live.get(key) ?? []), news.get(key) ?? []);
+    }),
     problems: [...overview.problems, ...problems],
     events: [...overview.events, ...all.flatMap(({ events }) => events.flatMap(adopt))],
   };
+}
+
+/** Returns the deleted VirtualServices that still drain. Only directors know them. */
+function listDeleted(
+  { services, source }: Overview,
+  all: readonly DirectorStats[],
+): readonly ServiceOverview[] {
+  const deleted = all
+    .flatMap((stats) => stats.services)
+    .filter(
+      ({ object, reason }) =>
+        reason === 'Deleted' &&
+        (source.namespace ?? object.namespace) === object.namespace &&
+        findService({ services }, object) === undefined,
+    );
+  return [...new Map(deleted.map((one) => [keyOf(one.object), { ...one, realServers: undefined }])).values()];
+}
+
+/**
+ * A status lags behind the directors, and lacks some of their problems. As for the controller, the worst director counts.
+ * @param news the problems of the service that only directors report
+ */
+function withNews(service: ServiceOverview, news: readonly Problem[]): ServiceOverview {
+  const isOut = ({ reason }: Problem): boolean =>
+    service.directors.some((one) => one.state === 'NotReady' && one.reason === reason);
+  const outage = news.find(isOut);
+  const [worst] = outage === undefined ? news : [outage];
+  if (worst === undefined) return service;
+  const { reason, message } = worst;
+  const finding: Finding = { state: outage === undefined ? 'Degraded' : 'NotReady', reason, message };
+  return compareFindings(finding, service) < 0 ? { ...service, ...finding } : service;
 }
 
 /** The controller repeats what directors report, in other words. */
@@ -106,7 +143,8 @@ function joinRows(
     if (endpoint === undefined) return row;
     const { podName, nodeName, state, reason, message } = endpoint;
     const isAlike = (state === 'Serving') === (row.state === 'Serving') && reason !== 'Configured';
-    return { ...row, podName, nodeName, ...(isAlike && vagueReasons.has(row.reason) && { reason, message }) };
+    const isNews = isAlike && vagueReasons.has(row.reason) && reason !== row.reason;
+    return { ...row, podName, nodeName, ...(isNews && { reason, message }) };
   });
   const others = known.filter((row) =>
     row.director === undefined ? !liveIps.has(ipOf(row)) : !liveDirectors.has(row.director),

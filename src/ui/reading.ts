@@ -2,6 +2,7 @@
 import type { ObjectRef } from '../api/index.ts';
 import {
   compareFindings,
+  isMeantToServe,
   sumRealServers,
   sumTraffic,
   type Overview,
@@ -60,6 +61,7 @@ export function prepareReading(overview: Overview): Reading {
     }))
     .toSorted(
       ({ service: a }, { service: b }) =>
+        Number(isMeantToServe(b)) - Number(isMeantToServe(a)) ||
         compareFindings(a, b) ||
         compareNames(a.object.namespace ?? '', b.object.namespace ?? '') ||
         compareNames(a.object.name, b.object.name),

@@ -1,6 +1,6 @@
 /** Cuts one screen out of a reading, so that the work of the browser does not grow with the number of services. */
 import type { ObjectRef } from '../api/index.ts';
-import type { Problem, ServerCounts } from '../overview/index.ts';
+import { isMeantToServe, type Problem, type ServerCounts } from '../overview/index.ts';
 import { windowMs, type History } from './history.ts';
 import type { LiveState } from './live-overview.ts';
 import {
@@ -56,7 +56,7 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
     totals: {
       problems: overview.problems.length,
       services: all.length,
-      servicesByState: countStates(all),
+      servicesByState: countStates(all.filter(({ service }) => isMeantToServe(service))),
       servers: sumCounts(all),
       traffic: reading.traffic,
       history: readTrafficHistory(history, totalGroup),

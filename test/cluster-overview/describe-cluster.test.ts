@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { apiVersion } from '../../src/api/index.ts';
+import { describeMissing } from '../../src/cli/commands/inspect-subject.ts';
 import { formatClusterStatus, isClusterWell } from '../../src/cli/format/format-cluster-status.ts';
 import { describeCluster } from '../../src/cluster-overview/describe-cluster.ts';
 import type { ClusterObjects } from '../../src/cluster-overview/read-cluster.ts';
@@ -9,10 +10,11 @@ import {
   readLease,
   readPool,
   readRealServer,
+  readRoute,
   readVirtualService,
 } from '../../src/cluster-overview/records.ts';
 import type { Listing } from '../../src/cluster-overview/watches.ts';
-import { directorType, virtualServiceType } from '../../src/cluster/index.ts';
+import { directorType, gatewayType, parseGateway, virtualServiceType } from '../../src/cluster/index.ts';
 import { finishOverview, type Overview, type OverviewQuery } from '../../src/overview/index.ts';
 
 const now = '2026-01-01T00:01:00Z';
@@ -156,6 +158,32 @@ describe('the overview of a cluster', () => {
       'well; Ready;',
     ],
     [
+      'the CRD of the directors is missing',
+      {
+        directors: listing([], {
+          type: directorType,
+          isKnown: false,
+          failure: { ...unreadable, kind: 'Absent' },
+        }),
+      },
+      'unwell; Ready;',
+    ],
+    [
+      'the API server is gone',
+      { virtualServices: listing([virtualService('web')], { failure: unreadable }) },
+      'unwell; Unknown;',
+    ],
+    [
+      'weights lack their metrics',
+      { virtualServices: listing([virtualService('web', ['WeightsFromLoad False StaleMetrics'])]) },
+      'well; Degraded; warning StaleMetrics',
+    ],
+    [
+      'weights wait for load',
+      { virtualServices: listing([virtualService('web', ['WeightsFromLoad False LittleLoad'])]) },
+      'well; Ready;',
+    ],
+    [
       'one object cannot be parsed',
       {
         realServers: listing([], {
@@ -175,6 +203,38 @@ describe('the overview of a cluster', () => {
       );
     });
   }
+
+  it('gives no age to the default status of a new object', () => {
+    const conditions = [
+      { ...condition('Ready Unknown Pending'), lastTransitionTime: '1970-01-01T00:00:00Z' },
+    ];
+    const fresh = { apiVersion, metadata: { name: 'new' }, status: { conditions } };
+    const { problems } = overviewOf({
+      pools: listing([
+        readPool({
+          ...fresh,
+          kind: 'AddressPool',
+          spec: { addresses: ['192.0.2.0/24'], namespaces: ['shop'] },
+        }),
+      ]),
+      directors: listing([readDirector({ ...fresh, kind: 'Director', spec: {} })]),
+    });
+    assert.deepEqual(
+      problems.map(({ reason, since }) => `${reason} ${since}`),
+      ['Pending undefined', 'NotReconciled undefined'],
+    );
+  });
+
+  it('does not take what the user may not read for absent or well', () => {
+    const failure = { ...unreadable, kind: 'Forbidden' } as const;
+    const overview = overviewOf({ directors: listing([], { type: directorType, isKnown: false, failure }) });
+    assert.match(formatClusterStatus(overview, false), /no problems in what you may\s+read/);
+    for (const name of [undefined, 'a'])
+      assert.equal(
+        describeMissing(overview, { kind: 'Director', namespace: undefined, name }),
+        'Directors cannot be read.',
+      );
+  });
 
   it('says that the Gateway API is missing only to a user who asks for a Gateway', () => {
     const { gaps } = overviewOf({}, { focus: { kind: 'Gateway', namespace: 'shop', name: 'edge' } });
@@ -218,6 +278,73 @@ describe('the overview of a cluster', () => {
   });
 });
 
+describe('the problems of a Gateway', () => {
+  function problemsOf(
+    {
+      own = 'Programmed True Programmed',
+      listener = 'Programmed True Programmed',
+      parent = {},
+      generated = 'Ready True Ready',
+    },
+    query: Partial<OverviewQuery> = {},
+  ) {
+    const gateway = parseGateway({
+      metadata: { namespace: 'shop', name: 'edge', generation: 1 },
+      spec: { gatewayClassName: 'lvs', listeners: [{ name: 'https', port: 443, protocol: 'HTTPS' }] },
+      status: {
+        conditions: [{ ...condition(own), observedGeneration: 1 }],
+        listeners: [
+          { name: 'https', attachedRoutes: 0, supportedKinds: [], conditions: [condition(listener)] },
+        ],
+      },
+    });
+    const route = readRoute({
+      kind: 'HTTPRoute',
+      metadata: { namespace: 'shop', name: 'site' },
+      spec: { parentRefs: [{ name: 'edge', ...parent }] },
+    });
+    const owner = {
+      apiVersion: `${gatewayType.group}/v1`,
+      kind: 'Gateway',
+      name: 'edge',
+      uid: 'u',
+      controller: true,
+    };
+    return overviewOf(
+      {
+        virtualServices: listing([virtualService('edge.gateway', [generated], { ownerReferences: [owner] })]),
+        gatewayApi: { gateways: listing([gateway]), classes: listing([]), routes: [listing([route])] },
+      },
+      query,
+    ).problems;
+  }
+  const reasonsOf = (...input: Parameters<typeof problemsOf>) =>
+    problemsOf(...input).map(({ reason }) => reason);
+
+  it('include a route whose Gateway does not exist, if its namespace was read', () => {
+    assert.deepEqual(reasonsOf({}), []);
+    assert.deepEqual(reasonsOf({ parent: { name: 'egde' } }), ['GatewayNotFound']);
+    assert.deepEqual(reasonsOf({ parent: { namespace: 'infra' } }, { namespace: 'shop' }), []);
+    assert.deepEqual(reasonsOf({ parent: { group: '', kind: 'Service', name: 'mesh' } }), []);
+  });
+
+  it("include a listener's certificate beside an error, but not a listener that repeats the error", () => {
+    const own = 'Programmed False NoResources No director.';
+    assert.deepEqual(reasonsOf({ own, listener: 'ResolvedRefs False InvalidCertificateRef No Secret.' }), [
+      'NoResources',
+      'InvalidCertificateRef',
+    ]);
+    assert.deepEqual(reasonsOf({ own, listener: 'Programmed False Pending Not yet.' }), ['NoResources']);
+  });
+
+  it('do not ask for a RealServer', () => {
+    const [problem] = problemsOf({
+      generated: 'RealServersAvailable False NoRealServers Create a RealServer.',
+    });
+    assert.match(`${problem?.message} ${problem?.remedy}`, /^(?!.*RealServer).*Attach a route/);
+  });
+});
+
 describe('the status of a cluster as text', () => {
   it('tells one cause once for 1,000 services', () => {
     const absent = 'Programmed False DirectorAbsent Clients that reach node b may be lost.';
@@ -242,7 +369,7 @@ describe('the status of a cluster as text', () => {
   });
 
   it('keeps long names whole within 80 columns, and control characters out', () => {
-    const [name, namespace] = ['n'.repeat(40), 's'.repeat(30)];
+    const [name, namespace] = ['n'.repeat(63), 's'.repeat(63)];
     const hostile = 'Programmed False Refused \u001B[2Jgone\nERROR Forged';
     const text = formatClusterStatus(
       overviewOf({

@@ -105,6 +105,42 @@ describe('live figures in an overview of statuses', () => {
     assert.match(joined.problems[0]?.remedy ?? '', /routes and firewalls/);
   });
 
+  it('worsen a service whose status does not know its trouble yet', () => {
+    const stateWith = (state: 'NotReady' | 'Degraded', reason: string, isProblem = true) => {
+      const finding = { state, reason, message: 'm' };
+      const live = serviceOf('VirtualService', 'web', { directors: [{ name: 'a', ...finding }] });
+      const problem = { severity: 'error', service: live.object, reason, message: 'm' } as const;
+      return withStats(base, [statsOf('a', { services: [live], problems: isProblem ? [problem] : [] })])
+        .services[0]?.state;
+    };
+    assert.deepEqual(
+      [
+        stateWith('NotReady', 'NoneUp'),
+        stateWith('Degraded', 'NoRoute'),
+        stateWith('NotReady', 'Maintenance', false),
+      ],
+      ['NotReady', 'Degraded', 'Ready'],
+    );
+  });
+
+  it('add a deleted VirtualService that still drains, once, and only in its namespace', () => {
+    const services = ['shop', 'bank'].map((namespace) =>
+      serviceOf('VirtualService', 'old', {
+        object: refOf('VirtualService', 'old', namespace),
+        reason: 'Deleted',
+        traffic: traffic(2),
+      }),
+    );
+    const joined = withStats(
+      { ...base, source: { ...base.source, namespace: 'shop' } },
+      ['a', 'b'].map((name) => statsOf(name, { services })),
+    );
+    assert.deepEqual(
+      joined.services.map((one) => `${one.object.name} ${one.traffic?.activeConnections}`),
+      ['web undefined', 'old 4'],
+    );
+  });
+
   it('are not taken from a line that is cut, foreign or of another version', () => {
     const line = JSON.stringify(statsOf('a', {}));
     assert.equal(parseDirectorStats(line)?.director.name, 'a');
@@ -142,15 +178,18 @@ it("a user's text cannot control a terminal", () => {
 it('a followed overview outlasts a failed reading, and ends with its signal', async () => {
   const stop = new AbortController();
   let count = 0;
-  const read = () => (++count === 2 ? Promise.reject(new Error('Gone.')) : Promise.resolve(overviewOf({})));
+  const read = () =>
+    ++count === 2
+      ? Promise.reject(new Error('Gone.'))
+      : Promise.resolve(overviewOf({ directors: [directorOf('a')] }));
   const timers = {
     after: (_ms: number, callback: () => void) => {
       const timer = setImmediate(callback);
       return () => clearImmediate(timer);
     },
   };
-  const gaps: number[] = [];
+  const seen: string[] = [];
   for await (const overview of pollOverview(read, timers, { intervalMs: 1, signal: stop.signal }))
-    if (gaps.push(overview.gaps.length) === 3) stop.abort();
-  assert.deepEqual(gaps, [0, 1, 0]);
+    if (seen.push(`${overview.gaps.length} ${overview.directors[0]?.state}`) === 3) stop.abort();
+  assert.deepEqual(seen, ['0 Ready', '1 Unknown', '0 Ready']);
 });

@@ -139,6 +139,18 @@ describe('a view', () => {
     }
   });
 
+  it("lists another controller's services last, and does not count them as unknown", async () => {
+    const view = await look(
+      [{ ...makeService(0, 0), state: 'Unknown', reason: 'OtherClass' }, makeService(1, 1)],
+      '',
+    );
+    assert.deepEqual(
+      view.services.items.map(({ state }) => state),
+      ['Ready', 'Unknown'],
+    );
+    assert.deepEqual(view.totals.servicesByState, { Ready: 1 });
+  });
+
   it('finds services by every word, and shows the server that matches', async () => {
     const services = [...many(3, 10), withServer(makeService(3, 10), 8, { podName: 'Cart-x' })];
     for (const [search, names] of [

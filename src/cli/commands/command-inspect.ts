@@ -70,8 +70,10 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
     const found = findSubject(overview, subject);
     if (found === undefined) {
       // The status file of a host has only the first services, and the name may be in another namespace.
-      const isHost = overview.source.kind === 'Host';
-      const all = isHost ? await source.read({ detail: 'Services' }) : overview;
+      const all =
+        overview.source.kind === 'Host'
+          ? await source.read({ detail: 'Services' })
+          : await withOtherNamespaces(overview, source);
       io.err(`lvs-operator inspect: ${formatMissing(all, subject)}`);
       return 1;
     }
@@ -81,6 +83,12 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
   } finally {
     await source.close();
   }
+}
+
+/** Adds the services of other namespaces, if the user may read them. */
+async function withOtherNamespaces(overview: Overview, source: OverviewSource): Promise<Overview> {
+  const all = await source.read({ detail: 'Statuses' }).catch(() => overview);
+  return all.source.namespace === undefined ? { ...overview, services: all.services } : overview;
 }
 
 /** Completes the namespace. @param namespace undefined to search all */

@@ -123,8 +123,13 @@ export function describeMissing(overview: Overview, { kind, namespace, name }: S
           `${ref.kind.toLowerCase()}/${ref.name}${ref.namespace === namespace ? '' : ` -n ${ref.namespace}`}`,
       )
       .join(', ') + (refs.length > 5 ? ', …' : '');
+  const isHidden = overview.gaps.some(
+    ({ subject, reason }) => subject === `${kind}s` && reason !== 'Truncated' && reason !== 'Unsupported',
+  );
+  if (isHidden) return `${kind}s cannot be read.${known.length === 0 ? '' : ` These can: ${list(known)}.`}`;
   if (name === undefined) return known.length === 0 ? 'There is no director.' : `Name one of ${list(known)}.`;
-  const missing = `${kind} "${name}" was not found${namespace === undefined ? '' : ` in the namespace ${namespace}`}.`;
+  const type = kind === 'Service' && overview.source.kind === 'Cluster' ? ' of type LoadBalancer' : '';
+  const missing = `${kind} "${name}"${type} was not found${namespace === undefined ? '' : ` in the namespace ${namespace}`}.`;
   const names = known.map((ref) => ref.name);
   const nearest = nearestWord(name, names) ?? names.find((one) => one.startsWith(name));
   const meant = known.filter((ref) => ref.name === nearest);

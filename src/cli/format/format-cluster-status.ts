@@ -2,11 +2,11 @@ import { formatObjectRef } from '../../api/index.ts';
 import { formatCount, formatNumber } from '../../base/index.ts';
 import {
   compareFindings,
+  isMeantToServe,
   type Finding,
   type Gap,
   type Overview,
   type Problem,
-  type ServiceOverview,
 } from '../../overview/index.ts';
 import { groupProblems, type ProblemGroup } from './problem-groups.ts';
 import { formatAmount, formatTable, wrap, type Row } from './screen.ts';
@@ -42,19 +42,17 @@ function isFailure({ reason }: Gap): boolean {
 
 function formatHeadline({ source, services, gaps }: Overview, groups: readonly ProblemGroup[]): string {
   const scope = source.namespace === undefined ? 'all namespaces' : `namespace ${source.namespace}`;
-  const ours = services.filter((service) => !isOfAnother(service));
+  const ours = services.filter(isMeantToServe);
   const serving = ours.filter(({ state }) => state === 'Ready' || state === 'Degraded');
   const counts = [...Map.groupBy(groups, ({ severity }) => severity)].map(([severity, { length }]) =>
     formatCount(length, severity),
   );
-  const verdict = counts.join(', ') || (gaps.some(isFailure) ? 'incomplete' : 'no problems');
+  const isPartial = gaps.some(({ reason, subject }) => reason === 'Forbidden' && subject !== 'live figures');
+  const well = isPartial ? 'no problems in what you may read' : 'no problems';
+  const verdict = counts.join(', ') || (gaps.some(isFailure) ? 'incomplete' : well);
   return wrap(
     `Context ${source.name}, ${scope}: ${formatNumber(serving.length)} of ${formatCount(ours.length, 'service')} ready; ${verdict}.`,
   );
-}
-
-function isOfAnother({ reason }: ServiceOverview): boolean {
-  return reason === 'OtherClass' || reason === 'NoClass' || reason === 'ClassNotFound';
 }
 
 function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limits: Limits): string {
@@ -138,7 +136,7 @@ function formatServices({ services, source }: Overview, limits: Limits): string 
       ? 'This namespace has no services. -A shows all namespaces.'
       : 'There are no services.';
   const sorted = services.toSorted(
-    (a, b) => Number(isOfAnother(a)) - Number(isOfAnother(b)) || compareFindings(a, b),
+    (a, b) => Number(isMeantToServe(b)) - Number(isMeantToServe(a)) || compareFindings(a, b),
   );
   const rows = sorted.slice(0, limits.services).map((service): Row => {
     const { object, counts, addresses, traffic } = service;

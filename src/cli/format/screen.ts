@@ -81,7 +81,7 @@ function formatRow(cells: readonly string[], widths: readonly number[]): string 
   let start = 0;
   for (const [column, cell] of cells.entries()) {
     if (column > 0 && line.length > start - 2) {
-      lines.push(line);
+      lines.push(line.length > width ? wrap(line, /^ */.exec(line)?.[0]) : line);
       line = '';
     }
     line = line.padEnd(start) + cell;

@@ -53,8 +53,8 @@ function trouble(count: number | undefined, state: AnyState, word: string): Comp
 }
 
 function tiles(view: View): ComponentChildren {
-  const { services, servicesByState, servers, traffic, history } = view.totals;
-  const { Ready = 0, Degraded = 0, NotReady, Unknown } = servicesByState;
+  const { servicesByState, servers, traffic, history } = view.totals;
+  const { Ready = 0, Degraded = 0, NotReady = 0, Unknown = 0 } = servicesByState;
   const silent = view.directors.filter(({ isResponding }) => !isResponding).length;
   const {
     connectionsPerSecond: rate,
@@ -67,7 +67,7 @@ function tiles(view: View): ComponentChildren {
   );
   return el(
     'dl.tiles',
-    tile('Services', share(Ready + Degraded, services, 'serving'), [
+    tile('Services', share(Ready + Degraded, Ready + Degraded + NotReady + Unknown, 'serving'), [
       trouble(NotReady, 'NotReady', 'not ready'),
       trouble(Degraded, 'Degraded', 'degraded'),
       trouble(Unknown, 'Unknown', 'unknown'),
