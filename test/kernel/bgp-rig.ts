@@ -13,6 +13,8 @@ import { configFlags, sleep, until } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 const connections = 10;
+/** A third of them meet another director and another real server. With ten, none would in one run of 60. */
+const controlConnections = 40;
 
 /** The configuration of the documents, for the addresses of the lab. */
 function documented(router: string): string {
@@ -122,8 +124,12 @@ export class BgpRig {
 
   async during(happening: () => Promise<void>, hosts: readonly string[] = [this.vip]): Promise<BgpHarm> {
     const { client } = this.network;
-    const job = { port: 7, connections, everyMs: 500 };
-    const held = await Promise.all(hosts.map((host) => holdConnections(client, { ...job, host })));
+    const countFor = (host: string): number => (host === this.controlVip ? controlConnections : connections);
+    const held = await Promise.all(
+      hosts.map((host) =>
+        holdConnections(client, { host, port: 7, connections: countFor(host), everyMs: 500 }),
+      ),
+    );
     const requests = await startRequests(client, { host: this.vip, port: 80, perSecond: 5 });
     await sleep(2000);
     await happening();
