@@ -15,6 +15,8 @@ export interface KubeconfigOptions {
   readonly laterFiles?: readonly string[];
   /** @default the current-context */
   readonly context?: string;
+  /** Parses a file for `tokenFile`, which client-node drops. Without it, that field is ignored. */
+  readonly parseYaml?: (text: string) => unknown;
   /** Set if a user runs the command. Credential plugins can then ask for a login. */
   readonly user?: { readonly terminal: UserTerminal; readonly clock: Clock };
 }
@@ -74,7 +76,7 @@ async function parseKubeconfig(
 ): Promise<KubeConfig> {
   // Importing client-node needs memory and time, so it happens only with a kubeconfig.
   const clientNode = await import('./client-node.ts');
-  const parts = files.map((file) => loadFile(new clientNode.KubeConfig(), file));
+  const parts = files.map((file) => loadFile(new clientNode.KubeConfig(), file, options));
   const config = new clientNode.KubeConfig();
   // client-node looks names up from the start of each list, so the first file wins.
   config.loadFromOptions({
@@ -99,7 +101,11 @@ async function parseKubeconfig(
 }
 
 /** Paths in a file are relative to its directory. A command without a slash is looked up in PATH. */
-function loadFile(config: KubeConfig, { file, text }: KubeconfigFile): KubeConfig {
+function loadFile(
+  config: KubeConfig,
+  { file, text }: KubeconfigFile,
+  { parseYaml }: KubeconfigOptions,
+): KubeConfig {
   try {
     // As in kubectl, an incomplete entry matters only if it is used.
     config.loadFromString(text, { onInvalidEntry: 'filter' });
@@ -109,13 +115,27 @@ function loadFile(config: KubeConfig, { file, text }: KubeconfigFile): KubeConfi
   }
   const folder = path.dirname(path.resolve(file));
   config.makePathsAbsolute(folder);
+  const written = text.includes('tokenFile') ? parseYaml?.(text) : undefined;
   config.users = config.users.map((user) => {
+    const tokenFile = user.token ? undefined : findTokenFile(written, user.name);
+    if (tokenFile !== undefined)
+      return {
+        ...user,
+        authProvider: { name: 'tokenFile', config: { tokenFile: path.resolve(folder, tokenFile) } },
+      };
     const plugin = pluginOf(user);
     return plugin?.command.includes('/') === true
       ? { ...user, exec: { ...plugin, command: path.resolve(folder, plugin.command) } }
       : user;
   });
   return config;
+}
+
+function findTokenFile(kubeconfig: unknown, name: string): string | undefined {
+  const users: unknown = isRecord(kubeconfig) ? kubeconfig['users'] : undefined;
+  const entry: unknown = Array.isArray(users) && users.find((one) => isRecord(one) && one['name'] === name);
+  const tokenFile = isRecord(entry) && isRecord(entry['user']) && entry['user']['tokenFile'];
+  return typeof tokenFile === 'string' && tokenFile !== '' ? tokenFile : undefined;
 }
 
 function pluginOf({ exec }: { readonly exec?: unknown }): CredentialPlugin | undefined {

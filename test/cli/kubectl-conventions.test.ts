@@ -127,6 +127,12 @@ describe('KUBECONFIG', () => {
     assert.equal((await credentialsOf(io).read(false)).server, 'https://127.0.0.1:1');
   });
 
+  it('may name a tokenFile beside it', async () => {
+    using folder = temporaryFolder({ config: whole({ tokenFile: 'token' }), token: 'mine\n' });
+    const { headers } = await credentialsOf(terminal({ KUBECONFIG: `${folder.path}/config` })).read(false);
+    assert.equal(headers['authorization'], 'Bearer mine');
+  });
+
   it('names the broken file, and quotes nothing of it', async () => {
     using folder = temporaryFolder({ good: whole({}), bad: 'users:\n- token: secret\n x: [' });
     const io = terminal({ KUBECONFIG: `${folder.path}/good:${folder.path}/bad` });

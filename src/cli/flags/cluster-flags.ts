@@ -2,6 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { connectCluster, type ClusterConnection } from '../../cluster/index.ts';
 import { systemTimers, type KubeconfigOptions } from '../../kube/index.ts';
+import { readYamlDocuments } from '../../manifests/index.ts';
 import type { CommandInput, CommandIo, Flag } from '../command.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
@@ -53,7 +54,13 @@ export function findKubeconfig({ strings }: CommandInput, io: CommandIo): Kubeco
   const { kubeconfig = '', context = '' } = strings;
   const [file, ...laterFiles] = kubeconfig === '' ? defaultFiles(io.env) : [kubeconfig];
   if (file === undefined) return undefined;
-  return { file, laterFiles, ...(context !== '' && { context }), user: { terminal: io, clock: systemClock } };
+  const user = { terminal: io, clock: systemClock };
+  return { file, laterFiles, ...(context !== '' && { context }), user, parseYaml };
+}
+
+function parseYaml(text: string): unknown {
+  const parsed = readYamlDocuments(text);
+  return parsed.ok ? parsed.documents[0]?.value : undefined;
 }
 
 function defaultFiles({ KUBECONFIG: named = '', HOME: home = '' }: CommandIo['env']): readonly string[] {
