@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { findSubject, parseSubject } from '../../src/cli/commands/inspect-subject.ts';
 import { formatService } from '../../src/cli/format/format-inspect.ts';
@@ -119,6 +120,15 @@ describe('a director without live figures', () => {
     });
 });
 
+it('finds the failing and draining servers in a status of release 0579a42', async () => {
+  const file = new URL('../upgrade/fixtures/0579a42/state/files/state/status.json', import.meta.url);
+  using folder = temporaryFolder({ 'status.json': readFileSync(file, 'utf8') });
+  const show = async (name: string) =>
+    (await runCommand(['inspect', name, '--state-dir', folder.path])).stdout;
+  assert.match(await show('vs/echo'), /^198\.51\.100\.12:7 +Draining/m);
+  assert.match(await show('vs/checked'), /^198\.51\.100\.99:80 +Failing/m);
+});
+
 it('stats prints as many lines as it is told, and fails without a director', async () => {
   using folder = temporaryFolder();
   const words = ['stats', '--state-dir', folder.path, '--interval=0.1', '--count=2'];
@@ -211,6 +221,20 @@ describe('the screen of a service', () => {
   it('has the remedy of its own problem, and not the problems of others', () => {
     assert.match(show(false), /^ +Fix +Check that the server is up/m);
     assert.doesNotMatch(show(false), /Of another/);
+  });
+
+  it('cuts warnings before the error that causes them', () => {
+    const warnings = Array.from(
+      { length: 6 },
+      (_, at) => ({ severity: 'warning', service: object, reason: 'NoRoute', message: `${at}` }) as const,
+    );
+    const cause = { severity: 'error', reason: 'ControllerSilent', message: 'Gone.' } as const;
+    const found = findSubject({ ...overview, problems: [cause, ...warnings] }, object);
+    assert.ok(found && 'service' in found);
+    assert.match(
+      formatService(found.service, { overview: found.overview, isFull: false }),
+      /^ERROR +ControllerSilent/m,
+    );
   });
 
   it('has figures of at most five characters', () => {

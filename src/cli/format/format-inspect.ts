@@ -125,7 +125,11 @@ function formatHead(name: string, finding: Finding, { overview }: InspectView): 
 }
 
 function formatProblems(view: InspectView): string {
-  const { shown, rest } = limit(view.overview.problems, 'problems', view);
+  // The list is cut, so no warning may come before an error.
+  const sorted = view.overview.problems.toSorted(
+    (a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'),
+  );
+  const { shown, rest } = limit(sorted, 'problems', view);
   return shown.map((problem) => formatProblem(problem, view)).join('\n') + rest;
 }
 

@@ -46,8 +46,9 @@ export function describeStatus(
   status: DirectorStatus,
   name: string,
 ): Pick<DirectorStats, 'director' | 'services' | 'problems'> {
-  const failing = Map.groupBy(status.failing, ({ virtualService }) => virtualService);
-  const drains = Map.groupBy(status.drains, ({ virtualService }) => virtualService);
+  const ownerOf = findOwners(status);
+  const failing = Map.groupBy(status.failing, ownerOf);
+  const drains = Map.groupBy(status.drains, ownerOf);
   const services = status.virtualServices.map((service) => {
     const key = `${service.object.namespace}/${service.object.name}`;
     return describeService(service, name, { failing: failing.get(key) ?? [], drains: drains.get(key) ?? [] });
@@ -81,6 +82,31 @@ export function describeStatus(
     services: [...services, ...deleted],
     problems: problems.map((problem) => ({ ...problem, directors: [name] })),
   };
+}
+
+/** Released directors do not name the VirtualService of a failing or draining server. Its address and port do. */
+function findOwners({
+  virtualServices,
+}: DirectorStatus): (entry: FailingStatus | DrainStatus) => string | undefined {
+  let byPlace: ReadonlyMap<string, string> | undefined;
+  return ({ virtualService, service }) => {
+    if (virtualService !== undefined) return virtualService;
+    byPlace ??= new Map(
+      virtualServices.flatMap(({ object, addresses, ports }) =>
+        addresses.flatMap((ip) =>
+          ports.map((port) => [`${ip} ${port}`, `${object.namespace}/${object.name}`] as const),
+        ),
+      ),
+    );
+    const place = parsePlace(service);
+    return place && byPlace.get(`${place.ip} ${place.port}`);
+  };
+}
+
+/** Parses `TCP 192.0.2.10:80`. @returns undefined for a firewall mark */
+function parsePlace(ipvsService: string): { readonly ip: string; readonly port: string } | undefined {
+  const [, protocol, ip, port] = /^(\w+) \[?(.+?)\]?:(\d+)$/.exec(ipvsService) ?? [];
+  return ip === undefined ? undefined : { ip, port: `${port}/${protocol}` };
 }
 
 function describeDirector(
@@ -175,15 +201,13 @@ function describeDeleted(
     reason: 'Deleted',
     message: 'It is deleted. It gets no new connections, and its open ones drain.',
   };
-  const places = drains
-    .map(({ service }) => /^(\w+) \[?(.+?)\]?:(\d+)$/.exec(service))
-    .filter((one) => one !== null);
+  const places = drains.flatMap(({ service }) => parsePlace(service) ?? []);
   const service: ServiceOverview = {
     object,
     ...finding,
     virtualServices: [object.name],
-    addresses: [...new Set(places.map(([, , ip = '']) => ip))].map((ip) => ({ ip })),
-    ports: [...new Set(places.map(([, protocol, , port]) => `${port}/${protocol}`))],
+    addresses: [...new Set(places.map(({ ip }) => ip))].map((ip) => ({ ip })),
+    ports: [...new Set(places.map(({ port }) => port))],
     conditions: [],
     counts: { total: drains.length, serving: 0, failing: 0, draining: drains.length },
     directors: [{ name: director, ...finding }],
