@@ -368,6 +368,14 @@ describe('the status of a cluster as text', () => {
     assert.equal(formatClusterStatus(overview, true).match(/lvsvs\/web-/g)?.length, 1000);
   });
 
+  it('gives each remedy of one reason once', () => {
+    const problems = ['One.', 'Two.', 'One.'].map(
+      (remedy) => ({ severity: 'error', reason: 'NoRealServers', message: 'None.', remedy }) as const,
+    );
+    const text = formatClusterStatus({ ...overviewOf({}), problems }, false);
+    assert.deepEqual(text.match(/Fix: .*/g), ['Fix: One.', 'Fix: Two.']);
+  });
+
   it('keeps long names whole within 80 columns, and control characters out', () => {
     const [name, namespace] = ['n'.repeat(63), 's'.repeat(63)];
     const hostile = 'Programmed False Refused \u001B[2Jgone\nERROR Forged';

@@ -65,8 +65,8 @@ function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limi
   if (rest.length > 0) lines.push(wrap(`Likewise ${listSome(subjectsOf(rest), limits.names)}.`, '  - '));
   for (const [effect, alike] of Map.groupBy(effects, (one) => one.reason))
     lines.push(wrap(`${effect} for ${listSome(subjectsOf(alike), limits.names)}.`, '  Effect: '));
-  const remedy = problems.find((one) => one.remedy !== undefined)?.remedy;
-  if (remedy !== undefined) lines.push(wrap(remedy, '  Fix: '));
+  for (const remedy of new Set(problems.flatMap((one) => one.remedy ?? [])))
+    lines.push(wrap(remedy, '  Fix: '));
   return [wrap(`${severity.toUpperCase()} ${reason}`), ...lines].join('\n');
 }
 
