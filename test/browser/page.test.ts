@@ -190,7 +190,10 @@ describe('the page', () => {
       .getByRole('alert')
       .getByText(/The source does not respond. This is the state at/)
       .waitFor();
-    await page.getByText(/The API server cannot be reached/).waitFor();
+    await page
+      .getByText(/The API server cannot be reached/)
+      .first()
+      .waitFor();
     assert.equal(await page.locator('main.stale .service').count(), 20);
     isGone = false;
     await page.locator('.live').waitFor();
