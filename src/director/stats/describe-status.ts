@@ -87,7 +87,7 @@ export function describeStatus(
 /** Released directors do not name the VirtualService of a failing or draining server. Its address and port do. */
 function findOwners({
   virtualServices,
-}: DirectorStatus): (entry: FailingStatus | DrainStatus) => string | undefined {
+}: DirectorStatus): (entry: DirectorStatus['failing' | 'drains'][number]) => string | undefined {
   let byPlace: ReadonlyMap<string, string> | undefined;
   return ({ virtualService, service }) => {
     if (virtualService !== undefined) return virtualService;
