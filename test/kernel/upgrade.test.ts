@@ -23,6 +23,10 @@ before(async () => {
     ],
   });
   await rig.untilServing(1, 2, 3, 4);
+  await until(
+    'the new port is served',
+    async () => rig.eyes.table().has(`TCP ${rig.vip}:7`) && rig.isReady(),
+  );
 });
 
 after(() => rig.close());
