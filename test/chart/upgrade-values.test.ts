@@ -51,7 +51,10 @@ describe('helm upgrade --reuse-values', () => {
       const kept = {
         ...values,
         controller: { resources: valueAt(defaults, '.controller.resources') },
-        director: { keepalived: { resources: valueAt(defaults, '.director.keepalived.resources') } },
+        director: {
+          resources: valueAt(defaults, '.director.resources'),
+          keepalived: { resources: valueAt(defaults, '.director.keepalived.resources') },
+        },
         switch: { ...values.switch, maxConnections, resources },
       };
       assert.deepEqual(renderOver(defaults, values), render(JSON.parse(JSON.stringify(kept))));
