@@ -8,6 +8,7 @@
 export { append } from './append.ts';
 export { assert, unreachable } from './assert.ts';
 export { formatTime, type Clock, type Timers } from './clock.ts';
+export { diffLists, type ListChanges } from './diff-lists.ts';
 export { inOrderOf, listEdits, SeriesMemory, summing, withEdits } from './edited-map.ts';
 export {
   LvsError,

@@ -28,4 +28,6 @@ export {
 } from './listeners.ts';
 export { commonHostnames } from './hostnames.ts';
 export { countingFields, limitsOfSwitches } from './request-policy.ts';
+export { routeLimits } from './route-limits.ts';
+export { measureRoutes, type RouteSize } from './route-size.ts';
 export { findWinner } from './tls-targets.ts';

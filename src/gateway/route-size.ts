@@ -38,6 +38,8 @@ export function measureRoutes(
   listeners: readonly {
     readonly listener: Pick<GatewayListener, 'hostname'>;
     readonly routes: readonly ServedRoute[];
+    /** Whether the listener has an HTTPRoute, if these are not all of its routes. */
+    readonly hasHttp?: boolean;
   }[],
   most: RouteSize,
 ): RouteSize {
@@ -46,9 +48,9 @@ export function measureRoutes(
   let bytes = 0;
   let steps = 0;
   const lists = new Set<string>();
-  for (const { listener, routes } of listeners) {
+  for (const { listener, routes, hasHttp } of listeners) {
     for (const route of routes) bytes += measureFilters(route);
-    const hosts = levelsOf(listener, routes);
+    const hosts = levelsOf(listener, routes, hasHttp);
     for (const host of hosts.keys()) {
       const above = hostsAbove(host).flatMap((name) => hosts.get(name) ?? []);
       for (const path of new Set(above.flatMap((levels) => [...levels.keys()]))) {
@@ -89,9 +91,9 @@ function measureFilters(route: ServedRoute): number {
 function levelsOf(
   { hostname }: Pick<GatewayListener, 'hostname'>,
   routes: readonly ServedRoute[],
+  hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute'),
 ): ReadonlyMap<string, Levels> {
   const hosts = new Map<string, Levels>();
-  const hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute');
   for (const route of routes) {
     if (!('hostnames' in route)) continue;
     const matches = matchesOf(route);

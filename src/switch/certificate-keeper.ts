@@ -4,7 +4,7 @@ import { formatTime } from '../base/index.ts';
 import { isForListener } from '../gateway/pure.ts';
 import { readText } from '../runtime/index.ts';
 import type { UsedCertificate } from './desired/desired-state.ts';
-import type { RefusedCertificate } from './desired/translate.ts';
+import type { RefusedCertificate } from './desired/open-ports.ts';
 import { findRefusedCertificates } from './haproxy/certificates.ts';
 import { currentFolder, folderOf } from './haproxy/files.ts';
 

@@ -1,5 +1,5 @@
 import type { Certificate } from '../api/index.ts';
-import type { IpAddress, Logger } from '../base/index.ts';
+import { isSameList, type IpAddress, type Logger } from '../base/index.ts';
 import {
   caCertificatesName,
   computeClusterFacts,
@@ -26,7 +26,8 @@ import {
 } from './cluster/switch-kinds.ts';
 import type { DesiredStateSource, HostFacts } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { describeRefusedCertificate } from './desired/translate.ts';
+import { describeRefusedCertificate } from './desired/open-ports.ts';
+import type { Translation } from './desired/translate.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
 
 export interface ClusterStateSourceOptions {
@@ -38,6 +39,20 @@ export interface ClusterStateSourceOptions {
   readonly recall?: (secret: string) => Certificate | undefined;
 }
 
+/** A translation follows the changes that it is told of. A new one after this time would repair a missed change. */
+const translationLifeMs = 300_000;
+
+/** A translation, with the changes that it has not seen yet. */
+interface Followed {
+  readonly translation: Translation;
+  /** What it depends on, and no watch reports. */
+  readonly unwatched: readonly unknown[];
+  readonly madeMs: number;
+  readonly removed: Set<HttpRoute | TlsRoute>;
+  readonly added: Set<HttpRoute | TlsRoute>;
+  readonly services: Set<string>;
+}
+
 /** Computes the desired state from the Gateway API objects of a cluster. */
 export class ClusterStateSource implements DesiredStateSource {
   readonly #options: ClusterStateSourceOptions;
@@ -46,10 +61,11 @@ export class ClusterStateSource implements DesiredStateSource {
   readonly #caCertificates: CertificateReader<{ readonly pem: string }>;
   readonly #reporter: CertificateReporter;
   readonly #sessions: SessionSecrets;
-  /** The addresses that the last computation looked up among the pods of other namespaces. */
+  /** The addresses that the translation has looked up among the pods of other namespaces. */
   readonly #staticServers = new Set<IpAddress>();
   #onChange = (): void => {};
   #unfollow = (): void => {};
+  #followed: Followed | undefined;
   #version = 0;
   /** The version for which the needed Secrets were last requested. */
   #wantedFor = -1;
@@ -75,13 +91,27 @@ export class ClusterStateSource implements DesiredStateSource {
       this.#version++;
       onChange();
     };
-    this.#onChange = change;
-    this.#unfollow = followSwitchKinds(this.#kinds, (ip) => this.#staticServers.has(ip), change);
+    this.#onChange = () => {
+      this.#followed = undefined;
+      change();
+    };
+    this.#unfollow = followSwitchKinds(this.#kinds, (ip) => this.#staticServers.has(ip), {
+      onRoute: (before, after) => {
+        if (before && this.#followed?.added.delete(before) === false) this.#followed.removed.add(before);
+        if (after) this.#followed?.added.add(after);
+        change();
+      },
+      onService: (service) => {
+        this.#followed?.services.add(service);
+        change();
+      },
+      onOther: this.#onChange,
+    });
     for (const kind of listKinds(this.#kinds)) kind.start();
     this.#sessions.start();
     void this.#options.connection.serverAddress().then((address) => {
       this.#apiServerAddresses = address === undefined ? [] : [address];
-      return change();
+      return this.#onChange();
     });
   }
 
@@ -105,8 +135,27 @@ export class ClusterStateSource implements DesiredStateSource {
   }
 
   compute(facts: HostFacts): DesiredSwitchState {
-    this.#staticServers.clear();
-    return { ...translateCluster(this.#world(), facts), sessionKeys: this.#sessions.secrets };
+    const unwatched = [...facts.ownAddresses, ...listKinds(this.#kinds).map(({ isAbsent }) => isAbsent)];
+    const nowMs = this.#options.connection.clock.monotonicMs();
+    const last = this.#followed;
+    const isFollowed =
+      last !== undefined &&
+      nowMs - last.madeMs < translationLifeMs &&
+      isSameList(last.unwatched, unwatched) &&
+      last.translation.update({ ...last, removed: [...last.removed], added: [...last.added] }, facts);
+    if (!isFollowed) this.#staticServers.clear();
+    const { translation, madeMs } = isFollowed
+      ? last
+      : { translation: translateCluster(this.#world(), facts), madeMs: nowMs };
+    this.#followed = {
+      translation,
+      unwatched,
+      madeMs,
+      removed: new Set(),
+      added: new Set(),
+      services: new Set(),
+    };
+    return { ...translation.desired, refusals: [], sessionKeys: this.#sessions.secrets };
   }
 
   #world(): ClusterObjects {

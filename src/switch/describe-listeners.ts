@@ -1,7 +1,10 @@
 import { parseObjectRef } from '../api/index.ts';
 import { failureReasons, type FailureReason } from '../health/pure.ts';
 import type { RealServerOverview, RouteOverview } from '../overview/index.ts';
+import { listTables } from './configuration/route-map.ts';
+import type { NamedShare } from './desired/backends.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
+import type { HostTable } from './routes/route-table.ts';
 
 /** The routes of one listener that HAProxy has, and the servers of their backends. */
 export interface ListenerStats {
@@ -13,7 +16,7 @@ export interface ListenerStats {
 
 /** @param failing why each server is down, by the id of its check; undefined before its first probe */
 export function describeListeners(
-  desired: Pick<DesiredSwitchState, 'configuration' | 'tables' | 'allocations' | 'leaving'>,
+  desired: Pick<DesiredSwitchState, 'configuration' | 'rows' | 'allocations' | 'leaving'>,
   failing: ReadonlyMap<string, FailureReason | undefined>,
   isWanted: (name: string) => boolean,
 ): readonly ListenerStats[] {
@@ -41,15 +44,15 @@ export function describeListeners(
   };
   return desired.configuration.listeners.flatMap(({ name }, index) => {
     if (!isWanted(name)) return [];
-    const routes = listRoutes(desired.tables[index] ?? []);
+    const routes = listRoutes(listTables(desired.rows, index + 1));
     const backends = new Set(routes.flatMap((route) => route.backends));
     return [{ name, routes, realServers: [...backends].flatMap(describeBackend) }];
   });
 }
 
-function listRoutes(tables: DesiredSwitchState['tables'][number]): readonly RouteOverview[] {
-  const uses = tables.flatMap(({ host, exact, prefixes }) =>
-    [...exact.values(), ...prefixes.values()]
+function listRoutes(tables: readonly HostTable<readonly NamedShare[]>[]): readonly RouteOverview[] {
+  const uses = tables.flatMap(({ host, paths }) =>
+    [...paths.values()]
       .flatMap(({ conditional, otherwise = [] }) => [
         ...conditional.flatMap(({ outcome }) => outcome),
         ...otherwise,

@@ -8,7 +8,7 @@ import {
   type FolderSourceOptions,
   type FolderState,
 } from '../manifests/index.ts';
-import { translateFolder } from './folder/translate-folder.ts';
+import { FolderTranslation } from './folder/translate-folder.ts';
 import type { DesiredStateSource, HostFacts } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { SavedRoutes } from './saved-routes.ts';
@@ -24,10 +24,13 @@ export interface FolderStateSourceOptions extends Omit<FolderSourceOptions, 'las
 export class FolderStateSource implements DesiredStateSource {
   readonly #source: FolderSource;
   readonly #clock: Clock;
+  readonly #lastGood: SavedRoutes;
   #state: FolderState | undefined;
+  #translation: FolderTranslation | undefined;
 
   constructor(options: FolderStateSourceOptions) {
-    const lastGood = new SavedRoutes(options.lastGoodFile, options.logger);
+    const lastGood = new SavedRoutes(options.lastGoodFile, options);
+    this.#lastGood = lastGood;
     this.#clock = options.clock;
     this.#source = new FolderSource({ ...options, lastGood }, (state) => {
       const logged = new Set(this.#state?.notices.map(formatManifestProblem));
@@ -57,7 +60,9 @@ export class FolderStateSource implements DesiredStateSource {
       this.#state === undefined ? [] : withStandIns(this.#state),
       this.#state?.brokenObjects.values(),
     );
-    return translateFolder({ ...resources, ...facts, systemCaCertificates, nowMs: this.#clock.wallMs() });
+    const input = { ...resources, ...facts, systemCaCertificates, nowMs: this.#clock.wallMs() };
+    if (this.#translation?.update(input) !== true) this.#translation = new FolderTranslation(input);
+    return this.#translation.desired;
   }
 
   problems({ refusals }: DesiredSwitchState): readonly string[] {
@@ -87,5 +92,6 @@ export class FolderStateSource implements DesiredStateSource {
 
   async close(): Promise<void> {
     this.#source.close();
+    this.#lastGood.flush();
   }
 }

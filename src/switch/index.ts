@@ -2,7 +2,7 @@
  * switch: the L7 switch, which routes HTTP requests to real servers according to the routes of the Gateway API.
  *
  * It turns objects into a running HAProxy, and manages its configuration, process and socket. Guarantees:
- * - Every change is written to the files before it reaches the process.
+ * - The files always hold a complete state, which a new process can take over.
  * - HAProxy keeps running when this process exits.
  * - One invalid route affects no other.
  * - No user text can change the meaning of the configuration.

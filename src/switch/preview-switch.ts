@@ -5,6 +5,7 @@ import {
   withStandIns,
   type ManifestReading,
 } from '../manifests/index.ts';
+import { describeRoutes } from './desired/describe-routes.ts';
 import { translateFolder } from './folder/translate-folder.ts';
 import { readDescription, readAllocations } from './haproxy/files.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
@@ -36,12 +37,13 @@ export function previewSwitch(
     allocations,
     systemCaCertificates,
   });
-  const now = new Set(desired.description);
+  const description = describeRoutes(desired);
+  const now = new Set(description);
   const known = new Set(before);
   return {
     lines: [
       ...before.filter((line) => !now.has(line)).map((line) => `remove route ${line}`),
-      ...desired.description.filter((line) => !known.has(line)).map((line) => `add route ${line}`),
+      ...description.filter((line) => !known.has(line)).map((line) => `add route ${line}`),
     ],
     problems: desired.refusals.map((refusal) => describeRefusal(refusal, reading.objects)),
   };

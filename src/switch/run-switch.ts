@@ -197,6 +197,7 @@ class SwitchAgent implements RunningSwitch {
     const stopped = this.#timer.stop();
     await this.#source.close();
     await stopped;
+    await this.#reconciler.save();
     this.#watchdog.stop();
     await this.#health.close();
     if (withHaproxy) this.#reconciler.stop();
@@ -208,6 +209,11 @@ class SwitchAgent implements RunningSwitch {
     // A watch reports its events one by one, and one reconcile should see them all.
     await Promise.resolve();
     await this.#run();
+    const { saveDueMs = Infinity } = this.#reconciler;
+    if (this.#options.clock.monotonicMs() >= saveDueMs && !(await this.#reconciler.save())) {
+      this.#last = undefined;
+      this.#timer.wake();
+    }
     await this.#reporter.update();
     return true;
   }
@@ -238,7 +244,10 @@ class SwitchAgent implements RunningSwitch {
     try {
       // With thousands of servers, the weight of one changes nearly every second.
       desired = last === undefined ? this.#compute(ownAddresses) : reweigh(last.desired, this.#weightOf);
-      const isDone = await this.#apply(desired, isDue);
+      const isDone = await this.#apply(desired, isDue).finally(() => {
+        // Clients do not wait for this, which takes milliseconds with thousands of servers.
+        if (last === undefined && desired !== undefined) this.#follow(desired);
+      });
       if (isDone) this.#applied = desired;
       if (isDone && (await this.#endRequests())) this.#last = { inputs, weights, desired };
       this.#reporter.noteReconcile(desired, isDone, this.#source.problems(desired));
@@ -269,11 +278,14 @@ class SwitchAgent implements RunningSwitch {
         ? whole
         : this.#source.compute({ ...facts, takenPorts, refusedCertificates });
     this.#accessLog?.setNames(desired);
-    this.#health.setChecks(desired.checks);
-    this.#loads.setPools(desired);
     this.#drains.setServers(desired);
     this.#source.tellRefused(refusedCertificates);
     return desired;
+  }
+
+  #follow(desired: DesiredSwitchState): void {
+    this.#health.setChecks(desired.checks);
+    this.#loads.setPools(desired);
   }
 
   readonly #weightOf: WeightOf = (pool, server) => this.#loads.weightOf(pool, server);
@@ -320,7 +332,7 @@ class SwitchAgent implements RunningSwitch {
     this.#options.logger.info('HAProxy has the routes', {
       change,
       listeners: formatCount(desired.configuration.listeners.length, 'listener'),
-      entries: desired.entries.length,
+      entries: desired.rows.reduce((sum, { entries }) => sum + entries.length, 0),
     });
     return true;
   }

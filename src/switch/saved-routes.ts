@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Resource } from '../api/index.ts';
-import type { Logger } from '../base/index.ts';
+import type { Logger, Timers } from '../base/index.ts';
 import {
   readSavedObjects,
   takeSource,
@@ -14,6 +14,7 @@ import {
   writeFileAtomically,
   type StoredFormat,
 } from '../runtime/index.ts';
+import { mostToSaveFirst, saveDelayMs } from './haproxy/files.ts';
 
 type Objects = ReadonlyMap<string, ManifestObject>;
 
@@ -29,14 +30,18 @@ export const savedRoutesFormat: StoredFormat<readonly { readonly file: string; r
 export class SavedRoutes {
   readonly #file: string;
   readonly #logger: Logger;
+  readonly #timers: Timers;
   readonly #texts = new WeakMap<Resource, string>();
   /**
    * The objects that the previous process saved, kept until the first save. Empty if the file is missing or damaged.
    */
   #loaded: Objects;
   #saved = '';
+  #unsaved: Objects | undefined;
+  #cancel: (() => void) | undefined;
 
-  constructor(file: string, logger: Logger) {
+  constructor(file: string, { logger, timers }: { readonly logger: Logger; readonly timers: Timers }) {
+    this.#timers = timers;
     this.#file = file;
     this.#logger = logger;
     const options = { logger, keepAside: true };
@@ -56,8 +61,19 @@ export class SavedRoutes {
     return this.#loaded;
   }
 
+  /** Many objects are saved a moment later, so that their change does not wait for the disk. */
   save(objects: Objects): void {
     this.#loaded = new Map();
+    this.#unsaved = objects;
+    if (objects.size <= mostToSaveFirst) this.flush();
+    else this.#cancel ??= this.#timers.after(saveDelayMs, () => this.flush());
+  }
+
+  flush(): void {
+    const objects = this.#unsaved;
+    this.#cancel?.();
+    this.#unsaved = this.#cancel = undefined;
+    if (objects === undefined) return;
     const text = `[${[...objects.values()].map((object) => this.#format(object)).join(',\n')}]\n`;
     if (text === this.#saved) return;
     try {

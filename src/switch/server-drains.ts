@@ -107,12 +107,14 @@ export class ServerDrains {
     const { clock } = this.#options;
     for (const [server, { state }] of this.#drains)
       if (serving.has(server) || (state === 'Ended' && !leaving.has(server))) this.#drains.delete(server);
-    for (const [server, patienceMs] of [...this.#serving, ...leaving]) {
-      if (serving.has(server)) continue;
+    const drain = (patienceMs: number, server: string): void => {
+      if (serving.has(server)) return;
       const begun = { sinceMs: clock.wallMs(), beganMs: clock.monotonicMs(), ownDeadlineMs: undefined };
       const known = this.#drains.get(server) ?? { ...begun, state: 'Running' };
       this.#drains.set(server, { ...known, patienceMs });
-    }
+    };
+    if (serving !== this.#serving) this.#serving.forEach(drain);
+    leaving.forEach(drain);
     this.#serving = serving;
     this.#write();
   }

@@ -14,6 +14,7 @@ export class ServerHealth {
   readonly #checker: Checker;
   readonly #logger: Logger;
   #failing = new Set<string>();
+  #checks: readonly Check[] = [];
   #version = 0;
 
   constructor(options: ServerHealthOptions) {
@@ -45,7 +46,8 @@ export class ServerHealth {
 
   /** Sets all checks that should run. */
   setChecks(checks: readonly Check[]): void {
-    this.#ids = checks.map(({ id }) => id);
+    if (checks === this.#checks) return;
+    this.#checks = checks;
     this.#checker.setChecks(checks);
     // A check may begin with a server that is down.
     this.#compare();
@@ -55,11 +57,9 @@ export class ServerHealth {
     await this.#checker.close();
   }
 
-  #ids: readonly string[] = [];
-
   #compare(): boolean {
     const failing = new Set<string>();
-    for (const id of this.#ids) {
+    for (const { id } of this.#checks) {
       const verdict = this.#checker.verdictOf(id);
       if (verdict?.isUp !== false) continue;
       failing.add(id);

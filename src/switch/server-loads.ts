@@ -59,7 +59,9 @@ export class ServerLoads {
   /** Sets all servers that have weights. */
   setPools({ pools, allocations }: Pick<DesiredSwitchState, 'pools' | 'allocations'>): void {
     this.#allocations = allocations;
-    const numbers = Map.groupBy(allocations.keys(), (index) => poolOf(allocations[index]));
+    const numbers = Map.groupBy(pools.length === 0 ? [] : allocations.keys(), (index) =>
+      poolOf(allocations[index]),
+    );
     const last = this.#weighings;
     this.#weighings = new Map(
       pools.map((pool) => {

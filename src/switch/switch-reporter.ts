@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { isLvsError, type Clock, type Logger } from '../base/index.ts';
+import { isLvsError, isSameList, type Clock, type Logger } from '../base/index.ts';
 import { warnUnusable } from '../runtime/index.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import type { HaproxyReconciler, SwitchChange } from './haproxy/haproxy-reconciler.ts';
+import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
 import type { Watchdog } from './haproxy/watchdog.ts';
 import { findFullLimits, nameCounters, readReport, writeReport, type SwitchReport } from './switch-report.ts';
 
@@ -58,10 +58,12 @@ export class SwitchReporter {
    * @param isDone whether HAProxy has the desired state
    */
   noteReconcile(desired: DesiredSwitchState | undefined, isDone: boolean, problems: readonly string[]): void {
+    const isNews = (isDone && !this.#hasServed) || !isSameList(problems, this.#problems);
+    // The counters of thousands of backends take long to read, and the next change would wait for them.
+    if (isNews || desired === undefined || !isLarge(desired)) this.#writtenMs = Number.NEGATIVE_INFINITY;
     this.#desired = desired ?? this.#desired;
     this.#hasServed ||= isDone;
     this.#problems = problems;
-    this.#writtenMs = Number.NEGATIVE_INFINITY;
     this.#log();
   }
 

@@ -12,10 +12,10 @@ import {
 } from '../manifests/index.ts';
 import type { Refusal } from '../plan/index.ts';
 import { findDaemonProgram } from '../runtime/index.ts';
-import type { RefusedCertificate } from './desired/translate.ts';
+import type { RefusedCertificate } from './desired/open-ports.ts';
 import { findRefusedCertificates } from './haproxy/certificates.ts';
 import { translateFolder } from './folder/translate-folder.ts';
-import { makeRecords } from './folder/records.ts';
+import { FolderRecords } from './folder/records.ts';
 import { keyOf } from './desired/switch-world.ts';
 
 export interface RouteProblem {
@@ -33,8 +33,9 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
     ownAddresses: undefined,
     refusedCertificates: tryCertificates(resources.secrets),
   });
-  const { routes, gateways, gatewayClasses } = makeRecords(resources);
-  const named = new Set(routes.flatMap(({ backendRefs }) => backendRefs.map(keyOf)));
+  const records = new FolderRecords(resources);
+  const { gateways, gatewayClasses } = records;
+  const named = new Set(records.listRoutes().flatMap(({ backendRefs }) => backendRefs.map(keyOf)));
   const unused = resources.realServers.filter(
     ({ metadata, spec }) => spec.virtualServiceRef === undefined && !named.has(keyOf(metadata)),
   );

@@ -20,6 +20,7 @@ import { AccessReview } from '../../src/http-server/access-review.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { ClusterStateSource } from '../../src/switch/cluster-state-source.ts';
 import { sessionSecretName } from '../../src/switch/cluster/session-secrets.ts';
+import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
 import type { DesiredSwitchState } from '../../src/switch/desired/desired-state.ts';
 import { onRealServer, until } from '../apiserver/environment.ts';
 import { serviceAccountToken } from '../apiserver/service-account.ts';
@@ -83,7 +84,10 @@ onRealServer(
       });
     };
     const untilDescribed = (what: string, pattern: RegExp) =>
-      until(what, async () => pattern.test((compute()?.description ?? ['(unknown)']).join('\n')));
+      until(what, async () => {
+        const desired = compute();
+        return desired !== undefined && pattern.test(describeRoutes(desired).join('\n'));
+      });
     const servers = () =>
       compute()
         ?.allocations.find(({ name }) => name !== undefined)

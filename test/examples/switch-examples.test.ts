@@ -3,6 +3,7 @@ import path from 'node:path';
 import { it } from 'node:test';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { formatManifestProblem, groupResources, readManifestPaths } from '../../src/manifests/index.ts';
+import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
 import { translateFolder, validateRoutes } from '../../src/switch/index.ts';
 import { secret } from '../kernel/switch-objects.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
@@ -26,11 +27,13 @@ function describeExample(file: string, hosts: Readonly<Record<string, string>> =
   ]);
   assert.deepEqual(reading.problems.map(formatManifestProblem), []);
   assert.deepEqual(validateRoutes(reading), []);
-  return translateFolder({
-    ...groupResources(reading.objects.values()),
-    ownAddresses: ['198.51.100.1'],
-    allocations: [],
-  }).description;
+  return describeRoutes(
+    translateFolder({
+      ...groupResources(reading.objects.values()),
+      ownAddresses: ['198.51.100.1'],
+      allocations: [],
+    }),
+  );
 }
 
 it('the example of a switch has routes that it serves', () => {

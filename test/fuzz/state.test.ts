@@ -11,6 +11,7 @@ import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { readLedgerOnly } from '../../src/director/state/ledger.ts';
 import { statusFormat } from '../../src/director/status/status-format.ts';
 import { readInstances, readPeers } from '../../src/failover/keepalived-configuration.ts';
+import { systemTimers } from '../../src/kube/index.ts';
 import { DamagedTable, readSavedTable } from '../../src/restart/saved-table.ts';
 import { decodeDocument } from '../../src/runtime/index.ts';
 import { readAllocations } from '../../src/switch/haproxy/files.ts';
@@ -49,7 +50,10 @@ describe('fuzzing state files', () => {
   const onDisk: Readonly<Record<string, (state: string) => unknown>> = {
     'last-good.json': (state) => void new LastGoodStore(state, logger, { keepAside: false }).load(),
     'switch/last-good.json': (state) =>
-      void new SavedRoutes(path.join(state, 'switch/last-good.json'), logger).load(),
+      void new SavedRoutes(path.join(state, 'switch/last-good.json'), {
+        logger,
+        timers: systemTimers,
+      }).load(),
     'switch/current/places.json': (state) => readAllocations(state, { logger, keepAside: false }),
   };
   for (const [name, read] of Object.entries(onDisk))

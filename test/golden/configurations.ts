@@ -11,6 +11,7 @@ import { formatKeepalivedConfiguration } from '../../src/failover/keepalived-con
 import { groupResources, readManifestPaths } from '../../src/manifests/index.ts';
 import { formatCertificateLists } from '../../src/switch/configuration/certificate-list.ts';
 import { formatConfiguration } from '../../src/switch/configuration/configuration.ts';
+import { listEntries } from '../../src/switch/configuration/route-map.ts';
 import { translateFolder } from '../../src/switch/index.ts';
 
 export const goldenFolder = 'test/golden/configurations';
@@ -60,7 +61,14 @@ export function listHaproxyFiles() {
     const certificateLists = formatCertificateLists(desired.configuration.listeners);
     return {
       name: path.basename(file, '.yaml'),
-      files: { ...desired, configuration, certificateLists, sessionKeys: new Map() },
+      files: {
+        ...desired,
+        configuration,
+        certificateLists,
+        sessionKeys: new Map(),
+        entries: listEntries(desired.rows),
+        description: [],
+      },
     };
   });
 }
@@ -101,7 +109,7 @@ export function listGoldenTexts() {
       [`${name}.haproxy.cfg`, configuration.replaceAll(/[0-9a-f]+\.pem/g, 'HASH.pem')],
       [
         `${name}.routes.map`,
-        [...entries.map((entry) => `${entry.join(' ')}\n`), ...certificateLists.values()].join(''),
+        [...entries.map((entry) => `${entry.join(' ')}\n`).toSorted(), ...certificateLists.values()].join(''),
       ],
     ]),
     ...Object.entries(listKeepalivedFiles()).map(([name, text]) => [`${name}.keepalived.conf`, text]),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { openManifestFolder } from '../../src/manifests/index.ts';
+import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
 import { FolderStateSource } from '../../src/switch/folder-state-source.ts';
 import { file, objectText, realServer, virtualService } from '../kernel/director-objects.ts';
 import { backend, backendRef, httpRoute } from '../kernel/switch-objects.ts';
@@ -36,14 +37,14 @@ function changesAfter(...versions: readonly string[]) {
     source.refresh();
     return source.compute({ ownAddresses: ['198.51.100.1'] });
   };
-  const before = compute().description;
+  const before = describeRoutes(compute());
   for (const text of versions) {
     folder.write('files/edited.yaml', text);
     source.refresh();
   }
   const desired = compute();
   return {
-    routes: desired.description
+    routes: describeRoutes(desired)
       .filter((line) => !before.includes(line))
       .map((line) => line.replace('port 80 ', '')),
     problems: source.problems(desired),

@@ -12,6 +12,7 @@ import {
 } from '../../src/cluster/index.ts';
 import type { KubeObject } from '../../src/kube/index.ts';
 import { translateCluster, type ClusterObjects } from '../../src/switch/cluster/translate-cluster.ts';
+import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
 import { reweigh } from '../../src/switch/desired/reweigh.ts';
 
 const noResources = { cpuLimit: undefined, cpuRequest: undefined, memoryLimit: undefined };
@@ -63,7 +64,7 @@ function computeWith(
     slice('one', [pod('10.8.0.1'), pod('10.8.0.2', { ready: false, serving: false })]),
     slice('two', [pod('10.8.0.3', { ready: false, serving: true, terminating: true })]),
   ];
-  return translateCluster(
+  const { desired } = translateCluster(
     {
       switchServices: [switchService('site', 12_345)],
       addressPools: [],
@@ -104,6 +105,7 @@ function computeWith(
       ...facts,
     },
   );
+  return { ...desired, description: describeRoutes(desired) };
 }
 const serversOf = ({ allocations }: ReturnType<typeof computeWith>, service: string) =>
   allocations
@@ -471,10 +473,10 @@ it('a pod loses the clients with its cookie when its drain is over, and changed 
   const hasLeft = (server: string) => server === '10.8.0.3:8080';
   assert.deepEqual(serversOf(compute({ hasLeft }), 'one'), ['10.8.0.1:8080']);
   const weightOf = () => 17;
-  // Nothing reads the servers of the tables.
+  // Nothing reads the servers of the rows.
   assert.deepEqual(reweigh(first, weightOf), {
     ...compute({ weightOf, allocations: first.allocations }),
-    tables: first.tables,
+    rows: first.rows,
   });
 });
 

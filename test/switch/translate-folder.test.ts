@@ -3,6 +3,8 @@ import { describe, it } from 'node:test';
 import { parseResource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { groupResources } from '../../src/manifests/index.ts';
+import { listEntries } from '../../src/switch/configuration/route-map.ts';
+import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
 import { translateFolder } from '../../src/switch/index.ts';
 
 /** Gateways and routes as people write them for a cluster. */
@@ -207,11 +209,11 @@ describe('from files', () => {
     ],
   ])
     it(what, () => {
-      const { description, refusals } = compute(objects);
+      const { refusals, ...desired } = compute(objects);
       const told = refusals.map(
         ({ severity, object: { kind }, path, reason }) => `${severity} ${kind} ${path.join('.')} ${reason}`,
       );
-      assert.deepEqual([description, told], [served, problems]);
+      assert.deepEqual([describeRoutes(desired), told], [served, problems]);
     });
 
   it('a Gateway without addresses takes the VirtualService of its name, and no other', () => {
@@ -245,8 +247,8 @@ describe('from files', () => {
     ];
     for (const explicit of [direct, byAddress])
       for (const listener of [{}, { hostname: 'x.example.org' }]) {
-        const { entries, refusals } = compute([pages, ...explicit, gateway(listener)]);
-        assert.deepEqual(entries, compute([pages, ...explicit]).entries);
+        const { rows, refusals } = compute([pages, ...explicit, gateway(listener)]);
+        assert.deepEqual(listEntries(rows), listEntries(compute([pages, ...explicit]).rows));
         assert.deepEqual(
           refusals.map(({ object: { name }, reason }) => `${name} ${reason}`),
           ['edge PortTaken'],
@@ -262,7 +264,7 @@ describe('from files', () => {
       route(),
     ];
     const servedWith = (broken) =>
-      translateFolder({ ...groupResources(objects, broken), ownAddresses: ['198.51.100.1'] }).description;
+      describeRoutes(translateFolder({ ...groupResources(objects, broken), ownAddresses: ['198.51.100.1'] }));
     assert.deepEqual([servedWith([]), servedWith([{ kind: 'Namespace', name: 'shop' }])], [cart, []]);
   });
 
@@ -319,7 +321,7 @@ describe('from files', () => {
         ],
       }),
     );
-    const { description, refusals } = compute([gateway(), ...routes]);
-    assert.deepEqual([description.length, refusals], [300, []]);
+    const { refusals, ...desired } = compute([gateway(), ...routes]);
+    assert.deepEqual([describeRoutes(desired).length, refusals], [300, []]);
   });
 });

@@ -9,6 +9,7 @@ import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { LedgerStore, emptyLedger, readLedgerOnly } from '../../src/director/state/ledger.ts';
 import { StatusFile } from '../../src/director/status/status-file.ts';
 import { readInstances } from '../../src/failover/keepalived-configuration.ts';
+import { systemTimers } from '../../src/kube/index.ts';
 import { readSavedTable } from '../../src/restart/saved-table.ts';
 import { readAllocations } from '../../src/switch/haproxy/files.ts';
 import { previewSwitch } from '../../src/switch/preview-switch.ts';
@@ -37,7 +38,7 @@ const files: Readonly<Record<string, { readonly owner: Open; readonly reader?: O
   'switch/last-good.json': {
     owner: (state, logger) => {
       const lastGoodFile = path.join(state, 'switch/last-good.json');
-      new SavedRoutes(lastGoodFile, logger).load();
+      new SavedRoutes(lastGoodFile, { logger, timers: systemTimers }).load();
     },
   },
   'switch/drains.json': {

@@ -10,6 +10,7 @@ import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { encodeLedger } from '../../src/director/state/ledger-format.ts';
 import { LedgerStore } from '../../src/director/state/ledger.ts';
 import { readInstances } from '../../src/failover/keepalived-configuration.ts';
+import { systemTimers } from '../../src/kube/index.ts';
 import { FolderSource, openManifestFolder, readManifestFolder } from '../../src/manifests/index.ts';
 import { computeDesiredState } from '../../src/plan/index.ts';
 import { readSavedTable } from '../../src/restart/saved-table.ts';
@@ -202,7 +203,7 @@ function describeSwitch(release: string): void {
     const { problems, logger } = collectProblems();
     const before = copy.read('switch/last-good.json');
     const lastGoodFile = path.join(copy.state, 'switch/last-good.json');
-    const lastGood = new SavedRoutes(lastGoodFile, logger);
+    const lastGood = new SavedRoutes(lastGoodFile, { logger, timers: systemTimers });
     const states = [];
     const options = { folder: openManifestFolder(copy.manifests), lastGood, clock: clockAt(0), logger };
     const source = new FolderSource(options, (state) => states.push(state));

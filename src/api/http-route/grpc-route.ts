@@ -92,9 +92,15 @@ export interface GrpcRouteResource {
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
+/** An unchanged route keeps its identity, by which an L7 switch finds what has changed. */
+const converted = new WeakMap<GrpcRouteResource, RequestRoute>();
+
 /** Converts a GRPCRoute to its HTTP equivalent, in which a call is a POST to `/SERVICE/METHOD`. */
-export function toRequestRoute({ spec, ...others }: GrpcRouteResource): RequestRoute {
-  return { ...others, spec: { ...spec, rules: spec.rules.map(asHttpRule) } };
+export function toRequestRoute(route: GrpcRouteResource): RequestRoute {
+  const { spec } = route;
+  const result = converted.get(route) ?? { ...route, spec: { ...spec, rules: spec.rules.map(asHttpRule) } };
+  converted.set(route, result);
+  return result;
 }
 
 export function asHttpRule<Rule extends { readonly matches: readonly GrpcRouteMatch[] }>(

@@ -5,6 +5,7 @@ import type { Logger, Timers } from '../../base/index.ts';
 import { readText } from '../../runtime/index.ts';
 import type { ProcessSettings } from '../configuration/listener.ts';
 import { findLogPort, logToken, parseLogLine } from '../configuration/log-format.ts';
+import type { RuleName } from '../desired/backends.ts';
 import { configurationFile, currentFolder, readHandOverKey } from '../haproxy/files.ts';
 import { describeRequest, type AccessEntry, type LogNames } from './entry.ts';
 import { isError } from './reasons.ts';
@@ -17,6 +18,7 @@ export interface AccessLogOptions {
   readonly accessLogger?: Logger | undefined;
 }
 
+const mostEarlierRules = 1000;
 const windowMs = 10_000;
 /**
  * The limits of errors per window. Floods, such as a scanner's 404s, must not hide the errors of other routes, so the
@@ -34,6 +36,8 @@ export class AccessLog {
   readonly #options: AccessLogOptions;
   readonly #socket: Socket;
   #names: LogNames | undefined;
+  /** Open requests may belong to rules that are gone. The most recent of those stay known. */
+  readonly #earlierRules = new Map<string, RuleName>();
   /** The errors of this window by reason and route. */
   readonly #counts = new Map<string, number>();
   #logged = 0;
@@ -61,7 +65,7 @@ export class AccessLog {
     socket.on('error', (error) => options.logger.warn('a request was not logged', { error }));
     socket.on('message', (bytes) => {
       const line = parseLogLine(bytes.toString('latin1'), token);
-      const entry = line && describeRequest(line, this.#names);
+      const entry = line && describeRequest(line, this.#names, this.#earlierRules);
       if (entry !== undefined) this.#write(entry);
     });
   }
@@ -71,9 +75,14 @@ export class AccessLog {
   }
 
   setNames({ configuration, allocations, rules }: LogNames): void {
-    // Open requests may belong to rules that are gone. The most recent of those stay known.
-    const earlier = [...(this.#names?.rules ?? [])].filter(([tag]) => !rules.has(tag)).slice(-1000);
-    this.#names = { configuration, allocations, rules: new Map([...earlier, ...rules]) };
+    const last = this.#names?.rules;
+    if (last !== rules)
+      last?.forEach((rule, tag) => {
+        if (!rules.has(tag)) this.#earlierRules.set(tag, rule);
+      });
+    const surplus = Math.max(0, this.#earlierRules.size - mostEarlierRules);
+    for (const tag of [...this.#earlierRules.keys()].slice(0, surplus)) this.#earlierRules.delete(tag);
+    this.#names = { configuration, allocations, rules };
   }
 
   close(): void {

@@ -13,13 +13,18 @@ export type AccessEntry = Readonly<Record<string, string | number | undefined>> 
 };
 
 /** Returns undefined for a connection that was handed over to another listener, which logs it. */
-export function describeRequest(line: LogLine, names: LogNames | undefined): AccessEntry | undefined {
+export function describeRequest(
+  line: LogLine,
+  names: LogNames | undefined,
+  earlierRules?: LogNames['rules'],
+): AccessEntry | undefined {
   const { client, forwardedFor = client, serverAddress, serverPort } = line;
   const backend = line.backend?.startsWith('b')
     ? names?.allocations[Number(line.backend.slice(1)) - 1]
     : undefined;
   if (backend?.name === '') return undefined;
-  const rule = names?.rules.get(line.target?.split('@')[1] ?? '');
+  const tag = line.target?.split('@')[1] ?? '';
+  const rule = names?.rules.get(tag) ?? earlierRules?.get(tag);
   const cause = findCause(line, / string "(.*)\\n"$/.exec(backend?.lines.at(-1) ?? '')?.[1]);
   // HAProxy notes 400 or 503 for a client that has left before any response.
   const isAbandoned = cause?.reason === 'ClientClosed' && line.responseMs === undefined;

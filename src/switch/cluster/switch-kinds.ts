@@ -1,5 +1,5 @@
 import type { AddressPoolResource, BalancingPolicyResource } from '../../api/index.ts';
-import { isEqualJson, isSameList, type IpAddress, type Logger } from '../../base/index.ts';
+import { isEqualJson, type IpAddress, type Logger } from '../../base/index.ts';
 import {
   addressPoolType,
   apiServerSlices,
@@ -156,6 +156,15 @@ export function listKinds(kinds: SwitchKinds): readonly WatchedKind<unknown>[] {
   return Object.values(kinds) as WatchedKind<unknown>[];
 }
 
+/** What has changed in a cluster. */
+export interface SwitchListener {
+  /** A route was added, edited or removed. */
+  onRoute(before: HttpRoute | TlsRoute | undefined, after: HttpRoute | TlsRoute | undefined): void;
+  /** The ports or endpoints of a Service that routes use may have changed. @param service `namespace/name` */
+  onService(service: string): void;
+  onOther(): void;
+}
+
 /**
  * Calls the listener for each relevant change. Pods of unrelated Services change all the time and are ignored.
  * @param isStaticServer whether an address is a server that is not a pod, and so becomes invalid if a foreign pod gets
@@ -165,37 +174,46 @@ export function listKinds(kinds: SwitchKinds): readonly WatchedKind<unknown>[] {
 export function followSwitchKinds(
   kinds: SwitchKinds,
   isStaticServer: (ip: IpAddress) => boolean,
-  onChange: () => void,
+  listener: SwitchListener,
 ): () => void {
-  const isUsed = (service: string) => isBackend(service, kinds);
-  const { services, endpointSlices, pods, nodes, ...others } = kinds;
-  const unsubscribe = [
-    services.store.subscribe((change) => {
-      if (change.kind === 'listed' || isUsed(change.key)) onChange();
-    }),
-    endpointSlices.store.subscribe((change) => {
-      const slice = 'after' in change ? change.after : 'before' in change ? change.before : undefined;
-      if (slice === undefined || isUsed(`${slice.namespace}/${slice.serviceName}`)) onChange();
-    }),
-    pods.store.subscribe((change) => {
-      if (change.kind === 'listed') return onChange();
+  const { httpRoutes, grpcRoutes, tlsRoutes, services, endpointSlices, pods, nodes, gateways, ...others } =
+    kinds;
+  const follow = <Record>(
+    { store }: { readonly store: Pick<WatchedKind<Record>['store'], 'subscribe'> },
+    onChange: (before: Record | undefined, after: Record | undefined, key: string) => void,
+  ) =>
+    store.subscribe((change) => {
       const before = 'before' in change ? change.before : undefined;
       const after = 'after' in change ? change.after : undefined;
-      const isSame =
-        before &&
-        after &&
-        isSameList(before.ips, after.ips) &&
-        before.deletionDeadlineMs === after.deletionDeadlineMs;
-      if (isSame === true) return;
-      const slices = endpointSlices.store.byIndex('pod', change.key);
-      const isServer = slices.some(({ namespace, serviceName }) => isUsed(`${namespace}/${serviceName}`));
-      if (isServer || [before, after].some((pod) => pod?.ips.some(isStaticServer))) onChange();
+      if (change.kind === 'listed') listener.onOther();
+      else if (change.kind !== 'malformed') onChange(before, after, change.key);
+    });
+  const onService = (service: string): void => {
+    if (isBackend(service, kinds)) listener.onService(service);
+  };
+  const onSlice = (slice: EndpointSliceRecord | undefined): void =>
+    slice && onService(`${slice.namespace}/${slice.serviceName}`);
+  const unsubscribe = [
+    ...[httpRoutes, grpcRoutes, tlsRoutes].map((kind) =>
+      follow<HttpRoute | TlsRoute>(kind, (before, after) => listener.onRoute(before, after)),
+    ),
+    follow(services, (_before, _after, key) => onService(key)),
+    follow(endpointSlices, (before, after) => [before, after].forEach(onSlice)),
+    follow(pods, (before, after, key) => {
+      if (isEqualJson(before, after)) return;
+      endpointSlices.store.byIndex('pod', key).forEach(onSlice);
+      if ([before, after].some((pod) => pod?.ips.some(isStaticServer))) listener.onOther();
     }),
-    nodes.store.subscribe((change) => {
-      // Each node writes its status every few minutes.
-      if (change.kind !== 'changed' || !isEqualJson(change.before, change.after)) onChange();
+    // Each node writes its status every few minutes.
+    follow(nodes, (before, after) => {
+      if (!isEqualJson(before, after)) listener.onOther();
     }),
-    ...Object.values(others).map(({ store }) => store.subscribe(onChange)),
+    // The status of a Gateway counts its routes, so it changes with each new one.
+    follow(gateways, (before, after) => {
+      const [was, is] = [before, after].map((gateway) => gateway && { ...gateway, status: undefined });
+      if (!isEqualJson(was, is)) listener.onOther();
+    }),
+    ...Object.values(others).map(({ store }) => store.subscribe(() => listener.onOther())),
   ];
   return () => {
     for (const end of unsubscribe) end();

@@ -19,10 +19,10 @@ import {
   type ClusterFacts,
   type NamespaceLabels,
 } from '../../plan/index.ts';
-import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import { keyOf, type BoundPort, type SwitchWorld } from '../desired/switch-world.ts';
-import { secretsOf, translate, type RuntimeFacts } from '../desired/translate.ts';
+import { secretsOf } from '../desired/open-ports.ts';
+import { Translation, type RuntimeFacts } from '../desired/translate.ts';
 import { findServers, type EndpointWorld } from './service-servers.ts';
 
 /** The watched objects of a cluster. */
@@ -37,11 +37,11 @@ export interface ClusterObjects
   gatewaysOf(namespace: string): readonly GatewayRecord[];
 }
 
-/** Computes the desired state of HAProxy in a cluster. The controller reports invalid objects in their statuses. */
+/** Translates the objects of a cluster. The controller reports invalid objects in their statuses. */
 export function translateCluster(
   objects: ClusterObjects,
   facts: RuntimeFacts & { readonly ownAddresses: readonly string[] },
-): DesiredSwitchState {
+): Translation {
   const { cluster, addressPools, namespaceLabels } = objects;
   const ownAddresses = facts.ownAddresses as readonly IpAddress[];
   const policy = createServerPolicy({
@@ -66,7 +66,7 @@ export function translateCluster(
       policy.refusalOf({ address, namespace, isPod: false, ports: [{ port, endPort: port }] }, objects) ===
       undefined,
   };
-  return { ...translate(world, facts), refusals: [] };
+  return new Translation(world, facts);
 }
 
 /** The Secrets with certificates that Gateways may present, as `namespace/name`. */

@@ -30,7 +30,7 @@ export const forConnections = 'mode tcp';
 const addedBytes = 10_240;
 
 /** The placeholder address of an empty slot. Nothing listens there, and the slot is disabled anyway. */
-const nowhere = '0.0.0.0:1';
+const nowhere = asDistance('0.0.0.0:1');
 
 /**
  * A connection that is busy while its slot gets another server stays in the slot's connection pool. HAProxy 2.6 then
@@ -68,6 +68,12 @@ export function formatConfiguration(
       `tune.maxrewrite ${addedBytes}`,
       // Each cookie that a response sets counts as one header.
       'tune.http.maxhdr 256',
+      // Our patterns are faster than the cache of their results.
+      'tune.pattern.cache-size 0',
+      // The default holds only a dozen buffers of our size, so a busy thread would allocate memory for each request.
+      '.if version_atleast(3.0)',
+      'tune.memory.hot-size 2097152',
+      '.endif',
       ...connectionSettings,
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
@@ -119,7 +125,7 @@ export function formatConfiguration(
           : withConnectionRules(lines)),
         ...slots.map((server, slot) =>
           server === undefined
-            ? `server s${slot + 1} ${asDistance(nowhere)} ${serverOptions} disabled`
+            ? `server s${slot + 1} ${nowhere} ${serverOptions} disabled`
             : `server s${slot + 1} ${asDistance(server)} ${serverOptions} weight ${weights?.[server] ?? 1}`,
         ),
       ]),

@@ -3,7 +3,7 @@ import type { Listener, ProcessSettings } from './listener.ts';
 import { formatLogging } from './log-format.ts';
 import { requestRules } from './request-rules.ts';
 import type { ConditionList } from './route-map.ts';
-import { connectionRules, routingRules } from './routing-rules.ts';
+import { connectionRules, noteHost, routingRules, shortcutRules } from './routing-rules.ts';
 import { sessionKeysFile } from './session-keys.ts';
 import { streamTimeout } from './timeouts.ts';
 
@@ -27,6 +27,7 @@ export function formatFrontend(
 ): readonly string[] {
   const { port, binds, wildcardLabels, tls, by, socket, trustedProxies, hasStreams } = listener;
   const own = formatTls(listener, number, settings);
+  const routing = { listener: number, wildcardLabels, conditionLists, isShared: tls?.isShared === true };
   return [
     ...(by === 'Name' ? ['mode tcp', `unique-id-format ${settings.handOverKey}`] : []),
     ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${own}`),
@@ -43,17 +44,12 @@ export function formatFrontend(
     ...(by === 'Name'
       ? connectionRules({ listener: number, wildcardLabels, endsTls: tls !== undefined })
       : [
-          ...requestRules({
-            port,
-            scheme: tls === undefined ? 'http' : 'https',
-            trustsProxies: trustedProxies.length > 0,
-          }),
-          ...routingRules({
-            listener: number,
-            wildcardLabels,
-            conditionLists,
-            isShared: tls?.isShared === true,
-          }),
+          noteHost,
+          ...requestRules(
+            { port, scheme: tls === undefined ? 'http' : 'https', trustsProxies: trustedProxies.length > 0 },
+            shortcutRules(routing),
+          ),
+          ...routingRules(routing),
           'default_backend none',
         ]),
   ];

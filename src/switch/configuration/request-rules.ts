@@ -1,50 +1,86 @@
-/**
- * The checks that every request passes before it is routed. By default, HAProxy accepts all that they reject, and each
- * case would let a client mislead a server or bypass the routes.
- */
-export function requestRules({
-  port,
-  scheme,
-  trustsProxies,
-}: {
+export interface RequestInput {
   readonly port: number;
   readonly scheme: 'http' | 'https';
   /** Whether the frontend has an ACL `trusted`. */
   readonly trustsProxies: boolean;
-}): readonly string[] {
+}
+
+/**
+ * The checks that every request passes before it is routed. By default, HAProxy accepts all that they reject, and each
+ * case would let a client mislead a server or bypass the routes.
+ *
+ * Most requests have nothing that a check would reject or change. One test finds them, and they skip the others. So a
+ * new check needs its case in `ordinaryTests`.
+ * @param shortcut the rules that may route an ordinary request at once. It has `txn.path` by then.
+ */
+export function requestRules(input: RequestInput, shortcut: readonly string[]): readonly string[] {
+  const { port, scheme, trustsProxies } = input;
+  const unusual = (action: string, ...tests: readonly string[]) =>
+    ['http-request', action, 'if !ordinary', ...tests].join(' ');
+  const reject = (...tests: readonly string[]) => unusual('deny deny_status 400', ...tests);
+  const isWebSocket = '{ var(txn.websocket) -m bool }';
+  const origin = [`x-forwarded-proto ${scheme}`, `x-forwarded-port ${port}`];
+  const identity = ['x-forwarded-for %[src]', ...origin];
   return [
+    `http-request set-var(txn.path) path if ${ordinaryTests(trustsProxies).join(' ')}`,
+    'acl ordinary var(txn.path) -m found',
+    ...(trustsProxies ? [] : [...identity.map((header) => `http-request add-header ${header}`), ...shortcut]),
     // The target host must be unambiguous.
-    'http-request deny deny_status 400 if !{ req.fhdr_cnt(host) 1 }',
-    `http-request deny deny_status 400 if !{ req.fhdr(host) -m reg '^([A-Za-z0-9._-]+|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$' }`,
-    'http-request deny deny_status 405 if { method CONNECT }',
+    reject('!{ req.fhdr_cnt(host) 1 }'),
+    reject(`!{ req.fhdr(host) -m reg '^${validHost}$' }`),
+    unusual('deny deny_status 405', '{ method CONNECT }'),
     // In `a/b`, HAProxy takes `/b` as the path, while servers take all of it.
-    'http-request deny deny_status 400 if !{ url -m beg / } !{ url -i -m beg http:// https:// } !{ url -m str * }',
+    reject('!{ url -m beg / } !{ url -i -m beg http:// https:// } !{ url -m str * }'),
     // An older server or proxy would disagree about where this request ends.
-    'http-request deny deny_status 400 if { req.ver 1.0 } { req.fhdr(transfer-encoding) -m found }',
-    `http-request deny deny_status 400 if { req.hdrs -m reg '\\x00' }`,
+    reject('{ req.ver 1.0 } { req.fhdr(transfer-encoding) -m found }'),
+    reject(`{ req.hdrs -m reg '\\x00' }`),
     // HAProxy cannot decode such a path, so no path rule would match. Also, `%%36%31` would become `%61`, which servers
     // decode to `a`.
-    `http-request deny deny_status 400 if { path -m reg '${badEscape.source}' }`,
+    reject(`{ path -m reg '${badEscape.source}' }`),
     // The query is saved for `restoreQuery`, because HAProxy cannot normalize only the path.
     'http-request set-var(txn.query) query if { query -m sub % }',
-    // Servers would resolve these to a path that belongs to another route.
+    // Servers would resolve these to a path that belongs to another route. These two take no condition: with one,
+    // HAProxy 2.6 and 3.0 silently merge slashes instead.
     'http-request normalize-uri percent-decode-unreserved',
     'http-request normalize-uri percent-to-uppercase',
-    `http-request deny deny_status 400 if { path,url_dec -m reg '${dotSegment.source}|\\x00' }`,
+    reject(`{ path,url_dec -m reg '${dotSegment.source}|\\x00' }`),
     // Only WebSocket upgrades are allowed, because traffic after an upgrade bypasses the routes. Connection must not
     // name a header that we set, because the next proxy would drop it.
-    'http-request set-var(txn.websocket) bool(true) if { req.hdr(upgrade) -i websocket }',
-    'http-request del-header connection',
-    'http-request del-header upgrade',
-    'http-request del-header http2-settings',
-    'http-request set-header connection Upgrade if { var(txn.websocket) -m bool }',
-    'http-request set-header upgrade websocket if { var(txn.websocket) -m bool }',
-    ...(trustsProxies ? [...keepClient, ...noteOrigin(scheme)] : forgetClient),
-    `http-request set-header x-forwarded-proto ${scheme}${trustsProxies ? unlessTold : ''}`,
-    `http-request set-header x-forwarded-port ${port}${trustsProxies ? unlessTold : ''}`,
+    unusual('set-var(txn.websocket) bool(true)', '{ req.hdr(upgrade) -i websocket }'),
+    ...hopHeaders.map((name) => unusual(`del-header ${name}`)),
+    `http-request set-header connection Upgrade if ${isWebSocket}`,
+    `http-request set-header upgrade websocket if ${isWebSocket}`,
+    ...(trustsProxies
+      ? [
+          ...keepClient,
+          ...noteOrigin(scheme),
+          ...origin.map((header) => `http-request set-header ${header}${unlessTold}`),
+        ]
+      : // Only the L7 switch may identify the client. This also removes what was added above.
+        [`del-header '^${aboutClient}$' -m reg`, ...identity.map((header) => `add-header ${header}`)].map(
+          (action) => unusual(action),
+        )),
+    // From here on, every request counts as ordinary.
+    unusual('set-var(txn.path) path'),
   ];
 }
 
+/**
+ * An ordinary request has one valid Host, no NUL and no header that the checks look for. Its path has no escape, no
+ * backslash and no segment that begins with a dot. A pattern that exceeds a limit of PCRE2 fails, which is safe.
+ */
+function ordinaryTests(trustsProxies: boolean): readonly string[] {
+  const names = ['host', 'transfer-encoding', ...hopHeaders, ...(trustsProxies ? [] : [aboutClient])];
+  const otherLines = String.raw`(?:(?!(?:${names.join('|')}):)[^\n\x00]*+\n)*+`;
+  return [
+    String.raw`{ req.hdrs -i -m reg '^${otherLines}host: ${validHost}\r\n${otherLines}\z' }`,
+    String.raw`{ url -m reg '^(?:https?://[A-Za-z0-9._:-]++)?(?:/(?![.])[^/?%\\\x00]*+)++(?:[?]|\z)' }`,
+    '!{ method CONNECT }',
+  ];
+}
+
+const validHost = String.raw`(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(?::[0-9]{1,5})?`;
+const hopHeaders = ['connection', 'upgrade', 'http2-settings'];
 const badEscape = /%(?![0-9A-Fa-f]{2})/;
 const dotSegment = /(^|[/\\])\.\.?([/\\;]|$)/;
 
@@ -63,7 +99,8 @@ export function refusePath(path: string): string | undefined {
 export const restoreQuery = 'http-request set-query %[var(txn.query)] if { var(txn.query) -m found }';
 
 /** Headers that identify the client to servers. Some servers treat "_" as "-". */
-const aboutClient = '(x[-_](forwarded([-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)$';
+const aboutClient =
+  '(?:x[-_](?:forwarded(?:[-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)';
 /** Those of them that a trusted proxy may send. */
 const fromProxy = '(x-forwarded-[a-z0-9-]+|x-real-ip)$';
 
@@ -73,11 +110,8 @@ type Headers = readonly (readonly [name: string, value: string])[];
  * Returns the headers that routes see after `requestRules`, except for the address of the client. If there are trusted
  * proxies, the request is taken to come from one.
  */
-export function headersForRoutes(
-  sent: Headers,
-  { port, scheme, trustsProxies }: Parameters<typeof requestRules>[0],
-): Headers {
-  const isAboutClient = new RegExp(`^${aboutClient}`);
+export function headersForRoutes(sent: Headers, { port, scheme, trustsProxies }: RequestInput): Headers {
+  const isAboutClient = new RegExp(`^${aboutClient}$`);
   const isBelieved = new RegExp(`^${fromProxy}`);
   const kept = sent.filter(([name]) => !isAboutClient.test(name) || (trustsProxies && isBelieved.test(name)));
   const listOf = (name: string) =>
@@ -98,19 +132,13 @@ export function headersForRoutes(
   ];
 }
 
-/** Only the L7 switch may identify the client. */
-const forgetClient = [
-  `http-request del-header '^${aboutClient}' -m reg`,
-  'http-request set-header x-forwarded-for %[src]',
-];
-
 /**
  * Trusted proxies may identify the client, too. `Forwarded` is not passed on, because it would lack our hop.
  * `txn.client` is the address that the last proxy saw.
  */
 const keepClient = [
-  `http-request del-header '^${aboutClient}' -m reg if !trusted`,
-  `http-request del-header '^(?!${fromProxy})${aboutClient}' -m reg if trusted`,
+  `http-request del-header '^${aboutClient}$' -m reg if !trusted`,
+  `http-request del-header '^(?!${fromProxy})${aboutClient}$' -m reg if trusted`,
   'http-request set-var(txn.client) src',
   'http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-1) if trusted { req.hdr_ip(x-forwarded-for,-1) -m found }',
   'http-request add-header x-forwarded-for %[src]',

@@ -1,3 +1,4 @@
+import { exactEnding } from '../routes/route-table.ts';
 import { shareParts } from '../routes/share.ts';
 import { inParts } from './in-parts.ts';
 import { restoreQuery } from './request-rules.ts';
@@ -24,13 +25,30 @@ interface RoutingInput {
 const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
 
-/** Finds the backend of a request in the map that `writeRouteMap` describes. */
+const findDecision = (listener: number, host: 'asked' | 'host') =>
+  lookUp(`str(p/${listener}/),concat(,txn.${host}),concat(,txn.path,${exactEnding})`, 'map_beg');
+
+/** Must precede all other rules for requests. */
+export const noteHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
+
+/**
+ * Ends the rules for an ordinary request with one lookup, if a route names its host and its path has one backend. Only
+ * hosts that `findHost` would find have paths in the map.
+ */
+export function shortcutRules({
+  listener,
+  isShared,
+}: Pick<RoutingInput, 'listener' | 'isShared'>): readonly string[] {
+  const isOwn = `{ ${lookUp(`str(l/${listener}/),concat(,txn.asked)`)},strcmp(sess.listener) 0 }`;
+  const isRouted = `{ ${findDecision(listener, 'asked')},set-var(txn.to) -m beg b }`;
+  return [`http-request allow if ${['ordinary', ...(isShared ? [isOwn] : []), isRouted].join(' ')}`];
+}
+
+/** Finds the backend of a request in the map that `RouteMap` describes. */
 export function routingRules(input: RoutingInput): readonly string[] {
   const { listener, conditionLists, isShared } = input;
-  const isUnknown = (name: string) => `if !{ var(txn.${name}) -m found }`;
   return [
     ...(isShared ? refuseMisdirected(input) : []),
-    'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)',
     ...findHost(input, 'http-request', 'txn'),
     ...(isShared
       ? [
@@ -38,9 +56,7 @@ export function routingRules(input: RoutingInput): readonly string[] {
           `http-request deny status 421 content-type text/plain string "This host needs a connection of its own.\\n" if { var(txn.listener) -m found } !{ var(txn.listener),strcmp(sess.listener) 0 }`,
         ]
       : []),
-    'http-request set-var(txn.path) path',
-    `http-request set-var(txn.to) ${lookUp(`str(e/${listener}/),concat(,txn.host),concat(,txn.path)`)}`,
-    `http-request set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host),concat(,txn.path,/)`, 'map_beg')} ${isUnknown('to')}`,
+    `http-request set-var(txn.to) ${findDecision(listener, 'host')}`,
     // Most requests have their backend by now, and can skip the conditions and shares of other routes.
     `${restoreQuery} ${hasBackend}`,
     `http-request allow if ${hasBackend}`,

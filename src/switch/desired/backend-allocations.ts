@@ -14,28 +14,35 @@ export interface BackendAllocation extends BackendSection {
   readonly name: string | undefined;
 }
 
-/** The number of spare sections for RealServers that are added later. Each costs 10 kB. */
-const spares = 16;
+/** The spare sections for RealServers that are added later. Each costs 10 kB, and a reload takes longer with many. */
+const spares = { fewest: 16, share: 1 / 20 };
 const fewestSlots = 8;
 
 /**
  * Assigns each backend a section. The existing sections suffice as long as new backends consist only of servers, and
  * HAProxy then needs no reload.
+ * @param only the numbers of the sections that may change, apart from free ones. `backends` may then lack the others.
  */
 export function allocateBackends(
   last: readonly BackendAllocation[],
   backends: readonly Backend[],
+  only: readonly number[] = last.map((_, index) => index + 1),
 ): readonly BackendAllocation[] {
   const desired = new Map(backends.map((backend) => [backend.key, backend]));
-  const kept = last.map((allocation) => {
-    const backend = allocation.key === undefined ? undefined : desired.get(allocation.key);
-    if (backend !== undefined) desired.delete(backend.key);
-    return backend === undefined
-      ? { ...allocation, ...nobody, slots: allocation.slots.map(() => undefined) }
-      : { ...allocation, ...ownerOf(backend), slots: slotsOf(backend, allocation.slots) };
-  });
+  const kept = [...last];
+  for (const number of only) {
+    const allocation = last[number - 1];
+    if (allocation?.key === undefined) continue;
+    const backend = desired.get(allocation.key);
+    desired.delete(allocation.key);
+    kept[number - 1] =
+      backend === undefined
+        ? { ...allocation, ...nobody, slots: allocation.slots.map(() => undefined) }
+        : { ...allocation, ...ownerOf(backend), slots: slotsOf(backend, allocation.slots) };
+  }
+  if (desired.size === 0 && last.length > 0) return kept;
   // A section that has only just become free may still have in-flight requests, so it is not reused yet.
-  const free = last.flatMap(({ key }, index) => (key === undefined ? [index] : []));
+  const free = [...last.keys()].filter((index) => last[index]?.key === undefined);
   const homeless = [...desired.values()].filter((backend) => {
     const fitting = free.findIndex((index) => fits(kept[index], backend));
     const [index] = fitting < 0 ? [] : free.splice(fitting, 1);
@@ -46,12 +53,15 @@ export function allocateBackends(
   });
   if (homeless.length === 0 && last.length > 0) return kept;
   // A reload is needed anyway, so free sections can be redefined.
+  const unused = new Set(free);
   const allocations: BackendAllocation[] = kept.map((allocation, index) =>
-    free.includes(index) ? (occupy(homeless.shift()) ?? spare) : allocation,
+    unused.has(index) ? (occupy(homeless.shift()) ?? spare) : allocation,
   );
   allocations.push(...homeless.flatMap((backend) => occupy(backend) ?? []));
+  const used = allocations.filter(({ key }) => key !== undefined).length;
+  const wanted = Math.max(spares.fewest, Math.ceil(used * spares.share));
   const missing =
-    spares - allocations.filter(({ key, lines }) => key === undefined && lines.length === 0).length;
+    wanted - allocations.filter(({ key, lines }) => key === undefined && lines.length === 0).length;
   return [...allocations, ...Array.from({ length: Math.max(0, missing) }, () => spare)];
 }
 

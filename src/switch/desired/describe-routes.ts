@@ -1,21 +1,26 @@
+import { listTables } from '../configuration/route-map.ts';
 import { divideParts } from '../routes/share.ts';
 import type { Condition } from '../routes/route-match.ts';
-import type { HostTable } from '../routes/route-table.ts';
+import { describePathKey, type HostTable } from '../routes/route-table.ts';
 import type { NamedShare } from './backends.ts';
+import type { DesiredSwitchState } from './desired-state.ts';
 
 /**
  * Describes the routes, ordered by host and path, in lines such as
  * `port 80 www.example.org/cart/… with version=two: RealServer default/cart:80`.
  */
-export function describeRoutes(
-  port: number,
-  tables: readonly HostTable<readonly NamedShare[]>[],
-): readonly string[] {
-  return tables.flatMap(({ host, exact, prefixes }) =>
-    [
-      ...[...exact].map(([path, decision]) => ({ path, decision })),
-      ...[...prefixes].map(([path, decision]) => ({ path: `${path}/…`, decision })),
-    ]
+export function describeRoutes({
+  configuration,
+  rows,
+}: Pick<DesiredSwitchState, 'configuration' | 'rows'>): readonly string[] {
+  return configuration.listeners.flatMap(({ port }, index) =>
+    describePort(port, listTables(rows, index + 1)),
+  );
+}
+
+function describePort(port: number, tables: readonly HostTable<readonly NamedShare[]>[]): readonly string[] {
+  return tables.flatMap(({ host, paths }) =>
+    Array.from(paths, ([key, decision]) => ({ path: describePathKey(key), decision }))
       .toSorted((a, b) => (a.path < b.path ? -1 : 1))
       .flatMap(({ path, decision: { conditional, otherwise } }) => {
         const prefix = `port ${port} ${host}${path}`;

@@ -4,22 +4,18 @@ import type { Check } from '../../health/pure.ts';
 import type { Refusal } from '../../plan/index.ts';
 import type { Configuration } from '../configuration/configuration.ts';
 import type { Listener, ListenerTls } from '../configuration/listener.ts';
-import { writeRouteMap, type RouteMap } from '../configuration/route-map.ts';
-import type { RouteMatch } from '../routes/route-match.ts';
-import { joinListeners, listenerOf } from '../routes/listener-hosts.ts';
-import { compileRouteTables, type HostTable } from '../routes/route-table.ts';
-import type { Backend, NamedShare, RuleName, WeighedBackend } from './backends.ts';
-import { describeRoutes } from './describe-routes.ts';
-import { allocateBackends, type BackendAllocation } from './backend-allocations.ts';
+import type { MapRow } from '../configuration/route-map.ts';
+import { listenerOf } from '../routes/listener-hosts.ts';
+import type { NamedShare, RuleName } from './backends.ts';
+import type { BackendAllocation } from './backend-allocations.ts';
 import type { RoutedPort } from './port-layers.ts';
 import type { WeighedPool } from './weighed-pools.ts';
 
-/** The desired state of HAProxy. */
+/** The desired state of HAProxy. Most parts keep their identity while they do not change. */
 export interface DesiredSwitchState {
   readonly configuration: Configuration;
-  readonly entries: RouteMap['entries'];
-  /** The tables from which the entries are made, for each listener. */
-  readonly tables: readonly (readonly HostTable<readonly NamedShare[]>[])[];
+  /** The map of all routes, in no particular order. */
+  readonly rows: readonly MapRow<readonly NamedShare[]>[];
   /** The rules by their tags in the entries. */
   readonly rules: ReadonlyMap<string, RuleName>;
   readonly allocations: readonly BackendAllocation[];
@@ -31,8 +27,6 @@ export interface DesiredSwitchState {
   readonly caCertificates: ReadonlyMap<string, string>;
   /** The secrets with which L7 switches resume each other's TLS sessions, oldest first. If empty, each has its own. */
   readonly sessionKeys: readonly string[];
-  /** One human-readable line for each host, path and condition. */
-  readonly description: readonly string[];
   /** The checks of all real servers that get requests. */
   readonly checks: readonly Check[];
   /** The servers that have load-based weights. */
@@ -49,117 +43,21 @@ export interface UsedCertificate extends Certificate {
   readonly usedFor: readonly (string | undefined)[];
 }
 
-/**
- * Numbers the backends of translated ports and compiles their matches into the route map.
- * @param last the backend allocations of the previous desired state
- * @param secrets by `NAMESPACE/SECRET`
- */
-export function assembleDesiredState(
-  ports: readonly RoutedPort[],
-  {
-    last,
-    secrets,
-  }: {
-    readonly last: readonly BackendAllocation[];
-    readonly secrets: DesiredSwitchState['secrets'];
-  },
-): Omit<DesiredSwitchState, 'caCertificates' | 'sessionKeys' | 'checks' | 'pools' | 'refusals'> {
-  const backends = new Map<string, Backend>();
-  const rules = new Map<string, RuleName>();
-  const serving = new Map<string, number>();
-  const leaving = new Map<string, number>();
-  for (const { matches, drainMs } of ports)
-    for (const { backend, rule } of [...matches.values()].flat().flatMap(({ outcome }) => outcome)) {
-      backends.set(backend.key, backend);
-      if (rule !== undefined) rules.set(rule.tag, rule);
-      // A server that several Gateways use gets the longest drain timeout.
-      const note = (times: Map<string, number>) => (server: string) =>
-        times.set(server, Math.max(drainMs, times.get(server) ?? 0));
-      const { leaving: going = [] } = backend;
-      backend.servers.filter((server) => !going.includes(server)).forEach(note(serving));
-      going.forEach(note(leaving));
-    }
-  const allocations = allocateBackends(last, [...backends.values()]);
-  const numbers = new Map(allocations.map(({ key }, index) => [key, index + 1]));
-  const tables = ports.map(({ matches }) =>
-    joinListeners(
-      new Map([...matches].map(([name, own]) => [name, compileRouteTables(own.flatMap(keepSessions))])),
-    ),
-  );
-  const { entries, conditionLists } = writeRouteMap(tables, (outcome) =>
-    outcome
-      .filter(({ weight }) => weight > 0)
-      .map(({ backend, weight, rule }) => ({
-        backend: numbers.get(backend.key) ?? 0,
-        weight,
-        tag: rule?.tag,
-      })),
-  );
-  const listeners = ports.map((port, index) => describeListener(port, tables[index] ?? []));
-  const files = new Set(listeners.flatMap(({ tls }) => (tls?.certificates ?? []).map(({ file }) => file)));
-  return {
-    configuration: { listeners, conditionLists, backends: allocations },
-    entries,
-    tables,
-    rules,
-    allocations,
-    serving,
-    leaving,
-    secrets,
-    certificates: new Map([...secrets].flatMap(([file, { pem }]) => (files.has(file) ? [[file, pem]] : []))),
-    description: listeners.flatMap(({ port }, index) => describeRoutes(port, tables[index] ?? [])),
-  };
-}
-
-/**
- * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, because
- * they are more specific.
- */
-function keepSessions(
-  match: RouteMatch<readonly WeighedBackend[]>,
-): readonly RouteMatch<readonly WeighedBackend[]>[] {
-  if (match.outcome.length < 2) return [match];
-  const sessions = match.outcome.flatMap(({ backend, rule }) =>
-    backend.cookie === undefined
-      ? []
-      : [
-          {
-            ...match,
-            cookie: backend.cookie,
-            outcome: hasGone(backend) ? match.outcome : [{ backend, weight: 1, rule }],
-          },
-        ],
-  );
-  // The order must not depend on weights, because a change of the conditions needs a reload.
-  return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), match];
-}
-
-/**
- * The sessions of a backend without servers go to the others. Its condition stays, because removing it needs a reload.
- */
-function hasGone({ servers }: Backend): boolean {
-  return servers.length === 0;
-}
-
-function describeListener(
-  { name, port, binds, matches, certificates, maxConnections, trustedProxies, by, socket }: RoutedPort,
-  tables: readonly HostTable<unknown>[],
+/** @param needs what its routes need beyond the usual rules */
+export function describeListener(
+  { name, port, binds, certificates, maxConnections, trustedProxies, by, socket }: RoutedPort,
+  needs: Pick<Listener, 'wildcardLabels' | 'hasStreams'>,
 ): Listener {
-  const wildcards = tables.map(({ host }) => host).filter((host) => host.startsWith('*.'));
-  const labels = new Set(wildcards.map((host) => host.split('.').length - 1));
   return {
     name,
     port,
     binds,
-    wildcardLabels: [...labels].toSorted((a, b) => a - b),
     tls: certificates && describeTls(certificates),
     by,
     socket,
     maxConnections,
     trustedProxies: trustedProxies.map(formatCidr),
-    hasStreams: [...matches.values()]
-      .flat()
-      .some(({ outcome }) => outcome.some(({ backend }) => backend.hasStreams === true)),
+    ...needs,
   };
 }
 

@@ -1,4 +1,5 @@
 import { headersForRoutes, refusePath } from '../configuration/request-rules.ts';
+import { listTables } from '../configuration/route-map.ts';
 import { findDecision, findTable, findUnmet, type SampleRequest } from '../routes/find-rule.ts';
 import { isAlwaysTrue, type Condition } from '../routes/route-match.ts';
 import type { HostTable } from '../routes/route-table.ts';
@@ -38,13 +39,13 @@ export interface ExplainedRule {
  * tell. So listeners without routes for the host are left out only if another has some.
  */
 export function explainRequest(
-  { configuration, tables }: Pick<DesiredSwitchState, 'configuration' | 'tables'>,
+  { configuration, rows }: Pick<DesiredSwitchState, 'configuration' | 'rows'>,
   question: RouteQuestion,
 ): readonly RouteExplanation[] {
   const all = configuration.listeners.flatMap(({ name: listener, port, tls, by, trustedProxies }, index) => {
     const scheme = tls === undefined && by === 'Request' ? 'http' : 'https';
     if (port !== question.port || scheme !== question.scheme) return [];
-    const table = findTable(tables[index] ?? [], question.host);
+    const table = findTable(listTables(rows, index + 1), question.host);
     const trustsProxies = trustedProxies.length > 0;
     const headers = headersForRoutes(question.headers, { port, scheme, trustsProxies });
     const found = by === 'Request' ? explainPath(table, { ...question, headers }) : explainConnection(table);
@@ -78,7 +79,7 @@ function explainPath(table: Table | undefined, request: SampleRequest): Finding 
 
 /** Returns undefined if the connection is handed over to another listener, which explains the rest. */
 function explainConnection(table: Table | undefined): Finding | undefined {
-  const outcome = table?.prefixes.get('')?.otherwise;
+  const outcome = table?.paths.get('/')?.otherwise;
   if (outcome === undefined)
     return { skipped: [], refusal: 'the connection is closed: no TLSRoute has this host' };
   return outcome[0]?.rule === undefined ? undefined : { skipped: [], match: describeMatch(outcome) };

@@ -6,19 +6,21 @@ import { socketFolderVariable, type Listener } from '../configuration/listener.t
 import type { RouteMatch } from '../routes/route-match.ts';
 import type { WeighedBackend } from './backends.ts';
 
-type Matches = readonly RouteMatch<readonly WeighedBackend[]>[];
+export type Matches = readonly RouteMatch<readonly WeighedBackend[]>[];
 
 /** `Terminate` and `Passthrough` are the modes of a TLS listener, which forwards connections instead of requests. */
 export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
 
-/** A port with the routes for its requests or connections. */
+/** An HAProxy frontend for the requests or connections of a port. */
 export interface RoutedPort extends Pick<Listener, 'by' | 'socket'> {
   /** The display name. */
   readonly name: string;
   readonly port: number;
   readonly binds: readonly string[];
-  /** The matches by listener hostname, where `*` means all hosts. */
-  readonly matches: ReadonlyMap<string, Matches>;
+  /** The matches that hand connections over, for the hostname of each listener. `*` means all hosts. */
+  readonly handOvers: ReadonlyMap<string, Matches>;
+  /** It serves the routes of these listeners. The others only claim their hosts. */
+  readonly served: readonly PortListener[];
   /** The certificates by listener hostname, or undefined if the port does not terminate TLS. */
   readonly certificates: ReadonlyMap<string, readonly ServedCertificate[]> | undefined;
   /** Undefined if there is no limit. */
@@ -28,7 +30,7 @@ export interface RoutedPort extends Pick<Listener, 'by' | 'socket'> {
   readonly drainMs: number;
 }
 
-/** The hosts of a port that belong to one Gateway listener, with their routes. */
+/** The hosts of a port that belong to one Gateway listener. */
 export interface PortListener {
   /** `*` means all hosts. */
   readonly hostname: string;
@@ -38,7 +40,6 @@ export interface PortListener {
    * so that no other listener responds for them.
    */
   readonly certificates: readonly ServedCertificate[];
-  readonly matches: Matches;
 }
 
 type OpenPort = Pick<RoutedPort, 'name' | 'port' | 'binds' | 'maxConnections' | 'trustedProxies' | 'drainMs'>;
@@ -58,14 +59,14 @@ export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): 
   const sockets = new Map<ListenerMode, string>(ending.map((mode) => [mode, socketOf(port, mode)]));
   const first = new Map(
     listeners.map((listener): readonly [string, Matches] => {
-      const { hostname, mode, matches } = listener;
+      const { hostname, mode } = listener;
       const socket = sockets.get(mode);
-      if (!isServing(listener)) return [hostname, []];
-      return [hostname, socket === undefined ? matches : [handOver(hostname, socket)]];
+      return [hostname, socket === undefined || !isServing(listener) ? [] : [handOver(hostname, socket)]];
     }),
   );
+  const served = listeners.filter(({ mode }) => mode === 'Passthrough');
   return [
-    { ...port, matches: first, certificates: undefined, by: 'Name', socket: undefined },
+    { ...port, handOvers: first, served, certificates: undefined, by: 'Name', socket: undefined },
     ...[...sockets].map(([mode, socket]) => ({
       ...port,
       name: `${port.name} ${mode}`,
@@ -85,10 +86,11 @@ function isServing({ mode, certificates }: PortListener): boolean {
 function serveBy(
   mode: ListenerMode,
   listeners: readonly PortListener[],
-): Pick<RoutedPort, 'matches' | 'certificates' | 'by'> {
+): Pick<RoutedPort, 'handOvers' | 'served' | 'certificates' | 'by'> {
   const isOwn = (listener: PortListener) => listener.mode === mode && isServing(listener);
   return {
-    matches: new Map(listeners.map((one) => [one.hostname, isOwn(one) ? one.matches : []])),
+    handOvers: new Map(listeners.map(({ hostname }) => [hostname, []])),
+    served: listeners.filter(isOwn),
     certificates:
       mode === 'HTTPS' || mode === 'Terminate'
         ? new Map(listeners.map((one) => [one.hostname, isOwn(one) ? one.certificates : []]))

@@ -14,6 +14,7 @@ export function reweigh<State extends Pick<DesiredSwitchState, 'allocations' | '
       // A weight of 0 stays, because that server only keeps its sessions.
       ([server, weight]) => [server, weight === 0 ? 0 : (weightOf(pool, server) ?? weight)] as const,
     );
+    if (now.every(([server, weight]) => weights[server] === weight)) return allocation;
     return { ...allocation, weights: Object.fromEntries(now) };
   });
   return { ...desired, allocations, configuration: { ...desired.configuration, backends: allocations } };

@@ -27,8 +27,10 @@ export interface WrittenCheck {
 export interface ServerChoiceOptions {
   /** Whether a server passes its check, by the id of the check. */
   readonly isUp: (check: string) => boolean;
-  /** Servers that get requests now, as `198.51.100.11:8080`. */
-  readonly served: ReadonlySet<string | undefined>;
+  /** Whether a server gets requests now, by `198.51.100.11:8080`. */
+  readonly isServed: (server: string) => boolean;
+  /** The same for the beginning of a check, which matters only while the check is new. */
+  readonly beginsUp: (server: string) => boolean;
   readonly refuse: (refusal: Refusal) => void;
 }
 
@@ -56,7 +58,7 @@ export class ServerChoice {
     const up = this.#healthy(group);
     if (sorry !== undefined) {
       const standby = this.#healthy(sorry);
-      const isUsed = (socket: string) => this.#options.served.has(socket);
+      const isUsed = (socket: string) => this.#options.isServed(socket);
       const wasMet = socketsOf(sorry).some(isUsed) ? false : all.some(isUsed) ? true : undefined;
       const members = all.map((socket) => ({ isUp: up.includes(socket), configuredWeight: 1 }));
       if (!isQuorumMet(quorumOf(quorum), members, wasMet) && standby.length > 0) return standby;
@@ -96,7 +98,7 @@ export class ServerChoice {
     if (check === undefined) return true;
     const { probe, policy, initialState } = check;
     // A restart or a new check must not remove a server that currently gets requests.
-    const beginning: Check['beginning'] = this.#options.served.has(formatSocket(ip, port))
+    const beginning: Check['beginning'] = this.#options.beginsUp(formatSocket(ip, port))
       ? { kind: 'kept', isUp: true }
       : { kind: 'new', initialState };
     const checkId = `${id} ${formatSocket(ip, port)}`;

@@ -1,5 +1,5 @@
 import { applicationOf } from '../../cluster/index.ts';
-import { findTlsPolicy, validateTlsPolicy, type Backend } from '../../gateway/index.ts';
+import { findTlsPolicy, validateTlsPolicy } from '../../gateway/index.ts';
 import type { Check } from '../../health/pure.ts';
 import type { Refusal } from '../../plan/index.ts';
 import { caCertificatesFile, formatBackendTls } from '../configuration/backend-tls.ts';
@@ -18,8 +18,38 @@ export interface ServerFacts {
   readonly hasLeft: (server: string) => boolean;
 }
 
+/** The facts that a finding can depend on. A new weight needs no new finding. */
+export interface FindingFacts extends ServerFacts {
+  /** Whether HAProxy has a server now. */
+  readonly isServed: (server: string) => boolean;
+}
+
+/** The servers of a backend, with what the L7 switch needs for them. */
+export interface Finding {
+  readonly servers: FoundServers | UnusableBackend;
+  readonly checks: readonly Check[];
+  /** The servers that have load-based weights. */
+  readonly pools: readonly WeighedPool[];
+  /** The CA certificates that the servers are verified with: the file and its PEM. */
+  readonly caCertificates: readonly (readonly [string, string])[];
+  /** Health checks that cannot run. */
+  readonly refusals: readonly Refusal[];
+  /** The finding is outdated when one of these has another answer. */
+  readonly questions: readonly Question[];
+}
+
+interface Question {
+  readonly fact: Exclude<keyof FindingFacts, 'weightOf'>;
+  readonly about: string;
+  readonly answer: boolean;
+}
+
+export function isOutdated({ questions }: Finding, facts: FindingFacts): boolean {
+  return questions.some(({ fact, about, answer }) => facts[fact](about) !== answer);
+}
+
 /** The listener that needs servers. */
-interface Caller {
+export interface Caller {
   /** The namespace of the Gateway. */
   readonly namespace: string;
   /** The port that clients connect to. */
@@ -29,48 +59,57 @@ interface Caller {
   readonly keepsTls: boolean;
 }
 
-/**
- * Finds the servers of a backend that get requests under the policy of a Gateway. It also collects their health checks,
- * weight pools and CA certificates.
- */
-export class ServerFinder {
+/** Finds the servers of a backend that get requests under the policy of a Gateway. */
+export function findServers(
+  backend: FoundBackend,
+  caller: Caller,
+  { world, facts }: { readonly world: SwitchWorld; readonly facts: FindingFacts },
+): Finding {
+  return new ServerFinder(world, facts).find(backend, caller);
+}
+
+/** Collects one finding. */
+class ServerFinder {
   readonly #world: SwitchWorld;
   readonly #hasLeft: ServerFacts['hasLeft'];
   readonly #choice: ServerChoice;
   readonly #pools: WeighedPools;
-  readonly #endpoints = new Map<string, Endpoints | undefined>();
-  readonly #chosen = new Map<string, readonly string[]>();
-  /** The CA certificates that servers are verified with, in PEM by file. */
-  readonly caCertificates = new Map<string, string>();
-  /** Health checks that cannot run. */
-  readonly refusals: Refusal[] = [];
+  readonly #caCertificates: (readonly [string, string])[] = [];
+  readonly #refusals: Refusal[] = [];
+  readonly #questions: Question[] = [];
 
-  /** @param served the servers that HAProxy has now */
-  constructor(
-    world: SwitchWorld,
-    { isUp, weightOf, hasLeft }: ServerFacts,
-    served: ReadonlySet<string | undefined>,
-  ) {
+  constructor(world: SwitchWorld, facts: FindingFacts) {
+    const ask = (fact: Question['fact']) => (about: string) => {
+      const answer = facts[fact](about);
+      this.#questions.push({ fact, about, answer });
+      return answer;
+    };
     this.#world = world;
-    this.#hasLeft = hasLeft;
-    this.#choice = new ServerChoice({ isUp, served, refuse: (refusal) => this.refusals.push(refusal) });
-    this.#pools = new WeighedPools(weightOf);
+    this.#hasLeft = ask('hasLeft');
+    this.#choice = new ServerChoice({
+      isUp: ask('isUp'),
+      isServed: ask('isServed'),
+      beginsUp: facts.isServed,
+      refuse: (refusal) => this.#refusals.push(refusal),
+    });
+    this.#pools = new WeighedPools(facts.weightOf);
   }
 
-  get checks(): readonly Check[] {
-    return this.#choice.checks;
+  find(backend: FoundBackend, caller: Caller): Finding {
+    return {
+      servers: this.#serversOf(backend, caller),
+      checks: this.#choice.checks,
+      pools: this.#pools.list,
+      caCertificates: this.#caCertificates,
+      refusals: this.#refusals,
+      questions: this.#questions,
+    };
   }
 
-  /** The servers that have load-based weights. */
-  get pools(): readonly WeighedPool[] {
-    return this.#pools.list;
-  }
-
-  find(backend: Backend | undefined, caller: Caller): FoundServers | UnusableBackend {
+  #serversOf(backend: FoundBackend, caller: Caller): Finding['servers'] {
     const { policy, keepsTls } = caller;
-    const endpoints = backend?.kind === 'found' ? this.#endpointsOf(backend, policy) : undefined;
-    if (backend?.kind !== 'found' || endpoints === undefined)
-      return 'The backend of this route does not exist.';
+    const endpoints = this.#world.endpointsOf(backend, policy?.spec.drain?.onCordon === true);
+    if (endpoints === undefined) return 'The backend of this route does not exist.';
     const tls = keepsTls ? undefined : this.#tlsOf(backend);
     if (tls?.isRefused === true) return 'The BackendTLSPolicy of this backend cannot be used.';
 
@@ -107,13 +146,6 @@ export class ServerFinder {
     };
   }
 
-  #endpointsOf(backend: FoundBackend, policy: RequestPolicy | undefined): Endpoints | undefined {
-    const drainsOnCordon = policy?.spec.drain?.onCordon === true;
-    const key = `${keyOf(backend.ref)}:${backend.port.port} ${drainsOnCordon}`;
-    if (!this.#endpoints.has(key)) this.#endpoints.set(key, this.#world.endpointsOf(backend, drainsOnCordon));
-    return this.#endpoints.get(key);
-  }
-
   /** Returns undefined if the servers get plaintext. */
   #tlsOf({ ref, port }: FoundBackend): { readonly isRefused: boolean; readonly line?: string } | undefined {
     const world = this.#world;
@@ -124,11 +156,11 @@ export class ServerFinder {
     const pem = keys.map((key) => world.caCertificates(key) ?? '').join('');
     if (tls === undefined || pem === '') return { isRefused: true };
     const file = caCertificatesFile(pem);
-    this.caCertificates.set(file, pem);
+    this.#caCertificates.push([file, pem]);
     return { isRefused: false, line: formatBackendTls(tls, file) };
   }
 
-  /** Gateways share the choice, and so the key, unless their policies can lead to different servers or weights. */
+  /** Gateways share the key, unless their policies can lead to different servers or weights. */
   #choose(
     namespace: string,
     endpoints: Endpoints,
@@ -142,11 +174,7 @@ export class ServerFinder {
     const by = policy !== undefined && (isSelective || hasOwnWeights(policy)) ? ` by ${policy.id}` : '';
     const key = `${endpoints.name}${by}${sorry === undefined ? '' : `, ${sorry.id}`}`;
     const servers = endpoints.servers.filter(({ isLeaving }) => isLeaving !== true);
-    const chosen =
-      this.#chosen.get(key) ??
-      this.#choice.choose({ id: key, namespace, servers, check }, sorry, policy?.spec);
-    this.#chosen.set(key, chosen);
-    return { key, chosen };
+    return { key, chosen: this.#choice.choose({ id: key, namespace, servers, check }, sorry, policy?.spec) };
   }
 
   /** @param inherited the health check of the real servers, which sorry servers use by default */

@@ -18,7 +18,7 @@ import type { ServerAddress, WrittenCheck } from './server-choice.ts';
 export interface SwitchWorld extends Pick<BackendWorld, 'service' | 'tlsPoliciesOf'>, CertificateRights {
   readonly ports: readonly BoundPort[];
   gatewayClass(name: string): GatewayClassRecord | undefined;
-  /** Returns at least the routes that reference the Gateway. Keys here and below are `namespace/name`. */
+  /** Returns at least the routes that reference the Gateway at first. Keys here and below are `namespace/name`. */
   routesOf(gateway: string): readonly (HttpRoute | TlsRoute)[];
   labelsOf(namespace: string): Readonly<Record<string, string>> | undefined;
   balancingPolicy(key: string): BalancingPolicyResource | undefined;

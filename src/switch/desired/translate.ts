@@ -1,34 +1,26 @@
-import type { Certificate } from '../../api/index.ts';
-import { formatCidr, type Cidr } from '../../base/index.ts';
-import { lastGoodInUse, type GatewayListener, type GatewayRecord } from '../../cluster/index.ts';
-import {
-  attachRoutes,
-  commonHostnames,
-  endsTls,
-  findBackends,
-  findCertificateRefs,
-  validateListeners,
-  type AttachedListener,
-  type Backend,
-  type CertificateRights,
-  type ServedRoute,
-} from '../../gateway/index.ts';
-import { prefixOf } from '../../gateway/pure.ts';
-import type { RequestPolicy } from '../configuration/balancing.ts';
-import { shareCertificates } from '../configuration/certificate-list.ts';
-import { assembleDesiredState, type DesiredSwitchState, type UsedCertificate } from './desired-state.ts';
-import { weighBackends, weighConnections, withRule } from './backends.ts';
-import { requestPolicyOf } from './gateway-policy.ts';
+import { isSameList, type ListChanges } from '../../base/index.ts';
+import type { GatewayRecord } from '../../cluster/index.ts';
+import { attachRoutes, validateListeners, type ServedRoute } from '../../gateway/index.ts';
+import { RouteMap } from '../configuration/route-map.ts';
+import { RouteTable, type TableEdit } from '../routes/route-table.ts';
 import type { BackendAllocation } from './backend-allocations.ts';
+import { BackendUses } from './backend-uses.ts';
+import type { WeighedBackend } from './backends.ts';
+import type { DesiredSwitchState } from './desired-state.ts';
+import { FrontendRoutes } from './frontend-routes.ts';
+import { openPorts, type OpenListener, type RefusedCertificate } from './open-ports.ts';
+import type { Matches } from './port-layers.ts';
+import { reweigh } from './reweigh.ts';
+import { RouteBudget } from './route-budget.ts';
 import {
-  anyConnection,
-  layOutPort,
-  type ListenerMode,
-  type PortListener,
-  type RoutedPort,
-} from './port-layers.ts';
-import { ServerFinder, type ServerFacts } from './server-finder.ts';
-import { keyOf, type BoundPort, type SwitchWorld } from './switch-world.ts';
+  findServers,
+  isOutdated,
+  type Finding,
+  type FindingFacts,
+  type ServerFacts,
+} from './server-finder.ts';
+import { keyOf, type SwitchWorld } from './switch-world.ts';
+import { translateRoute } from './translate-route.ts';
 
 /** The state of a running L7 switch that the translation depends on, in addition to the objects. */
 export interface RuntimeFacts extends ServerFacts {
@@ -38,166 +30,266 @@ export interface RuntimeFacts extends ServerFacts {
   readonly refusedCertificates: ReadonlyMap<string, RefusedCertificate>;
 }
 
-export interface RefusedCertificate {
-  /** The end of a sentence about the certificate. */
-  readonly why: string;
-  /** The certificate that is served instead. */
-  readonly lastGood?: Certificate | undefined;
+/** The changes that a translation can follow. An edited route is removed and added. */
+export interface RouteChanges extends ListChanges<ServedRoute> {
+  /** The Services that may have other ports or endpoints, as `namespace/name`. */
+  readonly services: ReadonlySet<string>;
 }
 
-/** @param secret `NAMESPACE/SECRET` */
-export function describeRefusedCertificate(secret: string, { why, lastGood }: RefusedCertificate): string {
-  return `The certificate of Secret ${secret} ${why}.${lastGood ? ` ${lastGoodInUse}` : ''}`;
+type Outcome = readonly WeighedBackend[];
+
+interface ListenerState {
+  readonly open: OpenListener;
+  readonly table: RouteTable<Outcome>;
+  /** Undefined if the listener serves no client. */
+  readonly frontend: FrontendRoutes | undefined;
+  readonly counts: { httpRoutes: number };
 }
+
+/** What one route adds to one listener. */
+interface Placement {
+  readonly route: ServedRoute;
+  readonly listener: ListenerState;
+  readonly matches: Matches;
+  /** Only those that have more than servers. */
+  readonly findings: readonly Finding[];
+}
+
+type Wanted = Pick<Placement, 'route' | 'listener'>;
+type Needs = Pick<DesiredSwitchState, 'checks' | 'pools' | 'caCertificates' | 'refusals'>;
 
 /**
  * Translates Gateways and routes into the desired state of HAProxy. It omits what `gateway` rejects. The controller and
  * `folder/route-problems.ts` apply the same rules and report to the user.
+ *
+ * It then follows changes of routes, endpoints and health, at the cost of what they touch. Any other change of the
+ * world needs a new translation.
  */
-export function translate(world: SwitchWorld, facts: RuntimeFacts): DesiredSwitchState {
-  const finder = new ServerFinder(world, facts, new Set(facts.allocations.flatMap(({ slots }) => slots)));
-  const secrets = new Map<string, UsedCertificate>();
-  const gateways = new Map(
-    [...new Set(world.ports.flatMap(({ listeners }) => listeners.map(({ gateway }) => gateway)))].map(
-      (gateway) => {
-        const gatewayClass = world.gatewayClass(gateway.className);
-        const policy = requestPolicyOf(gateway, gatewayClass, (key) => world.balancingPolicy(key));
-        return [gateway, { policy, listeners: attachToGateway(gateway, world) }];
-      },
-    ),
-  );
-  const ports = world.ports.flatMap((port) => {
-    const listeners = port.listeners.flatMap(({ gateway, name }) => {
-      const { policy, listeners: all = [] } = gateways.get(gateway) ?? {};
-      const { listener, routes = [] } = all.find((one) => one.listener.name === name) ?? {};
-      if (listener === undefined) return [];
-      const hostname = listener.hostname ?? '*';
-      const usable = secretsOf(gateway, listener, world).flatMap((file) => {
-        const refused = facts.refusedCertificates.get(file);
-        const certificate = refused === undefined ? world.certificate(file) : refused.lastGood;
-        if (certificate === undefined) return [];
-        secrets.set(file, {
-          ...certificate,
-          usedFor: [...(secrets.get(file)?.usedFor ?? []), listener.hostname],
-        });
-        return [{ file, hostNames: certificate.hostNames }];
-      });
-      const context = { namespace: gateway.namespace, listener, policy, world, finder };
-      const matches = routes.flatMap((route) => translateRoute(route, context));
-      return [
-        {
-          hostname,
-          mode: modeOf(listener),
-          certificates: shareCertificates(usable, hostname),
-          matches,
-          policy,
-        },
-      ];
-    });
-    return layOutPort(
-      applyPolicies(
-        port,
-        listeners.map(({ policy }) => policy),
-      ),
-      listeners,
+export class Translation {
+  readonly #world: SwitchWorld;
+  readonly #refused: readonly unknown[];
+  readonly #uses: BackendUses;
+  readonly #map: RouteMap<Outcome>;
+  readonly #frontends: readonly FrontendRoutes[];
+  readonly #listeners: ReadonlyMap<GatewayRecord, readonly ListenerState[]>;
+  /** By the key of the Gateway. It is empty without limits. */
+  readonly #budgets = new Map<string, RouteBudget>();
+  readonly #fixed: Pick<DesiredSwitchState, 'secrets' | 'certificates' | 'sessionKeys'>;
+  /** The placements by their route, and by the key of each of its backends. */
+  readonly #placements = new Map<ServedRoute | string, Set<Placement>>();
+  readonly #withFindings = new Set<Placement>();
+  #needs = collectNeeds([]);
+  #desired: DesiredSwitchState;
+
+  /** @param world must show later changes of Services and endpoints */
+  constructor(world: SwitchWorld, facts: RuntimeFacts) {
+    const { listeners, frontends, secrets } = openPorts(world, facts.refusedCertificates);
+    const uses = new BackendUses(facts.allocations);
+    const map = new RouteMap((outcome: Outcome) =>
+      outcome
+        .filter(({ weight }) => weight > 0)
+        .map(({ backend, weight, rule }) => ({ backend: uses.numberOf(backend), weight, tag: rule?.tag })),
     );
-  });
-  const { caCertificates, checks, pools, refusals } = finder;
-  const desired = assembleDesiredState(ports, { last: facts.allocations, secrets });
-  return { ...desired, caCertificates, checks, pools, refusals, sessionKeys: [] };
-}
-
-/** Each listener of a Gateway with its routes. */
-export function attachToGateway(gateway: GatewayRecord, world: SwitchWorld): readonly AttachedListener[] {
-  return attachRoutes(gateway, world.routesOf(keyOf(gateway)), {
-    listeners: validateListeners(gateway, { hasSwitches: true }),
-    labelsOf: (namespace) => world.labelsOf(namespace),
-    isUnlimited: world.isUnlimited,
-  });
-}
-
-/** The Secrets that a listener may present, as `namespace/name`. */
-export function secretsOf(
-  gateway: GatewayRecord,
-  listener: GatewayListener,
-  rights: CertificateRights,
-): readonly string[] {
-  if (!endsTls(listener)) return [];
-  return findCertificateRefs(gateway, listener, rights).flatMap((ref) =>
-    ref.kind === 'named' ? [ref.secret] : [],
-  );
-}
-
-/** Gateways that share a port get the lowest limit, the proxies that all of them trust, and the longest drain. */
-function applyPolicies(
-  { name, port, binds, drainMs }: BoundPort,
-  policies: readonly (RequestPolicy | undefined)[],
-): Pick<RoutedPort, 'name' | 'port' | 'binds' | 'maxConnections' | 'trustedProxies' | 'drainMs'> {
-  const specs = policies.map((policy) => policy?.spec ?? {});
-  const limits = specs.flatMap(({ requests }) => requests?.maxConnections ?? []);
-  const [first = [], ...others] = specs.map(
-    ({ requests }): readonly Cidr[] => requests?.trustedProxies ?? [],
-  );
-  const trusted = others.map((list) => new Set(list.map(formatCidr)));
-  return {
-    name,
-    port,
-    binds,
-    maxConnections: limits.length === 0 ? undefined : Math.min(...limits),
-    trustedProxies: first.filter((cidr) => trusted.every((list) => list.has(formatCidr(cidr)))),
-    drainMs: Math.max(...specs.map(({ drain }) => (drain ? drain.timeoutSeconds * 1000 : drainMs))),
-  };
-}
-
-function modeOf({ protocol, tls }: GatewayListener): ListenerMode {
-  if (protocol !== 'TLS') return protocol === 'HTTPS' ? 'HTTPS' : 'HTTP';
-  return tls?.mode === 'Passthrough' ? 'Passthrough' : 'Terminate';
-}
-
-interface RouteContext {
-  /** The namespace of the Gateway. */
-  readonly namespace: string;
-  readonly listener: GatewayListener;
-  readonly policy: RequestPolicy | undefined;
-  readonly world: SwitchWorld;
-  readonly finder: ServerFinder;
-}
-
-/** The Gateway API limits a rule to this many matches. */
-const maxMatches = 64;
-
-function translateRoute(route: ServedRoute, context: RouteContext): PortListener['matches'] {
-  if (!('hostnames' in route)) return [];
-  const { listener, policy, world, finder } = context;
-  const { port } = listener;
-  const hosts = commonHostnames(listener.hostname, route.hostnames);
-  const keepsTls = modeOf(listener) === 'Passthrough';
-  const serversOf = (backend: Backend | undefined) =>
-    finder.find(backend, { namespace: context.namespace, port, policy, keepsTls });
-  const { kind, namespace, name, createdAt: creationTimestamp } = route;
-  const origin = { metadata: { namespace, name, creationTimestamp } };
-  const title = `${kind} ${namespace}/${name}`;
-  if (route.kind === 'TLSRoute') {
-    const backends = findBackends(route, world);
-    const shares = weighConnections(route.backendRefs, policy, (index) => serversOf(backends[index]));
-    const outcome = withRule(shares, title, 0);
-    return hosts.map((host) => ({ ...anyConnection, host, route: origin, outcome }));
+    this.#world = world;
+    this.#refused = listRefused(facts);
+    this.#uses = uses;
+    this.#map = map;
+    this.#frontends = frontends.map((port, index) => new FrontendRoutes(port, index + 1, { map, uses }));
+    for (const frontend of this.#frontends)
+      for (const [hostname, matches] of frontend.port.handOvers) {
+        frontend.count(matches, 1);
+        frontend.edit(hostname, new RouteTable<Outcome>().update([], matches));
+      }
+    const frontendOf = new Map(this.#frontends.flatMap((one) => one.port.served.map((own) => [own, one])));
+    this.#listeners = Map.groupBy(
+      listeners.map((open) => ({
+        open,
+        table: new RouteTable<Outcome>(),
+        frontend: frontendOf.get(open),
+        counts: { httpRoutes: 0 },
+      })),
+      ({ open }) => open.gateway,
+    );
+    const files = new Set(
+      frontends.flatMap(({ certificates }) =>
+        [...(certificates?.values() ?? [])].flat().map(({ file }) => file),
+      ),
+    );
+    const certificates = new Map(
+      [...secrets].flatMap(([file, { pem }]) => (files.has(file) ? [[file, pem]] : [])),
+    );
+    this.#fixed = { secrets, certificates, sessionKeys: [] };
+    const wanted = [...this.#listeners.keys()].flatMap((gateway) =>
+      this.#attach(gateway, world.routesOf(keyOf(gateway)), { isAll: true }),
+    );
+    this.#replace([], wanted, { facts, isCharged: false });
+    this.#desired = this.#settle(facts);
   }
-  const scheme = endsTls(listener) ? 'https' : 'http';
-  return route.rules.flatMap((record, ruleIndex) => {
-    const { rule, backendRefs } =
-      record.kind === 'supported' ? record : { rule: record.closed, backendRefs: [] };
-    if (rule === undefined) return [];
-    const backends = findBackends({ kind, namespace, backendRefs }, world);
-    return rule.matches.flatMap((match, matchIndex) => {
-      const prefix = match.path.type === 'PathPrefix' ? prefixOf(match) : '';
-      const isGrpc = kind === 'GRPCRoute';
-      const shares = weighBackends(rule, { prefix, port, scheme, policy, isGrpc }, (index) =>
-        serversOf(backends[index]),
-      );
-      const outcome = withRule(shares, title, ruleIndex);
-      const order = ruleIndex * maxMatches + matchIndex;
-      return hosts.map((host) => ({ host, match, route: origin, isGrpc, order, outcome }));
+
+  get desired(): DesiredSwitchState {
+    return this.#desired;
+  }
+
+  /** @returns false if a new translation is needed, and this one must no longer be used */
+  update({ removed, added, services }: RouteChanges, facts: RuntimeFacts): boolean {
+    if (!isSameList(this.#refused, listRefused(facts)) || !this.#uses.isAt(facts.allocations)) return false;
+    const gone = new Set(removed);
+    const known = this.#withServed(facts);
+    const outdated = [
+      ...new Set([
+        ...[...removed, ...services].flatMap((key) => [...(this.#placements.get(key) ?? [])]),
+        ...[...this.#withFindings].filter(({ findings }) => findings.some((one) => isOutdated(one, known))),
+      ]),
+    ];
+    const parents = new Set([...removed, ...added].flatMap(({ parentRefs }) => parentRefs.map(keyOf)));
+    const wanted = [
+      ...outdated.filter(({ route }) => !gone.has(route)),
+      ...[...this.#listeners.keys()]
+        .filter((gateway) => parents.has(keyOf(gateway)))
+        .flatMap((gateway) => this.#attach(gateway, added, { isAll: false })),
+    ];
+    this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
+    if ([...parents].some((key) => this.#budgets.get(key)?.isKept === false)) return false;
+    this.#desired = this.#settle(facts);
+    return true;
+  }
+
+  /** @param options.isAll whether these are all routes of the Gateway, so that its limits can be applied */
+  #attach(
+    gateway: GatewayRecord,
+    routes: readonly ServedRoute[],
+    { isAll }: { readonly isAll: boolean },
+  ): readonly Wanted[] {
+    const world = this.#world;
+    const isUnlimited = world.isUnlimited === true || !isAll;
+    const attached = attachRoutes(gateway, routes, {
+      listeners: validateListeners(gateway, { hasSwitches: true }),
+      labelsOf: (namespace) => world.labelsOf(namespace),
+      isUnlimited,
     });
-  });
+    if (!isUnlimited) this.#budgets.set(keyOf(gateway), new RouteBudget(attached));
+    return attached.flatMap(({ listener: own, routes: ownRoutes }) => {
+      const listeners = this.#listeners.get(gateway)?.filter(({ open }) => open.listener === own) ?? [];
+      // Its routes count towards the limits, but it has no table that would tell their size.
+      if (listeners.length === 0 && ownRoutes.length > 0) this.#budgets.get(keyOf(gateway))?.giveUp();
+      return listeners.flatMap((listener) => ownRoutes.map((route) => ({ route, listener })));
+    });
+  }
+
+  #replace(
+    outdated: readonly Placement[],
+    wanted: readonly Wanted[],
+    { facts, isCharged }: { readonly facts: RuntimeFacts; readonly isCharged: boolean },
+  ): void {
+    const before = Map.groupBy(outdated, ({ listener }) => listener);
+    const after = Map.groupBy(wanted, ({ listener }) => listener);
+    const fresh = [...new Set([...before.keys(), ...after.keys()])].flatMap((listener) => {
+      const { open, table, frontend, counts } = listener;
+      const old = before.get(listener) ?? [];
+      const placed = this.#place(listener, after.get(listener) ?? [], facts);
+      const [removed, added] = [
+        old.flatMap(({ matches }) => matches),
+        placed.flatMap(({ matches }) => matches),
+      ];
+      const edits = table.update(removed, added);
+      frontend?.count(removed, -1);
+      frontend?.count(added, 1);
+      frontend?.edit(open.hostname, edits);
+      const hadHttp = counts.httpRoutes > 0;
+      counts.httpRoutes += countHttpRoutes(placed) - countHttpRoutes(old);
+      const hasHttp = counts.httpRoutes > 0;
+      const budget = isCharged ? this.#budgets.get(keyOf(open.gateway)) : undefined;
+      // The first HTTPRoute gives every match of a GRPCRoute another condition.
+      if (hasHttp !== hadHttp) budget?.giveUp();
+      budget?.charge({
+        listener: open.listener,
+        routes: listRoutes(edits),
+        hasHttp,
+        entries: countEntries(edits),
+      });
+      return placed;
+    });
+    for (const placement of outdated) this.#index(placement, 'delete');
+    for (const placement of fresh) this.#index(placement, 'add');
+    if ([...outdated, ...fresh].some(({ findings }) => findings.length > 0))
+      this.#needs = collectNeeds([...this.#withFindings]);
+  }
+
+  #index(placement: Placement, action: 'add' | 'delete'): void {
+    const { route, findings } = placement;
+    if (findings.length > 0) this.#withFindings[action](placement);
+    for (const key of [route, ...route.backendRefs.map(keyOf)]) {
+      const placements = this.#placements.get(key) ?? new Set<Placement>();
+      placements[action](placement);
+      if (placements.size === 0) this.#placements.delete(key);
+      else this.#placements.set(key, placements);
+    }
+  }
+
+  #place(listener: ListenerState, wanted: readonly Wanted[], facts: RuntimeFacts): readonly Placement[] {
+    const { open } = listener;
+    const sources = { world: this.#world, facts: this.#withServed(facts) };
+    const known = new Map<string, Finding>();
+    return wanted.map(({ route }) => {
+      const findings = new Set<Finding>();
+      const matches = translateRoute(route, {
+        listener: open.listener,
+        policy: open.policy,
+        world: this.#world,
+        serversOf: (backend) => {
+          if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
+          const key = `${keyOf(backend.ref)}:${backend.port.port}`;
+          const finding = known.get(key) ?? findServers(backend, open, sources);
+          known.set(key, finding);
+          if (!hasOnlyServers(finding)) findings.add(finding);
+          return finding.servers;
+        },
+      });
+      return { route, listener, matches, findings: [...findings] };
+    });
+  }
+
+  #settle({ allocations: before, weightOf }: RuntimeFacts): DesiredSwitchState {
+    const uses = this.#uses.settle(before);
+    const { rows, conditionLists } = this.#map.settle();
+    const listeners = this.#frontends.map((frontend) => frontend.settle());
+    const configuration = { listeners, conditionLists, backends: uses.allocations };
+    const desired = { ...this.#fixed, ...this.#needs, ...uses, rows, configuration };
+    return desired.pools.length === 0 ? desired : reweigh(desired, weightOf);
+  }
+
+  #withServed(facts: RuntimeFacts): FindingFacts {
+    const { isUp, hasLeft, weightOf } = facts;
+    return { isUp, hasLeft, weightOf, isServed: (server) => this.#uses.isServed(server) };
+  }
+}
+
+function listRefused({ refusedCertificates }: RuntimeFacts): readonly unknown[] {
+  return [...refusedCertificates].flatMap(([secret, { lastGood }]) => [secret, lastGood?.pem]);
+}
+
+function countHttpRoutes(placements: readonly Placement[]): number {
+  return placements.filter(({ route }) => route.kind === 'HTTPRoute').length;
+}
+
+function countEntries(edits: readonly TableEdit<Outcome>[]): number {
+  return edits.filter(({ path, matches }) => path !== undefined && matches !== undefined).length;
+}
+
+function listRoutes(edits: readonly TableEdit<Outcome>[]): readonly ServedRoute[] {
+  return [...new Set(edits.flatMap(({ matches = [] }) => matches.flatMap(({ source }) => source ?? [])))];
+}
+
+function hasOnlyServers({ checks, pools, caCertificates, refusals, questions }: Finding): boolean {
+  return [checks, pools, caCertificates, refusals, questions].every(({ length }) => length === 0);
+}
+
+function collectNeeds(placements: readonly Placement[]): Needs {
+  const all = [...new Set(placements.flatMap(({ findings }) => findings))];
+  return {
+    checks: [...new Map(all.flatMap(({ checks }) => checks).map((one) => [one.id, one])).values()],
+    pools: [...new Map(all.flatMap(({ pools }) => pools).map((one) => [one.key, one])).values()],
+    caCertificates: new Map(all.flatMap(({ caCertificates }) => caCertificates)),
+    refusals: all.flatMap(({ refusals }) => refusals),
+  };
 }

@@ -9,12 +9,14 @@ import {
   gatewayController,
   needsSwitch,
   remarksOnCertificate,
-  type AttachedListener,
+  validateListeners,
+  type ValidatedListener,
 } from '../../gateway/index.ts';
 import type { Refusal } from '../../plan/index.ts';
 import { findPolicies } from '../desired/gateway-policy.ts';
 import { keyOf } from '../desired/switch-world.ts';
-import { attachToGateway, describeRefusedCertificate, type RuntimeFacts } from '../desired/translate.ts';
+import { describeRefusedCertificate } from '../desired/open-ports.ts';
+import type { RuntimeFacts } from '../desired/translate.ts';
 import { locate, type FolderWorld, type Problem } from './folder-world.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
@@ -45,7 +47,7 @@ export function findGatewayProblems(
     return [
       ...Object.keys(gateway.annotations).map((key) => idleAnnotation(resource, key)),
       ...locate('Gateway', gateway, [], checkGateway(gateway, resource, world)),
-      ...attachToGateway(gateway, world).flatMap((one, index) =>
+      ...validateListeners(gateway, { hasSwitches: true }).flatMap((one, index) =>
         locate(
           'Gateway',
           gateway,
@@ -108,7 +110,7 @@ function checkGateway(
   return problems;
 }
 
-function checkListener({ listener, hasInvalidKinds }: AttachedListener): readonly Problem[] {
+function checkListener({ listener, hasInvalidKinds }: ValidatedListener): readonly Problem[] {
   const { protocol, port, tls } = listener;
   if (!needsSwitch(listener)) {
     const message = `The L7 switch leaves ${protocol} port ${port} to directors; give it a VirtualService with RealServers.`;

@@ -6,7 +6,7 @@ import {
   type TlsRouteResource,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import { compareText } from '../../base/index.ts';
+import { compareText, type ListChanges } from '../../base/index.ts';
 import {
   gatewayType,
   parseBackendRef,
@@ -33,53 +33,114 @@ import { keyOf } from '../desired/switch-world.ts';
 
 export type Route = HttpRoute | TlsRoute;
 
-/** Maps are by `namespace/name`. */
-export interface FolderRecords {
+type RouteResource = RequestRoute | TlsRouteResource;
+
+/** Maps are by `namespace/name`. The routes and their RealServers can change. */
+export class FolderRecords {
   /** Sorted by name, which is also their precedence for contested ports. */
   readonly gateways: ReadonlyMap<string, GatewayRecord>;
-  /** Gateways that represent the VirtualServices that routes name as a parent. No real Gateway can have such a name. */
-  readonly implicitGateways: ReadonlyMap<string, GatewayRecord>;
-  /** In the order of their names. */
-  readonly routes: readonly Route[];
-  readonly realServers: ReadonlyMap<string, RealServerResource>;
-  readonly services: ReadonlyMap<string, ServicePortsRecord>;
   readonly grants: readonly ReferenceGrantRecord[];
   readonly tlsPolicies: readonly BackendTlsPolicyRecord[];
   /** By name. */
   readonly gatewayClasses: ReadonlyMap<string, GatewayClassRecord>;
-}
+  /** By the key of their implicit Gateway. */
+  readonly #virtualServices: ReadonlyMap<string, VirtualServiceResource>;
+  readonly #implicitGateways = new Map<string, GatewayRecord>();
+  readonly #realServers: Map<string, RealServerResource>;
+  readonly #routes = new Map<RouteResource, Route>();
+  /** The routes that name each RealServer. */
+  readonly #users = new Map<string, Set<RouteResource>>();
+  readonly #services = new Map<string, ServicePortsRecord | undefined>();
 
-export function makeRecords(resources: GroupedResources): FolderRecords {
-  const realServers = new Map(resources.realServers.map((one) => [keyOf(one.metadata), one]));
-  const routes = byName(
-    [...resources.httpRoutes, ...resources.tlsRoutes].map((one) => routeRecord(one, realServers)),
-  );
-  const parents = new Set(routes.flatMap(({ parentRefs }) => parentRefs.map(keyOf)));
-  const implicit = resources.virtualServices.filter(({ metadata }) =>
-    parents.has(keyOf({ ...metadata, name: implicitName(metadata.name) })),
-  );
-  const refs = Map.groupBy(
-    routes.flatMap(({ backendRefs }) => backendRefs),
-    keyOf,
-  );
-  return {
-    gateways: byKey(byName(resources.gateways.map(asObject).map(parseGateway))),
-    implicitGateways: byKey(implicit.map(implicitGateway)),
-    routes,
-    realServers,
-    services: byKey([...refs].flatMap(([key, own]) => serviceRecord(realServers.get(key), own) ?? [])),
-    grants: resources.referenceGrants
+  constructor(resources: GroupedResources) {
+    this.gateways = byKey(byName(resources.gateways.map(asObject).map(parseGateway)));
+    this.grants = resources.referenceGrants
       .map(asObject)
       .map(parseReferenceGrant)
-      .map((grant) => ({ ...grant, to: grant.to.map(asService) })),
-    tlsPolicies: resources.backendTlsPolicies
+      .map((grant) => ({ ...grant, to: grant.to.map(asService) }));
+    this.tlsPolicies = resources.backendTlsPolicies
       .map(asObject)
       .map(parseBackendTlsPolicy)
-      .map((policy) => ({ ...policy, targets: policy.targets.map(asService) })),
-    gatewayClasses: new Map(
+      .map((policy) => ({ ...policy, targets: policy.targets.map(asService) }));
+    this.gatewayClasses = new Map(
       resources.gatewayClasses.map((one) => [one.metadata.name, parseGatewayClass(asObject(one))]),
-    ),
-  };
+    );
+    this.#virtualServices = new Map(
+      resources.virtualServices.map((one) => [
+        `${one.metadata.namespace}/${implicitName(one.metadata.name)}`,
+        one,
+      ]),
+    );
+    this.#realServers = new Map(resources.realServers.map((one) => [keyOf(one.metadata), one]));
+    for (const route of [...resources.httpRoutes, ...resources.tlsRoutes]) this.#add(route);
+  }
+
+  /** Lists the routes in the order of their names. */
+  listRoutes(): readonly Route[] {
+    return byName([...this.#routes.values()]);
+  }
+
+  get realServers(): ReadonlyMap<string, RealServerResource> {
+    return this.#realServers;
+  }
+
+  /** A Gateway represents each VirtualService that routes name as a parent. No real Gateway can have such a name. */
+  parent(key: string): GatewayRecord | undefined {
+    const virtualService = this.#virtualServices.get(key);
+    if (virtualService === undefined) return this.gateways.get(key);
+    const gateway = this.#implicitGateways.get(key) ?? implicitGateway(virtualService);
+    this.#implicitGateways.set(key, gateway);
+    return gateway;
+  }
+
+  service(key: string): ServicePortsRecord | undefined {
+    if (!this.#services.has(key)) {
+      const routes = [...(this.#users.get(key) ?? [])].flatMap((one) => this.#routes.get(one) ?? []);
+      const refs = routes.flatMap(({ backendRefs }) => backendRefs).filter((ref) => keyOf(ref) === key);
+      this.#services.set(key, serviceRecord(this.#realServers.get(key), refs));
+    }
+    return this.#services.get(key);
+  }
+
+  /** @returns the changed records. A route changes with its RealServers, because it may take their port. */
+  update(
+    routes: ListChanges<RouteResource>,
+    realServers: ListChanges<RealServerResource>,
+  ): ListChanges<Route> {
+    for (const { metadata } of realServers.removed) this.#realServers.delete(keyOf(metadata));
+    for (const one of realServers.added) this.#realServers.set(keyOf(one.metadata), one);
+    const users = new Set(
+      [...realServers.removed, ...realServers.added].flatMap(({ metadata }) => [
+        ...(this.#users.get(keyOf(metadata)) ?? []),
+      ]),
+    );
+    for (const route of routes.removed) users.delete(route);
+    return {
+      removed: [...routes.removed, ...users].flatMap((route) => this.#remove(route) ?? []),
+      added: [...users, ...routes.added].map((route) => this.#add(route)),
+    };
+  }
+
+  #add(resource: RouteResource): Route {
+    const route = routeRecord(resource, this.#realServers);
+    this.#routes.set(resource, route);
+    for (const key of route.backendRefs.map(keyOf)) {
+      this.#users.set(key, (this.#users.get(key) ?? new Set<RouteResource>()).add(resource));
+      this.#services.delete(key);
+    }
+    return route;
+  }
+
+  #remove(resource: RouteResource): Route | undefined {
+    const route = this.#routes.get(resource);
+    this.#routes.delete(resource);
+    for (const key of route?.backendRefs.map(keyOf) ?? []) {
+      this.#users.get(key)?.delete(resource);
+      if (this.#users.get(key)?.size === 0) this.#users.delete(key);
+      this.#services.delete(key);
+    }
+    return route;
+  }
 }
 
 const implicitPrefix = 'VirtualService ';
@@ -108,10 +169,7 @@ function implicitGateway(virtualService: VirtualServiceResource): GatewayRecord 
   return parseGateway(asObject({ metadata: { namespace, name: implicitName(name) }, spec: { listeners } }));
 }
 
-function routeRecord(
-  resource: RequestRoute | TlsRouteResource,
-  realServers: FolderRecords['realServers'],
-): Route {
+function routeRecord(resource: RouteResource, realServers: FolderRecords['realServers']): Route {
   const parsed = parseGatewayRoute(resource.kind, asObject(resource));
   const route = {
     ...parsed,
@@ -187,6 +245,6 @@ function byKey<Record extends Named>(records: readonly Record[]): ReadonlyMap<st
   return new Map(records.map((record) => [keyOf(record), record]));
 }
 
-function byName<Record extends Named>(records: readonly Record[]): readonly Record[] {
+export function byName<Record extends Named>(records: readonly Record[]): readonly Record[] {
   return records.toSorted((a, b) => compareText(keyOf(a), keyOf(b)));
 }

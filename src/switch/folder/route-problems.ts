@@ -1,6 +1,6 @@
 /** Finds the problems that a route's status would report in a cluster, each with the field that a user must change. */
 import type { FieldPath, HttpRouteFilter } from '../../api/index.ts';
-import type { BackendRef, ParentRef } from '../../cluster/index.ts';
+import type { BackendRef, GatewayListener, GatewayRecord, ParentRef } from '../../cluster/index.ts';
 import {
   attach,
   findBackends,
@@ -11,36 +11,61 @@ import {
 import type { Refusal } from '../../plan/index.ts';
 import { isHost } from '../configuration/filters.ts';
 import { keyOf, type SwitchWorld } from '../desired/switch-world.ts';
+import { Tally, type Step } from '../routes/tally.ts';
 import { locate, type FolderWorld, type Problem } from './folder-world.ts';
 import { virtualServiceOf, type FolderRecords, type Route } from './records.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
-/** Checks the parents of all routes. A port of a VirtualService is opened only when a route attaches to it. */
-export function attachParents(
-  records: FolderRecords,
-  ports: VirtualPorts,
-  labelsOf: SwitchWorld['labelsOf'],
-): readonly Refusal[] {
-  const gateways = new Map([...records.gateways, ...records.implicitGateways]);
-  const listeners = new Map<string, readonly ValidatedListener[]>(
-    [...gateways].map(([key, gateway]) => [key, validateListeners(gateway, { hasSwitches: true })]),
-  );
-  const check = (route: Route, parent: ParentRef): readonly Problem[] => {
+/** Checks the parents of routes. A port of a VirtualService is opened only when a route attaches to it. */
+export class RouteParents {
+  readonly #records: FolderRecords;
+  readonly #ports: VirtualPorts;
+  readonly #labelsOf: SwitchWorld['labelsOf'];
+  readonly #listeners = new Map<GatewayRecord, readonly ValidatedListener[]>();
+  /** The ports of VirtualServices that routes attach to, with the problems of opening them. */
+  readonly #opened = new Tally<readonly Problem[]>();
+
+  constructor(records: FolderRecords, ports: VirtualPorts, labelsOf: SwitchWorld['labelsOf']) {
+    this.#records = records;
+    this.#ports = ports;
+    this.#labelsOf = labelsOf;
+  }
+
+  count(route: Route, step: Step): readonly Refusal[] {
+    return route.parentRefs.flatMap((parent, index) =>
+      locate(route.kind, route, ['parentRefs', index], this.#check(route, parent, step)),
+    );
+  }
+
+  /** @returns whether the ports are certainly those of the last call. Route names decide who gets a contested one. */
+  settle(): boolean {
+    const { hasOtherKeys } = this.#opened.settle();
+    const isContested = [...this.#opened.values.values()].flat().some(({ reason }) => reason === 'PortTaken');
+    return !hasOtherKeys && !isContested;
+  }
+
+  #open(gateway: GatewayRecord, listener: GatewayListener, step: Step): readonly Problem[] {
+    const key = `${keyOf(gateway)} ${listener.port}`;
+    const problems = this.#opened.values.get(key) ?? this.#ports.add(gateway, listener);
+    this.#opened.count(key, problems, step);
+    return problems;
+  }
+
+  #check(route: Route, parent: ParentRef, step: Step): readonly Problem[] {
     const virtualService = virtualServiceOf(parent);
-    const gateway = gateways.get(keyOf(parent));
+    const gateway = this.#records.parent(keyOf(parent));
     if (gateway === undefined) {
       const what =
         virtualService === undefined ? `Gateway ${parent.name}` : `VirtualService ${virtualService}`;
       const message = `There is no ${what} in namespace ${parent.namespace}; create it, or correct the name.`;
       return [{ path: ['name'], reason: 'NoMatchingParent', message }];
     }
-    const attachment = attach(route, parent, gateway, {
-      listeners: listeners.get(keyOf(parent)) ?? [],
-      labelsOf,
-    });
+    const listeners = this.#listeners.get(gateway) ?? validateListeners(gateway, { hasSwitches: true });
+    this.#listeners.set(gateway, listeners);
+    const attachment = attach(route, parent, gateway, { listeners, labelsOf: this.#labelsOf });
     if (virtualService === undefined) return attachment.kind === 'refused' ? [attachment] : [];
     if (attachment.kind === 'attached')
-      return attachment.listeners.flatMap(({ listener }) => ports.add(gateway, listener));
+      return attachment.listeners.flatMap(({ listener }) => this.#open(gateway, listener, step));
     const { reason } = attachment;
     return reason === 'NoMatchingParent'
       ? [
@@ -56,42 +81,33 @@ export function attachParents(
             message: `A route and its VirtualService need the same namespace, here ${route.namespace}. A Gateway can admit other namespaces.`,
           },
         ];
-  };
-  return records.routes.flatMap((route) =>
-    route.parentRefs.flatMap((parent, index) =>
-      locate(route.kind, route, ['parentRefs', index], check(route, parent)),
-    ),
-  );
+  }
 }
 
-export function findBackendProblems(world: FolderWorld): readonly Refusal[] {
-  return world.records.routes.flatMap((route) => {
-    const rules = route.kind === 'TLSRoute' ? [route] : route.rules;
-    return rules.flatMap((rule, ruleIndex) => {
-      const backendRefs = 'backendRefs' in rule ? rule.backendRefs : [];
-      return findBackends({ ...route, backendRefs }, world).flatMap((backend, index) => {
-        const path: FieldPath = ['rules', ruleIndex, 'backendRefs', index];
-        return locate(route.kind, route, path, checkBackend(backend, world));
-      });
+export function findBackendProblems(route: Route, world: FolderWorld): readonly Refusal[] {
+  const rules = route.kind === 'TLSRoute' ? [route] : route.rules;
+  return rules.flatMap((rule, ruleIndex) => {
+    const backendRefs = 'backendRefs' in rule ? rule.backendRefs : [];
+    return findBackends({ ...route, backendRefs }, world).flatMap((backend, index) => {
+      const path: FieldPath = ['rules', ruleIndex, 'backendRefs', index];
+      return locate(route.kind, route, path, checkBackend(backend, world));
     });
   });
 }
 
-export function findFilterProblems({ routes }: FolderRecords): readonly Refusal[] {
-  return routes.flatMap((route) =>
-    (route.kind === 'TLSRoute' ? [] : route.rules).flatMap((one, index) => {
-      if (one.kind !== 'supported') return [];
-      return locate(
-        route.kind,
-        route,
-        ['rules', index],
-        [
-          ...checkFilters(one.rule.filters, []),
-          ...one.rule.backendRefs.flatMap(({ filters }, at) => checkFilters(filters, ['backendRefs', at])),
-        ],
-      );
-    }),
-  );
+export function findFilterProblems(route: Route): readonly Refusal[] {
+  return (route.kind === 'TLSRoute' ? [] : route.rules).flatMap((one, index) => {
+    if (one.kind !== 'supported') return [];
+    return locate(
+      route.kind,
+      route,
+      ['rules', index],
+      [
+        ...checkFilters(one.rule.filters, []),
+        ...one.rule.backendRefs.flatMap(({ filters }, at) => checkFilters(filters, ['backendRefs', at])),
+      ],
+    );
+  });
 }
 
 function checkFilters(filters: readonly HttpRouteFilter[], owner: FieldPath): readonly Problem[] {

@@ -1,17 +1,17 @@
 import { objectRefOf, type RealServerResource } from '../../api/index.ts';
-import type { IpAddress } from '../../base/index.ts';
+import { diffLists, isSameList, type IpAddress } from '../../base/index.ts';
 import { gatewayController } from '../../gateway/index.ts';
 import type { GroupedResources } from '../../manifests/index.ts';
 import { compilePools, createServerPolicy, type Refusal } from '../../plan/index.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import { keyOf, type BoundPort, type Endpoints, type SwitchWorld } from '../desired/switch-world.ts';
-import { translate, type RuntimeFacts } from '../desired/translate.ts';
+import { Translation, type RuntimeFacts } from '../desired/translate.ts';
 import { findGatewayProblems, openListeners } from './gateway-problems.ts';
 import type { FolderWorld } from './folder-world.ts';
 import { findPolicyProblems } from './policy-problems.ts';
-import { makeRecords, type FolderRecords } from './records.ts';
-import { attachParents, findBackendProblems, findFilterProblems } from './route-problems.ts';
+import { byName, FolderRecords, type Route } from './records.ts';
+import { findBackendProblems, findFilterProblems, RouteParents } from './route-problems.ts';
 import { isBoundByName, VirtualPorts, type HostPorts } from './virtual-ports.ts';
 
 /** Without the facts of a running L7 switch, all servers are up and HAProxy accepts all certificates. */
@@ -33,7 +33,99 @@ export interface FolderInput extends GroupedResources, HostPorts, Partial<Runtim
  * other.
  */
 export function translateFolder(input: FolderInput): DesiredSwitchState {
-  const facts: RuntimeFacts = {
+  return new FolderTranslation(input).desired;
+}
+
+/** The problems of a route. */
+type RouteProblems = Readonly<Record<'parents' | 'backends' | 'filters', readonly Refusal[]>>;
+
+/** Like `translateFolder`. It then follows changes of routes, their RealServers and their health. */
+export class FolderTranslation {
+  readonly #parents: RouteParents;
+  readonly #world: FolderWorld;
+  readonly #translation: Translation;
+  /** The problems of the ports of Gateways that are bound by address, and of those that are bound by name. */
+  readonly #portProblems: Readonly<Record<'byAddress' | 'byName', readonly Refusal[]>>;
+  /** Only routes that have some. */
+  readonly #routeProblems = new Map<Route, RouteProblems>();
+  #input: FolderInput;
+
+  constructor(input: FolderInput) {
+    const records = new FolderRecords(input);
+    const labels = new Map(input.namespaces.map(({ metadata }) => [metadata.name, metadata.labels]));
+    // The API server gives each namespace this label. A namespace with an unreadable manifest matches no selector.
+    const labelsOf = (name: string) =>
+      !labels.has(name) && input.unreadableNamespaces.includes(name)
+        ? undefined
+        : { ...labels.get(name), 'kubernetes.io/metadata.name': name };
+    const ports = new VirtualPorts(input, input);
+    const gateways = [...records.gateways.values()];
+    const routes = records.listRoutes();
+    this.#input = input;
+    this.#parents = new RouteParents(records, ports, labelsOf);
+    const byAddress = openListeners(
+      gateways.filter((gateway) => !isBoundByName(gateway)),
+      ports,
+    );
+    const ofParents = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
+    this.#parents.settle();
+    this.#portProblems = { byAddress, byName: openListeners(gateways.filter(isBoundByName), ports) };
+    this.#world = makeWorld(input, records, { ports: ports.list(), labelsOf, routes });
+    this.#translation = new Translation(this.#world, factsOf(input));
+    this.#checkRoutes(ofParents);
+  }
+
+  get desired(): DesiredSwitchState {
+    const [world, input, { desired }] = [this.#world, this.#input, this.#translation];
+    const ofRoutes = byName([...this.#routeProblems.keys()]).flatMap(
+      (one) => this.#routeProblems.get(one) ?? [],
+    );
+    const refusals: readonly Refusal[] = [
+      ...this.#portProblems.byAddress,
+      ...ofRoutes.flatMap(({ parents }) => parents),
+      ...this.#portProblems.byName,
+      ...findGatewayProblems(world, input.gateways, { ...factsOf(input), nowMs: input.nowMs }),
+      ...ofRoutes.flatMap(({ backends }) => backends),
+      ...ofRoutes.flatMap(({ filters }) => filters),
+      ...findPolicyProblems(world),
+      ...desired.refusals,
+    ];
+    // A route or a policy with several listeners has the same problem at each.
+    return { ...desired, refusals: [...new Map(refusals.map((one) => [JSON.stringify(one), one])).values()] };
+  }
+
+  /** @returns false if a new translation is needed, and this one must no longer be used */
+  update(input: FolderInput): boolean {
+    const last = this.#input;
+    this.#input = input;
+    if (!hasSameFrame(last, input)) return false;
+    const realServers = diffLists(last.realServers, input.realServers);
+    // These decide where the L7 switch listens.
+    if ([...realServers.removed, ...realServers.added].some(({ spec }) => spec.virtualServiceRef))
+      return false;
+    const routesOf = ({ httpRoutes, tlsRoutes }: FolderInput) => [...httpRoutes, ...tlsRoutes];
+    const changes = this.#world.records.update(diffLists(routesOf(last), routesOf(input)), realServers);
+    for (const route of changes.removed) {
+      this.#parents.count(route, -1);
+      this.#routeProblems.delete(route);
+    }
+    const ofParents = new Map(changes.added.map((route) => [route, this.#parents.count(route, 1)]));
+    if (!this.#parents.settle()) return false;
+    this.#checkRoutes(ofParents);
+    return this.#translation.update({ ...changes, services: new Set() }, factsOf(input));
+  }
+
+  #checkRoutes(ofParents: ReadonlyMap<Route, readonly Refusal[]>): void {
+    for (const [route, parents] of ofParents) {
+      const [backends, filters] = [findBackendProblems(route, this.#world), findFilterProblems(route)];
+      if (parents.length + backends.length + filters.length > 0)
+        this.#routeProblems.set(route, { parents, backends, filters });
+    }
+  }
+}
+
+function factsOf(input: FolderInput): RuntimeFacts {
+  return {
     isUp: () => true,
     weightOf: () => undefined,
     hasLeft: () => false,
@@ -41,41 +133,43 @@ export function translateFolder(input: FolderInput): DesiredSwitchState {
     refusedCertificates: new Map(),
     ...input,
   };
-  const records = makeRecords(input);
-  const labels = new Map(input.namespaces.map(({ metadata }) => [metadata.name, metadata.labels]));
-  // The API server gives each namespace this label. A namespace with an unreadable manifest matches no selector.
-  const labelsOf = (name: string) =>
-    !labels.has(name) && input.unreadableNamespaces.includes(name)
-      ? undefined
-      : { ...labels.get(name), 'kubernetes.io/metadata.name': name };
-  const ports = new VirtualPorts(input, input);
-  const gateways = [...records.gateways.values()];
-  const portProblems = [
-    ...openListeners(
-      gateways.filter((gateway) => !isBoundByName(gateway)),
-      ports,
-    ),
-    ...attachParents(records, ports, labelsOf),
-    ...openListeners(gateways.filter(isBoundByName), ports),
-  ];
-  const world = makeWorld(input, records, { ports: ports.list(), labelsOf });
-  const desired = translate(world, facts);
-  const refusals: readonly Refusal[] = [
-    ...portProblems,
-    ...findGatewayProblems(world, input.gateways, { ...facts, nowMs: input.nowMs }),
-    ...findBackendProblems(world),
-    ...findFilterProblems(records),
-    ...findPolicyProblems(world),
-    ...desired.refusals,
-  ];
-  // A route or a policy with several listeners has the same problem at each.
-  return { ...desired, refusals: [...new Map(refusals.map((one) => [JSON.stringify(one), one])).values()] };
+}
+
+/** Whether all that a translation cannot follow is the same. The compiler asks for each new kind here. */
+function hasSameFrame(a: FolderInput, b: FolderInput): boolean {
+  const isFollowed: Readonly<Record<keyof GroupedResources, boolean>> = {
+    httpRoutes: true,
+    tlsRoutes: true,
+    realServers: true,
+    virtualServices: false,
+    addressPools: false,
+    balancingPolicies: false,
+    gateways: false,
+    gatewayClasses: false,
+    referenceGrants: false,
+    backendTlsPolicies: false,
+    namespaces: false,
+    configMaps: false,
+    secrets: false,
+    unreadableNamespaces: false,
+    unreadableVirtualServices: false,
+  };
+  const kinds = Object.keys(isFollowed) as (keyof GroupedResources)[];
+  return (
+    kinds.every((kind) => isFollowed[kind] || isSameList<unknown>(a[kind], b[kind])) &&
+    isSameList(a.ownAddresses, b.ownAddresses) &&
+    isSameList([...(a.takenPorts ?? [])], [...(b.takenPorts ?? [])])
+  );
 }
 
 function makeWorld(
   input: FolderInput,
   records: FolderRecords,
-  { ports, labelsOf }: Pick<SwitchWorld, 'ports' | 'labelsOf'>,
+  {
+    ports,
+    labelsOf,
+    routes: all,
+  }: Pick<SwitchWorld, 'ports' | 'labelsOf'> & { readonly routes: readonly Route[] },
 ): FolderWorld {
   const byKey = <Resource extends { readonly metadata: Parameters<typeof keyOf>[0] }>(
     list: readonly Resource[],
@@ -88,7 +182,7 @@ function makeWorld(
       metadata: { namespace, name },
     })),
   );
-  const parents = records.routes.flatMap((route) =>
+  const parents = all.flatMap((route) =>
     [...new Set(route.parentRefs.map(keyOf))].map((key) => ({ key, route })),
   );
   const routes = Map.groupBy(parents, ({ key }) => key);
@@ -107,7 +201,7 @@ function makeWorld(
     },
     routesOf: (gateway) => (routes.get(gateway) ?? []).map(({ route }) => route),
     grantsOf: () => records.grants,
-    service: (namespace, name) => records.services.get(keyOf({ namespace, name })),
+    service: (namespace, name) => records.service(keyOf({ namespace, name })),
     balancingPolicy: (key) => policies.get(key),
     certificate: (key) => secrets.get(key)?.spec,
     tlsPoliciesOf: () => records.tlsPolicies,

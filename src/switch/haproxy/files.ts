@@ -25,6 +25,13 @@ export const configurationFile = 'haproxy.cfg';
 const allocationsFile = 'places.json';
 const descriptionFile = 'routes.txt';
 
+/**
+ * The files of more routes, backends or objects take milliseconds to write. They are written after HAProxy has a
+ * change, at most this late, so that one write serves many changes.
+ */
+export const mostToSaveFirst = 1000;
+export const saveDelayMs = 2000;
+
 /** What HAProxy starts with, and what we need to know of it after a restart. */
 export interface SwitchFiles {
   readonly configuration: string;
@@ -165,7 +172,10 @@ export function writeFiles(
       ...caCertificates,
     ]),
     [configurationFile]: configuration,
-    [mapFile]: entries.map(([key, value]) => `${key} ${value}\n`).join(''),
+    [mapFile]: entries
+      .map(([key, value]) => `${key} ${value}\n`)
+      .toSorted()
+      .join(''),
     [allocationsFile]: JSON.stringify(
       allocations.map(({ key, name, lines, slots, weights }) => ({
         schemaVersion: allocationsFormat.version,

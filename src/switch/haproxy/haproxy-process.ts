@@ -17,6 +17,13 @@ export interface Exit {
   readonly cause: string;
 }
 
+export interface RunningWorker {
+  /** The mark of its configuration. */
+  readonly mark: string;
+  /** Changes whenever HAProxy reads its files. */
+  readonly id: string;
+}
+
 /** The HAProxy of one folder: a long-lived master, and a worker for each configuration that still has clients. */
 export class HaproxyProcess {
   readonly #folder: string;
@@ -54,11 +61,13 @@ export class HaproxyProcess {
     return this.pid !== undefined;
   }
 
-  /** Returns the mark of the running configuration, or undefined while HAProxy is starting. */
-  async runningMark(): Promise<string | undefined> {
+  /** Describes the newest worker, or returns undefined while HAProxy is starting. */
+  async findWorker(): Promise<RunningWorker | undefined> {
     if (!existsSync(this.socket)) return undefined;
     try {
-      return /^description: (.*)$/m.exec(await sendCommand(this.socket, 'show info'))?.[1];
+      const info = await sendCommand(this.socket, 'show info');
+      const mark = /^description: (.*)$/m.exec(info)?.[1];
+      return mark === undefined ? undefined : { mark, id: `${this.pid} ${/^Pid: (.*)$/m.exec(info)?.[1]}` };
     } catch {
       return undefined;
     }

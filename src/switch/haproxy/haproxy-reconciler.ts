@@ -1,10 +1,8 @@
-import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { LvsError, type Clock, type Logger, type Timers } from '../../base/index.ts';
-import { formatCertificateLists } from '../configuration/certificate-list.ts';
-import { formatConfiguration } from '../configuration/configuration.ts';
+import { isLvsError, LvsError, type Clock, type Logger, type Timers } from '../../base/index.ts';
 import type { ProcessSettings } from '../configuration/listener.ts';
+import { listEntries } from '../configuration/route-map.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { exchangeCertificate, isTooLong } from './certificates.ts';
 import { sendCommand } from './command-socket.ts';
@@ -14,22 +12,18 @@ import {
   currentFolder,
   folderOf,
   inStateDirectory,
+  mostToSaveFirst,
   readBinds,
   readAllocations,
   readHandOverKey,
-  writeFiles,
+  saveDelayMs,
 } from './files.ts';
-import { HaproxyProcess } from './haproxy-process.ts';
+import { HaproxyProcess, type RunningWorker } from './haproxy-process.ts';
+import { planMapEdits } from './map-edits.ts';
 import { findSurplusWorkers } from './old-workers.ts';
 import { exchangeSessionKeys, formatSessionKeys } from './session-keys.ts';
-import {
-  findServerChanges,
-  hasEntries,
-  isSameEntries,
-  readServers,
-  replaceMap,
-  serversOf,
-} from './run-time-changes.ts';
+import { editMap, findServerChanges, hasEntries, readServers, replaceMap } from './run-time-changes.ts';
+import { StateFiles, type FileOptions } from './state-files.ts';
 import { listWorkers, askWorker } from './workers.ts';
 
 /**
@@ -63,23 +57,33 @@ const patienceMs = 30_000;
 const settleMs = 50;
 
 /**
- * Reconciles HAProxy with the desired state. Every change is written to the files first, so either process can restart
- * at any moment and find the complete state. Runtime commands then apply the change, and a reload is used only for what
+ * Reconciles HAProxy with the desired state. A change is written to the files first, so either process can restart at
+ * any moment and find the complete state. Runtime commands then apply the change, and a reload is used only for what
  * they cannot do.
+ *
+ * The files of a large state follow its runtime commands a moment later. An HAProxy that restarts meanwhile has a
+ * complete older state. A process that starts meanwhile cannot know which backend has which number, so it reloads.
  */
 export class HaproxyReconciler {
   readonly #options: HaproxyReconcilerOptions;
   readonly #haproxy: HaproxyProcess;
+  readonly #files: StateFiles;
   readonly #handOverKey: string;
   readonly #socketFolder: string;
   #reloadedMs = Number.NEGATIVE_INFINITY;
   /** The certificates of the running process, or undefined if they are unknown. */
   #certificates: DesiredSwitchState['certificates'] | undefined;
   /** The state that our own commands gave the running process, or undefined if it is unknown. */
-  #live: Pick<DesiredSwitchState, 'allocations' | 'entries'> | undefined;
+  #live: (Pick<DesiredSwitchState, 'allocations' | 'rows'> & { readonly worker: string }) | undefined;
+  /** The state that the files lack. */
+  #unsaved:
+    | { readonly desired: DesiredSwitchState; readonly options: FileOptions; readonly dueMs: number }
+    | undefined;
+  /** Whether the last process has left HAProxy ahead of the files. */
+  #needsReload: boolean;
   /** The session ticket keys of the running process by file, or undefined if they are unknown. */
   #sessionKeys: ReadonlyMap<string, string> | undefined;
-  /** What we wrote last. Another program may remove the files while HAProxy runs. */
+  /** What we applied last. Another program may remove the files while HAProxy runs. */
   #written: Pick<DesiredSwitchState, 'allocations' | 'configuration'> | undefined;
   /**
    * A failed reload leaves dead files in place of the sockets. Later workers take over the old sockets by path, so no
@@ -92,6 +96,8 @@ export class HaproxyReconciler {
     this.#options = options;
     mkdirSync(folderOf(stateDirectory), { recursive: true, mode: 0o700 });
     this.#socketFolder = settings.uid === undefined ? folderOf(stateDirectory) : openFolder;
+    this.#files = new StateFiles(stateDirectory);
+    this.#needsReload = this.#files.isBehind;
     this.#handOverKey = readHandOverKey(stateDirectory);
     this.#haproxy = new HaproxyProcess(
       folderOf(stateDirectory),
@@ -105,8 +111,7 @@ export class HaproxyReconciler {
    * @throws LvsError LVS_SWITCH_UNAVAILABLE, and HAProxy continues with its previous state
    */
   async ensure(desired: DesiredSwitchState, trustsItself = false): Promise<SwitchChange> {
-    const { configuration, entries, allocations, certificates } = desired;
-    const { settings, stateDirectory, clock, reloadPauseMs = 3000, startsHaproxy = true } = this.#options;
+    const { settings, clock, reloadPauseMs = 3000 } = this.#options;
     if (this.#haproxy.isFinishing) return 'Later';
     const own = {
       ...settings,
@@ -115,74 +120,125 @@ export class HaproxyReconciler {
       hasSessionKeys: desired.sessionKeys.length > 0,
       socketFolder: this.#socketFolder,
     };
-    if (configuration.listeners.some((listener) => listener.socket !== undefined))
+    if (desired.configuration.listeners.some((listener) => listener.socket !== undefined))
       inStateDirectory(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
-    const withoutServers = allocations.map((allocation) => ({
-      ...allocation,
-      slots: allocation.slots.map(() => undefined),
-    }));
-    const sessionKeys = formatSessionKeys(desired.sessionKeys, configuration.listeners);
-    const certificateLists = formatCertificateLists(configuration.listeners);
-    const mark = createHash('sha256')
-      .update(formatConfiguration({ ...configuration, backends: withoutServers }, own, ''))
-      .update(JSON.stringify([...certificateLists, ...[...certificates].filter(isTooLong)]))
-      .digest('hex')
-      .slice(0, 16);
-    const running = this.#haproxy.isRunning ? await this.#haproxy.runningMark() : undefined;
-    if (running !== undefined && running !== mark && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs)
+    const mark = this.#files.markOf(desired, own);
+    const running = this.#haproxy.isRunning ? await this.#haproxy.findWorker() : undefined;
+    const isCurrent = running?.mark === mark && !this.#needsReload;
+    if (running !== undefined && !isCurrent && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs)
       return 'Later';
     if (running === undefined && this.#haproxy.isRunning)
       this.#slashes = '/'.repeat((this.#slashes.length + 1) % 4);
     const paths = { socket: this.#slashes + own.socket, socketFolder: this.#slashes + own.socketFolder };
-    const live = trustsItself ? this.#live : undefined;
+    const options = { settings: { ...own, ...paths }, mark };
+    const live = trustsItself && this.#live?.worker === running?.id ? this.#live : undefined;
     // A process that starts from now on reads the files that are written below.
     this.#live = undefined;
-    const isWritten = writeFiles(
-      stateDirectory,
-      {
-        ...desired,
-        certificateLists,
-        sessionKeys,
-        configuration: formatConfiguration(configuration, { ...own, ...paths }, mark),
-      },
-      // The check is skipped if only servers differ from a configuration that HAProxy has accepted.
-      (file) => (running === mark ? undefined : this.#haproxy.check(file)),
-    );
-    this.#written = desired;
+    if (!isCurrent) return this.#load(desired, options, running);
+    const canWait = live !== undefined && isLarge(desired) && desired.certificates === this.#certificates;
+    const isWritten = canWait ? this.#writeLater(desired, options) : this.#write(desired, options);
     this.#haproxy.restorePidFile();
-    if (running !== mark) {
-      const isStart = !this.#haproxy.isRunning;
-      if (isStart && !startsHaproxy) return 'Later';
-      if (isStart) this.#haproxy.start();
-      else await this.#reload();
-      await this.#waitFor((found) => found === mark);
-      this.#reloadedMs = clock.monotonicMs();
-      this.#certificates = certificates;
-      this.#sessionKeys = sessionKeys;
-      this.#live = desired;
-      return isStart ? 'Start' : 'Reload';
+    const isChanged = await this.#sendChanges(desired, live);
+    if (!canWait) this.#files.setBehind(false);
+    this.#live = { ...desired, worker: running.id };
+    return isWritten || isChanged ? 'Live' : 'Nothing';
+  }
+
+  /** When `save` is due on the monotonic clock, or undefined if the files are up to date. */
+  get saveDueMs(): number | undefined {
+    return this.#unsaved?.dueMs;
+  }
+
+  /**
+   * Writes the state that the files lack. If that fails, the next `ensure` writes first, and reports the cause.
+   * @returns false if `ensure` is needed, because this has failed, or HAProxy has read the older files
+   */
+  async save(): Promise<boolean> {
+    const [unsaved, live] = [this.#unsaved, this.#live];
+    if (unsaved === undefined) return true;
+    this.#unsaved = this.#live = undefined;
+    try {
+      this.#write(unsaved.desired, unsaved.options);
+      if (live === undefined || live.worker !== (await this.#haproxy.findWorker())?.id) return false;
+      this.#files.setBehind(false);
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
+      return false;
     }
+    this.#live = live;
+    return true;
+  }
+
+  #write(desired: DesiredSwitchState, options: FileOptions): boolean {
+    const isWritten = this.#files.write(desired, options);
+    this.#written = desired;
+    this.#unsaved = undefined;
+    return isWritten;
+  }
+
+  #writeLater(desired: DesiredSwitchState, options: FileOptions): false {
+    this.#files.setBehind(true);
+    const dueMs = this.#unsaved?.dueMs ?? this.#options.clock.monotonicMs() + saveDelayMs;
+    this.#written = desired;
+    this.#unsaved = { desired, options, dueMs };
+    return false;
+  }
+
+  /** Starts or reloads HAProxy with new files. */
+  async #load(
+    desired: DesiredSwitchState,
+    options: FileOptions,
+    old: RunningWorker | undefined,
+  ): Promise<SwitchChange> {
+    const { clock, startsHaproxy = true } = this.#options;
+    this.#write(desired, { ...options, check: (file) => this.#haproxy.check(file) });
+    this.#haproxy.restorePidFile();
+    const isStart = !this.#haproxy.isRunning;
+    // A new process has nothing but the files.
+    if (isStart) this.#needsReload = false;
+    if (isStart && !startsHaproxy) return 'Later';
+    if (isStart) this.#haproxy.start();
+    else await this.#reload();
+    const { id } = await this.#waitFor((found) => found.mark === options.mark && found.id !== old?.id);
+    this.#reloadedMs = clock.monotonicMs();
+    this.#certificates = desired.certificates;
+    this.#sessionKeys = formatSessionKeys(desired.sessionKeys, desired.configuration.listeners);
+    this.#needsReload = false;
+    this.#files.setBehind(false);
+    this.#live = { ...desired, worker: id };
+    return isStart ? 'Start' : 'Reload';
+  }
+
+  /**
+   * @param live what HAProxy has, if that is known
+   * @returns whether its servers or its map have changed
+   */
+  async #sendChanges(
+    { configuration, rows, allocations, certificates, sessionKeys }: DesiredSwitchState,
+    live: Pick<DesiredSwitchState, 'allocations' | 'rows'> | undefined,
+  ): Promise<boolean> {
     const { socket } = this.#haproxy;
     await this.#exchangeCertificates(certificates);
-    await exchangeSessionKeys(socket, sessionKeys, this.#sessionKeys);
-    this.#sessionKeys = sessionKeys;
+    const keys = formatSessionKeys(sessionKeys, configuration.listeners);
+    await exchangeSessionKeys(socket, keys, this.#sessionKeys);
+    this.#sessionKeys = keys;
     const { additions, removals } = findServerChanges(
       allocations,
-      live === undefined ? await readServers(socket) : serversOf(live.allocations),
+      live?.allocations ?? (await readServers(socket)),
     );
+    const edits = live && planMapEdits(live.rows, rows);
     // HAProxy loads the map only if a listener uses it.
     const isSame =
       configuration.listeners.length === 0 ||
-      (live === undefined ? await hasEntries(socket, entries) : isSameEntries(live.entries, entries));
+      (live === undefined ? await hasEntries(socket, listEntries(rows)) : edits?.length === 0);
     // Servers are added before the map routes to them, and removed only after the last request has reached them.
     for (const command of additions) await sendCommand(socket, command);
     if (!isSame) {
-      await replaceMap(socket, entries);
+      await (edits === undefined ? replaceMap(socket, listEntries(rows)) : editMap(socket, edits));
       if (removals.length > 0) await this.#sleep(settleMs);
     }
     for (const command of removals) await sendCommand(socket, command);
-    this.#live = desired;
-    return isWritten || !isSame || additions.length + removals.length > 0 ? 'Live' : 'Nothing';
+    return !isSame || additions.length + removals.length > 0;
   }
 
   /**
@@ -194,7 +250,7 @@ export class HaproxyReconciler {
     if (this.isRunning || !this.isConfigured || this.#options.startsHaproxy === false) return;
     this.#live = this.#certificates = this.#sessionKeys = undefined;
     this.#haproxy.start();
-    await this.#waitFor((mark) => mark !== undefined);
+    await this.#waitFor(() => true);
   }
 
   /** Kills workers that have outlived their master, and gives the kernel a moment to free their ports. */
@@ -202,7 +258,7 @@ export class HaproxyReconciler {
     if (this.#haproxy.kill() > 0) await this.#sleep(200);
   }
 
-  /** The backend allocations of the last written desired state. */
+  /** The backend allocations of the last applied desired state. */
   get allocations(): DesiredSwitchState['allocations'] {
     const { stateDirectory, logger } = this.#options;
     return this.#written?.allocations ?? readAllocations(stateDirectory, { logger, keepAside: true });
@@ -286,10 +342,12 @@ export class HaproxyReconciler {
     if (!this.#haproxy.isFinishing) this.#haproxy.reload();
   }
 
-  async #waitFor(isWanted: (mark: string | undefined) => boolean): Promise<void> {
+  async #waitFor(isWanted: (worker: RunningWorker) => boolean): Promise<RunningWorker> {
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + patienceMs;
-    while (!isWanted(await this.#haproxy.runningMark())) {
+    for (;;) {
+      const worker = await this.#haproxy.findWorker();
+      if (worker !== undefined && isWanted(worker)) return worker;
       if (!this.#haproxy.isRunning || clock.monotonicMs() > untilMs)
         throw new LvsError(
           'LVS_SWITCH_UNAVAILABLE',
@@ -302,6 +360,10 @@ export class HaproxyReconciler {
   #sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => this.#options.timers.after(delayMs, resolve));
   }
+}
+
+export function isLarge({ rows, allocations }: DesiredSwitchState): boolean {
+  return rows.length + allocations.length > mostToSaveFirst;
 }
 
 /**

@@ -1,9 +1,9 @@
 import { LvsError, tryParseNumber } from '../../base/index.ts';
 import type { BackendSection } from '../configuration/configuration.ts';
+import type { Entries } from '../configuration/route-map.ts';
 import { mapFile } from '../configuration/routing-rules.ts';
 import { sendCommand } from './command-socket.ts';
-
-type Entries = readonly (readonly [string, string])[];
+import type { MapEdit } from './map-edits.ts';
 
 /** HAProxy drops a payload that does not fit into its 16 KiB buffer, and version 2.6 does so silently. */
 export const mostBytes = 12_000;
@@ -37,10 +37,23 @@ export async function hasEntries(socket: string, entries: Entries): Promise<bool
   );
 }
 
-export function isSameEntries(a: Entries, b: Entries): boolean {
-  return (
-    a.length === b.length && a.every(([key, value], index) => b[index]?.[0] === key && b[index][1] === value)
-  );
+/**
+ * Applies the edits in their order.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+export async function editMap(socket: string, edits: readonly MapEdit[]): Promise<void> {
+  const send = async (command: string, payload?: readonly string[]): Promise<void> => {
+    const answer = await sendCommand(socket, command, payload);
+    if (answer !== '') throw refused(command, answer);
+  };
+  let additions: string[] = [];
+  for (const [index, { verb, key, value }] of edits.entries()) {
+    if (verb === 'add') additions.push(`${key} ${value}`);
+    else await send(verb === 'set' ? `set map ${mapFile} ${key} ${value}` : `del map ${mapFile} ${key}`);
+    if (edits[index + 1]?.verb === 'add') continue;
+    for (const part of splitPayload(additions)) await send(`add map ${mapFile}`, part);
+    additions = [];
+  }
 }
 
 export interface ServerChanges {
@@ -54,11 +67,19 @@ type Servers = (
   slot: number,
 ) => { readonly server: string; readonly weight: number } | undefined;
 
-/** Returns the commands that give each slot its desired server. In-flight requests are not affected. */
-export function findServerChanges(backends: readonly BackendSection[], present: Servers): ServerChanges {
+/**
+ * Returns the commands that give each slot its desired server. In-flight requests are not affected.
+ * @param before the backends that HAProxy has, or its servers
+ */
+export function findServerChanges(
+  backends: readonly BackendSection[],
+  before: readonly BackendSection[] | Servers,
+): ServerChanges {
+  const [present, same] = typeof before === 'function' ? [before, []] : [serversOf(before), before];
   const additions: string[] = [];
   const removals: string[] = [];
-  for (const [backend, { slots, weights }] of backends.entries()) {
+  for (const backend of [...backends.keys()].filter((index) => backends[index] !== same[index])) {
+    const { slots = [], weights } = backends[backend] ?? {};
     for (const [slot, server] of slots.entries()) {
       const known = present(backend, slot);
       if (server === undefined) {
@@ -88,7 +109,7 @@ export function findServerChanges(backends: readonly BackendSection[], present: 
 }
 
 /** The servers that HAProxy has when it has these backends. */
-export function serversOf(backends: readonly BackendSection[]): Servers {
+function serversOf(backends: readonly BackendSection[]): Servers {
   return (backend, slot) => {
     const { slots, weights } = backends[backend] ?? {};
     const server = slots?.[slot];

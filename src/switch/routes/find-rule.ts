@@ -1,8 +1,8 @@
 /** Routes one request by the tables, as HAProxy does by the map that is made from them. */
 import { compilePattern } from '../../api/index.ts';
-import { hostsAbove, normalizePath, prefixesOf } from '../../gateway/pure.ts';
+import { hostsAbove, normalizePath } from '../../gateway/pure.ts';
 import type { Condition, ValueMatch } from './route-match.ts';
-import type { Decision, HostTable } from './route-table.ts';
+import { describePathKey, exactKeyOf, keysAbove, type Decision, type HostTable } from './route-table.ts';
 
 /** Each character of a text is one byte, because HAProxy compares bytes. */
 export interface SampleRequest {
@@ -24,15 +24,12 @@ export function findTable<Outcome>(
 
 /** Returns the decision for a path, and the path in the table, which ends with `/…` if it is a prefix. */
 export function findDecision<Outcome>(
-  { exact, prefixes }: HostTable<Outcome>,
+  { paths }: HostTable<Outcome>,
   written: string,
 ): { readonly path: string; readonly decision: Decision<Outcome> } | undefined {
-  const path = normalizePath(written);
-  const own = exact.get(path);
-  if (own !== undefined) return { path, decision: own };
-  return prefixesOf(path).flatMap((prefix) => {
-    const decision = prefixes.get(prefix);
-    return decision === undefined ? [] : [{ path: `${prefix}/…`, decision }];
+  return keysAbove(exactKeyOf(normalizePath(written))).flatMap((key) => {
+    const decision = paths.get(key);
+    return decision === undefined ? [] : [{ path: describePathKey(key), decision }];
   })[0];
 }
 

@@ -1,5 +1,6 @@
 import type { HttpRouteMatch, HttpRouteResource } from '../../api/index.ts';
 import { compareText } from '../../base/index.ts';
+import type { ServedRoute } from '../../gateway/index.ts';
 import { prefixOf } from '../../gateway/pure.ts';
 
 /** One match of a rule on one hostname, with the outcome for its requests. */
@@ -8,6 +9,8 @@ export interface RouteMatch<Outcome> {
   readonly host: string;
   readonly match: HttpRouteMatch;
   readonly route: Pick<HttpRouteResource, 'metadata'>;
+  /** The route as the Gateway has it. A handover to another listener has none. */
+  readonly source?: ServedRoute;
   /** Only requests with this cookie match. */
   readonly cookie?: string | undefined;
   /** Whether the match belongs to a GRPCRoute. */

@@ -1,4 +1,4 @@
-import { hostsAbove, normalizePath, prefixOf, prefixesOf } from '../../gateway/pure.ts';
+import { hostsAbove, normalizePath, prefixOf } from '../../gateway/pure.ts';
 import { compareMatches, conditionOf, isAlwaysTrue, type Condition, type RouteMatch } from './route-match.ts';
 
 /** How the requests for one host and path are routed. */
@@ -9,44 +9,113 @@ export interface Decision<Outcome> {
   readonly otherwise: Outcome | undefined;
 }
 
-/** The decisions of one host name. */
+/** The decisions of one host name, by `pathKeyOf`. */
 export interface HostTable<Outcome> {
   readonly host: string;
-  /** The host name of its listener, if the port has several; see `joinListeners`. */
-  readonly listener?: string;
-  readonly exact: ReadonlyMap<string, Decision<Outcome>>;
-  /** Keyed by prefix, without a trailing slash. Only the longest matching prefix is used. */
-  readonly prefixes: ReadonlyMap<string, Decision<Outcome>>;
+  readonly paths: ReadonlyMap<string, Decision<Outcome>>;
+}
+
+/** A change of a table. */
+export interface TableEdit<Outcome> {
+  readonly host: string;
+  /** As `pathKeyOf` writes it, or undefined for the host itself. */
+  readonly path: string | undefined;
+  /** The matches that can apply there. Undefined if the table no longer has the host or path. */
+  readonly matches: readonly RouteMatch<Outcome>[] | undefined;
 }
 
 /**
- * Compiles the matches of a listener into tables that route a request in two lookups: its host, then its path. Each
- * decision contains all matches that could apply, including those of less specific paths and hosts, up to the first
- * unconditional one. So a request that fails a condition falls back to the next best match. A regular
- * expression is a condition of the prefix with which it begins, so requests for other paths never run it.
+ * Returns `/a/?` for exactly the path `/a`, and `/a/` for all paths below it. So a request belongs to the longest key
+ * with which its own exact key begins.
  */
-export function compileRouteTables<Outcome>(
-  matches: readonly RouteMatch<Outcome>[],
-): readonly HostTable<Outcome>[] {
-  const byHost = Map.groupBy(matches, ({ host }) => host);
-  return [...byHost.keys()].toSorted().map((host) => {
-    const fitting = hostsAbove(host).flatMap((above) => byHost.get(above) ?? []);
-    const isExact = ({ match }: RouteMatch<Outcome>) => match.path.type === 'Exact';
-    const exact = Map.groupBy(fitting.filter(isExact), ({ match }) => normalizePath(match.path.value));
-    const prefixes = Map.groupBy(
-      fitting.filter((one) => !isExact(one)),
-      ({ match }) => prefixOf(match),
-    );
-    const below = (path: string) => prefixesOf(path).flatMap((prefix) => prefixes.get(prefix) ?? []);
-    return {
-      host,
-      exact: mapValues(exact, (own, path) => decide([...own, ...below(path)])),
-      prefixes: mapValues(prefixes, (_, prefix) => decide(below(prefix))),
-    };
-  });
+function pathKeyOf({ match }: RouteMatch<unknown>): string {
+  return match.path.type === 'Exact' ? exactKeyOf(normalizePath(match.path.value)) : `${prefixOf(match)}/`;
 }
 
-function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
+/** No path contains a question mark. */
+export const exactEnding = '/?';
+
+export function exactKeyOf(path: string): string {
+  return path + exactEnding;
+}
+
+/** Returns the exact path, or the prefix followed by `/…`. */
+export function describePathKey(key: string): string {
+  return key.endsWith(exactEnding) ? key.slice(0, -exactEnding.length) : `${key}…`;
+}
+
+/** `/a/b/?` → `/a/b/?`, `/a/b/`, `/a/` and `/`. */
+export function keysAbove(key: string): readonly string[] {
+  const found = [key];
+  for (let end = key.length - 1; end > 0; end--) if (key[end - 1] === '/') found.push(key.slice(0, end));
+  return found;
+}
+
+/** With more changed paths, it is faster to decide all paths of a host again than to find those below them. */
+const mostPathsToCompare = 64;
+
+/**
+ * The matches of a listener by host and path. Each path of a host sees all matches that could apply, including those of
+ * less specific paths and hosts. So a request that fails a condition falls back to the next best match. A regular
+ * expression is a condition of the prefix with which it begins, so requests for other paths never run it.
+ */
+export class RouteTable<Outcome> {
+  readonly #hosts = new Map<string, Map<string, readonly RouteMatch<Outcome>[]>>();
+
+  /** @returns all hosts and paths that the change can affect */
+  update(
+    removed: readonly RouteMatch<Outcome>[],
+    added: readonly RouteMatch<Outcome>[],
+  ): readonly TableEdit<Outcome>[] {
+    const gone = new Set(removed);
+    const fresh = new Set<string>();
+    const changed = new Map<string, readonly string[]>();
+    for (const [host, ofHost] of Map.groupBy([...removed, ...added], (match) => match.host)) {
+      if (!this.#hosts.has(host)) fresh.add(host);
+      const paths = this.#hosts.get(host) ?? new Map<string, readonly RouteMatch<Outcome>[]>();
+      this.#hosts.set(host, paths);
+      const byPath = Map.groupBy(ofHost, pathKeyOf);
+      for (const [path, ofPath] of byPath) {
+        const matches = [...(paths.get(path) ?? []), ...ofPath].filter((match) => !gone.has(match));
+        if (matches.length > 0) paths.set(path, matches);
+        else paths.delete(path);
+      }
+      changed.set(host, [...byPath.keys()]);
+    }
+    const hasWildcard = [...changed.keys()].some((host) => host.startsWith('*'));
+    const edits = [...(hasWildcard ? this.#hosts : changed).keys()].flatMap((host) =>
+      this.#editHost(host, changed, fresh.has(host)),
+    );
+    for (const host of changed.keys()) if (this.#hosts.get(host)?.size === 0) this.#hosts.delete(host);
+    return edits;
+  }
+
+  #editHost(
+    host: string,
+    changed: ReadonlyMap<string, readonly string[]>,
+    isNew: boolean,
+  ): readonly TableEdit<Outcome>[] {
+    const above = hostsAbove(host);
+    const keys = above.flatMap((name) => changed.get(name) ?? []);
+    if (keys.length === 0) return [];
+    const levels = above.flatMap((name) => this.#hosts.get(name) ?? []);
+    const isGone = this.#hosts.get(host)?.size === 0;
+    const isWhole = isNew || isGone || keys.length > mostPathsToCompare;
+    const paths = new Set(keys);
+    for (const level of levels)
+      for (const path of level.keys())
+        if (isWhole || keys.some((key) => path.startsWith(key))) paths.add(path);
+    const edits = [...paths].map((path): TableEdit<Outcome> => {
+      if (isGone || !levels.some((level) => level.has(path))) return { host, path, matches: undefined };
+      const matches = keysAbove(path).flatMap((key) => levels.flatMap((level) => level.get(key) ?? []));
+      return { host, path, matches };
+    });
+    return isNew || isGone ? [{ host, path: undefined, matches: isGone ? undefined : [] }, ...edits] : edits;
+  }
+}
+
+/** Orders the matches that can apply to a path, up to the first unconditional one. */
+export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
   const conditional: { condition: Condition; outcome: Outcome }[] = [];
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
   const hasHttp = matches.some(({ isGrpc }) => isGrpc !== true);
@@ -56,11 +125,4 @@ function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outc
     conditional.push({ condition, outcome });
   }
   return { conditional, otherwise: undefined };
-}
-
-function mapValues<Value, Result>(
-  map: ReadonlyMap<string, Value>,
-  change: (value: Value, key: string) => Result,
-): ReadonlyMap<string, Result> {
-  return new Map([...map].map(([key, value]) => [key, change(value, key)]));
 }

@@ -1,0 +1,22 @@
+export interface ListChanges<Element> {
+  readonly removed: readonly Element[];
+  readonly added: readonly Element[];
+}
+
+/**
+ * Finds the elements that only one of two lists has, by identity. It is fast if both begin and end alike.
+ * @param before without duplicates, like `after`
+ */
+export function diffLists<Element>(
+  before: readonly Element[],
+  after: readonly Element[],
+): ListChanges<Element> {
+  const shortest = Math.min(before.length, after.length);
+  let [head, tail] = [0, 0];
+  while (head < shortest && before[head] === after[head]) head++;
+  while (head + tail < shortest && before[before.length - 1 - tail] === after[after.length - 1 - tail])
+    tail++;
+  const removed = new Set(before.slice(head, before.length - tail));
+  const added = after.slice(head, after.length - tail).filter((element) => !removed.delete(element));
+  return { removed: [...removed], added };
+}

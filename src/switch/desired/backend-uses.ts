@@ -1,0 +1,100 @@
+import { Tally, type Step } from '../routes/tally.ts';
+import { allocateBackends, type BackendAllocation } from './backend-allocations.ts';
+import type { Backend, RuleName, WeighedBackend } from './backends.ts';
+import type { DesiredSwitchState } from './desired-state.ts';
+
+type Uses = Pick<DesiredSwitchState, 'allocations' | 'rules' | 'serving' | 'leaving'>;
+type Drains = Tally<readonly [server: string, drainMs: number]>;
+
+/** Tracks which backends, rules and servers the matches use, and gives the backends their numbers. */
+export class BackendUses {
+  readonly #backends = new Tally<Backend>();
+  readonly #rules = new Tally<RuleName>();
+  readonly #serving: Drains = new Tally();
+  readonly #leaving: Drains = new Tally();
+  /** The servers in the slots of the last allocations. */
+  readonly #served = new Tally<true>();
+  readonly #numbers = new Map<string, number>();
+  #last: Uses;
+  #isNew = true;
+
+  /** @param allocations those of the previous desired state */
+  constructor(allocations: readonly BackendAllocation[]) {
+    this.#last = { allocations, rules: new Map(), serving: new Map(), leaving: new Map() };
+    this.#index([], allocations);
+  }
+
+  /** Whether these are the last allocations, apart from their weights. */
+  isAt(allocations: readonly BackendAllocation[]): boolean {
+    const last = this.#last.allocations;
+    return (
+      last.length === allocations.length &&
+      last.every((one, at) => {
+        const other = allocations[at];
+        return one === other || (one.key === other?.key && one.slots === other?.slots);
+      })
+    );
+  }
+
+  isServed(server: string): boolean {
+    return this.#served.values.has(server);
+  }
+
+  numberOf({ key }: Backend): number {
+    return this.#numbers.get(key) ?? 0;
+  }
+
+  /** @param drainMs the drain timeout at the listener of the match */
+  count(outcome: readonly WeighedBackend[], drainMs: number, step: Step): void {
+    for (const { backend, rule } of outcome) {
+      const { key, servers, leaving = [] } = backend;
+      this.#backends.count(key, backend, step);
+      if (rule !== undefined) this.#rules.count(rule.tag, rule, step);
+      for (const server of servers)
+        if (!leaving.includes(server)) this.#serving.count(`${server} ${drainMs}`, [server, drainMs], step);
+      for (const server of leaving) this.#leaving.count(`${server} ${drainMs}`, [server, drainMs], step);
+    }
+  }
+
+  /** @param before the last allocations, with the weights that HAProxy has */
+  settle(before: readonly BackendAllocation[]): Uses {
+    const last = this.#last;
+    const { touched } = this.#backends.settle();
+    const backends = touched.flatMap((key) => this.#backends.values.get(key) ?? []);
+    const numbers = touched.flatMap((key) => this.#numbers.get(key) ?? []);
+    const allocations = allocateBackends(before, backends, this.#isNew ? undefined : numbers);
+    this.#index(before, allocations);
+    this.#isNew = false;
+    this.#last = {
+      allocations,
+      rules: this.#rules.settle().hasOtherKeys ? new Map(this.#rules.values) : last.rules,
+      serving: this.#serving.settle().hasOtherKeys ? findLongest(this.#serving) : last.serving,
+      leaving: this.#leaving.settle().hasOtherKeys ? findLongest(this.#leaving) : last.leaving,
+    };
+    return this.#last;
+  }
+
+  #index(before: readonly BackendAllocation[], after: readonly BackendAllocation[]): void {
+    const count = (allocation: BackendAllocation | undefined, step: Step): void => {
+      for (const server of allocation?.slots ?? [])
+        if (server !== undefined) this.#served.count(server, true, step);
+    };
+    after.forEach((allocation, index) => {
+      const old = before[index];
+      if (old === allocation) return;
+      count(old, -1);
+      count(allocation, 1);
+      if (old?.key !== undefined) this.#numbers.delete(old.key);
+      if (allocation.key !== undefined) this.#numbers.set(allocation.key, index + 1);
+    });
+    this.#served.settle();
+  }
+}
+
+/** A server that several Gateways use gets the longest drain timeout. */
+function findLongest(drains: Drains): ReadonlyMap<string, number> {
+  const longest = new Map<string, number>();
+  for (const [server, drainMs] of drains.values.values())
+    longest.set(server, Math.max(drainMs, longest.get(server) ?? 0));
+  return longest;
+}

@@ -1,0 +1,81 @@
+import type { Listener } from '../configuration/listener.ts';
+import type { RouteMap } from '../configuration/route-map.ts';
+import { listenerOf } from '../routes/listener-hosts.ts';
+import { decide, type TableEdit } from '../routes/route-table.ts';
+import { Tally, type Step } from '../routes/tally.ts';
+import type { BackendUses } from './backend-uses.ts';
+import type { WeighedBackend } from './backends.ts';
+import { describeListener } from './desired-state.ts';
+import type { Matches, RoutedPort } from './port-layers.ts';
+
+type Outcome = readonly WeighedBackend[];
+
+/**
+ * Puts the tables of the listeners of one frontend into the map. A request belongs to one listener by its host, and
+ * sees only the routes of that listener.
+ */
+export class FrontendRoutes {
+  readonly port: RoutedPort;
+  readonly #number: number;
+  readonly #map: RouteMap<Outcome>;
+  readonly #uses: BackendUses;
+  /** The hostnames of its listeners, or undefined if it has only one. */
+  readonly #names: ReadonlySet<string> | undefined;
+  readonly #wildcardLabels = new Tally<number>();
+  readonly #streams = new Tally<true>();
+  #listener: Listener | undefined;
+
+  constructor(
+    port: RoutedPort,
+    number: number,
+    { map, uses }: { readonly map: RouteMap<Outcome>; readonly uses: BackendUses },
+  ) {
+    this.port = port;
+    this.#number = number;
+    this.#map = map;
+    this.#uses = uses;
+    this.#names = port.handOvers.size < 2 ? undefined : new Set(port.handOvers.keys());
+    // A listener without routes still claims its hosts, so that no less specific listener responds for them.
+    for (const host of this.#names ?? []) this.#countHost(host, host, 1);
+  }
+
+  count(matches: Matches, step: Step): void {
+    for (const { outcome } of matches) {
+      this.#uses.count(outcome, this.port.drainMs, step);
+      if (outcome.some(({ backend }) => backend.hasStreams === true)) this.#streams.count('', true, step);
+    }
+  }
+
+  /** @param hostname that of the listener with the changed table */
+  edit(hostname: string, edits: readonly TableEdit<Outcome>[]): void {
+    const names = this.#names;
+    for (const { host, path, matches } of edits) {
+      if (names !== undefined && listenerOf(host, names) !== hostname) continue;
+      const place = { listener: this.#number, host, path };
+      if (path === undefined) {
+        if (names?.has(host) !== true) this.#countHost(host, hostname, matches === undefined ? -1 : 1);
+      } else if (matches === undefined) this.#map.remove(place);
+      else this.#map.setDecision(place, decide(matches));
+    }
+  }
+
+  /** The result keeps its identity unless it changes. */
+  settle(): Listener {
+    const isChanged = [this.#wildcardLabels.settle(), this.#streams.settle()].some((one) => one.hasOtherKeys);
+    if (this.#listener === undefined || isChanged)
+      this.#listener = describeListener(this.port, {
+        wildcardLabels: [...this.#wildcardLabels.values.values()].toSorted((a, b) => a - b),
+        hasStreams: this.#streams.values.size > 0,
+      });
+    return this.#listener;
+  }
+
+  #countHost(host: string, hostname: string, step: Step): void {
+    const place = { listener: this.#number, host };
+    if (step > 0) this.#map.addHost(place, this.#names && hostname);
+    else this.#map.remove(place);
+    if (!host.startsWith('*.')) return;
+    const labels = host.split('.').length - 1;
+    this.#wildcardLabels.count(String(labels), labels, step);
+  }
+}

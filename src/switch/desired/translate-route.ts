@@ -1,0 +1,97 @@
+import { compareText } from '../../base/index.ts';
+import type { GatewayListener } from '../../cluster/index.ts';
+import {
+  commonHostnames,
+  endsTls,
+  findBackends,
+  type Backend,
+  type ServedRoute,
+} from '../../gateway/index.ts';
+import { prefixOf } from '../../gateway/pure.ts';
+import type { RequestPolicy } from '../configuration/balancing.ts';
+import {
+  weighBackends,
+  weighConnections,
+  withRule,
+  type FoundServers,
+  type UnusableBackend,
+  type WeighedBackend,
+} from './backends.ts';
+import { anyConnection, type Matches } from './port-layers.ts';
+import type { SwitchWorld } from './switch-world.ts';
+
+interface RouteContext {
+  readonly listener: GatewayListener;
+  readonly policy: RequestPolicy | undefined;
+  readonly world: SwitchWorld;
+  readonly serversOf: (backend: Backend | undefined) => FoundServers | UnusableBackend;
+}
+
+/** The Gateway API limits a rule to this many matches. */
+const maxMatches = 64;
+
+/** Returns the matches of a route at one listener. */
+export function translateRoute(route: ServedRoute, context: RouteContext): Matches {
+  return listMatches(route, context).flatMap(keepSessions);
+}
+
+function listMatches(route: ServedRoute, context: RouteContext): Matches {
+  if (!('hostnames' in route)) return [];
+  const { listener, policy, world, serversOf } = context;
+  const { port } = listener;
+  const hosts = commonHostnames(listener.hostname, route.hostnames);
+  const { kind, namespace, name, createdAt: creationTimestamp } = route;
+  const origin = { metadata: { namespace, name, creationTimestamp } };
+  const title = `${kind} ${namespace}/${name}`;
+  if (route.kind === 'TLSRoute') {
+    const backends = findBackends(route, world);
+    const shares = weighConnections(route.backendRefs, policy, (index) => serversOf(backends[index]));
+    const outcome = withRule(shares, title, 0);
+    return hosts.map((host) => ({ ...anyConnection, host, route: origin, source: route, outcome }));
+  }
+  const scheme = endsTls(listener) ? 'https' : 'http';
+  return route.rules.flatMap((record, ruleIndex) => {
+    const { rule, backendRefs } =
+      record.kind === 'supported' ? record : { rule: record.closed, backendRefs: [] };
+    if (rule === undefined) return [];
+    const backends = findBackends({ kind, namespace, backendRefs }, world);
+    return rule.matches.flatMap((match, matchIndex) => {
+      const prefix = match.path.type === 'PathPrefix' ? prefixOf(match) : '';
+      const isGrpc = kind === 'GRPCRoute';
+      const shares = weighBackends(rule, { prefix, port, scheme, policy, isGrpc }, (index) =>
+        serversOf(backends[index]),
+      );
+      const outcome = withRule(shares, title, ruleIndex);
+      const order = ruleIndex * maxMatches + matchIndex;
+      return hosts.map((host) => ({ host, match, route: origin, source: route, isGrpc, order, outcome }));
+    });
+  });
+}
+
+/**
+ * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, because
+ * they are more specific.
+ */
+function keepSessions(match: Matches[number]): Matches {
+  if (match.outcome.length < 2) return [match];
+  const sessions = match.outcome.flatMap(({ backend, rule }) =>
+    backend.cookie === undefined
+      ? []
+      : [
+          {
+            ...match,
+            cookie: backend.cookie,
+            outcome: hasGone(backend) ? match.outcome : [{ backend, weight: 1, rule }],
+          },
+        ],
+  );
+  // The order must not depend on weights, because a change of the conditions needs a reload.
+  return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), match];
+}
+
+/**
+ * The sessions of a backend without servers go to the others. Its condition stays, because removing it needs a reload.
+ */
+function hasGone({ servers }: WeighedBackend['backend']): boolean {
+  return servers.length === 0;
+}
