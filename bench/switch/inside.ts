@@ -1,0 +1,30 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { formatReport, type PartResult } from '../report.ts';
+import { measureCluster, measureFolder } from './changes.ts';
+import { measureRequests } from './requests.ts';
+import { own, startServer, type SwitchBenchmarkOptions } from './site.ts';
+
+if (spawnSync('h2load', ['--version']).status !== 0)
+  throw new Error('h2load is missing. Run: apt-get install nghttp2-client');
+const options = JSON.parse(process.argv[2] ?? '') as SwitchBenchmarkOptions;
+// Every address of 10/8 reaches the real server, and none is an address of the host.
+const network = ['link set lo up', `address add ${own}/32 dev lo`, 'route add local 10.0.0.0/8 dev lo'];
+for (const command of network) execFileSync('ip', command.split(' '));
+const environment = { routes: String(options.routes), 'load average': loadavg()[0]?.toFixed(1) ?? '' };
+const folder = mkdtempSync(join(tmpdir(), 'switch-'));
+const parts = { requests: measureRequests, files: measureFolder, cluster: measureCluster };
+const results: PartResult[] = [];
+try {
+  await startServer(folder);
+  for (const [name, measure] of Object.entries(parts))
+    if ((process.env['LVS_BENCH_ONLY'] ?? name) === name)
+      results.push(await measure(join(folder, name), options));
+} finally {
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+}
+const measurements = results.flatMap((result) => result.measurements);
+const comparisons = results.flatMap((result) => result.comparisons);
+process.stdout.write(formatReport({ environment, measurements, comparisons }), () => process.exit(0));
