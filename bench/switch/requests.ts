@@ -47,7 +47,7 @@ const browser = [
   'accept-encoding: gzip, deflate, br',
   'cookie: session=0123456789abcdef0123456789abcdef',
 ];
-/** What the L7 switch promises apart from its rules: long headers, a retry if a server dies, and the client's address. */
+/** What we promise apart from our rules: long headers, a retry if a server dies, and the client's address. */
 const promises = {
   global: ['tune.bufsize 40960', 'tune.maxrewrite 10240'],
   defaults: ['retry-on conn-failure empty-response', 'option forwardfor'],

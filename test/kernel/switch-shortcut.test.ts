@@ -1,4 +1,4 @@
-/** Ordinary requests skip the checks. A second HAProxy, for which no request is ordinary, shows that this changes nothing. */
+/** Ordinary requests skip the checks. A second HAProxy, which runs them all, shows that this changes nothing. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -21,16 +21,16 @@ const fewestSlots = 8;
 /**
  * Assigns each backend a section. The existing sections suffice as long as new backends consist only of servers, and
  * HAProxy then needs no reload.
- * @param only the numbers of the sections that may change, apart from free ones. `backends` may then lack the others.
+ * @param changing the numbers of the used sections that may change. `backends` may then lack those of the others.
  */
 export function allocateBackends(
   last: readonly BackendAllocation[],
   backends: readonly Backend[],
-  only: readonly number[] = last.map((_, index) => index + 1),
+  changing: readonly number[] = last.map((_, index) => index + 1),
 ): readonly BackendAllocation[] {
   const desired = new Map(backends.map((backend) => [backend.key, backend]));
   const kept = [...last];
-  for (const number of only) {
+  for (const number of changing) {
     const allocation = last[number - 1];
     if (allocation?.key === undefined) continue;
     const backend = desired.get(allocation.key);
