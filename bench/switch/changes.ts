@@ -137,7 +137,9 @@ async function measure(
   ) => measurements.push({ id: `${place}: ${what}`, title: `${place}: ${what}`, unit, samples, ...more });
   const startedMs = performance.now();
   const product = running();
-  await untilServed(port, hostOf(0), addressOf(0));
+  await untilServed(port, hostOf(0), addressOf(0)).catch((cause: unknown) => {
+    throw new Error(`The L7 switch does not serve. Its log ends:\n${product.log}`, { cause });
+  });
   add('start, until the first request', 'ms', [performance.now() - startedMs]);
   await sleep(2000);
   for (const [what, prepare] of Object.entries(changes)) {

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { writeFiles } from '../../src/switch/haproxy/files.ts';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { findHaproxy, HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
 import { listHaproxyFiles, listKeepalivedFiles } from '../golden/configurations.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 
@@ -12,6 +12,8 @@ import { temporaryFolder } from '../manifests/temporary-folder.ts';
 function check(program, ...args) {
   const { status, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   assert.equal(status, 0, `${stdout}${stderr}`);
+  // A warning for each of 10,000 backends would flood HAProxy's log at each reload.
+  assert.doesNotMatch(stderr, /\[WARNING\]/);
 }
 
 for (const { name, files } of listHaproxyFiles())
@@ -23,6 +25,15 @@ for (const { name, files } of listHaproxyFiles())
     write(files.configuration);
     assert.throws(() => write(`${files.configuration}  nonsense\n`), /nonsense/);
   });
+
+it('takes no amount of warnings for a refusal', () => {
+  const backends = Array.from({ length: 10_000 }, (_, index) => `backend b${index}\n  mode http\n`);
+  const frontend = 'frontend f\n  mode http\n  bind 127.0.0.1:1\n';
+  using folder = temporaryFolder({ cfg: frontend + backends.join('') });
+  const file = join(folder.path, 'cfg');
+  assert.equal(spawnSync(findHaproxy(), ['-c', '-f', file]).error?.code, 'ENOBUFS');
+  new HaproxyProcess(folder.path, file).check(file);
+});
 
 const withInterfaces = 'ip link add eth0 type veth peer name eth1 && exec "$@"';
 

@@ -122,7 +122,7 @@ export function formatConfiguration(
         // Other protocols than HTTP may continue after a half-close.
         ...(lines.includes(forConnections)
           ? ['no option abortonclose', ...lines]
-          : withConnectionRules(lines)),
+          : withConnectionRules(lines, slots.length > 0)),
         ...slots.map((server, slot) =>
           server === undefined
             ? `server s${slot + 1} ${nowhere} ${serverOptions} disabled`

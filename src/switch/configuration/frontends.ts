@@ -20,6 +20,9 @@ export interface FrontendOptions {
  */
 const onlyIpv6 = ' v6only';
 
+/** HAProxy warns of defaults that do not apply. */
+const withoutHttp = ['mode tcp', 'no option http-ignore-probes', 'no option idle-close-on-response'];
+
 /** Returns the frontend section of a listener. */
 export function formatFrontend(
   listener: Listener,
@@ -29,7 +32,7 @@ export function formatFrontend(
   const own = formatTls(listener, number, settings);
   const routing = { listener: number, wildcardLabels, conditionLists, isShared: tls?.isShared === true };
   return [
-    ...(by === 'Name' ? ['mode tcp', `unique-id-format ${settings.handOverKey}`] : []),
+    ...(by === 'Name' ? [...withoutHttp, `unique-id-format ${settings.handOverKey}`] : []),
     ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${own}`),
     ...(hasStreams ? [`timeout client ${streamTimeout}`] : []),
     ...formatLogging(listener, settings),
@@ -43,7 +46,7 @@ export function formatFrontend(
         ]),
     ...(by === 'Name'
       ? connectionRules({ listener: number, wildcardLabels, endsTls: tls !== undefined })
-      : [
+      : inOrderOfUse([
           noteHost,
           ...requestRules(
             { port, scheme: tls === undefined ? 'http' : 'https', trustsProxies: trustedProxies.length > 0 },
@@ -51,8 +54,14 @@ export function formatFrontend(
           ),
           ...routingRules(routing),
           'default_backend none',
-        ]),
+        ])),
   ];
+}
+
+/** HAProxy runs the rules of a session first, and warns if they are written later. */
+function inOrderOfUse(rules: readonly string[]): readonly string[] {
+  const isOfSession = (rule: string): boolean => rule.startsWith('tcp-request session ');
+  return [...rules.filter(isOfSession), ...rules.filter((rule) => !isOfSession(rule))];
 }
 
 function limits(

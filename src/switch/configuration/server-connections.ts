@@ -32,12 +32,17 @@ const isIdempotent = '{ method GET HEAD OPTIONS TRACE PUT DELETE }';
 const expectsContinue = '{ req.hdr(expect) -i 100-continue }';
 
 /** Adds the directives that every backend for requests needs to those of its route. */
-export function withConnectionRules(lines: readonly string[]): readonly string[] {
+export function withConnectionRules(lines: readonly string[], hasServers: boolean): readonly string[] {
   const noRetry = `http-request disable-l7-retry if !${isIdempotent}`;
   // gRPC streams are slow by nature, and all calls are POSTs that must share connections.
   if (lines.includes(forStreams)) return [noRetry, ...lines];
   // The connection is chosen after the filters, so that none can remove "Connection: close".
-  return [noRetry, ...bufferBody, ...lines, ...chooseConnection(lines.includes(forHttp2))];
+  return [
+    noRetry,
+    ...bufferBody,
+    ...lines,
+    ...(hasServers ? chooseConnection(lines.includes(forHttp2)) : []),
+  ];
 }
 
 /**
@@ -48,7 +53,9 @@ export function withConnectionRules(lines: readonly string[]): readonly string[]
 const bufferBody = [
   `http-request set-var(txn.alone) uuid if ${expectsContinue}`,
   `http-request wait-for-body time 10s if !${expectsContinue}`,
-  `http-request set-var(txn.alone) uuid if { req.len gt ${headerBytes * 0.75} }`,
+  // In a condition, `req.len` causes a warning for each backend.
+  'http-request set-var(req.size) req.len',
+  `http-request set-var(txn.alone) uuid if { var(req.size) -m int gt ${headerBytes * 0.75} }`,
 ];
 
 /**

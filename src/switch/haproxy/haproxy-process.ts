@@ -7,7 +7,7 @@ import { inStateDirectory, readLink, replaceLink } from './files.ts';
 import { sendCommand } from './command-socket.ts';
 import { findProcesses } from './processes.ts';
 
-/** A check of 10,000 backends takes half a second. */
+/** A check of 10,000 backends takes two seconds. */
 const checkMs = 60_000;
 
 /** An exit of the master that we did not ask for. */
@@ -75,11 +75,19 @@ export class HaproxyProcess {
 
   /** @throws LvsError LVS_SWITCH_UNAVAILABLE with the first line that HAProxy rejects */
   check(file: string): void {
-    const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', file], {
+    const { status, signal, error, stderr } = spawnSync(findHaproxy(), ['-c', '-f', file], {
       encoding: 'utf8',
       timeout: checkMs,
+      // HAProxy repeats a warning for each backend.
+      maxBuffer: Number.POSITIVE_INFINITY,
     });
     if (status === 0) return;
+    if (status === null)
+      throw new LvsError(
+        'LVS_SWITCH_UNAVAILABLE',
+        `HAProxy did not finish the check of its configuration: ${error?.message ?? signal}.`,
+        { hint: 'The check is retried. Check whether this host has free CPU time and memory.' },
+      );
     const alert = /\[ALERT\][^:]*: (.*)/.exec(stderr)?.[1] ?? stderr.trim();
     throw new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy refuses its configuration: ${alert}`);
   }
