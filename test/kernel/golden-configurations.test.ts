@@ -27,7 +27,8 @@ for (const { name, files } of listHaproxyFiles())
   });
 
 it('takes no amount of warnings for a refusal', () => {
-  const backends = Array.from({ length: 10_000 }, (_, index) => `backend b${index}\n  mode http\n`);
+  const warned = '  http-request deny if { req.len gt 1 }\n';
+  const backends = Array.from({ length: 10_000 }, (_, index) => `backend b${index}\n  mode http\n${warned}`);
   const frontend = 'frontend f\n  mode http\n  bind 127.0.0.1:1\n';
   using folder = temporaryFolder({ cfg: frontend + backends.join('') });
   const file = join(folder.path, 'cfg');
