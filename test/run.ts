@@ -22,7 +22,7 @@ import { runNatively } from './runner/native.ts';
 import { formatFailures, formatFile, formatSummary, type LayerResult } from './runner/report.ts';
 import { findTestProcesses, type TestProcess } from './runner/selection.ts';
 
-/** A process that tells nothing for so long hangs, also on a busy machine. */
+/** A process that prints nothing for so long hangs. A busy machine gives it longer. */
 const longestSilenceMs = 900_000;
 /** Somebody may be watching: no longer silence than this. */
 const heartbeatMs = 20_000;

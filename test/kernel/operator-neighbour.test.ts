@@ -60,35 +60,41 @@ function putPod(service: number, pod: number, isReady: boolean): void {
   });
 }
 
-/** Times from an edit of the small tenant to the kernel, in order. */
-async function timeEdits(count: number): Promise<readonly number[]> {
-  const took: number[] = [];
-  for (let edit = 1; edit <= count; edit++) {
-    const weight = 10 + (edit % 2);
-    const beganMs = performance.now();
-    await rig.cluster.objects.patch(realServerType, 'web', { spec: { weight } });
-    await until(
-      'the edit is in the kernel',
-      () => rig.eyes.weight(`TCP ${rig.vip}:80`, `${rig.rip(1)}:80`) === weight,
-    );
-    took.push(performance.now() - beganMs);
-    await sleep(100);
-  }
-  return took.toSorted((a, b) => a - b);
+/** Edits the small tenant's weight. @returns how many slices were written until the kernel had it */
+async function countOvertaking(weight: number): Promise<number> {
+  await rig.cluster.objects.patch(realServerType, 'web', { spec: { weight } });
+  const from = rig.cluster.server.requests.length;
+  await until(
+    'the edit is in the kernel',
+    () => rig.eyes.weight(`TCP ${rig.vip}:80`, `${rig.rip(1)}:80`) === weight,
+  );
+  return countSliceWrites(from);
+}
+
+function countSliceWrites(from: number): number {
+  const requests = rig.cluster.server.requests.slice(from);
+  return requests.filter(({ method, resource }) => method !== 'GET' && resource === 'realserverslices')
+    .length;
 }
 
 describe('beside a neighbour with many pods that change all the time', () => {
-  it('an edit reaches the kernel within two seconds of work', async () => {
+  it('an edit reaches the kernel, and waits for no backlog', async (t) => {
     let round = 0;
     const churn = setInterval(() => {
       round++;
       for (let service = 0; service < services; service++)
         putPod(service, round % podsPerService, (round / podsPerService) % 2 >= 1);
     }, 200);
+    t.after(() => clearInterval(churn));
+    const begin = rig.cluster.server.requests.length;
     await sleep(3000);
-    const tookMs = await timeEdits(10);
-    clearInterval(churn);
-    // Alone it takes 0.13 seconds, and here 0.6, since the lab has one processor for all programs.
-    assert.ok((tookMs.at(-1) ?? 0) < 2000, JSON.stringify(tookMs));
+    const counts = [];
+    for (let edit = 1; edit <= 10; edit++) {
+      counts.push(await countOvertaking(10 + (edit % 2)));
+      await sleep(100);
+    }
+    assert.ok(countSliceWrites(begin) > services, 'the control: the neighbour causes work');
+    // A slow machine does not raise a count of work. A backlog would raise that of most edits.
+    assert.ok(counts.toSorted((a, b) => a - b)[5] <= 3 * services, counts.join(' '));
   });
 });

@@ -2,6 +2,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { readLabFolder, scratchOf } from './lab-folder.ts';
+import { watchSilence } from './silence.ts';
 
 export interface BootOptions {
   /** The kernel is ended when the program prints nothing for so long. @default no limit */
@@ -99,7 +100,7 @@ export async function runKernel(
   if (options.signal?.aborted === true) onAbort();
   const { longestSilenceMs } = options;
   const silence =
-    longestSilenceMs === undefined ? undefined : setTimeout(() => stop('silent'), longestSilenceMs);
+    longestSilenceMs === undefined ? undefined : watchSilence(longestSilenceMs, () => stop('silent'));
   const {
     onStdout = (chunk) => process.stdout.write(chunk),
     onStderr = (chunk) => process.stderr.write(chunk),
@@ -115,7 +116,7 @@ export async function runKernel(
       kernel.once(interactive ? 'exit' : 'close', () => resolve());
     });
   } finally {
-    clearTimeout(silence);
+    silence?.stop();
     options.signal?.removeEventListener('abort', onAbort);
     release();
     endGroup(kernel, 'SIGKILL');

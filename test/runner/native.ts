@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { watchSilence } from '../lab/silence.ts';
 import type { ProcessEnd, ProcessRun } from './file-run.ts';
 
 export const repository = path.resolve(import.meta.dirname, '../..');
@@ -63,15 +64,14 @@ export function runNatively(run: ProcessRun, options: NativeOptions): Promise<Pr
     child.kill('SIGTERM');
     setTimeout(() => child.kill('SIGKILL'), 3000).unref();
   };
-  const silence = setTimeout(
-    () => stop(`was stopped after ${options.longestSilenceMs / 1000} s without a word`),
-    options.longestSilenceMs,
+  const silence = watchSilence(options.longestSilenceMs, () =>
+    stop(`was stopped after ${options.longestSilenceMs / 1000} s without a word`),
   );
   const onAbort = (): void => stop('was stopped on request');
   options.signal.addEventListener('abort', onAbort);
   return new Promise((resolve) => {
     const settle = (end: ProcessEnd): void => {
-      clearTimeout(silence);
+      silence.stop();
       options.signal.removeEventListener('abort', onAbort);
       resolve(end);
     };
