@@ -169,3 +169,20 @@ test('saved rules: a jump behind the address translation of others moves before 
   assert.notEqual(apply(), undefined);
   assert.deepEqual(fake.chain('nat', 'PREROUTING'), [own, '-j KUBE-SERVICES', '-j CALICO']);
 });
+
+test('saved rules: the next address of a pool rewrites only the chains that lead to it', () => {
+  const render = (count) => {
+    const claims = Array.from({ length: count }, (_, index) => ({
+      ...rules.claims[0],
+      vip: `198.18.${index >> 8}.${index & 255}`,
+    }));
+    return renderRuleTables(normalizePacketRules({ ...rules, claims, sourceNat: claims }), 'IPv4');
+  };
+  const fake = new FakeIptables();
+  const whole = formatRestore(render(1000), parseSavedRules(''));
+  fake.restore(whole);
+  const input = formatRestore(render(1001), parseSavedRules(fake.save()));
+  assert.ok(input.length < whole.length / 50, input);
+  assert.equal(fake.restore(input), undefined);
+  assert.ok(isSameRuleTables(parseSavedRules(fake.save()), render(1001)));
+});

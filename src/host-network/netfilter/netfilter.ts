@@ -43,7 +43,7 @@ export interface NetfilterOptions {
  * Manages our iptables rules through the host's own commands. Our rules coexist with the ones that these commands
  * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart.
  *
- * Guarantees: each table is replaced in one commit, and only when it differs. Foreign chains and rules are never named,
+ * Guarantees: each table changes in one commit, and only when it differs. Foreign chains and rules are never named,
  * so never changed. A table that we do not need is not loaded. Our rules are in one backend only.
  */
 export class Netfilter {

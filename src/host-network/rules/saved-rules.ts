@@ -1,3 +1,4 @@
+import { isSameList } from '../../base/index.ts';
 import { isTranslatedFirst } from '../host-firewall.ts';
 import type { Jump, RuleTable } from './chain-parts.ts';
 import { ownChainPattern, tableNames, type RuleTables, type TableName } from './rule-tables.ts';
@@ -75,10 +76,10 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
 
 /**
  * Returns the input for `iptables-restore --noflush` that turns `observed` into `desired`, or undefined if they are
- * equal. Each table is committed as a whole. Our chains are rewritten, obsolete ones are deleted, and every jump into
- * our chains exists exactly once. A missing jump is inserted first, unless it has `isLast`. A jump that other programs
- * pushed down stays there, because competing for the first position never ends. It moves only if their rules make it
- * ineffective: kube-proxy puts its own jump first when it starts, and never again.
+ * equal. Each table is committed as a whole. Chains that differ are rewritten, obsolete ones are deleted, and every
+ * jump into our chains exists exactly once. A missing jump is inserted first, unless it has `isLast`. A jump that other
+ * programs pushed down stays there, because competing for the first position never ends. It moves only if their rules
+ * make it ineffective: kube-proxy puts its own jump first when it starts, and never again.
  */
 export function formatRestore(desired: RuleTables, observed: RuleTables): string | undefined {
   const parts = tableNames.flatMap((name) => {
@@ -95,6 +96,7 @@ export function isSameRuleTables(a: RuleTables, b: RuleTables): boolean {
 
 function formatTable(want: RuleTable, have: RuleTable): string[] {
   const stale = [...have.chains.keys()].filter((chain) => !want.chains.has(chain));
+  const changed = new Map([...want.chains].filter(([chain, rules]) => !hasChain(have, chain, rules)));
   const missing = [...want.jumps];
   const surplus: Jump[] = [];
   for (const jump of have.jumps) {
@@ -106,14 +108,14 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
   const last = missing.filter(({ isLast }) => isLast === true);
   return [
     // With --noflush, declaring a chain empties it, or creates it.
-    ...[...want.chains.keys(), ...stale].map((chain) => `:${chain} - [0:0]`),
+    ...[...changed.keys(), ...stale].map((chain) => `:${chain} - [0:0]`),
     // These come before any command that shifts the positions of foreign rules.
     ...last.map(({ chain, rule }) => {
       const end = have.ends?.get(chain);
       return end === undefined ? `-A ${chain} ${rule}` : `-I ${chain} ${end} ${rule}`;
     }),
     ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
-    ...[...want.chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+    ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
     ...stale.map((chain) => `-X ${chain}`),
   ];
@@ -122,15 +124,16 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
 function isSameTable(a: RuleTable, b: RuleTable): boolean {
   if (a === b) return true;
   if (a.chains.size !== b.chains.size || a.jumps.length !== b.jumps.length) return false;
-  for (const [chain, rules] of a.chains) {
-    const others = b.chains.get(chain);
-    if (others?.length !== rules.length || !rules.every((rule, index) => rule === others[index]))
-      return false;
-  }
+  for (const [chain, rules] of a.chains) if (!hasChain(b, chain, rules)) return false;
   // Sorted lists are compared, because a duplicate jump would hide a missing one in a one-way inclusion test.
   const left = a.jumps.map(formatJump).toSorted();
   const right = b.jumps.map(formatJump).toSorted();
   return left.every((jump, index) => jump === right[index]);
+}
+
+function hasChain({ chains }: RuleTable, chain: string, rules: readonly string[]): boolean {
+  const present = chains.get(chain);
+  return present !== undefined && isSameList(present, rules);
 }
 
 function isSameJump(a: Jump, b: Jump): boolean {
