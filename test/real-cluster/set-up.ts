@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { ensureLabPackages, labPackages } from '../lab/packages.ts';
-import { latestRelease } from '../upgrade/releases.ts';
+import { previousRelease } from '../upgrade/releases.ts';
 import { provideDebianRoot } from './debian-root.ts';
 import { runProgram } from './run-program.ts';
 
@@ -32,6 +32,6 @@ export async function setUpMachine(progress: (line: string) => void): Promise<vo
 
 /** In a process of its own, since it blocks for as long as `npm ci` takes. */
 export async function buildLatestRelease(): Promise<void> {
-  const script = `(await import('./test/upgrade/releases.ts')).buildRelease('${latestRelease}')`;
+  const script = `(await import('./test/upgrade/releases.ts')).buildRelease('${previousRelease}')`;
   await runProgram([process.execPath, '--input-type=module', '--eval', script]);
 }

@@ -2,13 +2,24 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import packageJson from '../../package.json' with { type: 'json' };
 
-/** Oldest first. The first two both call themselves 0.1.0, so a release is known by its commit. */
-export const releases = ['d7cb47d', '0579a42'] as const;
+/** Oldest first. The first two have the same version, so a release is known by its commit. */
+const versions = [
+  ['d7cb47d', '0.1.0'],
+  ['0579a42', '0.1.0'],
+] as const;
 
-export type Release = (typeof releases)[number];
+export type Release = (typeof versions)[number][0];
 
-export const latestRelease = releases.at(-1) as Release;
+export const releases: readonly Release[] = versions.map(([release]) => release);
+
+/** Live tests upgrade from these. An upgrade from today's own version would prove little. */
+export const earlierReleases: readonly Release[] = versions
+  .filter(([, version]) => version !== packageJson.version)
+  .map(([release]) => release);
+
+export const previousRelease = earlierReleases.at(-1) as Release;
 
 export interface BuiltRelease {
   /** The release's whole tree, with its chart, its CRDs and its own dependencies. */

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
-import { latestRelease } from './releases.ts';
+import { previousRelease } from './releases.ts';
 import { findBreaks, readExceptions } from './surface/compare.ts';
 import { readMetrics, readSourceFiles } from './surface/read-sources.ts';
 import { schemaEntries, type Schema } from './surface/schema-entries.ts';
@@ -80,7 +80,7 @@ it('a field that users read may get more values, but no other type', () => {
 
 describe('a metric in a source file of any name', () => {
   const name = 'metric lvs_director_drains';
-  const release = { [name]: readRecordedSurface(latestRelease)[name] ?? {} };
+  const release = { [name]: readRecordedSurface(previousRelease)[name] ?? {} };
   const breaks = async (row: string) => {
     using folder = temporaryFolder();
     mkdirSync(path.join(folder.path, 'src/moved'), { recursive: true });

@@ -1,4 +1,4 @@
-import { latestRelease, releases, type Release } from './releases.ts';
+import { earlierReleases, previousRelease, type Release } from './releases.ts';
 
 export type UpgradeFrom = 'latest' | 'older';
 
@@ -10,10 +10,10 @@ export const firstWithFailover: Release = '0579a42';
  * @param since leaves out the releases before this one
  */
 export function testedReleases(
-  since: Release = releases[0],
+  since: Release = 'd7cb47d',
   from = process.env['LVS_UPGRADE_FROM'] ?? 'latest',
 ): readonly Release[] {
-  return releases
-    .slice(releases.indexOf(since))
-    .filter((release) => (release === latestRelease) === (from === 'latest'));
+  return earlierReleases
+    .slice(earlierReleases.indexOf(since))
+    .filter((release) => (release === previousRelease) === (from === 'latest'));
 }

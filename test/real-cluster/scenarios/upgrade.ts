@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { version } from '../../../src/cli/version.ts';
-import { latestRelease, locateRelease } from '../../upgrade/releases.ts';
+import { previousRelease, locateRelease } from '../../upgrade/releases.ts';
 import type { Cluster } from '../cluster.ts';
 import { productImage } from '../images.ts';
 import { readCommands } from '../manual.ts';
@@ -14,9 +14,9 @@ import { findOwner, installShop, untilAllPodsRespond, waitForChart } from './sho
 
 export async function upgrade(cluster: Cluster, test: TestContext): Promise<void> {
   await buildLatestRelease();
-  const { folder } = locateRelease(latestRelease);
-  await cluster.images.push(productImage(latestRelease, folder));
-  await installShop(cluster, folder, latestRelease);
+  const { folder } = locateRelease(previousRelease);
+  await cluster.images.push(productImage(previousRelease, folder));
+  await installShop(cluster, folder, previousRelease);
   const ways = ['cluster', 'local', 'checked', 'gateway'] as const;
   const flows = await openConnections(cluster, test, ways.slice(0, 3));
   const { standby } = await findOwner(cluster);

@@ -9,7 +9,7 @@ import { productFile } from '../../lab/director-process.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 import { startServers } from '../../lab/traffic.ts';
-import { latestRelease, locateRelease, releases } from '../releases.ts';
+import { earlierReleases, locateRelease, previousRelease } from '../releases.ts';
 import { fixturesOf, labFolder } from '../state-fixtures.ts';
 
 const state = path.join(labFolder, 'state');
@@ -47,7 +47,7 @@ async function serve(host: LabHost, program = productFile): Promise<string> {
 describe('stored state', () => {
   const older = process.env['LVS_UPGRADE_FROM'] === 'older';
 
-  for (const release of older ? releases.slice(0, -1) : [latestRelease])
+  for (const release of older ? earlierReleases.slice(0, -1) : [previousRelease])
     it(`of ${release} gives the kernel the table that the release had`, async () => {
       await using lab = await reboot(release);
       const hasTable = existsSync(path.join(state, 'table.json'));
@@ -62,11 +62,11 @@ describe('stored state', () => {
 
   if (older) return;
 
-  it(`of today opens in ${latestRelease} after a rollback`, async () => {
-    await using lab = await reboot(latestRelease);
+  it(`of today opens in ${previousRelease} after a rollback`, async () => {
+    await using lab = await reboot(previousRelease);
     await serve(lab.host);
     const { allocations } = JSON.parse(read('state/ledger.json')).body;
-    await serve(lab.host, locateRelease(latestRelease).program);
+    await serve(lab.host, locateRelease(previousRelease).program);
     assert.deepEqual(
       readdirSync(state).filter((name) => name.includes('unreadable')),
       [],
@@ -77,7 +77,7 @@ describe('stored state', () => {
   });
 
   it('that is newer is named by every command, and moved only by a director', async () => {
-    await using lab = await reboot(latestRelease);
+    await using lab = await reboot(previousRelease);
     const names = ['ledger.json', 'last-good.json', 'status.json', 'table.json'];
     const newer = '{"schemaVersion":99}\n';
     for (const name of names) writeFileSync(path.join(state, name), newer);
