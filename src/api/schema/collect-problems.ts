@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { compiled } from './compiled.ts';
 import { formatFieldPath, type FieldPath, type ObjectRule, type ResourceProblem } from './problem.ts';
 
 export type ParseResult<Parsed> =
@@ -21,7 +22,7 @@ export function parseWith<Schema extends z.ZodType>(
   value: unknown,
   { unknownFields = 'refuse' }: ParseOptions = {},
 ): ParseResult<z.output<Schema>> {
-  let result = schema.safeParse(value);
+  let result = compiled(schema).safeParse(value);
   if (!result.success && unknownFields === 'ignore') {
     const known = withoutUnknownFields(value, result.error.issues);
     if (known !== undefined) result = schema.safeParse(known);

@@ -1,5 +1,6 @@
-import * as z from 'zod';
+import type * as z from 'zod';
 import { isRecord } from '../../base/index.ts';
+import { compiled } from './compiled.ts';
 import type { Condition } from './conditions.ts';
 import { choice, integer, keyedList, lenientFields, text, timestamp, words } from './fields.ts';
 import type { Immutable } from './immutable.ts';
@@ -71,11 +72,13 @@ export type StatusOf<Schema extends z.ZodObject> = Immutable<
  */
 export function readStatus<Schema extends z.ZodObject>(schema: Schema, status: unknown): StatusOf<Schema> {
   const read: Record<string, unknown> = {};
-  for (const [name, field] of Object.entries(schema.shape)) {
+  for (const [name, field] of Object.entries<z.ZodType>(schema.shape)) {
     const value = isRecord(status) && Object.hasOwn(status, name) ? status[name] : undefined;
-    const bare = field instanceof z.ZodOptional ? field.unwrap() : field;
-    if (bare instanceof z.ZodArray) {
-      read[name] = Array.isArray(value) ? value.flatMap((entry) => parsed(bare.element, entry)) : [];
+    // `instanceof` is slow for zod's classes.
+    const bare = field.type === 'optional' ? (field as z.ZodOptional<z.ZodType>).unwrap() : field;
+    if (bare.type === 'array') {
+      const { element } = bare as z.ZodArray<z.ZodType>;
+      read[name] = Array.isArray(value) ? value.flatMap((entry) => parsed(element, entry)) : [];
     } else {
       const [known] = value === undefined ? [] : parsed(bare, value);
       if (known !== undefined) read[name] = known;
@@ -84,7 +87,7 @@ export function readStatus<Schema extends z.ZodObject>(schema: Schema, status: u
   return read as StatusOf<Schema>;
 }
 
-function parsed(schema: z.core.$ZodType, value: unknown): unknown[] {
-  const result = z.safeParse(schema, value);
+function parsed(schema: z.ZodType, value: unknown): unknown[] {
+  const result = compiled(schema).safeParse(value);
   return result.success ? [result.data] : [];
 }
