@@ -50,9 +50,10 @@ export class ProductProcess {
   /** Milliseconds of CPU that all of its threads have used, as the scheduler counts them: in the lab in steps of 10 ms. */
   cpuMs(): number {
     const tasks = `/proc/${this.#child.pid}/task`;
-    const nanoseconds = readdirSync(tasks).map((task) =>
-      Number(readFileSync(`${tasks}/${task}/schedstat`, 'utf8').split(' ')[0]),
-    );
+    const nanoseconds = readdirSync(tasks)
+      // With `--cpu-prof`, the sampling thread would take half of the time, and the process would never rest.
+      .filter((task) => !readFileSync(`${tasks}/${task}/comm`, 'utf8').startsWith('v8:Prof'))
+      .map((task) => Number(readFileSync(`${tasks}/${task}/schedstat`, 'utf8').split(' ')[0]));
     return nanoseconds.reduce((sum, ns) => sum + ns, 0) / 1e6;
   }
 

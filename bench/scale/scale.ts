@@ -150,7 +150,8 @@ function measureAt(size: number, bench: Bench): Promise<Figures> {
       };
     } finally {
       await controller.stop();
-      if (/"level":"(?:warn|error)".*[Ll]ease/.test(controller.log)) progress(controller.log);
+      if (/"level":"(?:warn|error)".*[Ll]ease|not leading any more/.test(controller.log))
+        progress(controller.log);
     }
   });
 }

@@ -154,8 +154,9 @@ class Run implements RealServer {
     const log = openSync(this.#log(name), 'w');
     // The server ends a write after 34 s, which a CRD can take on a busy machine. Without root, nice only warns.
     const command = ['--adjustment=-10', program, ...args];
-    // Less garbage collection makes the start cheaper.
-    const child = spawn('nice', command, { stdio: ['ignore', log, log], env: { GOGC: '400' } });
+    // Less garbage collection makes the start cheaper. Without a limit, 100,000 pods would then take 14 GB.
+    const env = { GOGC: '400', GOMEMLIMIT: '10GiB' };
+    const child = spawn('nice', command, { stdio: ['ignore', log, log], env });
     closeSync(log);
     // A server that suites share is never closed: it ends with this process.
     child.unref();
