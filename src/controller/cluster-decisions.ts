@@ -8,7 +8,12 @@ import { decide, type Decisions, type VirtualServiceDecision } from './decide.ts
 import type { AbsentDirector } from './directors/absent-directors.ts';
 import { FleetHealth } from './directors/fleet-health.ts';
 import type { Programming } from './directors/programming.ts';
-import { affectsAll, changedReports, type DecisionContext } from './scope/context-change.ts';
+import {
+  affectsAll,
+  affectsAllStatuses,
+  changedReports,
+  type DecisionContext,
+} from './scope/context-change.ts';
 import { findScope, pick, viewOf, type Scope } from './scope/find-scope.ts';
 import { Footprints, hasSharingKey, serverAddresses, sizeOf, wantedAddresses } from './scope/footprints.ts';
 import type {
@@ -33,7 +38,7 @@ export interface DecidedPart {
  *
  * Most VirtualServices are settled: they have their addresses, and matter to others only because these are taken. So
  * `decide` gets only the services that have changed or are unsettled, and those that are tied to them (`findScope`).
- * Guarantee: the result is that of `decide` for the whole cluster.
+ * Guarantee: unless `isBehind`, the result is that of `decide` for the whole cluster. Its addresses always are.
  */
 export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   readonly virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
@@ -49,7 +54,23 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   #unsettled: ClusterPart = { services: [], addresses: [] };
   /** The VirtualServices that wait for the next report of a director. */
   readonly #unprogrammed = new Set<ObjectKey>();
+  /** The VirtualServices that were last decided with other directors, oldest first. */
+  readonly #outdated = new Set<ObjectKey>();
+  readonly #outdatedAtOnce: number;
   #last: { readonly context: DecisionContext; readonly decisions: Decisions } | undefined;
+
+  /**
+   * @param outdatedAtOnce how many VirtualServices one decision takes after a change of directors. All of a large
+   * cluster would hold up endpoints and the Lease for seconds, at each step of a rolling update of the directors.
+   */
+  constructor(outdatedAtOnce = 250) {
+    this.#outdatedAtOnce = outdatedAtOnce;
+  }
+
+  /** Whether more decisions have to follow, even if nothing changes. */
+  get isBehind(): boolean {
+    return this.#outdated.size > 0;
+  }
 
   /** The address records as decided, which may not be stored yet. */
   get records(): AddressRecords {
@@ -72,6 +93,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     const part = { services: [...scope.services.keys()], view, last, next };
     this.#unsettled = this.#findUnsettled(scope, part);
     this.#noteUnprogrammed(part, absent);
+    for (const key of part.services) this.#outdated.delete(key);
     this.addressPools = next.addressPools;
     this.health = next.health;
     this.#last = { context, decisions: next };
@@ -82,13 +104,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   #findPartialScope(cluster: ClusterLookup, context: DecisionContext): Scope | undefined {
     const before = this.#last?.context;
     if (before === undefined || affectsAll(before, context)) return undefined;
-    const scope =
-      before.directors === context.directors
-        ? this.#findScope(cluster)
-        : this.#findScope(cluster, changedReports(before.directors, context.directors), {
-            services: this.#unprogrammed,
-            addresses: [],
-          });
+    const scope = this.#findScope(cluster, ...this.#followDirectors(before, context));
     const isInPool = poolTestOf(context);
     for (const ip of scope.addresses) {
       const [decided, stored] = [this.#records[ip], cluster.recordOf(ip)];
@@ -100,6 +116,20 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       ([key, objects]) => [key, sizeOf(objects, this.#states.get(key)?.assignment)] as const,
     );
     return this.#footprints.mayExceedLimits(sizes) ? undefined : scope;
+  }
+
+  /** Returns what has to be decided now because of directors. */
+  #followDirectors(before: DecisionContext, after: DecisionContext): readonly ClusterPart[] {
+    const parts: ClusterPart[] = [];
+    if (affectsAllStatuses(before, after)) {
+      for (const key of this.virtualServices.keys()) this.#outdated.add(key);
+    } else if (before.directors !== after.directors) {
+      parts.push(changedReports(before.directors, after.directors), {
+        services: this.#unprogrammed,
+        addresses: [],
+      });
+    }
+    return [...parts, { services: [...this.#outdated].slice(0, this.#outdatedAtOnce), addresses: [] }];
   }
 
   #findScope(cluster: ClusterLookup, ...more: readonly ClusterPart[]): Scope {
@@ -116,7 +146,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
 
   #findWholeScope(cluster: ClusterLookup): Scope {
     const addresses = Object.keys(this.#records) as IpAddress[];
-    return this.#findScope(cluster, cluster.everything(), { services: [], addresses });
+    return this.#findScope(cluster, cluster.everything(), { services: this.#outdated, addresses });
   }
 
   /** The last decisions for the services of a scope. */

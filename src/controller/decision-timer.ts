@@ -3,8 +3,11 @@ import type { Urgency } from './stores/view-builder.ts';
 
 /** Events come in bursts, so one decision handles all events within this window. */
 const gatherMs = 15;
-/** While users keep changing objects, decisions are this far apart. Each has a cost of its own, and causes writes. */
-const soonIntervalMs = 100;
+/**
+ * While users keep changing objects, decisions are a quarter of that time apart, within these limits. Each has a cost
+ * of its own, and causes writes.
+ */
+const soonIntervalMs = { least: 50, most: 400 };
 /**
  * Changes that no user made are batched longer, so that endpoint updates go first and our own writes come back in the
  * same batch. An endpoint that is added or removed causes four such changes, and each would need a decision.
@@ -28,6 +31,8 @@ export class DecisionTimer {
   readonly #offsetMs: number;
   #restUntilMs = 0;
   #decidedMs = Number.NEGATIVE_INFINITY;
+  /** The first and the last change by users since their last pause. */
+  #burst = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   #pending: { readonly dueMs: number; readonly cancel: () => void } | undefined;
   #isStopped = false;
 
@@ -44,12 +49,14 @@ export class DecisionTimer {
   }
 
   onChange(urgency: Urgency): void {
-    const sinceMs = this.#options.clock.monotonicMs() - this.#decidedMs;
-    this.wake(
-      urgency === 'soon'
-        ? Math.max(gatherMs, soonIntervalMs - sinceMs)
-        : Math.max(gatherLaterMs, laterIntervalMs - sinceMs),
-    );
+    const nowMs = this.#options.clock.monotonicMs();
+    const sinceMs = nowMs - this.#decidedMs;
+    if (urgency === 'later') return this.wake(Math.max(gatherLaterMs, laterIntervalMs - sinceMs));
+    const { least, most } = soonIntervalMs;
+    const firstMs = nowMs - this.#burst.lastMs > laterIntervalMs ? nowMs : this.#burst.firstMs;
+    this.#burst = { firstMs, lastMs: nowMs };
+    const intervalMs = Math.min(Math.max((nowMs - firstMs) / 4, least), most);
+    this.wake(Math.max(gatherMs, intervalMs - sinceMs));
   }
 
   /** Schedules a decision after this delay, unless an earlier one is pending. */

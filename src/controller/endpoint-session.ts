@@ -1,6 +1,6 @@
 import { virtualServiceKeyOf } from '../api/index.ts';
 import { isEqualJson, type Logger } from '../base/index.ts';
-import type { WatchedKind } from '../cluster/index.ts';
+import { isOwnerOf, serviceType, type WatchedKind } from '../cluster/index.ts';
 import {
   objectKey,
   type EventRecorder,
@@ -60,11 +60,12 @@ export class EndpointSession {
   constructor(options: EndpointSessionOptions, leader: Leader) {
     const { kinds, client, recorder } = options;
     this.#kinds = kinds;
-    this.#refusals = new WriteRefusals((key) => {
+    const enqueueVirtualServiceOf = (key: ObjectKey): void => {
       const realServer = kinds.realServers.store.get(key);
       const virtualService = realServer && virtualServiceKeyOf(realServer);
       if (virtualService !== undefined) leader.enqueueVirtualService(virtualService);
-    });
+    };
+    this.#refusals = new WriteRefusals(enqueueVirtualServiceOf);
     this.weights = new WeightLoop({
       ...options,
       transport: client.transport,
@@ -92,6 +93,7 @@ export class EndpointSession {
         isWithdrawn: leader.isWithdrawn(),
       }),
       relist: (signal) => relist([kinds.pods, kinds.endpointSlices] as WatchedKind<unknown>[], signal),
+      onEmpty: enqueueVirtualServiceOf,
       onStatus: (realServer, conditions) => recordTransitions(recorder, realServer, conditions),
     });
     const reconcile = (key: string, signal: AbortSignal) =>
@@ -119,6 +121,15 @@ export class EndpointSession {
       .byIndex('virtualService', virtualService)
       .map(({ metadata }) => this.#refusals.get(objectKey(metadata)))
       .find((refusal) => refusal !== undefined);
+  }
+
+  /** Whether slices of this VirtualService are stored, or about to be. A Service always gets a RealServer. */
+  expectsEndpoints(virtualService: ObjectKey): boolean {
+    const { realServers, virtualServices } = this.#kinds;
+    const own = realServers.store.byIndex('virtualService', virtualService);
+    if (own.length === 0)
+      return isOwnerOf(serviceType, virtualServices.store.get(virtualService)?.metadata.controller);
+    return own.some(({ metadata }) => !this.#reconciler.isEmpty(objectKey(metadata)));
   }
 
   /** Enqueues the RealServers that a decision affects. */

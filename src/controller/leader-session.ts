@@ -105,6 +105,7 @@ export class LeaderSession {
       isWithdrawn: () => areWithdrawn(this.absentDirectors),
       recordRefusal: (ip) => this.#recordRefusals.get(virtualAddressName(ip)),
       sliceRefusal: (key) => this.#endpoints.refusalOf(key),
+      expectsEndpoints: (key) => this.#endpoints.expectsEndpoints(key),
     });
     this.#timer = new DecisionTimer({ clock: options.serverClock, timers, decide: () => this.#decide() });
     const reconcile = (key: string, signal: AbortSignal) => this.#reconcile(key, signal);
@@ -190,6 +191,7 @@ export class LeaderSession {
     for (const name of names) this.#queue.add(`Director ${name}`);
     if (wasWithdrawn !== areWithdrawn(this.absentDirectors)) this.#enqueueAll();
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
+    if (this.#decisions.isBehind) this.#timer.onChange('soon');
     recordAddressChanges(this.#options.recorder, view, { last, next });
     for (const ip of next.state.unstored) this.#queue.add(`VirtualAddress ${virtualAddressName(ip)}`);
     for (const key of this.#changedStatuses.list(part)) this.#queue.add(key);
@@ -209,8 +211,7 @@ export class LeaderSession {
     const { kind, name } = splitKey(key);
     switch (kind) {
       case 'VirtualService':
-        await this.#statuses.virtualService(name, signal);
-        return { kind: 'done' };
+        return this.#statuses.virtualService(name, signal);
       case 'VirtualAddress':
         return this.#addressRecords.write(name, signal);
       case 'AddressPool':

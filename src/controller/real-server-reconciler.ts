@@ -1,5 +1,10 @@
-import { virtualServiceKeyOf, type Condition, type RealServerResource } from '../api/index.ts';
-import type { Clock, Logger, Timers } from '../base/index.ts';
+import {
+  virtualServiceKeyOf,
+  type Condition,
+  type RealServerResource,
+  type RealServerStatus,
+} from '../api/index.ts';
+import { formatTime, isEqualJson, type Clock, type Logger, type Timers } from '../base/index.ts';
 import { realServerType } from '../cluster/index.ts';
 import {
   isKubeError,
@@ -56,6 +61,8 @@ export interface RealServerReconcilerOptions {
   readonly weights?: Pick<WeightLoop, 'weigh' | 'forget'>;
   /** Collects the API server's rejections of slice writes. @default they appear only in the RealServer's status */
   readonly refusals?: WriteRefusals;
+  /** Called when `isEmpty` becomes true for a RealServer. */
+  readonly onEmpty?: (key: ObjectKey) => void;
   /** Called when changed conditions have been written, for events. */
   readonly onStatus?: (realServer: RealServerResource, conditions: readonly Condition[]) => void;
 }
@@ -67,6 +74,9 @@ const statusIntervalMs = 1000;
 interface Memory {
   readonly uid: string;
   statusMs: number;
+  isEmpty: boolean;
+  /** The last status that was sent, until the watch delivers the next version. */
+  sent: RealServerStatus | undefined;
   conditions: readonly Condition[] | undefined;
 }
 
@@ -114,7 +124,9 @@ export class RealServerReconciler {
   follow(enqueue: (key: ObjectKey) => void): () => void {
     this.#enqueue = enqueue;
     const endSlices = this.#slices.watch(enqueue);
-    const endOthers = watchRealServerTriggers(this.#options.stores, enqueue);
+    const endOthers = watchRealServerTriggers(this.#options.stores, enqueue, (before, after) =>
+      this.#isEcho(before, after),
+    );
     const endGrants = this.#options.grants.subscribe(enqueue);
     for (const { metadata, spec } of this.#options.stores.realServerSlices.values())
       enqueue(`${metadata.namespace}/${spec.realServerName}`);
@@ -134,9 +146,14 @@ export class RealServerReconciler {
     this.#startupHold.begin(signal);
   }
 
+  /** Whether the last reconcile of a RealServer found no endpoints for its VirtualService, or could not store them. */
+  isEmpty(key: ObjectKey): boolean {
+    return this.#memories.get(key)?.isEmpty === true;
+  }
+
   /** @param key `namespace/name` of a RealServer that may be deleted */
   async reconcile(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
-    const { realServers } = this.#options.stores;
+    const { realServers, virtualServices } = this.#options.stores;
     const entry = realServers.entry(key);
     if (entry === undefined) {
       this.#memories.delete(key);
@@ -153,6 +170,7 @@ export class RealServerReconciler {
       return { kind: 'again', afterMs: unknownGrantMs };
     const memory = this.#memoryOf(key, entry.uid);
     const resolution = this.#resolve(realServer, entry.uid);
+    const hasVirtualService = virtualServices.get(virtualServiceKeyOf(realServer) ?? '') !== undefined;
     const owner: SliceOwner = {
       namespace: realServer.metadata.namespace,
       name: realServer.metadata.name,
@@ -163,6 +181,9 @@ export class RealServerReconciler {
     const weights = this.#weigh(realServer, entry.uid, resolution);
     const refusal = await this.#writeSlices(owner, { resolution, weights }, signal);
     if (refusal === undefined) weights?.noteWritten();
+    const wasEmpty = memory.isEmpty;
+    memory.isEmpty = hasVirtualService && (resolution.endpoints.length === 0 || refusal !== undefined);
+    if (memory.isEmpty && !wasEmpty) this.#options.onEmpty?.(key);
     this.#options.refusals?.note(key, refusal);
     const result = await this.#writeStatus(
       key,
@@ -173,6 +194,15 @@ export class RealServerReconciler {
     // Throwing makes the queue retry.
     if (refusal !== undefined) throw refusal;
     return result;
+  }
+
+  /** Whether a change is only our own status write, after which there is nothing to do. */
+  #isEcho(before: RealServerResource, after: RealServerResource): boolean {
+    const memory = this.#memories.get(objectKey(after.metadata));
+    if (memory?.sent === undefined) return false;
+    const expected = { ...before, status: memory.sent };
+    memory.sent = undefined;
+    return isEqualJson(expected, after);
   }
 
   #weigh(
@@ -205,7 +235,13 @@ export class RealServerReconciler {
   #memoryOf(key: ObjectKey, uid: string): Memory {
     const known = this.#memories.get(key);
     if (known?.uid === uid) return known;
-    const memory = { uid, statusMs: Number.NEGATIVE_INFINITY, conditions: undefined };
+    const memory = {
+      uid,
+      statusMs: Number.NEGATIVE_INFINITY,
+      isEmpty: false,
+      sent: undefined,
+      conditions: undefined,
+    };
     this.#memories.set(key, memory);
     return memory;
   }
@@ -266,7 +302,7 @@ export class RealServerReconciler {
       refusals: refusalsOf(key),
       ...(this.#options.healthOf?.(key) ?? { health: undefined, directors: 0 }),
       lastConditions: memory.conditions,
-      now: new Date(clock.wallMs()).toISOString().replace(/\.\d+Z$/, 'Z'),
+      now: formatTime(clock.wallMs()),
     });
     const subject = {
       type: realServerType,
@@ -276,7 +312,9 @@ export class RealServerReconciler {
     const nowMs = clock.monotonicMs();
     const waitMs = memory.statusMs + statusIntervalMs - nowMs;
     if (waitMs > 0) return { kind: 'again', afterMs: waitMs };
+    memory.sent = status;
     const outcome = await statusWriter.write(subject, status, signal);
+    if (outcome === 'unchanged') memory.sent = undefined;
     if (outcome !== 'written') return done;
     memory.statusMs = nowMs;
     if (memory.conditions !== status.conditions) onStatus?.(realServer, status.conditions);

@@ -9,8 +9,12 @@ import { History, type DirectorReport } from './history.ts';
 
 const directors = ['a', 'b'];
 
-function settledCluster(services: number, pool: Readonly<Record<string, unknown>> = {}): History {
-  const history = new History();
+function settledCluster(
+  services: number,
+  pool: Readonly<Record<string, unknown>> = {},
+  outdatedAtOnce?: number,
+): History {
+  const history = new History({ outdatedAtOnce });
   history.pool('one', ['192.0.2.0-192.0.2.7'], { namespaces: ['*'], default: true, ...pool });
   for (let index = 0; index < services; index++) {
     const namespace = index % 2 === 0 ? 'shop' : 'team';
@@ -57,6 +61,16 @@ describe('a decision', () => {
       history.decide();
       assert.deepEqual(history.scope, scope);
     });
+
+  it('takes the services in turns after a new director', () => {
+    const history = settledCluster(4, {}, 3);
+    history.director('c');
+    const scopes = Array.from({ length: 3 }, () => {
+      history.decide();
+      return history.scope;
+    });
+    assert.deepEqual(scopes, [['shop/s0', 'shop/s2', 'team/s1'], ['team/s3'], []]);
+  });
 
   it('is about all services while a director may be full, and once more after that', () => {
     const history = settledCluster(2);
@@ -268,15 +282,20 @@ it('partial decisions agree with those for the whole cluster in every history', 
   const batch = fc.array(steps, { minLength: 1, maxLength: 3 });
   const { LVS_FUZZ_RUNS: runs = 30, LVS_FUZZ_SEED: seed = 1 } = process.env;
   fc.assert(
-    fc.property(pool, fc.array(batch, { minLength: 4, maxLength: 12 }), (limits, list) => {
-      const history = settledCluster(4, limits);
-      for (const changes of list) {
-        for (const { take } of changes) take(history);
-        const { virtualServices } = history.decide();
-        seen.decisions++;
-        if ([...virtualServices.keys()].some((one) => !history.scope.includes(one))) seen.partial++;
-      }
-    }),
+    fc.property(
+      pool,
+      fc.array(batch, { minLength: 4, maxLength: 12 }),
+      fc.constantFrom(undefined, 2),
+      (limits, list, outdatedAtOnce) => {
+        const history = settledCluster(4, limits, outdatedAtOnce);
+        for (const changes of list) {
+          for (const { take } of changes) take(history);
+          const { virtualServices } = history.decide();
+          seen.decisions++;
+          if ([...virtualServices.keys()].some((one) => !history.scope.includes(one))) seen.partial++;
+        }
+      },
+    ),
     { numRuns: Number(runs), seed: Number(seed) },
   );
   assert.ok(

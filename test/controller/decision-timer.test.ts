@@ -12,16 +12,23 @@ it('no kept address is free too early because the clock of the controller is set
   assert.equal(timer.wallMs(), Date.UTC(2026, 0, 1, 0, 0, 1));
 });
 
-it('decides at once about a single change, and ten times a second in a burst', () => {
+it('decides at once about a single change, and less often the longer a burst lasts', () => {
   const time = new FakeTime();
   let decisions = 0;
   const timer = new DecisionTimer({ clock: time, timers: time, decide: () => void decisions++ });
-  timer.onChange('soon');
-  time.advance(15);
-  assert.equal(decisions, 1);
-  for (let change = 0; change < 200; change++) {
-    timer.onChange('soon');
-    time.advance(5);
-  }
-  assert.equal(decisions, 11);
+  const decisionsIn = (burstMs: number): number => {
+    const before = decisions;
+    for (let ms = 0; ms < burstMs; ms += 5) {
+      timer.onChange('soon');
+      time.advance(5);
+    }
+    return decisions - before;
+  };
+  assert.equal(decisionsIn(15), 1);
+  assert.equal(decisionsIn(200), 4);
+  decisionsIn(2000);
+  assert.equal(decisionsIn(4000), 10);
+  time.advance(1000);
+  assert.equal(decisionsIn(15), 1);
+  assert.equal(decisionsIn(50), 1);
 });

@@ -25,6 +25,11 @@ import { IncrementalLeader } from './incremental-leader.ts';
 type Kind = 'VirtualService' | 'RealServer' | 'RealServerSlice' | 'AddressPool' | 'Director';
 type Raw = Readonly<Record<string, unknown>>;
 
+interface HistoryOptions {
+  readonly comparesParts?: boolean;
+  readonly outdatedAtOnce?: number | undefined;
+}
+
 interface StoredObject {
   readonly kind: Kind;
   readonly key: string;
@@ -72,9 +77,12 @@ export class History {
   /** Services and Gateways, by the key of the VirtualService that they own. */
   readonly owners = new Map<string, AddressOwner>();
 
+  readonly #outdatedAtOnce: number | undefined;
+
   /** @param comparesParts whether the controller's partial decisions must agree too, which triples the time */
-  constructor({ comparesParts = true } = {}) {
-    if (comparesParts) this.#incremental = new IncrementalLeader();
+  constructor({ comparesParts = true, outdatedAtOnce }: HistoryOptions = {}) {
+    this.#outdatedAtOnce = outdatedAtOnce;
+    if (comparesParts) this.#incremental = new IncrementalLeader(outdatedAtOnce);
   }
 
   #newForms() {
@@ -214,7 +222,7 @@ export class History {
     this.#state = undefined;
     this.#decisions = undefined;
     this.#forms = this.#newForms();
-    this.#incremental &&= new IncrementalLeader();
+    this.#incremental &&= new IncrementalLeader(this.#outdatedAtOnce);
   }
 
   /** The VirtualServices that the controller has looked at for the last decision. */

@@ -40,13 +40,14 @@ export class IncrementalLeader {
     serviceCidrs: kindOf(),
     apiServerSlices: kindOf(),
   };
-  readonly #decisions = new ClusterDecisions();
+  readonly #decisions: ClusterDecisions;
   readonly #builder: ViewBuilder;
   #owners: ReadonlyMap<string, AddressOwner> = new Map();
   #onOwner: Parameters<AddressOwners['follow']>[0] = () => {};
   #version = 0;
 
-  constructor() {
+  constructor(outdatedAtOnce?: number) {
+    this.#decisions = new ClusterDecisions(outdatedAtOnce);
     const follow: AddressOwners['follow'] = (onChange) => {
       this.#onOwner = onChange;
       return () => {};
@@ -70,8 +71,10 @@ export class IncrementalLeader {
       surroundings.absent,
     );
     this.scope = services;
-    const { virtualServices, realServers, addressPools, records } = this.#decisions;
-    assert.deepEqual(virtualServices, whole.virtualServices);
+    const { virtualServices, realServers, addressPools, records, isBehind } = this.#decisions;
+    if (isBehind)
+      for (const key of services) assert.deepEqual(virtualServices.get(key), whole.virtualServices.get(key));
+    else assert.deepEqual(virtualServices, whole.virtualServices);
     assert.deepEqual(realServers, whole.realServers);
     assert.deepEqual(addressPools, whole.addressPools);
     assert.deepEqual(records, whole.state.allocations.addresses);

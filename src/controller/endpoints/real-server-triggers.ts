@@ -1,4 +1,4 @@
-import { matchesLabels } from '../../api/index.ts';
+import { matchesLabels, type RealServerResource } from '../../api/index.ts';
 import { isEqualJson } from '../../base/index.ts';
 import {
   labelIndexValue,
@@ -15,15 +15,21 @@ import { asksTheSame } from './virtual-service-needs.ts';
  * the object both before and after the change, because a pod that loses a label affects the RealServers that selected
  * it. `SliceView` reports changes to our own slices, because it knows our own writes.
  *
+ * @param isEcho whether a change of a RealServer needs no reconcile
  * @returns a function that unsubscribes
  */
-export function watchRealServerTriggers(stores: EndpointStores, enqueue: (key: string) => void): () => void {
+export function watchRealServerTriggers(
+  stores: EndpointStores,
+  enqueue: (key: string) => void,
+  isEcho: (before: RealServerResource, after: RealServerResource) => boolean = () => false,
+): () => void {
   const { pods, endpointSlices, realServers, virtualServices, nodes, servicePorts } = stores;
   const enqueueAll = (keys: Iterable<string>): void => {
     for (const key of keys) enqueue(key);
   };
   const subscriptions = [
     realServers.subscribe((change) => {
+      if (change.kind === 'changed' && isEcho(change.before, change.after)) return;
       if (change.kind !== 'listed') enqueue(change.key);
     }),
     virtualServices.subscribe((change) => {

@@ -9,7 +9,7 @@ export interface DecisionContext extends ClusterContext {
   readonly absent: readonly AbsentDirector[];
 }
 
-/** Whether a change of pools, nodes or directors may affect any VirtualService. */
+/** Whether a change of pools, nodes or other hosts may affect the addresses of any VirtualService. */
 export function affectsAll(before: DecisionContext, after: DecisionContext): boolean {
   const specsOf = ({ addressPools }: ClusterContext) => addressPools.map(({ specOnly }) => specOnly);
   const admissionsOf = (context: ClusterContext) =>
@@ -18,7 +18,13 @@ export function affectsAll(before: DecisionContext, after: DecisionContext): boo
   return !(
     isSameList(specsOf(before), specsOf(after)) &&
     isSameList(admissionsOf(before), admissionsOf(after)) &&
-    isEqualJson(factsOf(before), factsOf(after)) &&
+    isEqualJson(factsOf(before), factsOf(after))
+  );
+}
+
+/** Whether directors have come, gone or changed their roles, which the status of every VirtualService tells. */
+export function affectsAllStatuses(before: DecisionContext, after: DecisionContext): boolean {
+  return !(
     isEqualJson(before.absent, after.absent) &&
     before.directors.length === after.directors.length &&
     before.directors.every((director, index) => isContinuedBy(director, after.directors[index]))

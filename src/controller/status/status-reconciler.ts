@@ -52,6 +52,8 @@ export interface StatusReconcilerOptions {
   readonly recordRefusal: (ip: IpAddress) => string | undefined;
   /** Why the API server does not store endpoints of a VirtualService. */
   readonly sliceRefusal: (key: ObjectKey) => string | undefined;
+  /** Whether a VirtualService has endpoints, or may still get some from RealServers that were not reconciled yet. */
+  readonly expectsEndpoints: (key: ObjectKey) => boolean;
   /** The condition WeightsFromLoad; undefined: the stored one stays. */
   readonly weightVerdict: (key: ObjectKey) => WeightVerdict | undefined;
 }
@@ -84,6 +86,11 @@ function notStoredVerdicts(why: string): readonly Verdict<VirtualServiceConditio
 /** The shortest time between two status writes of an AddressPool. Its counts change with every new Service. */
 const poolIntervalMs = 1000;
 
+/** The longest time that the first status of a VirtualService waits for its endpoints. */
+const endpointsWaitMs = 3000;
+
+const done: WorkResult = { kind: 'done' };
+
 interface Written {
   /** Monotonic. */
   readonly atMs: number;
@@ -98,12 +105,42 @@ export class StatusReconciler {
   readonly #options: StatusReconcilerOptions;
   /** Statuses that were written and may not be in the store yet. The next change is compared with them. */
   readonly #written = new Map<string, Written>();
+  /** Since when each first status waits for endpoints. Monotonic. */
+  readonly #waitingSince = new Map<ObjectKey, number>();
 
   constructor(options: StatusReconcilerOptions) {
     this.#options = options;
   }
 
-  async virtualService(key: ObjectKey, signal: AbortSignal): Promise<void> {
+  async virtualService(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
+    const afterMs = this.#waitForEndpointsMs(key);
+    if (afterMs > 0) return { kind: 'again', afterMs };
+    await this.#writeVirtualService(key, signal);
+    return done;
+  }
+
+  /**
+   * Directors serve an address once the status names it. If the endpoints follow a moment later, the first clients are
+   * refused, and the status has to be written twice.
+   */
+  #waitForEndpointsMs(key: ObjectKey): number {
+    const { kinds, decisions, expectsEndpoints, clock } = this.#options;
+    const virtualService = kinds.virtualServices.store.get(key);
+    const decision = decisions.virtualServices.get(key);
+    const isFirst =
+      virtualService !== undefined && storedStatus(virtualService).status.observedGeneration === undefined;
+    const lacksEndpoints = decision?.assignment !== undefined && decision.endpoints.realServers === 0;
+    if (!isFirst || !lacksEndpoints || !expectsEndpoints(key)) {
+      this.#waitingSince.delete(key);
+      return 0;
+    }
+    const nowMs = clock.monotonicMs();
+    const sinceMs = this.#waitingSince.get(key) ?? nowMs;
+    this.#waitingSince.set(key, sinceMs);
+    return sinceMs + endpointsWaitMs - nowMs;
+  }
+
+  async #writeVirtualService(key: ObjectKey, signal: AbortSignal): Promise<void> {
     const { kinds, unreadable } = this.#options;
     const problem = kinds.virtualServices.store.malformed.get(key);
     if (problem !== undefined)
@@ -140,7 +177,7 @@ export class StatusReconciler {
     const afterMs = atMs + poolIntervalMs - this.#options.clock.monotonicMs();
     if (afterMs > 0) return { kind: 'again', afterMs };
     await this.#writePool(name, signal);
-    return { kind: 'done' };
+    return done;
   }
 
   async #writePool(name: string, signal: AbortSignal): Promise<void> {

@@ -37,8 +37,9 @@ export interface ViewBuilderOptions {
 }
 
 /**
- * How soon a decision should follow a change. `soon`: a user changed something. `later`: other changes, such as a
- * written slice or a report of a director. These affect only statuses, and many result from our own writes.
+ * How soon a decision should follow a change. `soon`: a user changed something, or a slice is new. `later`: other
+ * changes, such as an edited slice or a report of a director. These affect only statuses, and many result from our own
+ * writes.
  */
 export type Urgency = 'soon' | 'later';
 
@@ -219,6 +220,8 @@ function noChanges() {
 function urgencyOf(name: ViewedKind, change: StoreChange<unknown>): Urgency | undefined {
   switch (name) {
     case 'realServerSlices':
+      // The first status of a VirtualService waits for its first slice.
+      return change.kind === 'added' ? 'soon' : 'later';
     case 'virtualAddresses':
     case 'directors':
       return 'later';

@@ -80,9 +80,10 @@ describe('a view of the cluster', () => {
   it('waits with what has only turned out', () => {
     const rig = new Rig();
     rig.put('virtualServices', virtualService());
-    rig.take();
-    rig.put('virtualServices', virtualService({}, { realServersReady: '1/1' }));
     rig.put('realServerSlices', realServerSlice('pods-1', ['10.0.0.1']));
+    assert.deepEqual(rig.take(), ['soon', 'soon']);
+    rig.put('virtualServices', virtualService({}, { realServersReady: '1/1' }));
+    rig.put('realServerSlices', realServerSlice('pods-1', ['10.0.0.2']));
     rig.put('directors', {});
     assert.deepEqual(rig.take(), ['later', 'later', 'later']);
   });
