@@ -150,7 +150,7 @@ function measureAt(size: number, bench: Bench): Promise<Figures> {
       };
     } finally {
       await controller.stop();
-      if (/"level":"(?:warn|error)".*[Ll]ease|not leading any more/.test(controller.log))
+      if (/"level":"(?:warn|error)".*[Ll]ease|"reason":"(?:not )?renewed/.test(controller.log))
         progress(controller.log);
     }
   });
@@ -182,6 +182,7 @@ async function measureChanges(size: number, running: Running) {
       (_, i) => () => setReady(running, workloadOf(((i >> 1) * 37) % size), i % 2 === 1),
     ),
   );
+  progress(`a pod changes: ${pod.ms.map(Math.round).join(' ')} ms`);
   const writes = cluster.writes().length;
   const service = await measure(
     added.map((workload) => async () => {
