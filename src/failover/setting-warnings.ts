@@ -1,3 +1,4 @@
+import { ipFamily } from '../base/index.ts';
 import type { ObservedAddress } from '../host-network/pure.ts';
 import { placeGateways } from './gateway-addresses.ts';
 import { roundAdvertMs, type FailoverConfiguration } from './keepalived-configuration.ts';
@@ -6,7 +7,8 @@ import { roundAdvertMs, type FailoverConfiguration } from './keepalived-configur
 export interface SettingWarning {
   /** The field, such as `failover.gatewayAddresses`. */
   readonly where: string;
-  readonly reason: 'AdvertRounded' | 'GatewayUnusable' | 'GatewayNotElected' | 'SourceNatNotSynchronized';
+  readonly reason:
+    'AdvertRounded' | 'GatewayUnusable' | 'GatewayNotElected' | 'MixedFamilies' | 'SourceNatNotSynchronized';
   readonly message: string;
 }
 
@@ -24,6 +26,7 @@ export function warnOfSettings(
 ): readonly SettingWarning[] {
   return [
     ...warnOfAdvert(configuration),
+    ...warnOfFamilies(configuration),
     ...(facts === undefined ? [] : warnOfGateways(configuration, facts)),
     ...(facts?.lacksElection === true ? warnOfSourceNat(configuration) : []),
   ];
@@ -34,6 +37,14 @@ function warnOfAdvert({ advertMilliseconds }: FailoverConfiguration): readonly S
   if (rounded === advertMilliseconds) return [];
   const message = `VRRP counts in steps of 10 ms, so ${advertMilliseconds} is used as ${rounded}. Write a multiple of 10.`;
   return [{ where: 'failover.advertMilliseconds', reason: 'AdvertRounded', message }];
+}
+
+function warnOfFamilies({ directors = [] }: FailoverConfiguration): readonly SettingWarning[] {
+  if (new Set(directors.map(ipFamily)).size < 2) return [];
+  const message =
+    'VRRP runs in one IP family, and a director ignores the addresses of the other. List one address of each ' +
+    'director, all of the same family. VIPs of both families fail over all the same.';
+  return [{ where: 'failover.directors', reason: 'MixedFamilies', message }];
 }
 
 function warnOfSourceNat({ synchronizeSourceNAT }: FailoverConfiguration): readonly SettingWarning[] {

@@ -5,11 +5,15 @@ import { validateManifests } from '../../src/director/index.ts';
 import { file, labPool, realServer, virtualService } from '../kernel/director-objects.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 
-function warningsOf(settings: object): string[] {
+function warningsOf(settings: object, spec: object = {}): string[] {
   const failover = { directors: ['192.0.2.1', '192.0.2.2'], ...settings };
   const parsed = parseDirectorConfiguration({ apiVersion, kind: 'DirectorConfiguration', failover });
   assert.ok(parsed.ok);
-  const manifest = file(labPool, virtualService('web', '192.0.2.150'), realServer('web', '198.51.100.11'));
+  const manifest = file(
+    labPool,
+    virtualService('web', '192.0.2.150', spec),
+    realServer('web', '198.51.100.11'),
+  );
   using folder = temporaryFolder({ 'web.yaml': manifest });
   return validateManifests([folder.path], parsed.value).problems.map(
     ({ severity, reason }) => `${severity} ${reason}`,
@@ -22,6 +26,21 @@ describe('validation with the configuration of a director', () => {
   it('finds NAT without a moving gateway', () => {
     assert.deepEqual(warningsOf({}), ['warning NoMovingGateway']);
     assert.deepEqual(warningsOf({ gatewayAddresses }), []);
+  });
+
+  it('finds directors of both families', () => {
+    const directors = ['2001:db8:c::1', '192.0.2.2'];
+    assert.deepEqual(warningsOf({ gatewayAddresses, directors }), ['warning MixedFamilies']);
+  });
+
+  it("finds a VIP that is a director's address", () => {
+    const directors = ['192.0.2.1', '192.0.2.150'];
+    assert.deepEqual(warningsOf({ gatewayAddresses, directors }), ['warning AddressOfPeer']);
+  });
+
+  it('finds a VIP that each director would allocate on its own', () => {
+    for (const addresses of [[{ pool: 'lab' }], [{ ip: '192.0.2.150' }, { pool: 'lab' }]])
+      assert.deepEqual(warningsOf({ gatewayAddresses }, { addresses }), ['warning AllocatedSeparately']);
   });
 
   it('finds an advert interval that is rounded', () => {

@@ -16,6 +16,7 @@ import {
   type VipBinding,
 } from '../../host-network/pure.ts';
 import { createAddressPolicy, type AddressPolicy } from '../addresses/address-policy.ts';
+import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
 import { compareByAge } from '../age.ts';
 import { computeNodePaths, isNear } from '../host/node-paths.ts';
 import {
@@ -152,6 +153,7 @@ export class AcceptedServices {
       accepted.flatMap((claimant) => describeAdditional(claimant, additional)),
       refusals,
     );
+    for (const one of accepted) warnOf(warnOfFailoverAddresses(one, facts, pools), refusals);
     const marks = new MarkAllocator(allocations.marks);
     const drafts = new Map<string, VirtualServiceDraft>();
     for (const { resource, addresses } of accepted) {
