@@ -13,7 +13,7 @@ import { referencesOfFolder } from './health/reference-store.ts';
 import { LastGoodStore } from './state/last-good.ts';
 import { ManifestSource } from './source/manifest-source.ts';
 import { PeerLink } from './source/peer-link.ts';
-import { PeerManifests } from './source/peer-manifests.ts';
+import { PeerWatch } from './source/peer-watch.ts';
 import type { DirectorCondition } from './status/director-status.ts';
 import { openActiveDirector, type DirectorOptions, type ActiveDirector } from './loop/active-director.ts';
 
@@ -31,6 +31,8 @@ export interface RunningDirector {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
     setMaintenance(maintenance: DirectorMaintenance | undefined): void;
     conditions(): readonly DirectorCondition[];
+    /** Whether another director says that it can take over. */
+    hasSuccessor(): boolean;
     /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
     explainWeights(key: string): WeightsExplanation | undefined;
   };
@@ -97,7 +99,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
     source.watch(() => opened.wake());
     source.refresh();
     await opened.start();
-    const peers = link && watchPeers(options, link, source, () => opened.wake());
+    const peers = link && watchPeers(options, link, source, opened);
     return {
       reload: () => {
         source.refresh();
@@ -107,9 +109,11 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
       local: {
         setMaintenance: (maintenance) => {
           source.ownDirector = { generation: undefined, maintenance };
+          peers?.tell();
           opened.wake();
         },
         conditions: () => opened.snapshot().conditions,
+        hasSuccessor: () => peers?.hasSuccessor === true,
         explainWeights: (key) => opened.explainWeights(key),
       },
       stop: async () => {
@@ -138,19 +142,27 @@ export function requireDirectors({ failover }: DirectorConfiguration): readonly 
 }
 
 function watchPeers(
-  { version, timers }: RunDirectorOptions,
+  { version, timers, configuration: { failover } }: RunDirectorOptions,
   link: PeerLink,
   source: ManifestSource,
-  wake: () => void,
-): PeerManifests {
-  return new PeerManifests({
+  director: ActiveDirector,
+): PeerWatch | undefined {
+  if (failover === undefined) return undefined;
+  return new PeerWatch({
     link,
     version,
     timers,
-    read: () => (source.current().isComplete ? source.current().resources : undefined),
+    settings: failover,
+    read: () => source.current().resources,
+    // A drain counts before a reconcile applies it, so that the next drain on another director knows of it.
+    canTakeOver: () =>
+      source.ownDirector?.maintenance?.drain !== true &&
+      !director
+        .snapshot()
+        .conditions.some(({ type, reason }) => type === 'Drained' || reason === 'NoElection'),
     onChange: (problems) => {
       source.setPeerProblems(problems);
-      wake();
+      director.wake();
     },
   });
 }

@@ -133,6 +133,10 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['GatewayNotElected SourceNatNotSynchronized', 'Set announce.l2 in the pool, or add a director.'],
   ['ConnectionSync', 'Let UDP ports 8847 and 8848 pass between the directors.'],
   ['ManifestsDiffer', 'Copy the same files to all directors.'],
+  ['SettingsDiffer', 'Use the same failover settings on all directors, and restart those that you edit.'],
+  ['MixedFamilies', 'List addresses of one IP family in failover.directors.'],
+  ['AllocatedSeparately', 'Write the address of the master as "ip" on all directors.'],
+  ['AddressOfPeer', 'Choose an address that no director has.'],
 ];
 
 const remedies: ReadonlyMap<string, string> = new Map(

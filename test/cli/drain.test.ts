@@ -21,16 +21,29 @@ describe('lvs-operator drain', () => {
       metadata: { name: 'web', namespace },
       spec: { virtualServiceRef: { name: 'web' }, addresses: ['198.51.100.11'], weight: 50 },
     });
-    await client.create(directorType, {
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'Director',
-      metadata: { name: 'edge-1' },
-      spec: {},
-    });
+    for (const name of ['edge-1', 'edge-2'])
+      await client.create(directorType, {
+        apiVersion: 'networking.lvs-operator.io/v1alpha1',
+        kind: 'Director',
+        metadata: { name },
+        spec: {},
+      });
+    await setPeerReady('True');
     await client.create(nodeType, { apiVersion: 'v1', kind: 'Node', metadata: { name: 'worker-1' } });
   });
   after(() => environment.close());
 
+  const setPeerReady = (status) => {
+    const ready = {
+      type: 'Ready',
+      status,
+      reason: 'Any',
+      message: '',
+      lastTransitionTime: '2026-01-01T00:00:00Z',
+    };
+    const options = { fieldManager: 'test', subresource: 'status' } as const;
+    return client.mergePatch(directorType, { name: 'edge-2' }, { status: { conditions: [ready] } }, options);
+  };
   const run = (...args: readonly string[]) =>
     runCommand([...args, '--kubeconfig', environment.kubeconfigFile]);
   const realServer = () => client.get(realServerType, { namespace: environment.namespace, name: 'web' });
@@ -95,6 +108,17 @@ describe('lvs-operator drain', () => {
     const { code, stdout } = await run('undrain', 'director', 'edge-1');
     assert.deepEqual([code, stdout], [0, 'Director edge-1 takes new connections again.\n']);
     assert.deepEqual((await director())['spec'], {});
+  });
+
+  it('warns when the other director is drained or not ready', async () => {
+    const warning = /^No other director is known to take over/;
+    await run('drain', 'director', 'edge-2');
+    assert.match((await run('drain', 'director', 'edge-1')).stderr, warning);
+    await run('undrain', 'director', 'edge-2');
+    await setPeerReady('False');
+    assert.match((await run('drain', 'director', 'edge-1')).stderr, warning);
+    await setPeerReady('True');
+    assert.equal((await run('undrain', 'director', 'edge-1')).stderr, '');
   });
 
   it('waits until no connection is left, and ignores a status from before the drain', async () => {

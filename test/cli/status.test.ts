@@ -182,6 +182,14 @@ describe('status', () => {
     assert.match(stdout, /^NO CLIENTS ARE SERVED of shop\/web \(NoneUp\)$/m);
   });
 
+  it('says nothing about the clients of the master on a drained backup', async () => {
+    const standby = { type: 'Owner', status: 'False', reason: 'Standby', message: '' };
+    const conditions = [{ ...statusOf({}).conditions[0], ...standby }];
+    const drained = { ...web, ready: false, reason: 'Maintenance' };
+    const { stdout } = await show(statusOf({ conditions, virtualServices: [drained] }));
+    assert.match(stdout, /^This backup would serve no clients of shop\/web \(Maintenance\)$/m);
+  });
+
   it('fails and lists problems and drains', async () => {
     const notReady = statusOf().conditions.map((condition) => ({ ...condition, status: 'False' as const }));
     const { code, stdout } = await show(

@@ -53,9 +53,11 @@ suite('the election', () => {
     assert.equal(refused.code, 1);
     assert.match(refused.stderr, /reason .*a line of text/);
     const { code, stdout, stderr } = await drain(first, 'drain', '--reason', 'new disks', '--wait');
-    assert.equal(code, 0, stderr);
+    assert.deepEqual([code, stderr], [0, '']);
     assert.match(stdout, /No connection is left/);
     await rig.untilServed(second);
+    assert.match((await drain(second, 'drain')).stderr, /No other director is known to take over/);
+    await drain(second, 'undrain');
     await rig.start(first);
     await rig.untilSays(first, 'Ready', 'False Maintenance');
     assert.equal((await drain(first, 'undrain')).code, 0);

@@ -83,10 +83,10 @@ export class ElectionRig {
   }
 
   /** Starts or restarts a director with this list. */
-  async start(director: LabDirector, listed = this.directors): Promise<void> {
+  async start(director: LabDirector, listed = this.directors, settings = {}): Promise<void> {
     const directors = listed.map((one) => this.network.directors[this.directors.indexOf(one)].uplink.ip4);
     const head = { apiVersion: 'networking.lvs-operator.io/v1alpha1', kind: 'DirectorConfiguration' };
-    const failover = { directors, gatewayAddresses: [pairGateway] };
+    const failover = { directors, gatewayAddresses: [pairGateway], ...settings };
     writeFileSync(this.#files.get(director), JSON.stringify({ ...head, failover }));
     await director.stop();
     await director.start();

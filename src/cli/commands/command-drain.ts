@@ -3,6 +3,7 @@ import { directorType, drainAnnotation, nodeType, realServerType } from '../../c
 import type { ObjectName, ResourceType } from '../../kube/index.ts';
 import { awaitDrained } from './await-drained.ts';
 import { drainLocalDirector } from './drain-local-director.ts';
+import { lacksSuccessor, noSuccessorWarning } from './find-successor.ts';
 import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { clusterFlags, connectAsPerson } from '../flags/cluster-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';
@@ -111,6 +112,7 @@ async function perform(input: CommandInput, io: CommandIo, isDrain: boolean): Pr
     const { type, name, patch, message } = task;
     const { metadata } = await connection.client.mergePatch(type, name, patch, { fieldManager });
     io.out(`${message}\n`);
+    if (isDrain && type === directorType && (await lacksSuccessor(connection))) io.err(noSuccessorWarning);
     if (!isAwaited) return 0;
     const generation = Number(metadata['generation']);
     return await awaitDrained({ connection, name: name.name, generation, io, signal: stopSignal() });

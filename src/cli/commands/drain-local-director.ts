@@ -4,6 +4,7 @@ import { pause, systemTimers } from '../../kube/index.ts';
 import type { CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
 import type { DrainRequest, DrainResponse } from '../process/drain-requests.ts';
+import { noSuccessorWarning } from './find-successor.ts';
 
 export interface LocalDrain {
   readonly stateDirectory: string;
@@ -14,7 +15,10 @@ export interface LocalDrain {
   readonly io: Pick<CommandIo, 'out' | 'err'>;
 }
 
-type Conditions = ReadonlyMap<DirectorCondition['type'], DirectorCondition>;
+interface DirectorState {
+  readonly conditions: ReadonlyMap<DirectorCondition['type'], DirectorCondition>;
+  readonly hasSuccessor: boolean;
+}
 
 const intervalMs = 250;
 /** How many times to ask whether the director has applied the request. */
@@ -28,15 +32,14 @@ class DrainFailure extends Error {
 export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
   const { maintenance, waitSignal, io } = drain;
   try {
-    const conditions = await request(drain);
+    const { conditions, hasSuccessor } = await request(drain);
     io.out(
       maintenance === null
         ? 'This director takes new connections again.\n'
         : 'This director drains: it takes no new connections.\n',
     );
     const owner = conditions.get('Owner');
-    if (maintenance !== null && (owner === undefined || owner.reason === 'Alone'))
-      io.err('No other director is known to take over, so new clients may be rejected until the undrain.\n');
+    if (maintenance !== null && (owner === undefined || !hasSuccessor)) io.err(noSuccessorWarning);
     if (waitSignal !== undefined) await awaitLastConnection(drain, waitSignal);
     return 0;
   } catch (error) {
@@ -47,10 +50,10 @@ export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
 }
 
 /** Sends the request, and waits until a reconcile has applied it. */
-async function request({ stateDirectory, maintenance }: LocalDrain): Promise<Conditions> {
+async function request({ stateDirectory, maintenance }: LocalDrain): Promise<DirectorState> {
   for (let attempt = 0; attempt < attempts; attempt++) {
-    const conditions = await ask(stateDirectory, { about: 'drain', maintenance });
-    if (conditions.has('Drained') === (maintenance !== null)) return conditions;
+    const state = await ask(stateDirectory, { about: 'drain', maintenance });
+    if (state.conditions.has('Drained') === (maintenance !== null)) return state;
     await pause(systemTimers, intervalMs, new AbortController().signal);
   }
   throw new DrainFailure('the director has not applied the request yet. See "lvs-operator status".');
@@ -59,7 +62,7 @@ async function request({ stateDirectory, maintenance }: LocalDrain): Promise<Con
 async function awaitLastConnection({ stateDirectory, io }: LocalDrain, signal: AbortSignal): Promise<void> {
   let printed = '';
   while (!signal.aborted) {
-    const drained = (await ask(stateDirectory, { about: 'drain' })).get('Drained');
+    const drained = (await ask(stateDirectory, { about: 'drain' })).conditions.get('Drained');
     if (drained === undefined) throw new DrainFailure('another user ended the drain.');
     if (drained.message !== printed) io.out(`${drained.message}\n`);
     printed = drained.message;
@@ -69,7 +72,7 @@ async function awaitLastConnection({ stateDirectory, io }: LocalDrain, signal: A
   throw new DrainFailure('stopped waiting. This director is still draining.');
 }
 
-async function ask(stateDirectory: string, question: DrainRequest): Promise<Conditions> {
+async function ask(stateDirectory: string, question: DrainRequest): Promise<DirectorState> {
   const file = controlSocketFile(stateDirectory);
   let response: DrainResponse;
   try {
@@ -82,5 +85,5 @@ async function ask(stateDirectory: string, question: DrainRequest): Promise<Cond
     );
   }
   if ('problem' in response) throw new DrainFailure(`${response.problem}.`);
-  return new Map(response.conditions.map((condition) => [condition.type, condition]));
+  return { ...response, conditions: new Map(response.conditions.map((one) => [one.type, one])) };
 }

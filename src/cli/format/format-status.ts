@@ -54,6 +54,7 @@ function formatHead(
     source,
     counts,
     counters,
+    conditions,
     virtualServices,
     sharedConnections,
   }: DirectorStatus,
@@ -63,7 +64,7 @@ function formatHead(
   const read = source.readAt === undefined ? 'not read yet' : `read ${ageOf(source.readAt)} ago`;
   return [
     `Director ${version}, ${describeAge({ pid }, age)}, updated ${ageOf(updatedAt)} ago`,
-    ...formatRefusing(virtualServices),
+    ...formatRefusing({ virtualServices, conditions }),
     `Linux ${kernel.release}, IPVS ${kernel.ipvsVersion} (size=${kernel.connectionTableSize})`,
     `Source: ${source.description}, ${read}${source.isComplete ? '' : ', INCOMPLETE'}`,
     `IPVS services: ${counts.services} with ${formatCount(counts.realServers, 'real server')}, and ${counts.foreignServices} of other programs`,
@@ -78,12 +79,18 @@ function formatHead(
 }
 
 /** Lists the virtual services that serve no clients, which matters most during an incident. */
-function formatRefusing(virtualServices: DirectorStatus['virtualServices']): readonly string[] {
+function formatRefusing({
+  virtualServices,
+  conditions,
+}: Pick<DirectorStatus, 'virtualServices' | 'conditions'>): readonly string[] {
   const names = virtualServices
     .filter(({ ready }) => !ready)
     .map(({ object, reason }) => `${formatObjectRef(object).replace(/^VirtualService /, '')} (${reason})`);
   if (names.length === 0) return [];
-  return [`NO CLIENTS ARE SERVED of ${names.slice(0, 10).join(', ')}${names.length > 10 ? ', …' : ''}`];
+  // A backup does not know what the master does with its clients.
+  const isBackup = conditions.some(({ type, reason }) => type === 'Owner' && reason === 'Standby');
+  const verdict = isBackup ? 'This backup would serve no clients' : 'NO CLIENTS ARE SERVED';
+  return [`${verdict} of ${names.slice(0, 10).join(', ')}${names.length > 10 ? ', …' : ''}`];
 }
 
 /** The conditions that are False when healthy. */

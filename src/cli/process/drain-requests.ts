@@ -9,7 +9,8 @@ export interface DrainRequest {
 
 /** The conditions are those of the last reconcile, which may precede the request. */
 export type DrainResponse =
-  { readonly conditions: readonly DirectorCondition[] } | { readonly problem: string };
+  | { readonly conditions: readonly DirectorCondition[]; readonly hasSuccessor: boolean }
+  | { readonly problem: string };
 
 /** @returns undefined if the line is another kind of request */
 export function answerDrainRequest(line: string, director: RunningDirector | undefined): string | undefined {
@@ -32,7 +33,7 @@ function respond(
       return { problem: parsed.problems.map(({ path, message }) => `${path.at(-1)} ${message}`).join('; ') };
     if (parsed.resource.kind === 'Director') director.local.setMaintenance(parsed.resource.spec.maintenance);
   }
-  return { conditions: director.local.conditions() };
+  return { conditions: director.local.conditions(), hasSuccessor: director.local.hasSuccessor() };
 }
 
 function parseRequest(line: string): { readonly maintenance: unknown } | undefined {

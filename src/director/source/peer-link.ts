@@ -6,8 +6,8 @@ import { syncGroup } from '../../host-network/index.ts';
 /** The host's firewall is open for this port. Connection sync uses it on a multicast address. */
 const port = syncGroup.directorPort;
 
-/** The first two bytes of a datagram say what it is: a digest of manifests, counters or weights. */
-export type DatagramKind = 'LM' | 'LC' | 'LW';
+/** The first two bytes of a datagram say what it is: a digest of manifests or settings, counters or weights. */
+export type DatagramKind = 'LM' | 'LS' | 'LC' | 'LW';
 
 /**
  * UDP between standalone directors. As with VRRP, only the source address is checked. Datagrams may be lost, so senders

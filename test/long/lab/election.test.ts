@@ -105,3 +105,44 @@ test('nothing moves when a real server fails and recovers for all directors', as
   });
   assert.deepEqual(owners, [first.host.name]);
 });
+
+const warningsOf = (director, reason) => readStatus(director).problems.filter((one) => one.reason === reason);
+
+test('both directors warn when only the master rejects a service, and when their settings differ', async (t) => {
+  const rig = await layOutElection(t, 2, checked);
+  const [first, second] = rig.directors;
+  const allWarn = (reason) => rig.directors.every((one) => warningsOf(one, reason).length > 0);
+  first.edit('all.yaml', '"scheduler"', '"schedular"');
+  await rig.start(first);
+  await rig.start(second, rig.directors, { synchronizeConnections: false });
+  await until('both warn', () => allWarn('ManifestsDiffer') && allWarn('SettingsDiffer'));
+  assert.match(warningsOf(second, 'ManifestsDiffer')[0].message, /Compare VirtualService default\/web/);
+  assert.match(
+    warningsOf(first, 'SettingsDiffer')[0].message,
+    /value of failover\.synchronizeConnections, so/,
+  );
+  await rig.start(second, [second, first]);
+  await until('none warns', () =>
+    rig.directors.every((one) => warningsOf(one, 'SettingsDiffer').length === 0),
+  );
+});
+
+test('the virtual router ID is changed as the manual says, and the master keeps its connections', async (t) => {
+  const rig = await layOutElection(t, 2, checked);
+  const [first, second] = rig.directors;
+  await rig.start(first);
+  await rig.untilServed(first);
+  await rig.start(second);
+  const countBroken = await rig.hold();
+  const owners = await rig.watch.ownersDuring(vip, async () => {
+    await second.stop();
+    assert.equal((await second.command(['cleanup', '--state-dir', second.stateDirectory])).code, 0);
+    for (const director of rig.directors) {
+      await rig.start(director, rig.directors, { virtualRouterId: 78 });
+      await rig.untilServed(first);
+    }
+    await rig.untilSays(second, 'Owner', 'False Standby');
+  });
+  assert.ok(!owners.some((names) => names.includes(second.host.name)), owners.join());
+  assert.equal(await countBroken(), 0);
+});

@@ -1,0 +1,110 @@
+import { isEqualJson, type IpAddress, type Timers } from '../../base/index.ts';
+import type { Resources } from '../../plan/index.ts';
+import type { ProblemStatus } from './desired-source.ts';
+import { computeDigest, findDifferences, type ManifestDigest } from './manifest-digest.ts';
+import { PeerComparison } from './peer-comparison.ts';
+import type { PeerLink } from './peer-link.ts';
+import { canTakeOver, encodeSettings, findOtherSettings, type FailoverSettings } from './settings-digest.ts';
+
+export interface PeerWatchOptions {
+  readonly link: Pick<PeerLink, 'listen' | 'open' | 'send'>;
+  readonly version: string;
+  readonly timers: Timers;
+  readonly settings: FailoverSettings;
+  /** The objects that this director uses. */
+  readonly read: () => Resources;
+  /** Whether this director would serve if the master left. */
+  readonly canTakeOver: () => boolean;
+  /** Called with the warnings whenever they change. */
+  readonly onChange: (problems: readonly ProblemStatus[]) => void;
+}
+
+const beatMs = 2000;
+const namedObjects = 5;
+
+/**
+ * Warns when another director has other manifests or settings, because a failover would then change what clients get.
+ * Directors send each other digests over UDP. These are not authenticated, so they only ever lead to warnings.
+ */
+export class PeerWatch {
+  readonly #options: PeerWatchOptions;
+  readonly #manifests: PeerComparison;
+  readonly #settings: PeerComparison;
+  #own: { readonly resources: Resources; readonly digest: ManifestDigest } | undefined;
+  #problems: readonly ProblemStatus[] = [];
+  #cancel: () => void;
+
+  constructor(options: PeerWatchOptions) {
+    this.#options = options;
+    this.#manifests = new PeerComparison(options.link, 'LM');
+    this.#settings = new PeerComparison(options.link, 'LS');
+    this.#cancel = options.timers.after(beatMs, () => this.#beat());
+  }
+
+  /** Whether another director has recently said that it can take over. */
+  get hasSuccessor(): boolean {
+    return this.#settings.heard.some(canTakeOver);
+  }
+
+  /** Sends the settings and the ability to take over. Call it when that changes. @returns the datagram */
+  tell(): Buffer {
+    const { link, settings } = this.#options;
+    const bytes = encodeSettings(settings, this.#options.canTakeOver());
+    link.open();
+    link.send(bytes);
+    return bytes;
+  }
+
+  close(): void {
+    this.#cancel();
+  }
+
+  #beat(): void {
+    const { timers, read, version, link, onChange } = this.#options;
+    this.#cancel = timers.after(beatMs, () => this.#beat());
+    const settings = this.tell();
+    const resources = read();
+    if (this.#own?.resources !== resources)
+      this.#own = { resources, digest: computeDigest(resources, version) };
+    const { digest } = this.#own;
+    link.send(digest.bytes);
+    const problems = [
+      ...this.#manifests.compare((bytes) => findDifferences(digest, bytes)).map(describeOtherManifests),
+      ...this.#settings.compare((bytes) => findOtherSettings(settings, bytes)).map(describeOtherSettings),
+    ];
+    if (isEqualJson(problems, this.#problems)) return;
+    this.#problems = problems;
+    onChange(problems);
+  }
+}
+
+interface Difference {
+  readonly peer: IpAddress;
+  readonly names: readonly string[];
+}
+
+function describeOtherManifests({ peer, names }: Difference): ProblemStatus {
+  const listed = `${names.slice(0, namedObjects).join(', ')}${names.length > namedObjects ? ' and more' : ''}`;
+  const where = names.length === 0 ? 'It has objects that this one lacks.' : `Compare ${listed}.`;
+  return {
+    where: 'failover.directors',
+    object: undefined,
+    severity: 'warning',
+    reason: 'ManifestsDiffer',
+    message:
+      `The director ${peer} has other manifests, so a failover would change what clients get. ${where} ` +
+      'Copy the same files to all directors. Only the master adds VIPs.',
+  };
+}
+
+function describeOtherSettings({ peer, names }: Difference): ProblemStatus {
+  return {
+    where: 'failover',
+    object: undefined,
+    severity: 'warning',
+    reason: 'SettingsDiffer',
+    message:
+      `The director ${peer} has another value of ${names.map((name) => `failover.${name}`).join(', ')}, so a ` +
+      'failover may not work. Use the same failover settings on all directors, and restart those that you edit.',
+  };
+}

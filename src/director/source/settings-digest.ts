@@ -1,0 +1,48 @@
+/**
+ * What a director tells its peers about its role in a failover. Later versions may append fields.
+ *
+ * ```
+ * "LS", format (1 byte), whether it can take over (1), a hash of each of `sharedFields` (4 each)
+ * ```
+ */
+import { createHash } from 'node:crypto';
+import type { DirectorConfiguration } from '../../api/index.ts';
+
+/** The settings that must be equal on all directors. */
+const sharedFields = [
+  'directors',
+  'gatewayAddresses',
+  'virtualRouterId',
+  'synchronizeConnections',
+  'synchronizeSourceNAT',
+] as const;
+const magic = Buffer.from('LS\u0001', 'latin1');
+const headerBytes = 4;
+const hashBytes = 4;
+
+export type FailoverSettings = NonNullable<DirectorConfiguration['failover']>;
+
+export function encodeSettings(settings: FailoverSettings, canTakeOver: boolean): Buffer {
+  const hashes = sharedFields.map((field) => {
+    const text = [...new Set([settings[field]].flat().map(String))].toSorted().join();
+    return createHash('sha256').update(text).digest().subarray(0, hashBytes);
+  });
+  return Buffer.concat([magic, Buffer.of(Number(canTakeOver)), ...hashes]);
+}
+
+/** @returns the fields that differ, or undefined if no difference is known */
+export function findOtherSettings(own: Buffer, other: Buffer): readonly string[] | undefined {
+  if (!isKnownFormat(other)) return undefined;
+  const hashOf = (bytes: Buffer, index: number): number => bytes.readInt32BE(headerBytes + hashBytes * index);
+  const fields = sharedFields.filter((_, index) => hashOf(own, index) !== hashOf(other, index));
+  return fields.length === 0 ? undefined : fields;
+}
+
+export function canTakeOver(bytes: Buffer): boolean {
+  return isKnownFormat(bytes) && bytes[magic.length] === 1;
+}
+
+function isKnownFormat(bytes: Buffer): boolean {
+  const isWhole = bytes.length >= headerBytes + hashBytes * sharedFields.length;
+  return isWhole && magic.equals(bytes.subarray(0, magic.length));
+}
