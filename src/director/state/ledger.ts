@@ -11,6 +11,7 @@ import {
 } from '../../runtime/index.ts';
 import { LastGoodStore, type LastGood } from './last-good.ts';
 import { encodeLedger, ledgerFormat, type Ledger } from './ledger-format.ts';
+import { rewriteDelayMs } from './quiet-file.ts';
 
 export type { Ledger } from './ledger-format.ts';
 
@@ -132,7 +133,7 @@ export class LedgerStore {
   }
 
   /**
-   * Writes the ledger asynchronously within about 100 ms, so that an edit does not wait for the disk. Only for
+   * Writes the ledger asynchronously, so that an edit does not wait for the disk; a small one within 100 ms. Only for
    * ledgers in which drains have changed: if a crash loses the write, the drain starts again and the server leaves
    * later than necessary.
    * @param onEnd called with the file system's error, or undefined after success; not called if another write came
@@ -140,12 +141,15 @@ export class LedgerStore {
    */
   writeSoon(ledger: Ledger, onEnd: (error: unknown) => void): void {
     this.#pending = { ledger, onEnd };
-    this.#timer ??= setTimeout(() => {
-      this.#timer = undefined;
-      this.#writing ??= this.#writePending().finally(() => {
-        this.#writing = undefined;
-      });
-    }, soonMs);
+    this.#timer ??= setTimeout(
+      () => {
+        this.#timer = undefined;
+        this.#writing ??= this.#writePending().finally(() => {
+          this.#writing = undefined;
+        });
+      },
+      Math.max(soonMs, rewriteDelayMs(this.#lastWritten.length)),
+    );
   }
 
   /** Writes a pending ledger, and resolves when no write is running. */

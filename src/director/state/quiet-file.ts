@@ -6,6 +6,14 @@ import { writeFileAtomically, writeFileAtomicallyAsync } from '../../runtime/ind
 const quietMs = 1000;
 const longestDelayMs = 5000;
 
+/**
+ * Returns the least delay before a file of this length is replaced, which allows 1 MB a second. The files of 100,000
+ * real servers would otherwise keep a core and the disk busy for as long as pods change.
+ */
+export function rewriteDelayMs(length: number): number {
+  return length / 1000;
+}
+
 export interface QuietFileOptions<State> {
   readonly path: string;
   readonly isSame: (a: State, b: State) => boolean;
@@ -26,6 +34,7 @@ export class QuietFile<State> {
   #latest: NodeJS.Timeout | undefined;
   #writing: Promise<void> = Promise.resolve();
   #saved: State | undefined;
+  #savedLength = 0;
   #isFailing = false;
 
   constructor(options: QuietFileOptions<State>) {
@@ -38,8 +47,9 @@ export class QuietFile<State> {
     if (last !== undefined && this.#options.isSame(state, last)) return;
     this.#pending = state;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.#save(), quietMs);
-    this.#latest ??= setTimeout(() => void this.#save(), longestDelayMs);
+    const leastMs = rewriteDelayMs(this.#savedLength);
+    this.#timer = setTimeout(() => void this.#save(), Math.max(quietMs, leastMs));
+    this.#latest ??= setTimeout(() => void this.#save(), Math.max(longestDelayMs, leastMs));
   }
 
   /** Writes a pending state now. */
@@ -75,16 +85,25 @@ export class QuietFile<State> {
     return state;
   }
 
+  *#formatAndMeasure(state: State): Generator<string> {
+    let length = 0;
+    for (const chunk of this.#options.format(state)) {
+      length += chunk.length;
+      yield chunk;
+    }
+    this.#savedLength = length;
+  }
+
   /** Writes asynchronously, because a disk may need long for a few megabytes, and changes must not wait. */
   async #save(): Promise<void> {
     const state = this.#takePending();
     if (state === undefined) return;
-    const { path, format, logger, failure } = this.#options;
+    const { path, logger, failure } = this.#options;
     this.#saved = state;
     const before = this.#writing;
     this.#writing = before.then(async () => {
       try {
-        await writeFileAtomicallyAsync(path, format(state));
+        await writeFileAtomicallyAsync(path, this.#formatAndMeasure(state));
         this.#isFailing = false;
       } catch (error) {
         this.#saved = undefined;
