@@ -72,6 +72,8 @@ const credentialsLastMs = 60_000;
 /** A page of 500 large objects is a few megabytes. */
 const longestAnswerBytes = 64 * 1024 * 1024;
 const callConnections = 16;
+/** With undici's 4 s, most changes in a quiet cluster would wait for a TLS handshake. Proxies allow about a minute. */
+const idleConnectionMs = 30_000;
 
 export function openTransport(options: TransportOptions): KubeTransport {
   return new Transport(options);
@@ -231,6 +233,7 @@ class Transport implements KubeTransport {
       pipelining: 1,
       headersTimeout: 0,
       bodyTimeout: 0,
+      keepAliveTimeout: idleConnectionMs,
     };
     const open = this.#options.openAgent ?? openAgent;
     this.#connections = {
