@@ -104,6 +104,11 @@ export function ipToBigInt(ip: IpAddress): bigint {
 
 /** @param value from 0 to the last address of the family; any other value is a bug. */
 export function ipFromBigInt(value: bigint, family: IpFamily): IpAddress {
+  // The search for a free address comes here for each one that is taken.
+  if (family === 'IPv4' && value >= 0n && value <= 0xffffffffn) {
+    const bits = Number(value);
+    return `${bits >>> 24}.${(bits >>> 16) & 0xff}.${(bits >>> 8) & 0xff}.${bits & 0xff}` as IpAddress;
+  }
   assert(value >= 0n && value >> BigInt(ipBits(family)) === 0n, `${value} is not an ${family} address`);
   const bytes = new Uint8Array(ipBits(family) / 8);
   for (let i = bytes.length - 1; i >= 0; i--) {
