@@ -22,8 +22,10 @@ import {
   type Workload,
 } from './workload.ts';
 
-const podChanges = 12;
-const newServices = 4;
+const podChanges = 20;
+const newServices = 7;
+/** One period of the director's full check. */
+const idleMs = 30_000;
 /** Long enough for the statuses and reports that follow a change, which count as its cost. */
 const pauseMs = 1500;
 
@@ -157,23 +159,25 @@ function measureAt(size: number, bench: Bench): Promise<Figures> {
 }
 
 async function measureChanges(size: number, running: Running) {
-  const { cluster, director, progress } = running;
+  const { cluster, controller, director, progress } = running;
   const added = Array.from({ length: newServices }, (_, i) => workloadOf(size + i));
   await cluster.put([...new Map(added.map(storedNamespace)), ...added.flatMap(storedPods)]);
   await cluster.untilQuiet();
-  const idle = await costOf(running, () => sleep(5000));
+  const idle = await costOf(running, () => sleep(idleMs));
   const measure = async (changes: readonly (() => Promise<unknown>)[]) => {
     const ms: number[] = [];
+    const controllerMs: number[] = [];
     const cost = await costOf(running, async () => {
       for (const change of changes) {
+        const beforeMs = controller.cpuMs();
         ms.push(await timeOf(change));
         await sleep(pauseMs);
+        controllerMs.push(controller.cpuMs() - beforeMs);
       }
     });
-    const each = (of: 'controllerMs' | 'directorMs') => [
-      (cost[of] - (idle[of] * cost.ms) / idle.ms) / changes.length,
-    ];
-    return { ms, controllerMs: each('controllerMs'), directorMs: each('directorMs') };
+    // The director writes its state files later, for several changes at once, so only its mean is true.
+    const directorMs = (cost.directorMs - (idle.directorMs * cost.ms) / idle.ms) / changes.length;
+    return { ms, controllerMs, directorMs: [directorMs] };
   };
   // Each pod twice in a row: away, and back.
   const pod = await measure(
