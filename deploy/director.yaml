@@ -115,7 +115,7 @@ spec:
               memory: 1Gi
             requests:
               cpu: 100m
-              memory: 192Mi
+              memory: 256Mi
           volumeMounts:
             - name: state
               mountPath: /var/lib/lvs-operator

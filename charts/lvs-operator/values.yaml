@@ -145,7 +145,7 @@ director:
   xtablesLock: /run/xtables.lock
   # Resources of the director. Memory use grows with the number of services and real servers; see docs/performance.md.
   resources:
-    requests: { cpu: 100m, memory: 192Mi }
+    requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 1Gi }
   keepalived:
     # Resources of the keepalived sidecar, which elects the VRRP master.
