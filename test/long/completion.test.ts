@@ -1,6 +1,7 @@
 /** The completion scripts in the real zsh and fish. test/cli/completion.test.ts has bash. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { before, describe, it } from 'node:test';
 import { runCommand } from '../cli/run-command.ts';
@@ -18,32 +19,36 @@ const completed: Readonly<Record<string, string>> = {
   'validate LIC': 'LICENSE',
 };
 
-/** Types each line and a Tab into an interactive zsh, and has it print the result instead of running it. */
-const typeIntoZsh = String.raw`
-zmodload zsh/zpty
-zpty shell zsh -f -i
-zpty -w shell "fpath+=$1; "'autoload compinit; compinit -u -D; zle-line-init() { echo RE""ADY }; zle -N zle-line-init'
-for line in $@[2,-1]; do
-  zpty -r shell output '*READY*'
-  zpty -w shell "lvs-operator $line"$'\t\C-aecho GOT"": \C-e :""END'
-  zpty -r shell output '*GOT:*:END*'
-  print -r -- "$output"
-done
-zpty -d shell
+/** Completes each line at the first prompt. Nothing is typed, because keys race with the terminal's changes of mode. */
+const zshrc = String.raw`
+fpath+=$ZDOTDIR
+autoload compinit; compinit -u -D
+zle-line-init() {
+  while read -r -u 3 line; do
+    BUFFER="lvs-operator $line" CURSOR=999
+    zle expand-or-complete
+    print -r -- "$BUFFER :END" >>$ZDOTDIR/completed
+  done 3<$ZDOTDIR/lines
+  exit
+}
+zle -N zle-line-init
 `;
 
 describe('completion', () => {
   before(() => ensureLabPackages(() => {}, { zsh: 'a shell', fish: 'a shell' }));
 
   it('works in zsh', async () => {
-    using folder = temporaryFolder({ '_lvs-operator': (await runCommand(['completion', 'zsh'])).stdout });
-    const argv = ['-fc', typeIntoZsh, 'zsh', folder.path, ...Object.keys(completed)];
-    const output = execFileSync('zsh', argv, {
-      encoding: 'utf8',
-      timeout: 300_000,
-      stdio: ['ignore', 'pipe', 'inherit'],
+    using folder = temporaryFolder({
+      '_lvs-operator': (await runCommand(['completion', 'zsh'])).stdout,
+      '.zshrc': zshrc,
+      lines: `${Object.keys(completed).join('\n')}\n`,
     });
-    assert.deepEqual(output.match(/[\w-]+(?=[/=]? :END)/g), Object.values(completed));
+    execFileSync('zsh', ['-fc', 'zmodload zsh/zpty; zpty shell zsh -d -i; zpty -r shell'], {
+      env: { ...process.env, ZDOTDIR: folder.path },
+      timeout: 300_000,
+    });
+    const output = readFileSync(path.join(folder.path, 'completed'), 'utf8');
+    assert.deepEqual(output.match(/[\w-]+(?=[/= ]? :END)/g), Object.values(completed));
   });
 
   it('works in fish', async () => {
