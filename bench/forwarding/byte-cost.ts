@@ -11,7 +11,8 @@ import { layOutSite, programByDirector, runInSysfs, type Site } from './site.ts'
 
 const compared = ['NAT', 'DR', 'TUN'] as const;
 const responseBytes = 100_000;
-const responses = 400;
+/** The lab counts CPU time in ticks of 10 ms, so a round needs many. */
+const responses = 1200;
 
 const serverProgram = `
 const response = Buffer.alloc(${responseBytes});
