@@ -8,6 +8,7 @@ import packageJson from '../../package.json' with { type: 'json' };
 const versions = [
   ['d7cb47d', '0.1.0'],
   ['0579a42', '0.1.0'],
+  ['ca8c528', '0.2.0'],
 ] as const;
 
 export type Release = (typeof versions)[number][0];
