@@ -19,7 +19,9 @@ function mirror(server: number): net.Server {
     socket.setEncoding('latin1').on('data', (chunk: string) => {
       text += chunk;
       if (!text.includes('\r\n\r\n') || socket.writableEnded) return;
-      const body = `${server} ${text.split('\r\n\r\n')[0]}`;
+      // HAProxy adds a random key to a WebSocket request that has none.
+      const head = text.split('\r\n\r\n')[0].replace(/(sec-websocket-key): .*/i, '$1');
+      const body = `${server} ${head}`;
       socket.end(
         `HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
         'latin1',
