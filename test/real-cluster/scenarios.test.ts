@@ -43,7 +43,7 @@ scenario('a node that reboots disturbs nothing, and can take over', reboot);
 scenario('Services of MetalLB are taken over, and no address changes', takeOverFromMetalLB);
 scenario('helm uninstall leaves nothing but the addresses with which MetalLB goes on', goBackToMetalLB);
 
-scenario('helm upgrade from the latest release breaks no open connection', upgrade);
+scenario('helm upgrade from the previous release breaks no open connection', upgrade);
 scenario('helm uninstall leaves nothing of either version', uninstall);
 
 scenario('kubectl apply -k installs deploy/, and withdraw removes it', installByKustomize);

@@ -1,4 +1,4 @@
-/** The upgrade of docs/upgrade.md from the latest release, in the order that keeps open connections. */
+/** The upgrade of docs/upgrade.md from the previous release, in the order that keeps open connections. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { version } from '../../../src/cli/version.ts';

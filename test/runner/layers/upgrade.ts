@@ -23,7 +23,7 @@ function upgradeLayer(name: string, from: UpgradeFrom): Layer {
   };
 }
 
-/** Live upgrades from the latest release. */
+/** Live upgrades from the previous release. */
 export const upgrade = upgradeLayer('upgrade', 'latest');
 
 /** The same from every older release. */
