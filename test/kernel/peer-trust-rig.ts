@@ -52,7 +52,7 @@ export function openSocket(host: LabHost, family: 'IPv4' | 'IPv6') {
   return createSocket(family === 'IPv4' ? 'udp4' : 'udp6').bind({ fd });
 }
 
-/** Sends plain weights for three seconds. @returns whether the director has put them into its kernel */
+/** Sends plain weights for five seconds. @returns whether the director has put them into its kernel */
 export async function takesWeights(from: LabHost, director: LabHost, ip: string): Promise<boolean> {
   const weights = rips.map((rip, index) => [rip, index === 0 ? 1 : 60_000] as const);
   const [bytes = assert.fail()] = encodeWeights({
@@ -66,11 +66,16 @@ export async function takesWeights(from: LabHost, director: LabHost, ip: string)
   const isTaken = (): boolean => weightsIn(eyes, vip, rips)[0] === 1;
   // The master first corrects what an earlier call has left.
   while (isTaken()) await sleep(200);
-  for (let round = 0; round < 60 && !isTaken(); round++) {
+  // A standby applies the last weights once a second, and the master's may arrive just before that every time.
+  const iptables = ip.includes(':') ? 'ip6tables-legacy' : 'iptables-legacy';
+  const dropOfMaster = 'INPUT -p udp --sport 8847 -m string --algo bm --string LW{ -j DROP'.split(' ');
+  await director.check([iptables, '-t', 'mangle', '-I', ...dropOfMaster]);
+  for (let round = 0; round < 100 && !isTaken(); round++) {
     socket.send(bytes, 8847, ip);
     await sleep(50);
   }
   const result = isTaken();
+  await director.check([iptables, '-t', 'mangle', '-D', ...dropOfMaster]);
   socket.close();
   eyes.close();
   return result;
