@@ -54,7 +54,8 @@ export class RoutedAddresses {
       this.#elected = undefined;
     const routedMaster = this.#elected?.routedMaster;
     const mayExpire = (routedMaster ?? elected) !== undefined;
-    const desired = `${routedMaster} ${mayExpire} ${vips.join()}`;
+    // A new VIP is permanent already, and the kernel searches all addresses for each one that is set.
+    const desired = mayExpire ? `${routedMaster} ${vips.join()}` : 'permanent';
     const isDue = routedMaster !== undefined && nowMs - this.#renewedMs >= renewMs;
     if (desired === this.#renewed && !isDue) return;
     const own = limitRoutedVips(this.#link, routedMaster === 'Other' ? this.#lifetimeSeconds : undefined);

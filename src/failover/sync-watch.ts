@@ -12,6 +12,7 @@ export class SyncWatch {
   #beat = 0;
   /** The beat in which a director last appeared. */
   #appeared = Number.NEGATIVE_INFINITY;
+  #lastGreeted = Number.NEGATIVE_INFINITY;
   /** The beat in which each port was last heard, or in which there was no master to hear. */
   readonly #heard = { kernelPort: 0, directorPort: 0 };
 
@@ -27,7 +28,7 @@ export class SyncWatch {
   /** @param hasAppeared whether it is new, has restarted or was silent, so that it may have missed connections */
   hearDirector(hasAppeared: boolean): void {
     if (hasAppeared) this.#appeared = this.#beat;
-    this.#heard.directorPort = this.#beat;
+    this.#lastGreeted = this.#heard.directorPort = this.#beat;
   }
 
   /**
@@ -38,7 +39,9 @@ export class SyncWatch {
   beat(isBackup: boolean): boolean {
     this.#beat++;
     if (!isBackup) this.#heard.kernelPort = this.#heard.directorPort = this.#beat;
-    return resendBeats.includes(this.#beat - this.#appeared);
+    // Reading a large table takes a core for up to a minute, which is wasted on a director that is gone again.
+    const isHeard = this.#beat - this.#lastGreeted <= silentBeats;
+    return isHeard && resendBeats.includes(this.#beat - this.#appeared);
   }
 
   /** @param needsDirectorPort false if only idle connections depend on it; a master of version 0.1.0 does not use it */

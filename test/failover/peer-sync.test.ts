@@ -77,6 +77,11 @@ describe('a master', () => {
       [0, 2, 0, 0, 2, 0, 2],
     );
   });
+
+  it('sends no second copy to a director that has fallen silent', () => {
+    const watch = new SyncWatch();
+    assert.deepEqual([resendsIn(watch, 2, 3), resendsIn(watch, 40)], [1, 0]);
+  });
 });
 
 describe('a backup', () => {

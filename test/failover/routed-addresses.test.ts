@@ -51,6 +51,13 @@ describe('routed addresses', () => {
     assert.deepEqual(lifetimes, [`${vip} 60`, `${vip} undefined`]);
   });
 
+  it('are made permanent once without an election, and not again for each new VIP', () => {
+    routed.reconcile([vip], undefined, 0);
+    host.push(address(vip6, vipAddressProtocol));
+    routed.reconcile([vip, vip6], undefined, 1000);
+    assert.deepEqual(lifetimes, [`${vip} undefined`]);
+  });
+
   it('keep their lifetime while keepalived restarts, and lose it when it does not come back', () => {
     routed.reconcile([vip], 'This', 0);
     routed.reconcile([vip], 'Other', 1000);
