@@ -21,6 +21,8 @@ export interface Balancer {
   start(): Promise<void>;
   /** The CPU time of its processes so far. */
   cpuMs(): number;
+  /** The CPU time of the thread that reconciles. */
+  mainThreadMs(): number;
 }
 
 /** Starts a pair with one service for the crowd, and one for real clients. */
@@ -66,6 +68,7 @@ function asBalancer(director: LabDirector, keepsConnections: boolean): Balancer 
       isDrained = false;
     },
     cpuMs: () => cpuMsOf([director.pid ?? 0, ...keepalivedPids(director)]),
+    mainThreadMs: () => readThreadMs(`/proc/${director.pid}/schedstat`),
   };
 }
 
@@ -83,6 +86,7 @@ function startAlone(network: LabNetwork, host: DirectorHost, crowdServers: reado
       await until('keepalived has ended', () => child.exitCode !== null);
     },
     kill: () => Promise.resolve(),
+    mainThreadMs: () => readThreadMs(`/proc/${child.pid}/schedstat`),
     start: () => Promise.resolve(void (child = spawn())),
     cpuMs: () =>
       cpuMsOf(
@@ -96,5 +100,9 @@ function startAlone(network: LabNetwork, host: DirectorHost, crowdServers: reado
 function cpuMsOf(pids: readonly number[]): number {
   return pids
     .flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((task) => `/proc/${pid}/task/${task}/schedstat`))
-    .reduce((sum, path) => sum + Number(readFileSync(path, 'utf8').split(' ')[0]) / 1e6, 0);
+    .reduce((sum, path) => sum + readThreadMs(path), 0);
+}
+
+function readThreadMs(schedstat: string): number {
+  return Number(readFileSync(schedstat, 'utf8').split(' ')[0]) / 1e6;
 }

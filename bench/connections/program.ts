@@ -51,17 +51,25 @@ function readKernelMb(): number {
   return (Number(/^SUnreclaim: +(\d+)/m.exec(readFileSync('/proc/meminfo', 'latin1'))?.[1]) * 1024) / 1e6;
 }
 
-/** Asks a director for /healthz every 50 ms during the work, and records the slowest response. */
-async function watchPauses({ host }: Balancer, title: string, work: () => Promise<unknown>): Promise<void> {
-  const state = { isWorking: true, longestMs: 0 };
+/**
+ * Asks a director for /healthz every 50 ms during the work. Records the slowest response, and the most CPU that the main
+ * thread has used during one, because the rest is the wait for the lab's only CPU.
+ */
+async function watchPauses(balancer: Balancer, title: string, work: () => Promise<unknown>): Promise<void> {
+  const { host } = balancer;
+  const state = { isWorking: true, longestMs: 0, busiestMs: 0 };
   const working = work().finally(() => (state.isWorking = false));
   while (isOurs && state.isWorking) {
+    const beforeMs = balancer.mainThreadMs();
     const ms = await timeMs(() => askEndpoint(rig.sockets, host, { path: '/healthz', timeoutMs: 600_000 }));
     state.longestMs = Math.max(state.longestMs, ms);
+    state.busiestMs = Math.max(state.busiestMs, balancer.mainThreadMs() - beforeMs);
     await sleep(50);
   }
   await working;
-  if (isOurs) record(`pause ${title}`, `longest pause ${title}`, 'ms', [state.longestMs]);
+  if (!isOurs) return;
+  record(`pause ${title}`, `longest pause ${title}`, 'ms', [state.longestMs]);
+  record(`busy ${title}`, `main thread's CPU in one pause ${title}`, 'ms', [state.busiestMs]);
 }
 
 /** Waits until a director knows all connections, or has learnt none for 15 s. */
