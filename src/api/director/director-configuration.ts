@@ -78,7 +78,7 @@ export const directorConfigurationSchema = fields({
     .default(1)
     .describe(
       'Interval between quick checks of the kernel for drift from the desired state. From 20,000 real servers, the ' +
-        'table is compared less often: one second for each 10,000 of them; a flush is found at once.',
+        'table is compared less often, down to every 30 seconds at 100,000; a flush is found at once.',
     ),
   fullCheckSeconds: integer(1, 86400)
     .default(30)

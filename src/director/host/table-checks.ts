@@ -7,6 +7,11 @@ import type { KernelTable } from './kernel-table.ts';
 const serversPerSecond = 10_000;
 const sweepSeconds = 30;
 
+/** Reading /proc/net/ip_vs takes quadratic time, so the interval grows faster than the table, up to `sweepSeconds`. */
+function secondsBetweenReadings(scale: number): number {
+  return Math.max(scale, Math.min(sweepSeconds, Math.ceil(scale ** 2 / 3)));
+}
+
 const countServers = summing(({ realServers }: ObservedVirtualService) => realServers.size);
 
 type Intervals = Pick<DirectorConfiguration, 'driftCheckSeconds' | 'fullCheckSeconds'>;
@@ -30,7 +35,7 @@ export class TableChecks {
     const isLarge = scale > 1;
     let hasChanged = false;
     if (isFull && !(isLarge && table.unswept > 0)) hasChanged = table.beginSweep();
-    else if (++this.#skipped * driftCheckSeconds >= scale || !this.#isStillServing()) {
+    else if (++this.#skipped * driftCheckSeconds >= secondsBetweenReadings(scale) || !this.#isStillServing()) {
       this.#skipped = 0;
       hasChanged = table.loadIfDrifted();
     }

@@ -71,6 +71,8 @@ export interface RuleChangeProbeOptions {
 export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChangeProbe {
   const { libc, procRoot = '/proc', nftables = new NftablesClient(options) } = options;
   const sockets = new Map<IpFamily, number>();
+  /** Kept, because mapping megabytes anew costs more than hashing them. */
+  let buffer = Buffer.alloc(0);
 
   const listLegacyTables = (family: IpFamily): TableName[] => {
     const path = join(procRoot, 'self/net', family === 'IPv4' ? 'ip_tables_names' : 'ip6_tables_names');
@@ -112,8 +114,10 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
   const hashRules = (fd: number, family: IpFamily, info: Buffer, isExact: boolean): string | undefined => {
     const size = new DataView(info.buffer, info.byteOffset).getUint32(80, isLittleEndianHost);
     if (size > hashedBytesMax && !isExact) return '';
+    const needed = IPT_GET_ENTRIES_LENGTH + size;
+    if (buffer.length < needed) buffer = Buffer.alloc(needed);
     // The buffer is zeroed, because the kernel leaves gaps in what it copies, and their contents are hashed too.
-    const entries = Buffer.alloc(IPT_GET_ENTRIES_LENGTH + size);
+    const entries = buffer.subarray(0, needed).fill(0);
     info.copy(entries, 0, 0, 32);
     new DataView(entries.buffer, entries.byteOffset).setUint32(32, size, isLittleEndianHost);
     const length = new Uint8Array(Uint32Array.of(entries.length).buffer);

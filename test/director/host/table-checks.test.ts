@@ -33,8 +33,8 @@ describe('the checks of the table', () => {
   for (const [servers, interval, fingerprints, sweeps] of [
     [1000, 1, 300, 10],
     [19_000, 1, 300, 10],
-    [100_000, 1, 31, 2],
-    [100_000, 10, 30, 1],
+    [100_000, 1, 11, 2],
+    [100_000, 10, 10, 1],
   ] as const) {
     it(`compare ${servers} servers ${fingerprints} times in five minutes, with drift checks every ${interval} s`, () => {
       const { kernel, checks } = open(servers, interval);
@@ -45,10 +45,10 @@ describe('the checks of the table', () => {
     });
   }
 
-  it('find a flush of a large table at once, and one missing service within ten seconds', () => {
+  it('find a flush of a large table at once, and one missing service within 30 seconds', () => {
     const { kernel, cache, checks } = open(100_000);
     kernel.table.delete('7');
-    assert.equal(Array.from({ length: 10 }, () => checks.check(false)).indexOf(true), 9);
+    assert.equal(Array.from({ length: 30 }, () => checks.check(false)).indexOf(true), 29);
     kernel.table.clear();
     assert.equal(checks.check(false), true);
     assert.equal(cache.table.size, 0);
