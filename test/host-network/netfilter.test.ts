@@ -282,6 +282,13 @@ test('netfilter: a kernel that refuses a rule is quoted', () => {
   );
 });
 
+test('netfilter: a command that takes too long does not blame the kernel modules', () => {
+  const host = fakeIptablesHost();
+  host.ipv4.restore = () => 'spawnSync iptables-nft-restore ETIMEDOUT';
+  const netfilter = new Netfilter({ run: host.run, probe: probeOf(host), backend: 'nft' });
+  assert.throws(() => netfilter.apply(rulesFor(80)), { hint: /^It took too long/ });
+});
+
 test('netfilter: removal leaves what others have and nothing of ours', () => {
   const host = fakeIptablesHost();
   host.ipv4.chain('filter', 'INPUT').push('-i lo -j ACCEPT');

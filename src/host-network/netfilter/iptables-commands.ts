@@ -155,15 +155,16 @@ function netfilterError(command: string, result: CommandResult): LvsError {
     });
   }
   const said = result.stderr.trim().split('\n').slice(0, 3).join('; ').slice(0, 400);
-  const isPermission = /permission denied|not permitted/i.test(said);
   return new LvsError(
     'LVS_NETFILTER_UNAVAILABLE',
     `${command} failed with status ${result.status}${said === '' ? '' : `: ${said}`}.`,
-    {
-      operation: command,
-      hint: isPermission
-        ? 'Run as root or with CAP_NET_ADMIN.'
-        : 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.',
-    },
+    { operation: command, hint: adviseOn(said) },
   );
+}
+
+function adviseOn(said: string): string {
+  if (/permission denied|not permitted/i.test(said)) return 'Run as root or with CAP_NET_ADMIN.';
+  if (said.includes('ETIMEDOUT'))
+    return 'It took too long. Give the director more CPU, and check that no other program holds the xtables lock.';
+  return 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.';
 }
