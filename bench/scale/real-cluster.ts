@@ -112,7 +112,7 @@ export class RealCluster {
 
   async close(): Promise<void> {
     await this.#connection.dispatcher.destroy();
-    await this.#borrowed.recovery();
+    await this.#borrowed.giveBack();
   }
 }
 
