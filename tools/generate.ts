@@ -10,6 +10,7 @@ import { renderChartDefaults, renderChartValues } from './generate-chart-values.
 import { renderCustomResourceDefinitions } from './generate-crds.ts';
 import { renderErrorReference } from './generate-error-reference.ts';
 import { renderMetricsReference } from './generate-metrics-reference.ts';
+import { renderPerformancePlots } from './generate-performance-plots.ts';
 import { renderRbacReference } from './generate-rbac-reference.ts';
 import { renderReasonsReference } from './generate-reasons-reference.ts';
 import { renderVersionedFiles } from './generate-version.ts';
@@ -32,6 +33,7 @@ export function computeGeneratedFiles(): GeneratedFile[] {
     ...renderDeployment(definitions),
     { path: 'docs/reference/rbac.md', content: renderRbacReference() },
     { path: 'docs/reference/chart-values.md', content: renderChartValues() },
+    ...renderPerformancePlots(),
   ];
 }
 
