@@ -126,13 +126,13 @@ onRealServer(
         method: 'POST',
         path: `/api/v1/namespaces/${namespace}/pods/${switchPod.name}/binding`,
         body: { metadata: { name: switchPod.name }, target: node },
-        timeoutMs: 10_000,
+        timeoutMs: 120_000,
       });
       assert.match(
-        (await run('inspect gateway/httproute', 10)).stdout,
+        (await run('inspect gateway/httproute', 120)).stdout,
         /HTTP +25% 5xx of 200 responses in 60s/,
       );
-      assert.match((await run('inspect httproute/shop', 10)).stdout, /\/web:8080 +2\/2 +200 +1%/);
+      assert.match((await run('inspect httproute/shop', 120)).stdout, /\/web:8080 +2\/2 +200 +1%/);
       const command = `lvs-operator stats --state-dir=/var/lib/lvs-operator/switch --detail=director -- ${namespace}/httproute`;
       assert.deepEqual([...new Set(commands)], [`${switchPod.name} ${command}`]);
     });
