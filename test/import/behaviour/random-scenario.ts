@@ -80,6 +80,7 @@ ${lines}
     block('virtual_ipaddress', `${vip}/24`, method === 'NAT' ? `${pairGateway}/24 dev eth1` : ''),
     weight === 'none' ? '' : block('track_script', 'well'),
     hasRoutes ? block('virtual_routes', '203.0.113.0/24 via 198.51.100.11 dev eth1') : '',
+    hasRoutes ? block('virtual_rules', 'to 203.0.113.0/24 table 100') : '',
   ];
   const script = [`script "/usr/bin/test ! -e ${folder}/ill-${host}"`, 'interval 2', `weight ${weight}`];
   const hasGroup = method === 'NAT with a sync group';

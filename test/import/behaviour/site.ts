@@ -109,9 +109,11 @@ export class Site {
       ...realServers
         .slice(0, isDirect ? 0 : 1)
         .map(async (from) => `gateway on ${await this.ask({ vip: pairGateway, port: hostPort }, 1, from)}`),
-      ...(hasRoutes === true ? directors : []).map(
-        async (host) =>
-          `${host.name} has ${(await host.check(['ip', 'route', 'show', '203.0.113.0/24'])) ? 'the' : 'no'} route`,
+      ...(hasRoutes === true ? directors : []).flatMap((host) =>
+        ['route', 'rule'].map(async (kind) => {
+          const listed = await host.check(['ip', kind, 'show', 'to', '203.0.113.0/24']);
+          return `${host.name} has ${listed.split('\n').filter(Boolean).length} ${kind}`;
+        }),
       ),
     ]);
     return lines.join(', ');

@@ -47,10 +47,14 @@ function onPair(text: string): Scenario['configure'] {
     host === 0 ? text : text.replaceAll('priority 100', 'priority 90').replaceAll('MASTER', 'BACKUP');
 }
 
-it('keepalived.conf.inhibit', async () => {
+function inhibit(): Scenario {
   const configure = onPair(instance + relocate('inhibit'));
-  const scenario = { ...usual, configure, services: [{ vip, port: 1358 }], ports: [1358] };
-  const { theirs, differences, counted } = await compareBehaviour(scenario);
+  return { ...usual, configure, services: [{ vip, port: 1358 }], ports: [1358] };
+}
+
+it('keepalived.conf.inhibit, on hosts with expire_quiescent_template=1', async () => {
+  const sysctls = { 'net/ipv4/vs/expire_quiescent_template': 1 };
+  const { theirs, differences, counted } = await compareBehaviour({ ...inhibit(), sysctls });
   assert.deepEqual({ differences, counted }, { differences: [], counted: [] });
   assert.equal(typeof theirs.get('a long failure takes it out'), 'number');
 });
@@ -63,9 +67,9 @@ it('keepalived.conf.vrrp.sync', async () => {
   assert.equal(String(theirs.get('the first director dies')).match(/ on director2/g)?.length, vips.length);
 });
 
-it('control: the comparison sees what vrrp_strict closes, and the import counts it', async () => {
-  const configure = onPair(`global_defs {\n vrrp_strict\n}\n${instance}`);
-  const { differences, counted } = await compareBehaviour({ ...usual, configure });
-  assert.match(differences.join('\n'), /^at the start: \S+ on nobody.* but \S+ on director/m);
-  assert.match(counted.join('\n'), /strict mode/);
+// vrrp_strict cannot be the control, because the lab's kernel rejects the nftables rules that keepalived makes for it.
+it('control: keepalived.conf.inhibit differs without that sysctl, and the import counts it', async () => {
+  const { differences, counted } = await compareBehaviour(inhibit());
+  assert.match(differences.join('\n'), /^a long failure takes it out: never under keepalived, but \d+$/m);
+  assert.match(counted.join('\n'), /persistent clients of a failed server/);
 });
