@@ -13,6 +13,7 @@ export {
 export type { HostChain } from './host-firewall.ts';
 export { emptyPacketRules, isSamePacketRules, normalizePacketRules } from './rules/packet-rules.ts';
 export { passedPorts } from './rules/passing-rules.ts';
+export { clipToSpans, subtractPorts } from './rules/port-spans.ts';
 export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
 export { renderRuleTables, serverNetworkBits, type RuleTables, type TableName } from './rules/rule-tables.ts';

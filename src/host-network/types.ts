@@ -76,10 +76,20 @@ export interface PacketRules {
   /** NAT traffic of these ports leaves with an address of the director (full NAT through netfilter's ipvs match). */
   readonly sourceNat: readonly PortSpan[];
   readonly mssClamps: readonly MssClamp[];
+  /**
+   * Ports of `sourceNat` that have DR or TUN real servers too. They are not relayed: conntrack sees no response of such
+   * a server, so its connections would count as unknown and be reset. @default none
+   */
+  readonly mixed?: readonly PortSpan[];
   /** The VIPs that other programs of the host use too. Nothing is rejected on them. @default none */
   readonly sharedVips?: readonly IpAddress[];
   /** Those of `vips` that leave their unclaimed ports to the host. Their claimed ports are guarded like any others. */
   readonly openVips?: readonly IpAddress[];
+  /**
+   * Ports whose clients are accepted before the foreign rules of INPUT, if the source ranges admit them. With
+   * `ipMode: VIP`, kube-proxy drops every new connection to such a Service that it has not translated. @default none
+   */
+  readonly acceptedFirst?: readonly PortSpan[];
   /** Ports with SNAT for which this host is a real server too, and may be a backup director. @default none */
   readonly servedHere?: readonly PortSpan[];
   /** The NAT responses to accept. Needed only if `acceptIn` has a FORWARD chain. @default none */

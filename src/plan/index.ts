@@ -151,3 +151,4 @@ export {
   type VrrpRole,
 } from './types.ts';
 export { isGenerated } from './real-servers/generated-server.ts';
+export { ownerKindAnnotation } from './host/desired-rules.ts';

@@ -70,6 +70,8 @@ const packetRules = object<PacketRules>({
   mssClamps: list(object<Rule<'mssClamps'>>({ vip: ip, ...ports, mss: number })),
   sharedVips: optional(list(ip)),
   openVips: optional(list(ip)),
+  acceptedFirst: optional(list(object<Rule<'acceptedFirst'>>(span))),
+  mixed: optional(list(object<Rule<'mixed'>>(span))),
   servedHere: optional(list(object<Rule<'servedHere'>>(span))),
   answers: optional(list(object<Rule<'answers'>>({ network: ip, protocol, ...ports }))),
   acceptIn: optional(list(name<Rule<'acceptIn'>>())),

@@ -50,6 +50,7 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
       'IPv4 OUTPUT',
       'IPv6 PREROUTING',
       'IPv6 INPUT',
+      'IPv6 OUTPUT',
     ] as const),
     uplinks: fc.subarray(['eth0', 'bond0.100']),
     hasNodePaths: fc.boolean(),
@@ -84,6 +85,10 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
   .map(({ vips, sharedVips, claims, sourceNat, mssClamps, answers, tracked, passing, first, ...rest }) => ({
     ...rest,
     servedHere: claims.slice(first + 10).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
+    acceptedFirst: claims.slice(first).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
+    mixed: sourceNat
+      .slice(first % 12)
+      .map(([vip, protocol, ports]) => ({ vip, protocol, ...ports, port: ports.endPort })),
     ...(passing === null ? {} : { passing }),
     tracked: tracked.map(([vip, protocol, ports]) => ({ vip, protocol, ...ports })),
     answers: answers.map(([network, protocol, ports]) => ({

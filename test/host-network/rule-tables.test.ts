@@ -329,7 +329,7 @@ function walkGuard(
       if (!matches(rule)) continue;
       const [, kind, target = ''] = /-([gj]) (\S+)/.exec(rule) ?? [];
       if (kind === 'g') return walk(target);
-      if (target === 'RETURN') return 'passed';
+      if (target === 'RETURN' || target === 'LVS-OPEN') return 'passed';
       if (target === 'REJECT') return 'rejected';
       throw new Error(`unexpected rule ${rule}`);
     }

@@ -69,20 +69,22 @@ export class NodeRig {
   #isClosed = false;
   #proxies: Promise<void> = Promise.resolve();
 
-  private constructor(operator: OperatorRig, nodes: readonly RigNode[]) {
+  private constructor(operator: OperatorRig, nodes: readonly RigNode[], program: string | undefined) {
     this.operator = operator;
     this.nodes = nodes;
     // Directors have kube-proxy's rules before they start.
-    this.#usesRealProxies = operator.second === undefined && realKubeProxyPath !== undefined;
+    this.#usesRealProxies = operator.second === undefined && program !== undefined;
   }
 
   /**
    * @param podsOfNodes how many pods each node can have
    * @param podsOfDirectors the same for the nodes of directors, which come last
+   * @param kubeProxy the real kube-proxy to run on each node
    */
   static async start(
     podsOfNodes: readonly number[],
     podsOfDirectors: readonly number[] = [],
+    kubeProxy = realKubeProxyPath,
   ): Promise<NodeRig> {
     const operator = await OperatorRig.start(
       podsOfNodes.length,
@@ -125,7 +127,7 @@ export class NodeRig {
       const count = podsOfDirectors[index] ?? 0;
       if (count > 0) nodes.push({ name, host, pods: await addPods(host, count, 8 + index) });
     }
-    const rig = new NodeRig(operator, nodes);
+    const rig = new NodeRig(operator, nodes, kubeProxy);
     for (const node of nodes) await rig.#serve(node);
     for (const family of ['IPv4', 'IPv6'])
       await objects.create(endpointSliceType, `web-${family.toLowerCase()}`, {
@@ -141,7 +143,10 @@ export class NodeRig {
     if (!rig.#usesRealProxies) rig.#proxies = rig.#runProxies();
     else
       for (const node of nodes)
-        rig.#realProxies.set(node, await RealKubeProxy.start(node, operator.cluster.kubeconfig));
+        rig.#realProxies.set(
+          node,
+          await RealKubeProxy.start(node, operator.cluster.kubeconfig, 'iptables', kubeProxy),
+        );
     return rig;
   }
 

@@ -24,7 +24,12 @@ export class MovingPair {
     this.#watch = new AddressWatch(network);
   }
 
-  static async start(network: LabNetwork, program?: string): Promise<MovingPair> {
+  /** @param edit changes the manifests */
+  static async start(
+    network: LabNetwork,
+    program?: string,
+    edit = (text: string): string => text,
+  ): Promise<MovingPair> {
     await startServers(network.realServers, { echo: [7] });
     const ports = [{ name: 'echo', port: 7 }];
     const objects = ['Separate', 'Together'].flatMap((portGrouping, index) => [
@@ -34,7 +39,7 @@ export class MovingPair {
         network.realServers.map(({ rip4 }) => rip4),
       ),
     ]);
-    const manifests = { 'all.yaml': file(labPool, ...objects) };
+    const manifests = { 'all.yaml': edit(file(labPool, ...objects)) };
     return new MovingPair(network, await startPair(network, manifests, {}, program));
   }
 

@@ -22,6 +22,7 @@ export class RealKubeProxy {
     { name, host }: { readonly name: string; readonly host: LabHost },
     kubeconfig: string,
     mode: 'iptables' | 'nftables' = 'iptables',
+    program = realKubeProxyPath,
   ): Promise<RealKubeProxy> {
     // It calls `iptables`, and the kernel of the lab has NAT for `iptables-legacy` only.
     const commands = ['iptables', 'ip6tables'].flatMap((command) => [
@@ -47,7 +48,7 @@ export class RealKubeProxy {
     const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     // It is linked without the C library, which the lab's preloaded library needs.
     const env = { PATH: `/tmp/legacy:${process.env['PATH']}`, LD_PRELOAD: '' };
-    return new RealKubeProxy(name, host.spawn([realKubeProxyPath ?? '', ...argv], { env }));
+    return new RealKubeProxy(name, host.spawn([program ?? '', ...argv], { env }));
   }
 
   get isOver(): boolean {

@@ -34,6 +34,8 @@ export interface ServiceRecord {
   readonly affinitySeconds: number | undefined;
   /** The source ranges as written, not yet validated. */
   readonly sourceRanges: readonly string[];
+  /** Set if the ranges come from the legacy annotation, which kube-proxy ignores. */
+  readonly hasLegacyRanges?: true;
   /** Set if an annotation limits the nodes on which Cilium serves it. */
   readonly hasCiliumNodes?: true;
   /** The annotation of another load balancer that makes the source ranges a deny list, if there is one. */
@@ -117,6 +119,7 @@ export function parseService({ metadata, spec, status }: KubeObject): ServiceRec
     sourceRanges: (ranges.length > 0 ? ranges : (annotations[sourceRangesAnnotation] ?? '').split(','))
       .map((range) => range.trim())
       .filter((range) => range !== ''),
+    ...(ranges.length === 0 && sourceRangesAnnotation in annotations && { hasLegacyRanges: true }),
     ...(ciliumNodeAnnotations.some((key) => key in annotations) && { hasCiliumNodes: true }),
     ...(annotations[rangesPolicyAnnotation]?.toLowerCase() === 'deny'
       ? { denyListAnnotation: rangesPolicyAnnotation }

@@ -11,7 +11,7 @@ type AnnotatedKind = 'Service' | 'Gateway';
 /** An annotation sets one field of the VirtualService, or names the function that combines it with others. */
 type AnnotationRule = { readonly kinds: readonly AnnotatedKind[] } & (
   | { readonly field: keyof VirtualServiceSpec; readonly toValue: (text: string) => unknown }
-  | { readonly readBy: 'addressRequests' | 'policyKeyOf' }
+  | { readonly readBy: 'addressRequests' | 'policyKeyOf' | 'needsRangesOnNodes' }
 );
 
 const both = ['Service', 'Gateway'] as const;
@@ -29,6 +29,7 @@ const annotationRules = {
   'weight-policy': { kinds: both, field: 'weightPolicy', toValue: (type) => ({ type }) },
   forwarding: { kinds: both, field: 'forwarding', toValue: (method) => ({ method, deliverTo: 'Node' }) },
   policy: { kinds: ['Service'], readBy: 'policyKeyOf' },
+  'ip-mode': { kinds: ['Service'], readBy: 'needsRangesOnNodes' },
   'source-ranges': { kinds: ['Gateway'], field: 'sourceRanges', toValue: splitList },
 } satisfies Record<string, AnnotationRule>;
 

@@ -50,6 +50,7 @@ export function objectsOf(
     ...addressProblems(service),
     ...forwardingProblems(service),
     ...denyListProblems(service),
+    ...ipModeProblems(service),
   ];
   const { namespace, name } = service;
   const fields = {
@@ -162,6 +163,13 @@ function forwardingProblems(service: ServiceRecord): Problem[] {
     `${describeAnnotation('forwarding')} sets how packets reach nodes, and only ` +
     'externalTrafficPolicy: Local sends them there. Remove one of them.';
   return [{ reason: 'ForwardingNotUsed', message }];
+}
+
+function ipModeProblems(service: ServiceRecord): Problem[] {
+  const mode = readAnnotations(service)['ip-mode'];
+  if (mode === undefined || (mode === 'Proxy' && service.externalTrafficPolicy === 'Cluster')) return [];
+  const message = `${describeAnnotation('ip-mode')} can only be Proxy, and needs externalTrafficPolicy: Cluster.`;
+  return [{ reason: 'InvalidValue', message }];
 }
 
 /** Serving a deny list as source ranges would admit exactly the clients that it should keep out. */

@@ -12,6 +12,7 @@ import {
   acceptedCondition,
   assignedAnnotation,
   fieldsOf,
+  isDirectorNode,
   isOwnerOf,
   parseService,
   realServerType,
@@ -29,7 +30,7 @@ import {
   type WorkResult,
 } from '../../kube/index.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
-import { statusOfDirector } from '../directors/live-directors.ts';
+import { nodeOf, statusOfDirector } from '../directors/live-directors.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
 import { rejectionOfAll } from '../status/rejection-of-all.ts';
 import { sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
@@ -49,7 +50,7 @@ import { RepeatedWarnings } from './repeated-warnings.ts';
 import { isOurService, objectsOf, type DesiredServiceObjects } from './service-objects.ts';
 import { outagesOf } from './service-outages.ts';
 import { serviceStatus, ingressToHandBack, type ServiceStatus } from './service-status.ts';
-import { closedAddresses, closedByMistake } from './source-ranges.ts';
+import { closedAddresses, closedByMistake, needsRangesOnNodes } from './source-ranges.ts';
 
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
   readonly kinds: TrackedKinds;
@@ -134,6 +135,7 @@ export class ServiceReconciler {
       problems,
       outages: [...(rejection === undefined ? [] : [describeRejection(rejection)]), ...outages],
       virtualService,
+      hasRangesOnNodes: needsRangesOnNodes(service) && !this.#hasOldDirector(),
       hasRival: (ip) => hasPortRival(service, ip, records),
       isReleased: (ip) =>
         (isStranded && this.#served.get(key) === service.uid) ||
@@ -159,6 +161,14 @@ export class ServiceReconciler {
     ]);
     if (rejection !== undefined) throw rejection;
     return result;
+  }
+
+  /** Before 0.3.0, a director does not get its clients past kube-proxy's firewall for `ipMode: VIP`. */
+  #hasOldDirector(): boolean {
+    const { directors, nodes } = this.#options.kinds;
+    return ['0.1', '0.2']
+      .flatMap((release) => directors.store.byIndex('release', release))
+      .some((director) => isDirectorNode(nodes.store.get(nodeOf(director)) ?? { labels: {} }));
   }
 
   /** Writes the objects of a Service. If they cannot be written, its source ranges still take effect. */

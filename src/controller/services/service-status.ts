@@ -28,6 +28,8 @@ interface ServiceFacts {
   /** Why clients are not served, whether the spec is accepted or not. */
   readonly outages: readonly Problem[];
   readonly virtualService: VirtualServiceResource | undefined;
+  /** Whether nodes are to serve their own clients, so that source ranges see the address of a pod. */
+  readonly hasRangesOnNodes: boolean;
   /**
    * Whether another VirtualService has a port of the Service at this address. With `ipMode: VIP`, nodes would send that
    * one's clients to this Service's pods, whatever directors reject.
@@ -44,7 +46,7 @@ type ConditionState = Pick<Condition, 'status' | 'reason' | 'message'>;
 /** Computes our part of a Service's status. A VirtualService that has no status yet changes nothing in it. */
 export function serviceStatus(
   service: Pick<ServiceRecord, 'ingress' | 'accepted' | 'ready' | 'ipFamilies' | 'hints'>,
-  { problems, outages, virtualService, hasRival, isReleased, now }: ServiceFacts,
+  { problems, outages, virtualService, hasRangesOnNodes, hasRival, isReleased, now }: ServiceFacts,
 ): ServiceStatus {
   const status = virtualService && storedStatus(virtualService).status;
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
@@ -60,6 +62,7 @@ export function serviceStatus(
         ? unservedIngress(service, accepted)
         : ingressOf(service, status, {
             isToNodes: virtualService.spec.forwarding.deliverTo === 'Node',
+            hasRangesOnNodes: hasRangesOnNodes && virtualService.spec.sourceRanges.length > 0,
             isInForce:
               accepted.status === 'True' &&
               accepted.observedGeneration === virtualService.metadata.generation,
@@ -129,7 +132,8 @@ function merge(
 /**
  * Returns the VirtualService's addresses that a director serves, in the order of the Service's IP families. A published
  * address stays while the VirtualService has it, because directors come and go, and is removed by an uninstall.
- * `ipMode: Proxy` tells kube-proxy that packets pass through the director, so it leaves them alone (KEP-1860).
+ * `ipMode: Proxy` tells kube-proxy that packets pass through the director, so it leaves them alone (KEP-1860). Source
+ * ranges need `ipMode: VIP`, with which each node judges and serves its own pods.
  *
  * With delivery to nodes, the address is published before it is served, because nodes derive their rules from it.
  * `ipMode: VIP` tells them that packets arrive with this address. While the spec is not in force, directors serve an
@@ -138,7 +142,7 @@ function merge(
 function ingressOf(
   { ingress: published, ipFamilies, hints }: Pick<ServiceRecord, 'ingress' | 'ipFamilies' | 'hints'>,
   { addresses, conditions, counts }: VirtualServiceStatus,
-  { isToNodes, isInForce }: Record<'isToNodes' | 'isInForce', boolean>,
+  { isToNodes, hasRangesOnNodes, isInForce }: Record<'isToNodes' | 'hasRangesOnNodes' | 'isInForce', boolean>,
 ): readonly IngressRecord[] {
   if (conditions.some(({ reason }) => reason === uninstalled.reason))
     return ingressToHandBack({ ingress: published, hints });
@@ -148,6 +152,6 @@ function ingressOf(
     .toSorted((a, b) => ipFamilies.indexOf(ipFamily(a.ip)) - ipFamilies.indexOf(ipFamily(b.ip)))
     .map(({ ip }) => {
       const kept = isInForce ? undefined : published.find((entry) => entry.ip === ip)?.ipMode;
-      return { ip, ipMode: kept ?? (isToNodes ? 'VIP' : 'Proxy') };
+      return { ip, ipMode: kept ?? (isToNodes || hasRangesOnNodes ? 'VIP' : 'Proxy') };
     });
 }

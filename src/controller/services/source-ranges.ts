@@ -1,6 +1,7 @@
 import { maxSourceRanges, requestedAddresses, type VirtualServiceSpec } from '../../api/index.ts';
 import { formatCidr, ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '../../base/index.ts';
 import { readNetworks, type ServiceRecord } from '../../cluster/index.ts';
+import { readAnnotations } from './annotations.ts';
 
 /** No client has the unspecified address. */
 const noClient = { IPv4: '0.0.0.0/32', IPv6: '::/128' } as const;
@@ -23,6 +24,18 @@ export function canonicalRanges(
   });
   const closed = families.filter((family) => isClosed(family, written));
   return [...new Set([...ranges, ...closed.map((family) => noClient[family])])];
+}
+
+/**
+ * Whether the nodes must apply a Service's source ranges to their own pods. The pod network masquerades a pod that calls
+ * a VIP, so a director would judge it by the address of its node.
+ */
+export function needsRangesOnNodes(service: ServiceRecord): boolean {
+  return (
+    service.hasLegacyRanges !== true &&
+    readNetworks(service.sourceRanges).some(({ prefixLength }) => prefixLength > 0) &&
+    readAnnotations(service)['ip-mode'] !== 'Proxy'
+  );
 }
 
 export interface EnforcedRanges {

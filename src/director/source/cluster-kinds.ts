@@ -34,6 +34,7 @@ import {
   type WatchKindOptions,
 } from '../../cluster/index.ts';
 import type { KubeObject, ListOptions, ReflectorHealth, ResourceType } from '../../kube/index.ts';
+import { ownerKindAnnotation } from '../../plan/index.ts';
 import type { LastGood } from '../state/last-good.ts';
 
 /** The kinds that a director watches. */
@@ -128,14 +129,17 @@ interface SlimResource {
     readonly namespace?: string | undefined;
     readonly uid?: string;
     readonly creationTimestamp?: string;
+    readonly controller?: { readonly kind: string };
   };
   readonly spec: unknown;
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
+const ofService = { [ownerKindAnnotation]: 'Service' };
+
 /** Drops fields that a director never reads, because the store holds thousands of these objects for months. */
 function slim<T extends SlimResource>(resource: T): T {
-  const { name, namespace, uid, creationTimestamp } = resource.metadata;
+  const { name, namespace, uid, creationTimestamp, controller } = resource.metadata;
   const { addresses, ports } = resource.status ?? {};
   const { status: _whole, ...rest } = resource;
   return {
@@ -145,6 +149,7 @@ function slim<T extends SlimResource>(resource: T): T {
       ...(namespace === undefined ? {} : { namespace }),
       ...(uid === undefined ? {} : { uid }),
       ...(creationTimestamp === undefined ? {} : { creationTimestamp }),
+      ...(resource.kind === 'VirtualService' && controller?.kind === 'Service' && { annotations: ofService }),
     },
     // A director reads only the status of VirtualServices.
     ...(resource.kind === 'VirtualService' && addresses !== undefined && ports !== undefined

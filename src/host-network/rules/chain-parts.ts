@@ -12,7 +12,7 @@ export interface Jump {
   readonly rule: string;
   /** Places the jump after foreign rules, but before a deny-all rule. @default false: it comes first */
   readonly isLast?: true;
-  /** Set only on jumps that were read: a foreign rule translates addresses first, so the jump counts as missing. */
+  /** Set only on jumps that were read: a foreign rule takes its packets first, so the jump counts as missing. */
   readonly isHidden?: true;
 }
 

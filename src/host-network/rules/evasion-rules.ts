@@ -1,6 +1,7 @@
 import { formatCidr, type IpAddress, type IpFamily } from '../../base/index.ts';
 import { matchPorts, mergeTables, renderDispatched, type RuleTable } from './chain-parts.ts';
 import { serviceMarks } from '../marks.ts';
+import { acceptPassedRule } from './passing-rules.ts';
 import { matchTcpRange, type PortRange } from './source-nat-rules.ts';
 import type { PortSpan } from '../types.ts';
 
@@ -68,13 +69,18 @@ export function renderEvasion(
 /**
  * Accepts packets for NAT real servers in PREROUTING before foreign rules can translate them. In nf_tables, the chains
  * of other tables still follow, and kube-proxy in `nftables` mode has its own.
+ * @param keepsRelayed also on a backup director, where kube-proxy would translate a connection that it is to relay
  */
-export function renderKept(ports: TrackedPorts, uplinks: readonly string[]): RuleTable | undefined {
+export function renderKept(
+  ports: TrackedPorts,
+  uplinks: readonly string[],
+  keepsRelayed: boolean,
+): RuleTable | undefined {
   const matches = matchTracked(ports);
   return renderDispatched({
     root: 'LVS-KEEP',
     vips: [...matches.keys()],
-    preamble: [],
+    preamble: keepsRelayed ? [acceptPassedRule] : [],
     matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
     leaf: (vip) => (matches.get(vip) ?? []).map((match) => `${match} -m addrtype --dst-type LOCAL -j ACCEPT`),
     jumps: uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j LVS-KEEP` })),

@@ -1,7 +1,7 @@
-import { ipBits, ipFamily } from '../../base/index.ts';
+import { formatCidr, ipBits, ipFamily, type IpAddress } from '../../base/index.ts';
 import { formatMark, ownClientMark } from '../marks.ts';
-import type { PortSpan } from '../types.ts';
-import { matchPorts, type RuleTable } from './chain-parts.ts';
+import type { PortSpan, VipClaim } from '../types.ts';
+import { matchOriginalDestination, matchPorts, renderDispatched, type RuleTable } from './chain-parts.ts';
 
 export const ownClientsChain = 'LVS-OWN';
 
@@ -27,4 +27,28 @@ export function renderOwnClients(spans: readonly PortSpan[]): RuleTable | undefi
     ]),
     jumps: [{ chain: 'OUTPUT', rule: `-j ${ownClientsChain}` }],
   };
+}
+
+/**
+ * Renders rules for the table `filter` that apply source ranges to the host's own clients, which never pass LVS-GUARD.
+ * IPVS has translated their packets by then, so kube-proxy's firewall no longer recognizes them.
+ */
+export function renderOwnRanges(claims: ReadonlyMap<IpAddress, readonly VipClaim[]>): RuleTable | undefined {
+  return renderDispatched({
+    root: ownClientsChain,
+    vips: [...claims.keys()],
+    preamble: [],
+    matchPrefix: matchOriginalDestination,
+    leaf: (vip) =>
+      (claims.get(vip) ?? []).flatMap(({ protocol, port, endPort, sourceRanges }) => {
+        if (sourceRanges.length === 0) return [];
+        const ports = port === endPort ? port : `${port}:${endPort}`;
+        const match = `-p ${protocol.toLowerCase()} -m conntrack --ctorigdstport ${ports}`;
+        return [
+          ...sourceRanges.map((range) => `-s ${formatCidr(range)} ${match} -j RETURN`),
+          `${match} -j DROP`,
+        ];
+      }),
+    jumps: [],
+  });
 }

@@ -12,6 +12,7 @@ import {
 } from '../../base/index.ts';
 import { hostChainNames } from '../host-firewall.ts';
 import { passedPorts } from './passing-rules.ts';
+import { clipToSpans } from './port-spans.ts';
 import type { MssClamp, NatAnswer, PacketRules, Passing, PortSpan, VipClaim } from '../types.ts';
 
 /**
@@ -64,6 +65,7 @@ function computeNormalForm(rules: PacketRules): PacketRules {
     }),
   );
   const sourceNat = normalizeSpans(rules.sourceNat);
+  const mixed = normalizeSpans(clipToSpans(passedPorts({ sourceNat }), rules.mixed));
   const mssClamps = normalizeByVip<MssClamp & { protocol: 'TCP' }, number, MssClamp>(
     rules.mssClamps.map((clamp) => ({ ...clamp, protocol: 'TCP' })),
     (clamp) => clamp.mss,
@@ -89,6 +91,14 @@ function computeNormalForm(rules: PacketRules): PacketRules {
   );
   const evading = new Set(evadingVips.filter((vip) => acceptIn.includes(`${ipFamily(vip)} PREROUTING`)));
   const tracked = normalizeSpans((rules.tracked ?? []).filter(({ vip }) => evading.has(vip)));
+  const asked = clipToSpans(claims, rules.acceptedFirst).filter(({ vip }) =>
+    acceptIn.includes(`${ipFamily(vip)} INPUT`),
+  );
+  // kube-proxy's firewall sees only what conntrack tracks, as it does while the last NAT server of a port drains.
+  const acceptedFirst = normalizeSpans([
+    ...asked.filter(({ vip }) => !evading.has(vip)),
+    ...clipToSpans(asked, tracked),
+  ]);
   const servedHere = normalizeSpans(rules.servedHere ?? []);
   const uplinks = evading.size === 0 ? [] : [...new Set(rules.uplinks)].toSorted();
   const answers = normalizeByVip<NatAnswer & { vip: IpAddress }, true, NatAnswer>(
@@ -102,7 +112,7 @@ function computeNormalForm(rules: PacketRules): PacketRules {
   );
   const { passing } = rules;
   const isPassing =
-    passing !== undefined && passing.directors.length > 0 && passedPorts({ sourceNat }).length > 0;
+    passing !== undefined && passing.directors.length > 0 && passedPorts({ sourceNat, mixed }).length > 0;
   const peers = sortBy([...new Set(vips.length === 0 ? [] : rules.peers)], addressKey);
   const syncSources = sortBy([...new Set(vips.length === 0 ? [] : rules.syncSources)], addressKey);
   const translated = new Set(passedPorts({ sourceNat }).map(({ vip }) => vip));
@@ -121,6 +131,7 @@ function computeNormalForm(rules: PacketRules): PacketRules {
     claims,
     sourceNat,
     mssClamps,
+    ...(mixed.length === 0 ? {} : { mixed }),
     ...(peers.length === 0 ? {} : { peers }),
     ...(untrackedPeers.length === 0 ? {} : { untrackedPeers }),
     ...(syncSources.length === 0 ? {} : { syncSources }),
@@ -129,6 +140,7 @@ function computeNormalForm(rules: PacketRules): PacketRules {
     ...(isPassing ? { passing: normalizePassing(passing) } : {}),
     ...(sharedVips.length === 0 ? {} : { sharedVips }),
     ...(openVips.length === 0 ? {} : { openVips }),
+    ...(acceptedFirst.length === 0 ? {} : { acceptedFirst }),
     ...(servedHere.length === 0 ? {} : { servedHere }),
     ...(answers.length === 0 ? {} : { answers }),
     ...(acceptIn.length === 0 ? {} : { acceptIn }),

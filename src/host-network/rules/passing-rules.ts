@@ -1,6 +1,7 @@
 import { formatCidr, ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
 import { matchPorts, mergeTables, renderDispatched, type RuleTable } from './chain-parts.ts';
 import { formatMark, legacyMarks, passingMarks } from '../marks.ts';
+import { subtractPorts } from './port-spans.ts';
 import type { PacketRules, Passing, PortSpan } from '../types.ts';
 
 /**
@@ -25,8 +26,17 @@ export const classifyChain = 'LVS-JUDGE';
 export const enterChain = 'LVS-ENTER';
 
 /** Returns the ports on which connections are relayed. */
-export function passedPorts({ sourceNat }: Pick<PacketRules, 'sourceNat'>): readonly PortSpan[] {
-  return sourceNat.filter(({ protocol }) => protocol === 'TCP');
+export function passedPorts({
+  sourceNat,
+  mixed,
+}: Pick<PacketRules, 'sourceNat' | 'mixed'>): readonly PortSpan[] {
+  const spans = sourceNat.filter(({ protocol }) => protocol === 'TCP');
+  if (mixed === undefined) return spans;
+  const byVip = Map.groupBy(
+    mixed.filter(({ protocol }) => protocol === 'TCP'),
+    ({ vip }) => vip,
+  );
+  return spans.flatMap((span) => subtractPorts(span, byVip.get(span.vip) ?? []));
 }
 
 /**

@@ -12,6 +12,7 @@ import { hostChainNames, type HostChain, type HostChainName } from '../host-fire
 import { translateLegacyRules } from './legacy-rules.ts';
 import { normalizePacketRules } from './packet-rules.ts';
 import {
+  acceptsFirst,
   answersChain,
   heldAnswersChain,
   leaveToHostRule,
@@ -65,7 +66,9 @@ function readCurrentTables(
   const sharedVips: IpAddress[] = [];
   const openVips: IpAddress[] = [];
   const claims: VipClaim[] = [];
+  const acceptedFirst: PortSpan[] = [];
   const sourceNat: PortSpan[] = [];
+  const mixed: PortSpan[] = [];
   const mssClamps: MssClamp[] = [];
   const answers: NatAnswer[] = [];
   const acceptIn: HostChain[] = [];
@@ -93,6 +96,8 @@ function readCurrentTables(
       vips.push(vip);
       const ports = rules.flatMap((rule) => readClaims(vip, rule));
       claims.push(...ports);
+      for (const rule of rules.filter(acceptsFirst))
+        acceptedFirst.push(...readClaims(vip, rule.replace(/LVS-OPEN$/, 'RETURN')));
       if (rules.at(-1) === leaveToHostRule) openVips.push(vip);
       else if (ports.length > 0 && !rules.some((rule) => rule.includes('-j REJECT'))) sharedVips.push(vip);
     }
@@ -104,6 +109,7 @@ function readCurrentTables(
     }
     for (const [vip, rules] of leafRules(nat, /^-m conntrack --ctorigdst (\S+) -g (\S+)$/)) {
       for (const rule of rules) sourceNat.push(...readSourceNat(vip, rule));
+      for (const rule of rules) mixed.push(...readClaims(vip, rule));
       if (rules.some((rule) => rule.includes(' -j SNAT '))) sourceVips.push(vip);
     }
   }
@@ -111,11 +117,13 @@ function readCurrentTables(
   const rules = normalizePacketRules({
     vips,
     claims,
+    acceptedFirst,
     servedHere: [tables.IPv4, tables.IPv6].flatMap(readServedHere),
     sharedVips,
     openVips,
     answers,
     sourceNat,
+    mixed,
     mssClamps,
     acceptIn,
     uplinks,

@@ -13,8 +13,9 @@ import { isTracking, normalizePacketRules } from './packet-rules.ts';
 import type { HostChainName } from '../host-firewall.ts';
 import { acceptPassedRule, renderAway, renderPassing, resetLostRules } from './passing-rules.ts';
 import { marksChain, renderMarks } from './mark-rules.ts';
-import { renderOwnClients } from './own-client-rules.ts';
+import { ownClientsChain, renderOwnClients, renderOwnRanges } from './own-client-rules.ts';
 import { renderSyncSources, renderPeers } from './peer-rules.ts';
+import { clipToSpans } from './port-spans.ts';
 import { renderMutedResets, renderSourceNat, unclaimedPorts } from './source-nat-rules.ts';
 import { renderUntrackedPeers } from './untracked-peers.ts';
 import { nodePathDevices, type MssClamp, type NatAnswer, type PacketRules, type VipClaim } from '../types.ts';
@@ -34,6 +35,7 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-REPLY  | filter | INPUT              | accepts replies to the host's own connections on such a host |
  * | LVS-ANSWER | filter | FORWARD            | accepts responses of NAT real servers on such a host         |
  * | LVS-SENT   | filter | OUTPUT             | accepts what IPVS sends to real servers on such a host       |
+ * | LVS-OWN    | filter | LVS-SENT           | applies a Service's source ranges to the host's own clients  |
  * | LVS-PEERS  | filter | INPUT              | accepts VRRP and sync from other directors on such a host    |
  * | LVS-PEERS-1| filter | INPUT              | drops the kernel's sync if its sender is no director         |
  * | LVS-TELL   | filter | OUTPUT             | accepts VRRP and sync to them                                |
@@ -88,6 +90,7 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
   const guarded: GuardedVips = {
     vips,
     claimsByVip,
+    acceptedFirst: Map.groupBy(clipToSpans(claims, normal.acceptedFirst), ({ vip }) => vip),
     sharedVips: new Set(normal.sharedVips),
     openVips: new Set(normal.openVips),
     ftpVips: new Set(ftpVips),
@@ -98,7 +101,7 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
     acceptsIn('INPUT') ? renderOpenInput(guarded, family) : undefined,
     acceptsIn('INPUT') ? renderReplies() : undefined,
     acceptsIn('FORWARD') ? renderOpenForward(answers, family, passing !== undefined) : undefined,
-    acceptsIn('OUTPUT') ? renderOpenOutput() : undefined,
+    acceptsIn('OUTPUT') ? renderOpenOutput(renderOwnRanges(guarded.acceptedFirst)) : undefined,
     renderPeers((normal.peers ?? []).filter((ip) => ipFamily(ip) === family)),
     family === 'IPv4' ? renderSyncSources(normal.syncSources) : undefined,
     holdsAnswers ? renderHeldAnswers(claims, family, isTracking(normal, family)) : undefined,
@@ -124,8 +127,8 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
     unclaimed: acceptsIn('PREROUTING') ? new Map([...sourceVips, ...withUnclaimed(ftpVips)]) : new Map(),
   };
   const nat = mergeTables(
-    renderSourceNat(normal.sourceNat.filter(isOfFamily), sourceVips),
-    renderKept(exempt, uplinks),
+    renderSourceNat(normal.sourceNat.filter(isOfFamily), normal.mixed?.filter(isOfFamily) ?? [], sourceVips),
+    renderKept(exempt, uplinks, passing !== undefined && guarded.acceptedFirst.size > 0),
   );
   if (filter !== undefined) tables.set('filter', filter);
   if (mangle !== undefined) tables.set('mangle', mangle);
@@ -147,6 +150,7 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
 interface GuardedVips {
   readonly vips: readonly IpAddress[];
   readonly claimsByVip: ReadonlyMap<IpAddress, readonly VipClaim[]>;
+  readonly acceptedFirst: ReadonlyMap<IpAddress, readonly VipClaim[]>;
   readonly sharedVips: ReadonlySet<IpAddress>;
   readonly openVips: ReadonlySet<IpAddress>;
   readonly ftpVips: ReadonlySet<IpAddress>;
@@ -159,6 +163,11 @@ function listEvading({ vips, claimsByVip, sharedVips, openVips }: GuardedVips): 
       .filter((vip) => (openVips.has(vip) ? claimsByVip.has(vip) : !sharedVips.has(vip)))
       .map((vip) => [vip, openVips.has(vip) ? claimsByVip.get(vip) : undefined]),
   );
+}
+
+/** Whether a rule of LVS-GUARD is one for `acceptedFirst`. */
+export function acceptsFirst(rule: string): boolean {
+  return / --dports \S+ -j LVS-OPEN$/.test(rule);
 }
 
 /** It ends the rules of an open VIP, which tells it from a shared one when they are read back. */
@@ -178,7 +187,7 @@ export const leaveToHostRule = '-j RETURN';
  * open VIP, only the clients that source ranges exclude are rejected.
  */
 function renderGuard(
-  { vips, claimsByVip, sharedVips, openVips, ftpVips }: GuardedVips,
+  { vips, claimsByVip, acceptedFirst, sharedVips, openVips, ftpVips }: GuardedVips,
   family: IpFamily,
   isInputDenied: boolean,
   isPassing: boolean,
@@ -214,6 +223,7 @@ function renderGuard(
     ],
     matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
     leaf: (vip) => [
+      ...renderPortRules(acceptedFirst.get(vip) ?? [], '--dports', () => '-j LVS-OPEN'),
       ...renderPortRules(claimsByVip.get(vip) ?? [], '--dports', () => '-j RETURN'),
       ...(sharedVips.has(vip) ? [] : openVips.has(vip) ? leaveOthers(vip) : refuseOthers(vip)),
     ],
@@ -317,9 +327,13 @@ function renderStrays(): RuleTable {
 export const strayChain = 'LVS-STRAY';
 
 /** Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. */
-function renderOpenOutput(): RuleTable {
+function renderOpenOutput(ownRanges: RuleTable | undefined): RuleTable {
+  const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownClientsChain}`;
   return {
-    chains: new Map([['LVS-SENT', ['-j ACCEPT']]]),
+    chains: new Map([
+      ['LVS-SENT', [...(ownRanges === undefined ? [] : [toRanges]), '-j ACCEPT']],
+      ...(ownRanges?.chains ?? []),
+    ]),
     jumps: [{ chain: 'OUTPUT', rule: '-m ipvs --ipvs -j LVS-SENT' }],
   };
 }

@@ -1,7 +1,15 @@
 import { isSameList } from '../../base/index.ts';
 import { isTranslatedFirst } from '../host-firewall.ts';
 import type { Jump, RuleTable } from './chain-parts.ts';
-import { ownChainPattern, tableNames, type RuleTables, type TableName } from './rule-tables.ts';
+import {
+  acceptsFirst,
+  answersChain,
+  ownChainPattern,
+  strayChain,
+  tableNames,
+  type RuleTables,
+  type TableName,
+} from './rule-tables.ts';
 
 /**
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
@@ -23,7 +31,7 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
       table =
         name === undefined
           ? undefined
-          : { chains: new Map(), jumps: [], ends: new Map(), lengths: new Map() };
+          : { chains: new Map(), jumps: [], ends: new Map(), lengths: new Map(), proxyFirewalls: new Map() };
       if (name !== undefined && table !== undefined) tables.set(name, table);
     } else if (table !== undefined && line.startsWith(':')) {
       const chain = line.slice(1, line.indexOf(' '));
@@ -37,6 +45,7 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
     for (const [index, jump] of nat.jumps.entries())
       if (jump.chain === 'PREROUTING') nat.jumps[index] = { ...jump, isHidden: true };
   }
+  hideBehindProxy(tables.get('filter'));
   const ours = new Map<TableName, RuleTable>();
   for (const [name, { chains, jumps, ends }] of tables) {
     if (chains.size + jumps.length + ends.size > 0)
@@ -51,6 +60,28 @@ interface TableDraft {
   readonly ends: Map<string, number>;
   /** The number of rules so far in each foreign chain. */
   readonly lengths: Map<string, number>;
+  /** For each chain that jumps to kube-proxy's firewall, the number of our jumps that the table had before. */
+  readonly proxyFirewalls: Map<string, number>;
+}
+
+/** Marks the jumps that must come before kube-proxy's firewall and do not. See `PacketRules.acceptedFirst`. */
+function hideBehindProxy(filter: TableDraft | undefined): void {
+  if (filter === undefined || filter.proxyFirewalls.size === 0) return;
+  if (![...filter.chains.values()].some((rules) => rules.some(acceptsFirst))) return;
+  for (const [chain, target] of [
+    ['INPUT', 'LVS-GUARD'],
+    ['FORWARD', answersChain],
+    ['OUTPUT', 'LVS-SENT'],
+  ] as const) {
+    const position = filter.jumps.findIndex(
+      (jump) => jump.chain === chain && jump.rule.endsWith(`-j ${target}`),
+    );
+    if (position < (filter.proxyFirewalls.get(chain) ?? Number.POSITIVE_INFINITY)) continue;
+    // LVS-STRAY moves too, because it must drop its packets before the other chain accepts them.
+    for (const [index, jump] of filter.jumps.entries())
+      if (index === position || (jump.chain === chain && jump.rule.endsWith(`-j ${strayChain}`)))
+        filter.jumps[index] = { ...jump, isHidden: true };
+  }
 }
 
 /** `-A CHAIN matches -j TARGET`, with packet counters in front where the save was asked for them. */
@@ -70,6 +101,7 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
   if (/^-j (?:DROP|REJECT)\b/.test(rule) && !table.ends.has(chain)) table.ends.set(chain, position);
   // Quoted strings are emptied, because a comment may contain the name of one of our chains.
   const target = /(?:^| )-[jg] (\S+)/.exec(rule.replaceAll(/"(?:[^"\\]|\\.)*"/g, '""'))?.[1];
+  if (target === 'KUBE-PROXY-FIREWALL') table.proxyFirewalls.set(chain, table.jumps.length);
   if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
 }
 

@@ -1,5 +1,5 @@
 import { formatCidr, ipFamily, type IpAddress } from '../../base/index.ts';
-import { matchOriginalDestination, renderDispatched, type RuleTable } from './chain-parts.ts';
+import { matchOriginalDestination, matchPorts, renderDispatched, type RuleTable } from './chain-parts.ts';
 import { formatMark, passingMarks, sourceNatMarks } from '../marks.ts';
 import type { PortSpan, VipClaim } from '../types.ts';
 
@@ -48,13 +48,16 @@ export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: 
  * Renders SNAT (full NAT) with netfilter's ipvs match. It needs `net.ipv4.vs.conntrack` = 1: otherwise IPVS marks its
  * packets as untracked and the nat table never sees them. The match takes one virtual port or all, so a range is
  * matched by the connection's original destination port.
+ * @param mixed see `PacketRules.mixed`. Their rules end a chain and so have no effect, but can be read back.
  * @param sourceVips the VIPs that are themselves the source of their TCP connections, with their unclaimed ports
  */
 export function renderSourceNat(
   rules: readonly PortSpan[],
+  mixed: readonly PortSpan[],
   sourceVips: ReadonlyMap<IpAddress, readonly PortRange[]>,
 ): RuleTable | undefined {
   const rulesByVip = Map.groupBy(rules, (rule) => rule.vip);
+  const mixedByVip = Map.groupBy(mixed, (span) => span.vip);
   return renderDispatched({
     root: 'LVS-SNAT',
     vips: [...rulesByVip.keys()],
@@ -69,6 +72,7 @@ export function renderSourceNat(
           const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
           return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
         }),
+        ...matchPorts(mixedByVip.get(vip) ?? []).map((match) => `${match} -j RETURN`),
       ];
     },
     jumps: [{ chain: 'POSTROUTING', rule: '-m ipvs --ipvs -j LVS-SNAT' }],

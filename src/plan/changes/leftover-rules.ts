@@ -7,12 +7,15 @@ import type {
   VirtualServiceKey,
 } from '../../ipvs/pure.ts';
 import {
+  clipToSpans,
   isSamePacketRules,
+  subtractPorts,
   type PacketRules,
   type PortSpan,
   type VipBinding,
   type VipClaim,
 } from '../../host-network/pure.ts';
+import { usesDirectReturn } from '../host/desired-rules.ts';
 import { natAnswers } from '../host/nat-answers.ts';
 import { hasOwnerFlag, type Allocations, type DesiredState } from '../types.ts';
 
@@ -28,7 +31,7 @@ import { hasOwnerFlag, type Allocations, type DesiredState } from '../types.ts';
  * Services of other programs on our addresses stay open as well.
  */
 export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
-  const desiredRules = withLeavingNat(withLeftover(input, caches), input);
+  const desiredRules = withLeavingServers(withLeftover(input, caches), input);
   if (desiredRules.acceptIn?.some((chain) => chain.endsWith('FORWARD')) !== true) return desiredRules;
   const { services, table, marks } = input;
   // Draining services and servers are missing from the desired state, so the kernel's entries are included.
@@ -70,14 +73,14 @@ function withLeftover(input: DesiredRulesInput, caches: Caches): PacketRules {
 
   const byAddress = Map.groupBy(desired.claims, ({ vip, protocol }) => `${protocol} ${vip}`);
   const claims: VipClaim[] = foreign
-    .flatMap((span) => subtract(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []))
+    .flatMap((span) => subtractPorts(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []))
     .map((span) => ({ ...span, sourceRanges: [], mark: undefined }));
   const spans: PortSpan[] = [];
   const tracked = foreign.filter(({ hasNat }) => hasNat);
   for (const { key, realServers } of leftover.values()) {
     const mark = key.kind === 'mark' ? key.mark : undefined;
     for (const span of spansOf(key, marks)) {
-      const free = subtract(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []);
+      const free = subtractPorts(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []);
       spans.push(...free);
       if (usesNat(realServers)) tracked.push(...free.map((part) => ({ ...part, hasNat: true })));
       for (const part of free) claims.push(...keepClaims(part, mark, inForce));
@@ -112,6 +115,13 @@ function withLeftover(input: DesiredRulesInput, caches: Caches): PacketRules {
   };
 }
 
+/** Real servers that drain are only in the kernel's table. It is searched only while the rules differ. */
+function withLeavingServers(desiredRules: PacketRules, input: DesiredRulesInput): PacketRules {
+  const { inForce } = input;
+  if (inForce !== undefined && isSamePacketRules(desiredRules, inForce)) return desiredRules;
+  return withMixedPorts(withLeavingNat(desiredRules, input), input);
+}
+
 /**
  * Keeps SNAT and connection tracking for the last NAT real servers of a service until they are gone, even if their
  * successors need neither. Otherwise replies would bypass the director for open connections, for connections that start
@@ -121,7 +131,7 @@ function withLeavingNat(
   desiredRules: PacketRules,
   { services, table, inForce, marks }: DesiredRulesInput,
 ): PacketRules {
-  if (inForce === undefined || isSamePacketRules(desiredRules, inForce)) return desiredRules;
+  if (inForce === undefined) return desiredRules;
   const spans = [...services].flatMap(([name, { key, realServers }]) => {
     const there = table.get(name);
     const isLeaving = there !== undefined && usesNat(there.realServers) && !usesNat(realServers);
@@ -133,6 +143,20 @@ function withLeavingNat(
     sourceNat: [...desiredRules.sourceNat, ...spans.flatMap((span) => clip(inForce.sourceNat, span))],
     tracked: [...(desiredRules.tracked ?? []), ...spans],
   };
+}
+
+/** Adds the ports on which SNAT meets DR or TUN while the real servers of one method drain. */
+function withMixedPorts(
+  desiredRules: PacketRules,
+  { services, table, marks }: DesiredRulesInput,
+): PacketRules {
+  const { sourceNat, mixed = [] } = desiredRules;
+  if (sourceNat.length === 0) return desiredRules;
+  const direct = [...services.values(), ...table.values()].flatMap(({ key, realServers }) =>
+    usesDirectReturn(realServers) ? spansOf(key, marks) : [],
+  );
+  const spans = clipToSpans(sourceNat, direct);
+  return spans.length === 0 ? desiredRules : { ...desiredRules, mixed: [...mixed, ...spans] };
 }
 
 type ServedSpan = PortSpan & { readonly hasNat: boolean };
@@ -169,7 +193,7 @@ function keepClaims(
   inForce: PacketRules | undefined,
 ): readonly VipClaim[] {
   const known = clip(inForce?.claims ?? [], span).filter((claim) => claim.mark === mark);
-  const unknown = subtract(span, known).map((part) => ({ ...part, sourceRanges: [], mark }));
+  const unknown = subtractPorts(span, known).map((part) => ({ ...part, sourceRanges: [], mark }));
   return [...known, ...unknown];
 }
 
@@ -188,21 +212,4 @@ function clip<Rule extends Pick<PortSpan, 'vip' | 'port' | 'endPort'> & { readon
       port: Math.max(rule.port, span.port),
       endPort: Math.min(rule.endPort, span.endPort),
     }));
-}
-
-/** The parts of a span that no claim on the same address and protocol covers. */
-function subtract(
-  span: PortSpan,
-  claims: readonly Pick<PortSpan, 'port' | 'endPort'>[],
-): readonly PortSpan[] {
-  const { vip, protocol } = span;
-  const left: PortSpan[] = [];
-  let { port } = span;
-  for (const claim of claims.toSorted((a, b) => a.port - b.port)) {
-    if (claim.endPort < port || claim.port > span.endPort) continue;
-    if (claim.port > port) left.push({ vip, protocol, port, endPort: claim.port - 1 });
-    port = claim.endPort + 1;
-  }
-  if (port <= span.endPort) left.push({ vip, protocol, port, endPort: span.endPort });
-  return left;
 }

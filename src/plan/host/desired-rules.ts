@@ -1,8 +1,12 @@
 import { ipFamily, isInCidr, type Cidr, type IpAddress } from '../../base/index.ts';
 import type { MssClamp, PacketRules, PortSpan, VipClaim } from '../../host-network/pure.ts';
+import type { RealServerConfig } from '../../ipvs/pure.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { segmentSize, tunnelMtu } from './tunnel-mtu.ts';
 import type { AcceptedServices, DirectorFacts, ServiceDraft, Uplink, VirtualServiceDraft } from '../types.ts';
+
+/** A director notes the kind of a VirtualService's owner here, because its last good state keeps no owner references. */
+export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 
 /** The iptables rules of one VirtualService. */
 export type PacketRulesPart = Required<
@@ -30,6 +34,12 @@ function usesNat({ resource }: VirtualServiceDraft, { service }: ServiceDraft): 
   return [...service.realServers.values()].some(({ config }) => config.forwarding === 'NAT');
 }
 
+export function usesDirectReturn(
+  realServers: ReadonlyMap<string, { readonly config: Pick<RealServerConfig, 'forwarding'> }>,
+): boolean {
+  return [...realServers.values()].some(({ config }) => config.forwarding !== 'NAT');
+}
+
 const spanOf = ({ vip, protocol, port, endPort }: PortSpan): PortSpan => ({ vip, protocol, port, endPort });
 
 interface PartInput {
@@ -45,6 +55,7 @@ export function computePacketRulesPart(
   const { vips, services } = filled;
   const claims: VipClaim[] = [];
   const sourceNat: PortSpan[] = [];
+  const mixed: PortSpan[] = [];
   const tracked: PortSpan[] = [];
   const servedHere: PortSpan[] = [];
   const mssClamps: MssClamp[] = [];
@@ -52,6 +63,7 @@ export function computePacketRulesPart(
     claims.push(...draft.claims);
     const spans = draft.claims.map(spanOf);
     if (hasSourceNat) sourceNat.push(...spans);
+    if (hasSourceNat && usesDirectReturn(draft.service.realServers)) mixed.push(...spans);
     if (hasSourceNat && [...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
       servedHere.push(...spans);
     if (usesNat(filled, draft)) tracked.push(...spans);
@@ -62,7 +74,19 @@ export function computePacketRulesPart(
       if (protocol === 'TCP') mssClamps.push({ vip, port, endPort, mss });
     }
   }
-  return { vips, claims, sourceNat, mssClamps, tracked, servedHere };
+  const { metadata, spec } = filled.resource;
+  const hasRangesOnNodes =
+    metadata.annotations?.[ownerKindAnnotation] === 'Service' && spec.sourceRanges.length > 0;
+  return {
+    vips,
+    claims,
+    sourceNat,
+    mixed,
+    mssClamps,
+    tracked,
+    servedHere,
+    acceptedFirst: hasRangesOnNodes ? claims.map(spanOf) : [],
+  };
 }
 
 interface PacketRulesInput {
@@ -81,11 +105,15 @@ export function computePacketRules(
   const openVips = vips.filter((vip) => pools.isOpen(vip));
   const tracked = parts.flatMap((part) => part.tracked);
   const servedHere = facts.failover === undefined ? [] : parts.flatMap((part) => part.servedHere);
+  const mixed = parts.flatMap((part) => part.mixed);
+  const acceptedFirst = parts.flatMap((part) => part.acceptedFirst);
   return {
     // On an address of the host itself, an unclaimed port could be its SSH server.
     vips: vips.filter((vip) => !pools.isManagedElsewhere(vip)),
     sharedVips: vips.filter((vip) => pools.isManagedElsewhere(vip)),
     ...(openVips.length > 0 && { openVips }),
+    ...(acceptedFirst.length > 0 && { acceptedFirst }),
+    ...(mixed.length > 0 && { mixed }),
     ...(servedHere.length > 0 && { servedHere }),
     claims: parts.flatMap(({ claims }) => claims),
     sourceNat: parts.flatMap(({ sourceNat }) => sourceNat),

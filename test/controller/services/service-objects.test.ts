@@ -309,11 +309,11 @@ it('every annotation that a Service can have changes its VirtualService', () => 
     'weight-policy': 'InFlight',
     forwarding: 'TUN',
   };
-  // A policy is looked up before, which services.test.ts tries.
+  // A policy is looked up before, and ip-mode changes the status. services.test.ts tries both.
   const known = message
     .split('can have')[1]
     .match(/(?<=\/)[\w-]+/g)
-    .filter((name) => name !== 'policy');
+    .filter((name) => name !== 'policy' && name !== 'ip-mode');
   assert.deepEqual(known, Object.keys(samples));
   for (const [name, value] of Object.entries(samples)) {
     const spec = { externalTrafficPolicy: 'Local' };

@@ -87,6 +87,37 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await rig.remove(serviceType, 'local');
   });
 
+  it('leaves its own pods to each node if it has source ranges that kube-proxy reads', async () => {
+    const untilMode = (ipMode: string) =>
+      until(`ipMode is ${ipMode}`, async () =>
+        isEqualJson(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode }]),
+      );
+    const legacy = 'service.beta.kubernetes.io/load-balancer-source-ranges';
+    const setRanges = (ranges: readonly string[] | null, annotations: Raw = {}) =>
+      rig.client.mergePatch(
+        serviceType,
+        { name: 'web', namespace: rig.namespace },
+        { metadata: { annotations }, spec: { loadBalancerSourceRanges: ranges } },
+      );
+    const undo = () => setRanges(['10.0.0.0/8'], { [legacy]: null, [annotation('ip-mode')]: null });
+    await undo();
+    for (const keepProxy of [
+      () => setRanges(['0.0.0.0/0']),
+      () => setRanges(null, { [legacy]: '10.0.0.0/8' }),
+      () => annotate('web', { [annotation('ip-mode')]: 'Proxy' }),
+      () => rig.director('a', { version: '0.2.0' }),
+    ]) {
+      await untilMode('VIP');
+      await keepProxy();
+      await untilMode('Proxy');
+      await undo();
+    }
+    await rig.director('a', { version: '0.3.0' });
+    await untilMode('VIP');
+    await setRanges(null);
+    await untilMode('Proxy');
+  });
+
   it('warns of Local if Cilium runs on a director without kube-proxy', async () => {
     const pod = (app: string) => ({ name: environment.clusterName(app), namespace: 'kube-system' });
     const spec = { nodeName: environment.clusterName('a'), containers: [{ name: 'main', image: 'a' }] };

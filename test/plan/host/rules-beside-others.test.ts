@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseCidr } from '../../../src/base/index.ts';
+import { passedPorts } from '../../../src/host-network/pure.ts';
 import { clientDevices } from '../../../src/plan/host/desired-rules.ts';
 import { ModelDirector, busy, facts, realServer, virtualService } from '../world.ts';
 
@@ -77,5 +78,39 @@ describe('packet rules beside others', () => {
     assert.deepEqual(director.host.packetRules.sourceNat, []);
     assert.deepEqual(trackedPorts(director), []);
     assert.equal(director.host.sysctls.get('net/ipv4/vs/conntrack'), '1', 'other rules may need it by now');
+  });
+});
+
+describe('a port with SNAT is not relayed while it has a DR server', () => {
+  const ports = [{ name: 'a', port: 80 }];
+  const translated = virtualService('web', { ports, forwarding: { method: 'NAT', sourceNAT: true } });
+  const direct = virtualService('web', { ports, forwarding: { method: 'DR' } });
+  const [old, next] = [realServer('old', 'web', ['10.0.0.5']), realServer('next', 'web', ['10.0.0.6'])];
+  const countRelayed = ({ host }: ModelDirector): number => passedPorts(host.packetRules).length;
+
+  for (const [name, from, to] of [
+    ['from NAT to DR', translated, direct],
+    ['from DR to NAT', direct, translated],
+  ] as const)
+    it(`during a change ${name}`, () => {
+      const director = new ModelDirector().read({ virtualServices: [from], realServers: [old] });
+      director.pass();
+      assert.equal(countRelayed(director), from === translated ? 1 : 0);
+      director.host.connect('TCP 192.0.2.10:80', '10.0.0.5:80', busy);
+      director.read({ virtualServices: [to], realServers: [next] }).pass();
+      assert.deepEqual([director.host.packetRules.sourceNat.length, countRelayed(director)], [1, 0]);
+      assert.deepEqual(director.pass().changes, []);
+      director.host.connect('TCP 192.0.2.10:80', '10.0.0.5:80', {});
+      director.later(1000).pass();
+      director.pass();
+      assert.equal(countRelayed(director), to === translated ? 1 : 0);
+    });
+
+  it('because a RealServer has a method of its own', () => {
+    const director = new ModelDirector().read({ virtualServices: [translated], realServers: [old] });
+    director.pass();
+    const own = realServer('next', 'web', ['10.0.0.6'], { forwarding: { method: 'DR' } });
+    director.read({ virtualServices: [translated], realServers: [old, own] }).pass();
+    assert.equal(countRelayed(director), 0);
   });
 });

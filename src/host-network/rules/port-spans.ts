@@ -1,0 +1,34 @@
+import type { PortSpan } from '../types.ts';
+
+/** Returns the parts of the items that lie within the spans. */
+export function clipToSpans<Item extends PortSpan>(
+  items: readonly Item[],
+  spans: readonly PortSpan[] = [],
+): readonly Item[] {
+  if (items.length === 0 || spans.length === 0) return [];
+  const byVip = Map.groupBy(spans, ({ vip }) => vip);
+  return items.flatMap((item) =>
+    (byVip.get(item.vip) ?? []).flatMap(({ protocol, port, endPort }) =>
+      protocol === item.protocol && port <= item.endPort && item.port <= endPort
+        ? [{ ...item, port: Math.max(port, item.port), endPort: Math.min(endPort, item.endPort) }]
+        : [],
+    ),
+  );
+}
+
+/** Returns the parts of a span that none of the ranges covers. */
+export function subtractPorts(
+  span: PortSpan,
+  ranges: readonly Pick<PortSpan, 'port' | 'endPort'>[],
+): readonly PortSpan[] {
+  const { vip, protocol } = span;
+  const left: PortSpan[] = [];
+  let { port } = span;
+  for (const range of ranges.toSorted((a, b) => a.port - b.port)) {
+    if (range.endPort < port || range.port > span.endPort) continue;
+    if (range.port > port) left.push({ vip, protocol, port, endPort: range.port - 1 });
+    port = range.endPort + 1;
+  }
+  if (port <= span.endPort) left.push({ vip, protocol, port, endPort: span.endPort });
+  return left;
+}
