@@ -7856,9 +7856,10 @@ spec:
                   x-kubernetes-validations:
                     - rule: isIP(self)
                       message: must be an IP address
-                    - rule: "!isIP(self) || !(ip(self).isUnspecified() || (ip(self).family() == 6 &&
-                        ip(self).isLinkLocalUnicast()))"
-                      message: cannot be unspecified or an IPv6 link-local address; use another address of the router
+                    - rule: "!isIP(self) || ip(self).isGlobalUnicast() || ip(self).isLoopback() || (ip(self).family() == 4 &&
+                        ip(self).isLinkLocalUnicast())"
+                      message: cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another address of the
+                        router
                 port:
                   description: "TCP port of the router. Range: 1 to 65535. Default: 179."
                   type: integer

@@ -8,6 +8,10 @@ import {
   type RefusalRow,
 } from './objects.ts';
 
+const noPeerAddress =
+  'PeerAddress: spec.address cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another ' +
+  'address of the router';
+
 /** Rows of `refusals` about what only a cluster has: selectors, slices and Directors. */
 export const clusterRefusals: readonly RefusalRow[] = [
   // Selectors
@@ -199,11 +203,12 @@ export const clusterRefusals: readonly RefusalRow[] = [
     'UnknownField: metadata.namespace does not belong here: this kind is cluster-wide; remove it',
   ],
   // BGP
-  [
-    'a router with a link-local address',
-    bgpPeer({ address: 'fe80::1' }),
-    'PeerAddress: spec.address cannot be unspecified or an IPv6 link-local address; use another address of the router',
-  ],
+  ['a router with a link-local address', bgpPeer({ address: 'fe80::1' }), noPeerAddress],
+  ...['0.0.0.0', '224.0.0.5', '239.1.1.1', '255.255.255.255', 'ff0e::5'].map((address): RefusalRow => [
+    `a router at ${address}`,
+    bgpPeer({ address }),
+    noPeerAddress,
+  ]),
   [
     'a source address of the other family',
     bgpPeer({ sourceAddress: '2001:db8::/64' }),

@@ -74,8 +74,11 @@ export interface BgpPeerResource {
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
-const unusable = ['0.0.0.0/32', '::/128', 'fe80::/10'].map(parseCidr);
-const notUsable = 'cannot be unspecified or an IPv6 link-local address; use another address of the router';
+const unusable = ['0.0.0.0/32', '224.0.0.0/4', '255.255.255.255/32', '::/128', 'fe80::/10', 'ff00::/8'].map(
+  parseCidr,
+);
+const notUsable =
+  'cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another address of the router';
 const otherFamily = 'must have the IP family of spec.address';
 const tooRare = 'must be less than holdSeconds';
 
@@ -83,7 +86,7 @@ const tooRare = 'must be less than holdSeconds';
 export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
   {
     name: 'PeerAddress',
-    promise: 'address is neither unspecified nor an IPv6 link-local address.',
+    promise: 'address is a unicast address, and no IPv6 link-local one.',
     violations: ({ address }) =>
       unusable.some((network) => isInCidr(address, network))
         ? [{ path: ['spec', 'address'], message: notUsable }]
@@ -91,7 +94,7 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
     cel: [
       {
         at: ['spec', 'address'],
-        rule: '!isIP(self) || !(ip(self).isUnspecified() || (ip(self).family() == 6 && ip(self).isLinkLocalUnicast()))',
+        rule: '!isIP(self) || ip(self).isGlobalUnicast() || ip(self).isLoopback() || (ip(self).family() == 4 && ip(self).isLinkLocalUnicast())',
         message: notUsable,
       },
     ],
