@@ -325,6 +325,22 @@ data:
     );
   });
 
+  it('says that BFD makes an iBGP session single-hop', async () => {
+    const profile = object('BFDProfile', 'fast', '{}');
+    const notesOf = async (text: string) => losses((await run(text, profile)).stderr).join('\n');
+    const internal = (more: string): string => peer(more).replace('64513', '64512');
+    assert.match(
+      await notesOf(internal('bfdProfile: fast')),
+      /^input:4: changed: With BFD.* set multihop\.$/,
+    );
+    for (const text of [
+      internal(''),
+      internal('bfdProfile: fast, ebgpMultiHop: true'),
+      peer('bfdProfile: fast'),
+    ])
+      assert.equal(await notesOf(text), '');
+  });
+
   const broken: readonly (readonly [source: string, message: RegExp])[] = [
     [
       pool('', '192.0.2.9-192.0.2.1'),

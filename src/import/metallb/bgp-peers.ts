@@ -51,6 +51,11 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
     bfd: convertBfd(fields, profiles, notes),
     nodeSelector: convertNodes(fields, notes),
   };
+  if (spec.bfd !== undefined && spec.asn === spec.localASN && spec.multihop === undefined) {
+    const message =
+      'With BFD, this iBGP router must be in a subnet of the directors. Otherwise, set multihop.';
+    notes.push(changed(fields.get('bfdProfile').at, message));
+  }
   // MetalLB ignores disableMP.
   notes.push(...fields.noteRest(peerAdvice, { disableMP: true }));
   return { manifest: { apiVersion, kind: 'BGPPeer', metadata: { name }, spec }, at, notes };
