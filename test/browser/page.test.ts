@@ -203,6 +203,39 @@ describe('the page', () => {
     await page.getByRole('heading', { level: 1, name: 'default/service-7' }).waitFor();
   });
 
+  it('lists the BGP sessions, and does not trust those of a director that is silent', async (t) => {
+    const [director] = makeOverview(0).directors;
+    const session = { address: '192.0.2.254', since: new Date(Date.now() - 5 * 86_400_000).toISOString() };
+    const up = { ...session, peer: 'up', state: 'Established', announced: 7, prefixes: ['203.0.113.1/32'] };
+    const down = {
+      ...session,
+      peer: 'down',
+      state: 'Connecting',
+      error: 'Bad peer AS',
+      announced: 0,
+      prefixes: [],
+    };
+    const directors = [
+      { ...director, bgpSessions: [up, down] },
+      { ...director, name: 'node-b', isResponding: false, bgpSessions: [up] },
+    ];
+    const { page } = await show(t, () => ({ directors }));
+    await page
+      .getByRole('link', { name: /^Directors/ })
+      .first()
+      .click();
+    await page.getByText('Bad peer AS').waitFor();
+    const rows = await page.getByRole('row').filter({ hasText: session.address }).allInnerTexts();
+    assert.deepEqual(
+      rows.map((row) => row.replaceAll(/\s+/g, ' ').trim()),
+      [
+        'up 192.0.2.254 node-a Established 203.0.113.1/32 7 5 days',
+        'down 192.0.2.254 node-a Connecting Bad peer AS none 0 5 days',
+        'up 192.0.2.254 node-b Unknown 203.0.113.1/32 7 5 days',
+      ],
+    );
+  });
+
   it('follows the colour scheme of the system until the user chooses one', async (t) => {
     const { page } = await show(t, () => ({}), { colorScheme: 'dark' });
     const background = () => page.evaluate('getComputedStyle(document.body).backgroundColor');
