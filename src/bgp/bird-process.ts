@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -121,6 +122,12 @@ export class BirdProcess {
     this.#startedMs = this.#clock.monotonicMs();
     this.#daemon.start(program, ['-f', '-c', this.#file, '-s', this.#socket, '-P', pidFile]);
   }
+}
+
+/** @returns a version such as `2.0.12` */
+export function readBirdVersion(program: string): string | undefined {
+  const { stderr, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: replyMs });
+  return /BIRD version v?(\d+(?:\.\d+)+)/.exec(`${stderr ?? ''}${stdout ?? ''}`)?.[1];
 }
 
 function unavailable(message: string, hint: string): LvsError {

@@ -5,6 +5,7 @@
  * 179 alone and installs no route, and that nothing runs without a BGPPeer. Refuses to know which VIPs are announced:
  * BIRD follows the addresses on `lvs0`, so a VIP that expires there is withdrawn even without a director.
  */
-export { BirdProcess, bgpFolder } from './bird-process.ts';
+export { BirdProcess, bgpFolder, readBirdVersion } from './bird-process.ts';
 export type { BgpState } from './bgp-state.ts';
+export { selectPeers, standaloneLabels } from './sessions.ts';
 export { BgpSpeaker, type PasswordReader } from './speaker.ts';

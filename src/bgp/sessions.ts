@@ -1,5 +1,6 @@
 /** Computes the BGP sessions of one director from the BGPPeers and AddressPools. */
 import { createHash } from 'node:crypto';
+import { hostname } from 'node:os';
 import {
   matchesLabels,
   type AddressPoolResource,
@@ -64,6 +65,11 @@ export function listRoutedPools(pools: readonly AddressPoolResource[]): readonly
       return announce?.routed === undefined ? [] : { ...announce.routed, name, ranges };
     })
     .toSorted((a, b) => compareText(a.name, b.name));
+}
+
+/** The labels of a host without a cluster. */
+export function standaloneLabels(): SessionsInput['labels'] {
+  return { 'kubernetes.io/hostname': hostname().toLowerCase() };
 }
 
 export function selectPeers({

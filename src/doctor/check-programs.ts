@@ -53,7 +53,7 @@ export function checkRivals(interfaces: readonly string[]): readonly Outcome[] {
     );
   });
   const enabled = rivalUnits
-    .filter((unit) => existsSync(`/etc/systemd/system/multi-user.target.wants/${unit}.service`))
+    .filter(isEnabledUnit)
     .map((unit) =>
       warning(
         `${unit}.service starts at boot, and may change the IPVS table.`,
@@ -62,6 +62,10 @@ export function checkRivals(interfaces: readonly string[]): readonly Outcome[] {
     );
   const all = [...running, ...enabled];
   return all.length > 0 ? all : [ok('No other program that changes IPVS was found.')];
+}
+
+export function isEnabledUnit(name: string): boolean {
+  return existsSync(`/etc/systemd/system/multi-user.target.wants/${name}.service`);
 }
 
 /** Lists the names of running programs, without the keepalived of a director. */

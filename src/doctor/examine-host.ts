@@ -1,4 +1,5 @@
 import { release, type } from 'node:os';
+import { checkBgp } from './check-bgp.ts';
 import { checkCapacity } from './check-capacity.ts';
 import { checkElection } from './check-election.ts';
 import { checkClients } from './check-clients.ts';
@@ -53,6 +54,7 @@ export function examineHost(options: ExamineOptions): readonly CheckResult[] {
     uplinks: () => checkUplinks(subject, observeNetwork()),
     failover: () => [...checkFailover(subject, observeNetwork()), ...checkElection(subject)],
     keepalived: () => checkKeepalived(subject),
+    bgp: () => checkBgp(subject),
     haproxy: () => checkHaproxy(subject),
     scripts: () => checkScripts(subject),
     clients: () => checkClients(subject),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { checkBirdVersion } from '../../src/doctor/check-bgp.ts';
 import { checkRelease } from '../../src/doctor/check-kernel.ts';
 import type { CheckResult } from '../../src/doctor/index.ts';
 import { formatConfiguration } from '../lab/manifests.ts';
@@ -44,6 +45,27 @@ describe('doctor', () => {
     assert.match(stdout, /^error +state +\S+ is not a directory\.\n +Remedy: Name another directory/m);
     assert.match(stdout, /^error +failover +failover\.directors is missing/m);
     assert.match(stdout, /\n\n\d+ errors, \d+ warnings?, \d+ skipped\n$/);
+  });
+
+  it('asks for BIRD only if a BGPPeer selects this host', async () => {
+    using folder = temporaryFolder({
+      'director.yaml': formatConfiguration({}),
+      'manifests/peer.yaml': `apiVersion: networking.lvs-operator.io/v1alpha1\nkind: BGPPeer\nmetadata: { name: r }
+spec: { address: 192.0.2.254, asn: 1, localASN: 2, nodeSelector: { matchLabels: { rack: b } } }\n`,
+    });
+    const flags = ['--config', `${folder.path}/director.yaml`, '--manifests', `${folder.path}/manifests`];
+    const { stdout } = await runCommand(['doctor', ...flags, '--state-dir', `${folder.path}/state`]);
+    assert.match(stdout, /^ok +manifests /m);
+    assert.match(stdout, /^ok +bgp +No BGPPeer selects this host/m);
+  });
+
+  it('compares the versions of BIRD as numbers', () => {
+    assert.deepEqual(
+      ['1.6.8', '2.0.9', '2.0.10', '2.13', '2.17.1', '3.1.0', undefined].map(
+        (one) => checkBirdVersion(one).status,
+      ),
+      ['error', 'error', 'ok', 'ok', 'ok', 'warning', 'warning'],
+    );
   });
 
   it('refuses an unknown format', async () => {

@@ -3,8 +3,10 @@ import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { LabDirector } from '../lab/director-process.ts';
+import { askEndpoint } from '../lab/ask-endpoint.ts';
+import { LabDirector, productFile } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
+import { LabSockets } from '../lab/sockets.ts';
 import { sendRequests, startServers } from '../lab/traffic.ts';
 import { FrrRouter, patientBfd, routerAsn, until } from './bgp-peer-rig.ts';
 import { conditionOf, configFlags, hasStatus, readStatus } from './director-eyes.ts';
@@ -57,6 +59,20 @@ const reasonsOf = (director: LabDirector): string =>
     : '';
 const uplinks = (family: 'ip4' | 'ip6') => network.directors.map(({ uplink }) => uplink[family]);
 
+/** The BGP metrics of the first director, without their common prefix. */
+async function readMetrics(): Promise<readonly string[]> {
+  const sockets = new LabSockets();
+  const { body } = await askEndpoint(sockets, first.host, { path: '/metrics' }).finally(() =>
+    sockets.close(),
+  );
+  return body.match(/(?<=^lvs_director_bgp_).*/gm)?.toSorted() ?? [];
+}
+
+const metricsOf = (value: number): readonly string[] =>
+  ['announced_prefixes', 'session_up'].flatMap((name) =>
+    ['external', 'internal'].map((peer) => `${name}{peer="${peer}"} ${value}`),
+  );
+
 suite('directors with BGPPeers', () => {
   test('run no BIRD without a peer, and are not ready without a session', async () => {
     await first.waitUntil('it serves', () => reasonsOf(first) === 'Serving,Serving');
@@ -74,6 +90,11 @@ suite('directors with BGPPeers', () => {
     for (const director of directors) director.write('peers.yaml', peers);
     await first.waitUntil('it lacks sessions', () => reasonsOf(first) === 'NoBGPSession,NoBGPSession');
     assert.match(conditionOf(first, 'BGPEstablished'), /^False/);
+    assert.deepEqual(await readMetrics(), metricsOf(0));
+    const folders = ['--manifests', first.manifests, '--state-dir', first.stateDirectory];
+    const { stdout } = await first.host.run([process.execPath, productFile, 'doctor', ...folders]);
+    assert.match(stdout, /^ok +bgp +BIRD 2\./m);
+    assert.match(stdout, /^error +bgp +0 of 2 BGP sessions up\./m);
   });
 
   test('announce by eBGP and iBGP, and the router spreads clients across both', async () => {
@@ -100,6 +121,7 @@ suite('directors with BGPPeers', () => {
     const prefixes = () => readStatus(first).bgpSessions?.flatMap((session) => session.prefixes);
     await first.waitUntil('it lists both routes', () => prefixes()?.join() === `${vip4}/32,${vip6}/128`);
     assert.equal(reasonsOf(first), 'Serving,Serving');
+    assert.deepEqual(await readMetrics(), metricsOf(1));
     const { stdout } = await first.status();
     assert.match(stdout, /external +192\.0\.2\.200 +Established +203\.0\.113\.\d+\/32/);
     assert.ok(!(stdout + first.log).includes('{w}'), 'the password is never shown');

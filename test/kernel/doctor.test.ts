@@ -7,6 +7,7 @@ import type { CheckResult } from '../../src/doctor/index.ts';
 import { LabDirector, productFile } from '../lab/director-process.ts';
 import { formatConfiguration, formatManifest, manifestFolder } from '../lab/manifests.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
+import { objectText } from './director-objects.ts';
 
 const config = '/tmp/director.yaml';
 
@@ -78,6 +79,11 @@ describe('doctor', () => {
 
   it('finds missing programs, modules and capabilities, and read-only files', async () => {
     director.write('web.yaml', formatManifest(service('sed')));
+    const passwordSecretRef = { namespace: 'lab', name: 'bgp' };
+    director.write(
+      'peer.yaml',
+      objectText('BGPPeer', 'r', { address: '192.0.2.200', asn: 1, localASN: 2, passwordSecretRef }),
+    );
     mkdirSync('/run/modprobe.d');
     writeFileSync('/run/modprobe.d/forbid.conf', 'install ip_vs_sed /bin/false\ninstall xt_ipvs /bin/true\n');
     const folder = dirname(director.stateDirectory);
@@ -92,6 +98,7 @@ describe('doctor', () => {
     const settings = { netfilter: 'Legacy', failover, uplinks: [{ interface: 'bond0' }] };
     const { code, text } = await examine(settings, ['unshare', '--mount', 'sh', '-c', hide, 'sh']);
     writeFileSync('/run/modprobe.d/forbid.conf', '');
+    director.remove('peer.yaml');
     assertLines(text, [
       /error state: .* cannot be written \(EROFS\)/,
       /error capabilities: This process lacks CAP_NET_RAW,/,
@@ -101,6 +108,8 @@ describe('doctor', () => {
       /error uplinks: The uplink "bond0" .* => Interfaces here: lo, eth0, eth1/,
       /error failover: None of the addresses of the directors /,
       /error keepalived: keepalived is not installed .* => Install the package keepalived/,
+      /error bgp: BIRD is not installed, and this host has 1 BGPPeer\. => Install the package bird2/,
+      /error bgp: The password of BGPPeer r is missing\. => .*certificates\/lab\/bgp\/password/,
       /ok haproxy: Not installed/,
     ]);
     assert.equal(code, 1);

@@ -11,7 +11,7 @@ export const doctorCommand: Command = {
   usage: 'doctor [FLAGS]',
   examples: ['doctor', 'doctor -o json'],
   description: `
-Checks the kernel, its modules, schedulers and connection tables, capabilities, iptables, keepalived, HAProxy,
+Checks the kernel, its modules, schedulers and connection tables, capabilities, iptables, keepalived, BGP, HAProxy,
 conflicting programs, and the configuration and manifests of a director without a cluster. If one runs, it also shows
 that director's warnings and whether its clients are served. Each fault comes with a remedy. It changes nothing, and
 loads no module. Without root, a few checks are skipped.

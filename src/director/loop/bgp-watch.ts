@@ -1,7 +1,12 @@
-import { hostname } from 'node:os';
 import type { BgpPeerResource, DirectorConfiguration } from '../../api/index.ts';
 import { isInCidr, isSameList, parseCidr, type Clock, type Logger, type Timers } from '../../base/index.ts';
-import { BgpSpeaker, BirdProcess, type BgpState, type PasswordReader } from '../../bgp/index.ts';
+import {
+  BgpSpeaker,
+  BirdProcess,
+  standaloneLabels,
+  type BgpState,
+  type PasswordReader,
+} from '../../bgp/index.ts';
 import { isOwnAddress } from '../../host-network/index.ts';
 import type { DesiredState } from '../../plan/index.ts';
 import { entryOf } from '../health/referenced-object.ts';
@@ -87,7 +92,7 @@ export class BgpWatch {
   }
 
   #readLabels({ cluster }: DesiredView): Readonly<Record<string, string>> {
-    if (cluster === undefined) return { 'kubernetes.io/hostname': hostname().toLowerCase() };
+    if (cluster === undefined) return standaloneLabels();
     const { nodes = {}, peers = [] } = cluster.facts;
     const [own] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];
     return peers.find(({ ip }) => ip === own)?.labels ?? {};
