@@ -15,7 +15,7 @@ export class LabFrr {
   readonly #folder = mkdtempSync(path.join(tmpdir(), 'frr-'));
 
   /** @param configuration of bgpd */
-  static async start(host: LabHost, configuration: string): Promise<LabFrr> {
+  static async start(host: Pick<LabHost, 'spawn'>, configuration: string): Promise<LabFrr> {
     const frr = new LabFrr();
     const file = (name: string): string => path.join(frr.#folder, name);
     // The package is not installed, and its daemons insist on this group.

@@ -16,6 +16,7 @@ const packages = {
   kmod: 'modprobe',
   mount: 'the kubelet mounts volumes with it',
   ipvsadm: 'shows what a director has programmed',
+  ipset: "kube-proxy's ipvs mode needs it",
   tcpdump: 'for people who look for a fault',
   busybox: 'the remote shell of a node, and the shell in the image nginx',
   nginx: 'the application',

@@ -1,5 +1,7 @@
 /** The scenarios that are too long for CI, on a boot of their own. */
 import { useCluster } from './scenario.ts';
+import { announceByBgp } from './scenarios/bgp.ts';
+import { applySourceRanges, serveBesideIpvsMode } from './scenarios/kube-proxy.ts';
 import { installShop } from './scenarios/shop.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
 
@@ -7,3 +9,6 @@ const scenario = useCluster();
 
 scenario('Helm installs two directors and switches', (cluster) => installShop(cluster));
 scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
+scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);
+scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
+scenario('BGP with ECMP survives a restart, a drain and a power cut', announceByBgp);

@@ -55,10 +55,10 @@ ulimit -S -n 1024
 # Page faults and signals are expensive in this kernel.
 export GOGC=400 GODEBUG=asyncpreemptoff=1,madvdontneed=0
 
-# Restarts a daemon that ends, as systemd would.
+# Restarts a daemon that ends, as systemd would. A scenario can add flags in /run/NAME.flags.
 supervise() {
   while :; do
-    "$@" >>"/var/log/$1.log" 2>&1 || echo "$1 ended with status $?"
+    "$@" $(! [ -e "/run/$1.flags" ] || cat "/run/$1.flags") >>"/var/log/$1.log" 2>&1 || echo "$1 ended with status $?"
     sleep 1
   done
 }

@@ -86,7 +86,6 @@ export async function untilAllPodsRespond(cluster: Cluster, way: Way): Promise<v
   );
 }
 
-/** Starts traffic, which ends with the test at the latest. The test's output has a summary of it. */
 export function startTraffic(
   cluster: Cluster,
   test: TestContext,
@@ -94,7 +93,12 @@ export function startTraffic(
   job: Omit<TrafficJob, 'url'> = {},
 ): Traffic {
   const tls = way === 'gateway' && { hostname, ca: readFileSync(cluster.pki.file('ca.crt'), 'utf8') };
-  const traffic = new Traffic(cluster, { url: shop[way], ...tls, ...job });
+  return startTrafficTo(cluster, test, { url: shop[way], ...tls, ...job });
+}
+
+/** Starts traffic, which ends with the test at the latest. The test's output has a summary of it. */
+export function startTrafficTo(cluster: Cluster, test: TestContext, job: TrafficJob): Traffic {
+  const traffic = new Traffic(cluster, job);
   test.after(async () => {
     await traffic.abort();
     test.diagnostic(traffic.summary);
