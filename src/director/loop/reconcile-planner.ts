@@ -78,7 +78,10 @@ export interface PlannedReconcile {
   readonly plan: ChangePlan | undefined;
 }
 
-const handOverMs = 5000;
+/** An election takes up to four adverts, and routers and neighbours need a few seconds to follow it. */
+function computeHandOverMs(advertMilliseconds = 0): number {
+  return Math.max(5000, 4000 + 4 * advertMilliseconds);
+}
 const noDirectors: readonly PeerFacts[] = [];
 
 /** The result of applying a plan. */
@@ -218,9 +221,10 @@ export class ReconcilePlanner {
     );
   }
 
-  /** Whether maintenance began less than `handOverMs` ago. Clients need this director until they move to another. */
+  /** Whether maintenance has only just begun. Clients need this director until they move to another. */
   #isHandingOver({ sinceMs }: Maintenance, declared: DesiredState): boolean {
-    const { host, clock } = this.#options;
+    const { host, clock, configuration } = this.#options;
+    const handOverMs = computeHandOverMs(configuration.failover?.advertMilliseconds);
     return (
       (host.failover?.isOwner === true || hasRoutedVips(declared)) && clock.wallMs() - sinceMs < handOverMs
     );
