@@ -217,7 +217,6 @@ spec:
       intervalSeconds: 6,
       timeoutSeconds: 10,
       retryDelaySeconds: 4,
-      successThreshold: 1,
       flapDamping: false,
       initialState: 'Up',
     });
@@ -505,6 +504,14 @@ describe('what changes nothing for clients passes --strict', () => {
       flags: ['--strict'],
     });
     assert.deepEqual(serversOf(imported), ['192.0.2.10']);
+  });
+
+  it('an HTTP check needs two successes, and one with fast_recovery', async () => {
+    const thresholdOf = async (line: string) =>
+      pick((await strictly(conf('', http('', line)))).healthCheck, { successThreshold: 0 });
+    // Two is the default, which the import leaves out.
+    assert.deepEqual(await thresholdOf(''), { successThreshold: undefined });
+    assert.deepEqual(await thresholdOf('fast_recovery'), { successThreshold: 1 });
   });
 
   it('each url is requested, with its own host', async () => {

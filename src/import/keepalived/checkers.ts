@@ -124,7 +124,6 @@ function readChecker(
   const retries = settings.retry ?? (probe.script === undefined ? (probe.dns === undefined ? 1 : 3) : 0);
   const usualDelay = probe.dns === undefined ? (checker.keyword.endsWith('_GET') ? 3 : 1) : interval;
   const retryDelay = settings.retryDelay ?? usualDelay;
-  const further = (probe.http ?? probe.https)?.additionalRequests?.length ?? 0;
   return {
     ...probe,
     port: (probe.icmp ?? probe.script) === undefined && port > 0 ? port : undefined,
@@ -134,12 +133,18 @@ function readChecker(
         ? (host?.value('connect_timeout', seconds) ?? settings.connectTimeout ?? 5)
         : (checker.value('misc_timeout', seconds) ?? Math.min(interval, 60)),
     retryDelaySeconds: retries === 0 || retryDelay === interval ? undefined : retryDelay,
-    // keepalived requests the url that failed, and then each url, one in each interval.
-    successThreshold: further === 0 ? 1 : further + 2,
+    successThreshold: countRecoveryIntervals(checker, probe),
     failureThreshold: retries + 1,
     flapDamping: false,
     initialState: settings.alpha === true ? 'Down' : 'Up',
   };
+}
+
+/** keepalived requests the url that failed, and then each url. Without `fast_recovery`, each takes an interval. */
+function countRecoveryIntervals(checker: Statement, { http, https }: Check): number {
+  const request = http ?? https;
+  if (request === undefined || checker.value('fast_recovery', boolean) === true) return 1;
+  return 2 + (request.additionalRequests?.length ?? 0);
 }
 
 function readHttp(checker: Statement, settings: CheckerSettings): Check | undefined {

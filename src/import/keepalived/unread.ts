@@ -124,7 +124,7 @@ const advice: readonly Advice[] = [
       \w*_prio_(?:no|send)_advert \w*skip_check_adv_addr \w*check_unicast_src \w*down_timer_adverts \w*timer_expired\w*
       \w*owner_ignore_adverts old_unicast_checksum unicast_(?:ttl|fault_no_peer) strict_mode (?:no_)?accept debug
       promote_secondaries no_virtual_ipaddress global_tracking sync_group_tracking_weight
-      warmup omega fast_recovery tls_compliant regex_stack`),
+      warmup omega tls_compliant regex_stack`),
     note: remark,
     text: 'Directors do not need this.',
   },
