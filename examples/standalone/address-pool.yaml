@@ -14,6 +14,8 @@ spec:
     - 2001:db8:0:2::/64
   # "*" would allow every namespace. Objects without metadata.namespace are in "default".
   namespaces: [default]
+  # Failover in a cluster. On hosts, `failover.directors` in director.yaml turns it on for all pools.
+  announce: { l2: {} }
   # Allowed networks for real servers: a subnet of the director, and a remote network that is reached by tunnel.
   realServerCIDRs:
     - 198.51.100.0/24
@@ -29,4 +31,5 @@ spec:
   addresses:
     - 192.0.2.128/27
   namespaces: [default]
+  announce: { l2: {} }
   default: true
