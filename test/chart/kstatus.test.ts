@@ -93,10 +93,10 @@ onRealServer('the status of an object, as tools read it', (server) => {
     }
   });
 
-  it('of a Director is in progress until the director reports, and a BalancingPolicy is ready at once', async () => {
-    const create = async (kind: string, path: string) => {
+  it('of a Director is in progress until the director reports, and a policy or a BGPPeer is ready at once', async () => {
+    const create = async (kind: string, path: string, spec = {}) => {
       const metadata = { name: server.clusterName('new') };
-      const object = { apiVersion: 'networking.lvs-operator.io/v1alpha1', kind, metadata, spec: {} };
+      const object = { apiVersion: 'networking.lvs-operator.io/v1alpha1', kind, metadata, spec };
       const { status, body } = await ask(server, 'POST', `${crdBase}/${path}?dryRun=All`, object);
       assert.equal(status, 201, body.message);
       return kstatus(body);
@@ -106,6 +106,9 @@ onRealServer('the status of an object, as tools read it', (server) => {
       await create('BalancingPolicy', `namespaces/${server.namespace}/balancingpolicies`),
       'Current',
     );
+    // The Ready condition of each routed VirtualService waits for the session.
+    const peer = { address: '192.0.2.1', asn: 64513, localASN: 64512 };
+    assert.equal(await create('BGPPeer', 'bgppeers', peer), 'Current');
   });
 
   it('is Current at once for a kind that says nothing, which is why ours have a default: the control', async () => {
