@@ -31,7 +31,9 @@ function drawBars(title: string, series: readonly string[], rows: readonly (read
   const cells = rows.flatMap((row) => row.slice(1));
   const largest = Math.max(...cells.map(readFigure));
   if (new Set(cells.map((cell) => cell.replace(/^[\d.,]+/, ''))).size !== 1 || !(largest > 0))
-    throw new Error(`The table of "${title}" in docs/performance.md needs a figure with the same unit in each cell.`);
+    throw new Error(
+      `The table of "${title}" in docs/performance.md needs a figure with the same unit in each cell.`,
+    );
   const rowHeight = series.length * bar + gap;
   const height = top + rows.length * rowHeight;
   const legend = series.flatMap((name, index) => {

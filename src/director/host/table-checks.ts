@@ -35,7 +35,10 @@ export class TableChecks {
     const isLarge = scale > 1;
     let hasChanged = false;
     if (isFull && !(isLarge && table.unswept > 0)) hasChanged = table.beginSweep();
-    else if (++this.#skipped * driftCheckSeconds >= secondsBetweenReadings(scale) || !this.#isStillServing()) {
+    else if (
+      ++this.#skipped * driftCheckSeconds >= secondsBetweenReadings(scale) ||
+      !this.#isStillServing()
+    ) {
       this.#skipped = 0;
       hasChanged = table.loadIfDrifted();
     }
