@@ -132,6 +132,12 @@ describe('the host of an older object of another namespace', () => {
     assert.match(ask('own.example.org'), /^Ingress b\/new/);
   });
 
+  it('is served by the route, if an Ingress of the same name and age has the same path', () => {
+    const rules = [{ matches: [{ path: { value: '/other' } }] }, ...route({}).spec.rules];
+    const { ask } = translate(ingress('old', at(shop, '/api'), older), route({ hostnames: [shop], rules }));
+    assert.match(ask(shop, '/api'), /^HTTPRoute a\/old/);
+  });
+
   it('is shared within its namespace', () => {
     const { ask, problems } = translate(
       owners['a route'],

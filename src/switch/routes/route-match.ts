@@ -81,6 +81,8 @@ export function compareMatches(a: RouteMatch<unknown>, b: RouteMatch<unknown>): 
     conditionOf(b.match).headers.length - conditionOf(a.match).headers.length ||
     conditionOf(b.match).queryParams.length - conditionOf(a.match).queryParams.length ||
     compareText(ageOf(a.route), ageOf(b.route)) ||
+    // One chart may create a route and an Ingress of one name in the same second. The route wins.
+    Number(a.isForOwnHost === true) - Number(b.isForOwnHost === true) ||
     a.order - b.order
   );
 }
