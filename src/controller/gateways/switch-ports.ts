@@ -6,7 +6,7 @@ import {
   type VirtualServiceResource,
 } from '../../api/index.ts';
 import { objectKey, type Clock, type ObjectKey, type Problem } from '../../base/index.ts';
-import type { GatewayRecord } from '../../cluster/index.ts';
+import type { GatewayListener, GatewayRecord } from '../../cluster/index.ts';
 import { needsSwitch, type AttachedListener } from '../../gateway/index.ts';
 import {
   describeDirectors,
@@ -67,9 +67,9 @@ export class SwitchPorts {
     // A new leader takes over the ports that had opened.
     const isNew = last?.uid !== gateway.uid;
     const known = isNew
-      ? new Map(portsInStatus(gateway, 'Programmed').map((port) => [port, -Infinity]))
+      ? new Map(this.#portsInStatus(gateway, listeners, 'Programmed').map((port) => [port, -Infinity]))
       : last.ports;
-    const wereClosed = isNew ? portsInStatus(gateway, 'NoResources') : [];
+    const wereClosed = isNew ? this.#portsInStatus(gateway, listeners, 'NoResources') : [];
     const nowMs = this.#clock.monotonicMs();
     const ports = new Map<number, number>();
     const closed = new Map<number, Problem>();
@@ -109,21 +109,28 @@ export class SwitchPorts {
   forget(gateway: ObjectKey): void {
     this.#gateways.delete(gateway);
   }
+
+  /** The ports of the listeners that have this reason in their stored condition Programmed. */
+  #portsInStatus(
+    gateway: GatewayRecord,
+    listeners: readonly AttachedListener[],
+    reason: string,
+  ): readonly number[] {
+    const hasReason = ({ name, origin }: GatewayListener): boolean => {
+      // `origin.set` lacks the statuses of its listeners.
+      const owner = origin ? this.#kinds.listenerSets.store.get(objectKey(origin.set)) : gateway;
+      const stored = owner?.status.listeners.find((listener) => listener.name === (origin?.name ?? name));
+      return (stored?.conditions ?? []).some(
+        (one) =>
+          one.type === 'Programmed' && one.reason === reason && one.observedGeneration === owner?.generation,
+      );
+    };
+    return listeners.flatMap(({ listener }) => (hasReason(listener) ? [listener.port] : []));
+  }
 }
 
 function describeFailing(port: number, { failing }: PortChecks): string {
   return `No pod of the L7 switch accepts connections for port ${port} from ${describeDirectors(failing)}.`;
-}
-
-/** The ports of the listeners that have this reason in their stored condition Programmed. */
-function portsInStatus({ listeners, status, generation }: GatewayRecord, reason: string): readonly number[] {
-  const hasReason = (name: string): boolean =>
-    status.listeners
-      .find((listener) => listener.name === name)
-      ?.conditions.some(
-        (one) => one.type === 'Programmed' && one.reason === reason && one.observedGeneration === generation,
-      ) === true;
-  return listeners.filter(({ name }) => hasReason(name)).map(({ port }) => port);
 }
 
 interface PortQuestion {

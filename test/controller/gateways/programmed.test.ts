@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { gatewayType, virtualServiceType } from '../../../src/cluster/index.ts';
+import { gatewayType, listenerSetType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { until } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
@@ -86,6 +86,25 @@ onEveryServer(
       await rig.waitForGateway('site', 'Programmed', 'False NoResources', checks(0, 80, 81));
       await rig.waitForGateway('site', 'Programmed', 'True Programmed', checks(0, 81));
       assert.equal((await rig.listener('site', 'http-81'))['Programmed'], 'False NoResources');
+    });
+
+    it('stays through a new leader for the port of a ListenerSet too', async () => {
+      const allowedListeners = { namespaces: { from: 'Same' } };
+      await rig.gateway('site', [http(80)], { addresses: [{ value: vip }], allowedListeners });
+      await rig.director('b', checks(0));
+      await rig.make(listenerSetType, 'more', { parentRef: { name: 'site' }, listeners: [http(82)] });
+      const ofSet = () => rig.conditionOf(listenerSetType, 'more', 'Programmed');
+      const untilSetIs = (wanted: string, report: object) =>
+        until(`the ListenerSet is ${wanted}`, async () => {
+          await rig.report(report);
+          await rig.director('b', report);
+          return (await ofSet()) === wanted;
+        });
+      await untilSetIs('True Programmed', checks(0));
+      await untilSetIs('False NoResources', checks(0, 82));
+      await rig.restart({ hasSwitches: true });
+      await rig.settled(3000);
+      assert.equal(await ofSet(), 'False NoResources');
     });
   },
   withGatewayApi,
