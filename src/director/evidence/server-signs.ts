@@ -148,9 +148,9 @@ function readSynCounters({ protocol, family, growth }: ServerReading): Sign | un
   // The kernel sums the two counters up one after the other.
   if (Math.abs(packetsIn - connections) <= (connections > 100 ? 1 : 0))
     return { ...failed, weight: connections };
-  const isRepeatedSyn =
-    packetsIn >= 1.5 * connections && synBytes.has(bytesIn / packetsIn - ipHeaderBytes[family]);
-  return isRepeatedSyn ? { ...failed, weight: 2 * connections } : undefined;
+  if (packetsIn < connections || !synBytes.has(bytesIn / packetsIn - ipHeaderBytes[family])) return undefined;
+  // Only some clients repeat their SYN if a firewall limits the rate of its ICMP errors.
+  return { ...failed, weight: (packetsIn >= 1.5 * connections ? 2 : 1) * connections };
 }
 
 /** Whether a server that serves clients gets many more connections that never complete, as in a SYN flood. */

@@ -71,6 +71,11 @@ describe('traffic shows a fault of a real server', () => {
       times(3, reading(5, [5, 68], [5, 36], { completed: 5 }, { protocol: 'SCTP' })),
       { a: 'ConnectionsRefused' },
     ],
+    [
+      'DR in a large table, where some rejected clients repeat their SYN',
+      times(3, reading(3, [4, 60], none, { halfOpen: 3 }, busy)),
+      { a: 'HandshakeIncomplete' },
+    ],
     ['NAT with only resets', times(3, reading(5, [5, 60], [5, 40])), { a: 'ConnectionsRefused' }],
     [
       'NAT with ICMP errors',

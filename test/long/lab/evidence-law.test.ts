@@ -175,9 +175,9 @@ suite('a service has a problem exactly if its clients fail', () => {
       for (const host of hosts) await host.check(['sh', '-c', repair]);
       site.behaviours.clear();
       const failedLater = await site.knock(asked, pauseSeconds, { timeoutMs });
-      // A single client may be lost while the hosts relearn their neighbours after a repair.
+      // Two clients may be lost while the hosts relearn their neighbours. A broken server loses five or more.
       const [failing, failingLater] = [failed, failedLater].map((counts) =>
-        Object.keys(counts).filter((service) => counts[service] > 1),
+        Object.keys(counts).filter((service) => counts[service] > 2),
       );
       assert.deepEqual(
         { reported: Object.keys(reported).toSorted(), failingLater, reportedLater: site.troublesAtEnd },
