@@ -147,7 +147,7 @@ export function likelyWriter({ interfaces, processes }: WriterHints): string | u
   const signs: readonly (readonly [isThere: boolean, writer: string])[] = [
     [
       interfaces.includes('kube-ipvs0'),
-      'kube-proxy in ipvs mode (interface kube-ipvs0); run it in nftables or iptables mode on directors',
+      'kube-proxy in ipvs mode (interface kube-ipvs0); run it in nftables or iptables mode on directors, or list the pools in its ipvs.excludeCIDRs',
     ],
     [
       interfaces.includes('kube-dummy-if'),

@@ -82,6 +82,11 @@ apiVersion: networking.lvs-operator.io/v1alpha1
 kind: RealServer
 metadata: { name: forgotten }
 spec: { virtualServiceRef: { name: forgotten }, podSelector: { matchLabels: { app: shop } } }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: changing }
+spec: { ports: [{ port: 1 }] }
 `;
 
 /** As docs/reference/kube-proxy.md sets it up: without `Local`, and with `ip-mode: Proxy` for source ranges. */
@@ -91,10 +96,7 @@ export async function serveBesideIpvsMode(cluster: Cluster, test: TestContext): 
     kubectl annotate service shop --overwrite networking.lvs-operator.io/ip-mode=Proxy`);
   // The master sees its own pods by their addresses, and the others by their node's.
   await changeShop(cluster, { loadBalancerSourceRanges: [lan, podNetwork] });
-  await restartProxies(
-    cluster,
-    `--proxy-mode=ipvs --ipvs-exclude-cidrs=${excluded} --ipvs-strict-arp --ipvs-sync-period=5s`,
-  );
+  await restartProxies(cluster, `--proxy-mode=ipvs --ipvs-exclude-cidrs=${excluded} --ipvs-strict-arp`);
   const clusterIp = await cluster.run('kubectl get service shop --output=jsonpath={.spec.clusterIP}');
   const hasClusterIp = () =>
     Promise.all(cluster.nodes.map((node) => node.run(`ipvsadm -Ln -t ${clusterIp}:80`)));
@@ -105,7 +107,15 @@ export async function serveBesideIpvsMode(cluster: Cluster, test: TestContext): 
   // Directors report a conflict after three deletions, so the other services have outlived three syncs by then.
   const flows = await openConnections(cluster, test, ways);
   await cluster.apply(control);
-  await cluster.wait('--for=condition=ConflictingWriter lvsdir --all');
+  let port = 1;
+  await until('both directors report the conflict', async () => {
+    // kube-proxy 1.34 deletes foreign services only when a Service changes, and once an hour.
+    await cluster.run(
+      `kubectl patch service changing --type=merge --patch='{"spec":{"ports":[{"port":${++port}}]}}'`,
+    );
+    await cluster.run('kubectl wait --for=condition=ConflictingWriter lvsdir --all --timeout=4s');
+    return true;
+  });
   const messages = await cluster.run(
     `kubectl get lvsdir --output=jsonpath='{.items[*].status.conditions[?(@.type=="ConflictingWriter")].message}'`,
   );
