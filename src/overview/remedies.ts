@@ -85,7 +85,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['ServiceNotFound NoEndpoints', 'Check the name and the selector of the Service, and its EndpointSlices.'],
   [
     'RealServerNotAllowed EndpointsRefused',
-    "Ask the pool's administrator to add the address to realServerCIDRs.",
+    "Add the address to realServerCIDRs of the AddressPool, or ask the pool's administrator to.",
   ],
   ['AddressOfPodNetwork', 'Correct the EndpointSlice. In a RealServer, use podSelector.'],
   ['ForeignPodAddress', 'Use another address. This one is never served.'],

@@ -173,7 +173,7 @@ function isForThisHost({ positionals, strings }: CommandInput): boolean {
 function adviceWithoutCluster({ type, name }: DrainTask, isDrain: boolean): string {
   const state = isDrain ? 'Drained' : 'Enabled';
   if (type === realServerType)
-    return `Without a cluster, set "state: ${state}" in the manifest of RealServer ${name.name}.`;
+    return `Without a cluster, set "state: ${state}" in the manifest of RealServer ${name.name}. For one address, run "lvs-operator ${isDrain ? 'drain' : 'undrain'} server ADDRESS".`;
   return type === directorType
     ? `Without a cluster, run "lvs-operator ${isDrain ? 'drain' : 'undrain'} director" on that host, without a name.`
     : `With manifests, set "state: ${state}" in the RealServers.`;

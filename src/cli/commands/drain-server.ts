@@ -74,6 +74,9 @@ export async function drainServerOnHost(
   const peers = before.directors.slice(1).map(({ name, address = name }) => address);
   if (peers.length > 0) io.out(`This applies to this host only. Run the same on ${peers.join(', ')}.\n`);
   if (waitSignal === undefined) return 0;
+  const deadlines = listRows(await read(), ip).flatMap(({ drain }) => drain?.deadline ?? []);
+  const latest = deadlines.toSorted().at(-1);
+  if (latest !== undefined) io.err(`Waiting for its connections to end, until ${latest} at the latest.\n`);
   while (await has('Serving', 'Draining')) {
     if (signal.aborted) throw failure('Stopped waiting.', 'The server is still draining.');
     await pause(systemTimers, 2 * intervalMs, signal);
