@@ -92,8 +92,9 @@ async function untilBothServe(cluster: Cluster, router: Router): Promise<void> {
   await router.untilLed(vip, cluster.nodes);
   const countConnections = async (node: ClusterNode): Promise<number> =>
     Number(/^TCP +\S+ +(\d+)/m.exec(await node.run(`ipvsadm -Ln --stats --exact -t ${vip}:80`))?.[1]);
+  // The kernel sums its counters up every two seconds, so they need not grow within one sample.
+  const before = await Promise.all(cluster.nodes.map(countConnections));
   await until('both directors lead clients to all pods', async () => {
-    const before = await Promise.all(cluster.nodes.map(countConnections));
     const { pods, sources } = await sample(cluster, url);
     const after = await Promise.all(cluster.nodes.map(countConnections));
     assert.deepEqual(sources, [clientAddress]);
