@@ -13,7 +13,7 @@ export const [routerAsn, nodeAsn] = [64513, 64512];
 
 interface Neighbour {
   readonly connectionsDropped: number;
-  readonly lastResetDueTo?: string;
+  readonly lastNotificationReason?: string;
   readonly peerBfdInfo?: { readonly status: string };
 }
 

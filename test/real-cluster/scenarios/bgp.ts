@@ -140,7 +140,7 @@ async function cutPower(
         ),
       ),
   ]);
-  assert.match((await router.neighbour(victim))?.lastResetDueTo ?? '', /BFD/);
+  assert.match((await router.neighbour(victim))?.lastNotificationReason ?? '', /BFD/);
   await traffic.flows(10, pod);
   const errors = traffic.connections.filter((one) => one.pod === pod).map(({ error }) => error);
   assert.deepEqual(new Set(errors), new Set([undefined]));
