@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parse } from 'yaml';
-import { healthCheckTypes } from '../../src/api/index.ts';
+import { healthCheckTypes, parseResource } from '../../src/api/index.ts';
 import { healthCheckSchema } from '../../src/api/virtual-service/health-check.ts';
 import { blocksOf } from './pages.ts';
 
@@ -38,5 +38,12 @@ describe('the pages about health checks', () => {
   it('gives a standalone host the same check as a cluster', () => {
     const checkBelow = (heading: string) => healthCheckSchema.parse(exampleBelow(heading).spec.healthCheck);
     assert.deepEqual(checkBelow('On a standalone host'), checkBelow('In a cluster'));
+  });
+
+  it('gives the sorry server a check that a status of 503 passes', () => {
+    const parsed = parseResource(exampleBelow('Show a maintenance page'));
+    assert.ok(parsed.ok);
+    assert.ok(parsed.resource.spec.healthCheck.http);
+    assert.ok(parsed.resource.spec.sorryServer.healthCheck.tcp);
   });
 });

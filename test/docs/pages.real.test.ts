@@ -11,9 +11,9 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
 
-/** Blocks that other tests cover: snippets, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
+/** Blocks that other tests cover: snippets, health, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
 const elsewhere =
-  /^docs\/(?:guides\/ingress\.md|upgrade\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: On a standalone host$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
+  /^docs\/(?:guides\/ingress\.md|upgrade\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:On a standalone host|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
 
 /** test/real-cluster follows these, beside a load balancer that stands in for MetalLB. */
 const onRealCluster = /^docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB$/;
