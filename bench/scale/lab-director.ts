@@ -49,6 +49,7 @@ export async function withLabDirector<T>(
   const server = createServer({ noDelay: true }).listen(0, '127.0.0.1');
   const end = new AbortController();
   try {
+    await once(server, 'listening');
     await waitFor('slirp4netns listens', () => existsSync(slirpSocket));
     const questionPort = (server.address() as AddressInfo).port;
     const lab = bootLab(
