@@ -1,6 +1,5 @@
 /** Computes the BGP sessions of one director from the BGPPeers and AddressPools. */
 import { createHash } from 'node:crypto';
-import { hostname } from 'node:os';
 import {
   matchesLabels,
   type AddressPoolResource,
@@ -68,8 +67,8 @@ export function listRoutedPools(pools: readonly AddressPoolResource[]): readonly
 }
 
 /** The labels of a host without a cluster. */
-export function standaloneLabels(): SessionsInput['labels'] {
-  return { 'kubernetes.io/hostname': hostname().toLowerCase() };
+export function standaloneLabels(hostname: string): SessionsInput['labels'] {
+  return { 'kubernetes.io/hostname': hostname.toLowerCase() };
 }
 
 export function selectPeers({

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { formatCount } from '../base/index.ts';
 import { readBirdVersion, selectPeers, standaloneLabels } from '../bgp/index.ts';
@@ -11,7 +12,7 @@ import type { Subject } from './subject.ts';
 
 /** Checks what the BGPPeers of this host need, and repeats what a running director says of their sessions. */
 export function checkBgp({ configuration, resources, stateDirectory, isRoot }: Subject): readonly Outcome[] {
-  const peers = selectPeers({ peers: resources?.bgpPeers ?? [], labels: standaloneLabels() });
+  const peers = selectPeers({ peers: resources?.bgpPeers ?? [], labels: standaloneLabels(hostname()) });
   if (peers.length === 0) return [ok('No BGPPeer selects this host, so it needs no BIRD.')];
   // Other users may be unable to see the files.
   const passwords = (isRoot ? peers : []).flatMap(({ metadata, spec: { passwordSecretRef: secret } }) => {

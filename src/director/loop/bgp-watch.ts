@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import type { BgpPeerResource, DirectorConfiguration } from '../../api/index.ts';
 import { isInCidr, isSameList, parseCidr, type Clock, type Logger, type Timers } from '../../base/index.ts';
 import {
@@ -92,7 +93,7 @@ export class BgpWatch {
   }
 
   #readLabels({ cluster }: DesiredView): Readonly<Record<string, string>> {
-    if (cluster === undefined) return standaloneLabels();
+    if (cluster === undefined) return standaloneLabels(hostname());
     const { nodes = {}, peers = [] } = cluster.facts;
     const [own] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];
     return peers.find(({ ip }) => ip === own)?.labels ?? {};
