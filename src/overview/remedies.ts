@@ -130,7 +130,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ],
   [
     'AnswerTooLarge AnswerUnexpected StatusUnexpected BodyUnexpected NotServing ServiceUnknown',
-    "Send the request of the health check from a director's host, and compare the response with what it expects.",
+    "Repeat the health check by hand from a director's host, and read the response and the server's log.",
   ],
   [
     'CertificateExpired CertificateUntrusted CertificateNameMismatch',
