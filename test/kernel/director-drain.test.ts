@@ -166,6 +166,27 @@ describe('a real server that drains', () => {
     assert.deepEqual([broken, byServer], [0, { server1: 2, server2: 2 }]);
   });
 
+  it('makes "drain server --wait" name the deadline, and return when the drain has ended', async () => {
+    // The command also waits for other services that have the address, so this one is new.
+    const [vip, ip] = [network.vip4(21), '198.51.100.77'];
+    await network.realServers[0].run(['ip', 'address', 'add', `${ip}/32`, 'dev', 'lo']);
+    const service = virtualService('awaited', vip, { ...echoPort, drain: { timeoutSeconds: 8 } });
+    director.write('awaited.yaml', file(service, realServer('awaited', ip)));
+    const key = `TCP ${vip}:7`;
+    await until('it serves', () => eyes.weight(key, `${ip}:7`) === 100);
+    const held = await holdConnections(network.client, { host: vip, port: 7, connections: 1, everyMs: 200 });
+    const run = (...argv: string[]) => director.command([...argv, '--state-dir', director.stateDirectory]);
+    const { code, stdout, stderr } = await run('drain', 'server', ip, '--wait');
+    assert.equal(code, 0, stderr);
+    assert.match(stdout, /The drain has ended/);
+    const { deadlineMs } = endOf(key);
+    assert.ok(Date.now() >= deadlineMs, 'the open connection keeps it waiting');
+    const named = /until (\S+) at the latest/.exec(stderr)?.[1] ?? assert.fail(stderr);
+    assert.ok(Math.abs(Date.parse(named) - deadlineMs) < 1000, named);
+    await held.stop();
+    assert.equal((await run('undrain', 'server', ip)).code, 0);
+  });
+
   it('keeps its connections when it comes back', async () => {
     const vip = network.vip4(4);
     const key = await serve('back', vip, { ...echoPort });
