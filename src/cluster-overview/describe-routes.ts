@@ -2,7 +2,7 @@
 import type { Condition, ObjectRef } from '../api/index.ts';
 import { objectKey, parseObjectKey } from '../base/index.ts';
 import { gatewayType, type GatewayRecord, type ListenerSetRecord, type ParentRef } from '../cluster/index.ts';
-import { backendsReady, gatewayController } from '../gateway/index.ts';
+import { backendsReady, gatewayController, shadowedAdvice } from '../gateway/index.ts';
 import {
   compareStates,
   findService,
@@ -68,6 +68,7 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
       ? []
       : [{ ...problemOf(severity, object, { ...pods, reason: reasons.none }), remedy: findPods }]),
     ...(isFailed(explained) ? [problemOf(isInvalid ? 'error' : 'warning', object, explained)] : []),
+    ...findShadowing(object, conditions),
   ];
   const [worst = explained] = [
     ...problems.map(({ severity: level, reason, message }): ExplainedState => ({
@@ -78,6 +79,15 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
     explained,
   ].toSorted(compareStates);
   return { route: { object, hostnames, backends, ...worst }, problems };
+}
+
+/** A route may lose some listeners on purpose, as to a redirect. Only one that gets no clients at all is reported. */
+function findShadowing(object: ObjectRef, conditions: readonly Condition[]): readonly ReportedProblem[] {
+  const accepted = conditions.filter(({ type }) => type === 'Accepted');
+  const [first] = accepted;
+  return first !== undefined && accepted.every(({ message }) => message.includes(shadowedAdvice))
+    ? [problemOf('warning', object, { reason: 'Shadowed', message: first.message })]
+    : [];
 }
 
 /** What is known of the Gateways of a route. */

@@ -41,7 +41,7 @@ export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes 
 export { reportIngresses, type IngressReport } from './ingress-reports.ts';
 export { translateIngress } from './ingress-routes.ts';
 export { countingFields, limitsOfSwitches } from './request-policy.ts';
-export { backendsReady } from './route-conditions.ts';
+export { backendsReady, shadowedAdvice } from './route-conditions.ts';
 export {
   findExcess,
   holdsPlace,

@@ -10,3 +10,6 @@ export const backendsReady = {
     invalid: 'NoValidBackend',
   },
 } as const;
+
+/** The Gateway API has no reason for a route that older ones shadow at all its listeners, so its message says this. */
+export const shadowedAdvice = 'Give it a listener, hostnames or matches of its own.';

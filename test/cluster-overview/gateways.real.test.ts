@@ -96,6 +96,24 @@ onRealServer(
       await untilShown('httproute', 'Degraded', 'error HTTPRoute NoReadyPods');
     });
 
+    it('warns of a route that gets no clients, but not of one that loses a single listener', async () => {
+      const listeners = ['cafe', 'tea'].map((name) => ({
+        name,
+        port: 80,
+        protocol: 'HTTP',
+        hostname: `${name}.example.org`,
+      }));
+      const rules = [{ backendRefs: [to('web')] }];
+      await rig.gateway('drinks', listeners);
+      for (const name of ['cafe', 'tea']) await rig.httpRoute(name, [{ name: 'drinks' }], { rules });
+      assert.match(
+        await untilShown('drinks', 'Degraded', 'warning HTTPRoute Shadowed'),
+        /no clients of listener tea: the older HTTPRoute \S+\/cafe has them/,
+      );
+      await rig.httpRoute('cafe', [{ name: 'drinks' }], { hostnames: ['cafe.example.org'], rules });
+      await untilShown('drinks', 'Ready');
+    });
+
     it('shows the pods of backends, and labels those of the L7 switch', async () => {
       const { stdout } = await run('inspect gateway/httproute');
       assert.match(stdout, /L7 switches +1 of 1 get new connections/);

@@ -4,6 +4,7 @@ import { isEqualJson, objectKey } from '../../base/index.ts';
 import {
   gatewayController,
   remarksOnAppProtocols,
+  shadowedAdvice,
   type Attachment,
   type Backend,
   type ServedRoute,
@@ -117,10 +118,8 @@ function partiallyInvalidConditions({ messages, isAll }: RejectedRules): readonl
   return [holds('PartiallyInvalid', 'UnsupportedValue', `Dropped Rule: ${messages.join(' ')}`)];
 }
 
-function acceptedCondition(
-  { parentRef, attachment, winners, isGatewayRejected }: EvaluatedParent,
-  { messages, isAll }: RejectedRules,
-): DesiredCondition {
+function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: RejectedRules): DesiredCondition {
+  const { parentRef, attachment, winners, isGatewayRejected } = parent;
   const type = 'Accepted';
   if (attachment.kind === 'refused') return fails(type, attachment.reason, attachment.message);
   const { listeners } = attachment;
@@ -139,10 +138,11 @@ function acceptedCondition(
       ? [` It gets no clients of listener ${name}: the older ${winners.get(name)} has them.`]
       : [],
   );
+  const advice = hasClients(parent) ? '' : ` ${shadowedAdvice}`;
   const note = isGatewayRejected
     ? ` ${parentRef.kind} ${objectKey(parentRef)} is not accepted; see its status.`
     : '';
-  return holds(type, 'Accepted', `It is attached to listener ${names}.${lost.join('')}${note}`);
+  return holds(type, 'Accepted', `It is attached to listener ${names}.${lost.join('')}${advice}${note}`);
 }
 
 /** Adds what keeps the allow-list of an accepted route from working. */

@@ -77,7 +77,8 @@ onEveryServer(
         const listener = listeners[0].name;
         const attached = `It is attached to listener ${listener}.`;
         const lostTo = (winner: string) =>
-          `${attached} It gets no clients of listener ${listener}: the older ${type.kind} ${rig.namespace}/${winner} has them.`;
+          `${attached} It gets no clients of listener ${listener}: the older ${type.kind} ${rig.namespace}/${winner} has them. ` +
+          'Give it a listener, hostnames or matches of its own.';
         await rig.gateway(name, listeners);
         // Of routes with the same timestamp, the first by name is the older.
         for (const route of ['a', 'b', 'c']) await rig.make(type, route, { parentRefs: [{ name }], ...spec });
