@@ -6,7 +6,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   // Addresses
   [
     'NoDefaultPool NamespaceNotAdmitted PoolNotFound AddressNotAssigned',
-    'Create an AddressPool that admits the namespace, and name it or set "default: true".',
+    'Name an AddressPool that admits the namespace, or give one "default: true". Create it if there is none.',
   ],
   ['PoolExhausted', 'Add addresses to the pool.'],
   ['NamespaceLimitReached', 'Share a VIP, or raise maxAddressesPerNamespace of the pool.'],
@@ -31,7 +31,10 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['Conflicted', 'Change the address, port or hostname of one of the two.'],
   ['TooManyEntries', 'Use fewer VIPs, ports or servers, or endPort with "portGrouping: Together".'],
   ['NameTaken', 'Delete the hand-written object of that name, or rename this one.'],
-  ['NoClass', 'Create it again with our class, or set the chart value services.withoutClass.'],
+  [
+    'NoClass',
+    'Set our loadBalancerClass by changing the type to ClusterIP and back, or set the chart value services.withoutClass.',
+  ],
   ['OtherClass', 'If lvs-operator should serve it, create it again with our class.'],
   ['ClassNotFound', 'Correct gatewayClassName, or create the GatewayClass.'],
   // Directors and the controller
@@ -46,7 +49,10 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['ImageNotPulled', 'Check the name of the image, and that the node can reach its registry.'],
   ['Crashing NotStarted NotScheduled NoPod', "Read the events and the log of the director's pod."],
   ['DirectorsPending', 'Inspect the named directors, and read their logs.'],
-  ['DirectorsInMaintenance Maintenance', 'When the work is done, run "lvs-operator undrain director".'],
+  [
+    'DirectorsInMaintenance Maintenance',
+    'When the work is done, run "lvs-operator undrain director", in a cluster with the name of its node.',
+  ],
   ['ControllerSilent NotReconciled', "Check the controller's pods and their logs."],
   ['Uninstalled', 'Install the chart again.'],
   [
