@@ -41,12 +41,15 @@ export function widgetList(
 /** Collects what is worth a person's attention. */
 export class RecordingLogger implements Logger {
   readonly lines: string[] = [];
+  /** The field `reason` of each warning. */
+  readonly reasons: string[] = [];
 
   debug(): void {}
   info(message: string): void {
     this.lines.push(`info ${message}`);
   }
-  warn(message: string): void {
+  warn(message: string, fields?: Readonly<Record<string, unknown>>): void {
+    if (typeof fields?.['reason'] === 'string') this.reasons.push(fields['reason']);
     this.lines.push(`warn ${message}`);
   }
   error(message: string): void {

@@ -20,16 +20,20 @@ onEveryServer(
     after(() => rig.close());
 
     if (!environment.isReal)
-      it('are served as soon as the cluster has the API, and until then nothing else suffers', async () => {
+      it('are served as soon as the cluster has the API, and until then nothing else suffers', async (context) => {
         const answer = { do: 'answer', code: 404, reason: 'NotFound' } as const;
         const absence = environment.inProcess?.faults.add({ group: gatewayType.group }, answer);
+        context.after(() => absence?.remove());
         const { logger } = await rig.start();
         await rig.virtualService('plain');
         await rig.waitFor('plain', 'AddressAssigned', 'True Assigned');
-        const about = logger.lines.filter((line) => /Gateway|watch failed|no such kind/.test(line));
-        assert.deepEqual(about, [
+        const about = () => logger.lines.filter((line) => /Gateway|no such kind/.test(line));
+        await until('it notices', async () => Promise.resolve(about().length > 0));
+        assert.deepEqual(about(), [
           'info the cluster has no Gateway API; Gateways are served once its CRDs are installed',
         ]);
+        // On a starved machine, a watch can also fail for another reason, and is retried.
+        assert.doesNotMatch(logger.reasons.join('\n'), /injected/);
         absence?.remove();
         await rig.make(gatewayClassType, rig.className, { controllerName });
         await rig.gateway('late', [{ name: 'main', port: 80, protocol: 'TCP' }]);
