@@ -1,6 +1,7 @@
 import type { Clock, Logger } from '../base/index.ts';
 import type { EventRecorder, KubeClient, WorkResult } from '../kube/index.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
+import { storedStatus } from './addresses/stored-status.ts';
 import { AbsenceReports } from './directors/absence-reports.ts';
 import { AbsentDirectors, type AbsentDirector } from './directors/absent-directors.ts';
 import { DirectorGarbage } from './directors/director-garbage.ts';
@@ -32,6 +33,10 @@ export class DirectorReconciler {
       realServers: kinds.realServers.store,
       realServerSlices: kinds.realServerSlices.store,
       addressPools: kinds.addressPools.store,
+      isAbsenceReported: () =>
+        [...kinds.virtualServices.store.values()].some((service) =>
+          storedStatus(service).status.conditions.some(({ reason }) => reason === 'DirectorAbsent'),
+        ),
     });
     this.#reports = new AbsenceReports({ ...options, ...stores });
     this.#garbage = new DirectorGarbage({

@@ -25,6 +25,8 @@ export interface DirectorStores extends Readonly<
   readonly directors: Pick<ReadableStore<DirectorResource>, 'entry'>;
   /** Undefined if directors do not run as pods. */
   readonly pods: Pick<ReadableStore<DirectorPodRecord>, 'values'> | undefined;
+  /** Whether some VirtualService has the reason `DirectorAbsent`. */
+  readonly isAbsenceReported: () => boolean;
 }
 
 /** The grace period before a director counts as absent. An upgrade replaces one within seconds. */
@@ -63,6 +65,7 @@ export class AbsentDirectors {
   readonly #stores: DirectorStores;
   #watched: ReadonlyMap<string, Watched> = new Map();
   #last: readonly AbsentDirector[] = [];
+  #hasChecked = false;
 
   constructor(stores: DirectorStores) {
     this.#stores = stores;
@@ -96,6 +99,7 @@ export class AbsentDirectors {
       if (runningSinceMs !== undefined) dues.push(runningSinceMs + recoveredMs);
     }
     this.#watched = watched;
+    this.#hasChecked = true;
     absent.sort((a, b) => compareText(a.node, b.node));
     if (!isEqualJson(absent, this.#last)) this.#last = absent;
     return { absent: this.#last, wakeInMs: dues.length === 0 ? undefined : Math.min(...dues) - nowMs };
@@ -118,11 +122,14 @@ export class AbsentDirectors {
     // A director that runs as a service of its host has no pod.
     const canAnswer = found.kind === 'Silent' || found.kind === 'NodeNotReady' || found.kind === 'NoPod';
     const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
+    // A director that has never run has no object to mark, so only the services show what the previous leader found.
+    const isOverdue =
+      isMarked || (entry === undefined && !this.#hasChecked && this.#stores.isAbsenceReported());
     return {
       // Keep the first description, because the kubelet's message changes with each attempt.
       trouble: last?.trouble.kind === found.kind ? last.trouble : found,
       // If the Director is already marked, the previous leader has waited out the grace period.
-      sinceMs: isMarked ? Number.NEGATIVE_INFINITY : hasReported ? nowMs : (last?.sinceMs ?? nowMs),
+      sinceMs: isOverdue ? Number.NEGATIVE_INFINITY : hasReported ? nowMs : (last?.sinceMs ?? nowMs),
       runningSinceMs: isInLoop ? runningSinceMs : undefined,
       version: entry?.resourceVersion,
       isMarked,

@@ -33,6 +33,7 @@ class Node {
     realServers: { observedVersion: '100' },
     realServerSlices: { observedVersion: '100' },
     addressPools: { observedVersion: '100' },
+    isAbsenceReported: () => false,
   };
   absent = new AbsentDirectors(this.stores);
   #version = 1000;
@@ -180,6 +181,15 @@ describe('a director that does not work is noticed without a heartbeat', () => {
     node.marks('Crashing');
     node.absent = new AbsentDirectors(node.stores);
     assert.equal(node.after(0), 'Crashing');
+  });
+
+  it('also by the next controller if it has never run, once the services say so', () => {
+    const node = new Node();
+    node.pod(waiting('CrashLoopBackOff'));
+    assert.equal(node.after(0), undefined);
+    node.absent = new AbsentDirectors({ ...node.stores, isAbsenceReported: () => true });
+    assert.equal(node.after(0), 'Crashing');
+    assert.equal(node.after(1), 'Crashing');
   });
 });
 
