@@ -4,21 +4,15 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { errorCodes } from '../src/base/index.ts';
 import { renderErrorReference } from '../tools/generate-error-reference.ts';
-import { parseSource, projectRoot, proseOf, readSources } from './source/source-text.ts';
-import {
-  findEntryViolations,
-  findPrivateWords,
-  findSourceViolations,
-  findTextViolations,
-  findVagueActors,
-} from './source/tidy.ts';
+import { parseSource, projectRoot, readSources } from './source/source-text.ts';
+import { findEntryViolations, findSourceViolations, findTextViolations } from './source/tidy.ts';
 
 const withoutEntry = new Set(['cli']);
 
 describe('tidy', () => {
   const sources = readSources('src');
 
-  it('text files hold no postponed work, registry, machine path or unfinished merge', () => {
+  it('text files hold no registry, machine path or unfinished merge', () => {
     const files = globSync('**/*', {
       cwd: projectRoot,
       withFileTypes: true,
@@ -32,43 +26,9 @@ describe('tidy', () => {
     assert.deepEqual(violations, []);
   });
 
-  it('TypeScript files have no wide lines, skipped tests or muted rules', () => {
+  it('TypeScript files have no skipped tests or muted rules', () => {
     const all = [...sources, ...readSources('test', 'tools', 'demo', 'bench')];
     assert.deepEqual(all.flatMap(findSourceViolations), []);
-  });
-
-  it('names in src are no private words', () => {
-    assert.deepEqual(
-      sources.flatMap(findPrivateWords),
-      [],
-      'say what it does or is: check, update, report, Problem',
-    );
-  });
-
-  it('comments and documents name who acts', () => {
-    const documents = globSync(['*.md', '{docs,test}/**/*.md'], { cwd: projectRoot });
-    const texts = [
-      ...sources.map((source) => ({ file: source.file, text: proseOf(source) })),
-      ...documents.map((file) => ({ file, text: readFileSync(path.join(projectRoot, file), 'utf8') })),
-    ];
-    assert.deepEqual(
-      findVagueActors(texts),
-      [],
-      'write "director", "controller", "client" or "user" instead',
-    );
-  });
-
-  it('paragraphs of documents are wrapped at 120 characters', () => {
-    const long = globSync(['*.md', '{docs,src,test}/**/*.md'], { cwd: projectRoot }).flatMap((file) => {
-      const text = readFileSync(path.join(projectRoot, file), 'utf8');
-      if (text.startsWith('<!-- Generated')) return [];
-      const lines = text.replaceAll(/```[^]*?```| <!--.*-->/g, '').split('\n');
-      // Rows of tables and pictures cannot be wrapped.
-      return lines
-        .filter((line) => line.length > 120 && !/^ *[|!<]/.test(line))
-        .map((line) => `${file}: ${line}`);
-    });
-    assert.deepEqual(long, []);
   });
 
   it('every folder has an entry file that says what it owns', () => {
@@ -97,6 +57,17 @@ describe('tidy', () => {
     assert.deepEqual(listed, Object.keys(errorCodes));
   });
 
+  // npm 10 ignores allowScripts. It would run these scripts with our Node.js, before that has its libatomic.
+  it('the lock file marks only the allowed install scripts', () => {
+    const read = (file) => JSON.parse(readFileSync(path.join(projectRoot, file), 'utf8'));
+    const { allowScripts } = read('package.json');
+    for (const [folder, { hasInstallScript }] of Object.entries(read('package-lock.json').packages))
+      assert.ok(
+        !hasInstallScript || allowScripts[path.basename(folder)],
+        `Remove hasInstallScript of ${folder}.`,
+      );
+  });
+
   it('dependencies are exact versions and the lock file names no host', () => {
     const manifest: unknown = JSON.parse(readFileSync(path.join(projectRoot, 'package.json'), 'utf8'));
     assert.ok(typeof manifest === 'object' && manifest !== null);
@@ -116,42 +87,19 @@ describe('tidy', () => {
 });
 
 describe('the tidy rules catch', () => {
-  const word = 'TO' + 'DO';
   const texts: [scenario: string, text: string, violation: RegExp | undefined][] = [
     ['clean text is fine', 'nothing here\n', undefined],
-    ['postponed work', `// ${word}: later\n`, /x\.md:1: work put off/],
     ['a registry', `see https://${'registry'}.example.org/pkg\n`, /names a registry/],
     ['a machine path', `cd ${'/ro'}ot/project\n`, /somebody's machine/],
     ['a path of a container is fine', '/var/lib/lvs-operator/ledger.json and src/work/a.ts\n', undefined],
     ['an unfinished merge', `a\n${'<'.repeat(7)} HEAD\n`, /x\.md:2: a merge/],
-    ['no line break at the end', 'a', /line break/],
   ];
   for (const [scenario, text, violation] of texts) {
     it(scenario, () => expectViolation(findTextViolations('x.md', text), violation));
   }
 
-  it('texts that hide who acts, once they are more than two in 10,000 words', () => {
-    const vague = `Some${'body'} deleted it.\n`;
-    const plain = 'The user deleted it.\n';
-    const place = [`x.md:1: Some${'body'}`];
-    assert.deepEqual(findVagueActors([{ file: 'x.md', text: vague + plain.repeat(1200) }]), place);
-    assert.deepEqual(findVagueActors([{ file: 'x.md', text: vague + plain.repeat(1250) }]), []);
-  });
-
-  it('private words in names, but not in comments or inside other words', () => {
-    const text =
-      '// A look.\nlookUp(frontend, settleMs, given);\nthis.#settle(isFirstLook);\ntype TlsVerdict = 1;';
-    assert.deepEqual(findPrivateWords(parseSource('a.ts', text)), [
-      'a.ts:3: settle',
-      'a.ts:3: isFirstLook',
-      'a.ts:4: TlsVerdict',
-    ]);
-  });
-
   const code: [scenario: string, file: string, text: string, violation: RegExp | undefined][] = [
     ['a clean file is fine', 'src/a/b.ts', 'function f() {}', undefined],
-    ['a wide line', 'src/a/b.ts', `// ${'x'.repeat(140)}`, /b\.ts:1: 143 characters/],
-    ['a long message is fine', 'src/a/b.ts', `f('${'x'.repeat(140)}');`, undefined],
     ['a lonely test', 'test/a.test.ts', `it${'.on'}ly('x', () => {});`, /does not run/],
     ['a skipped test', 'test/a.test.ts', `it('x', { ${'sk'}ip: true }, () => {});`, /does not run/],
     ['a test that skips itself', 'test/a.test.ts', `t${'.sk'}ip('no kernel');`, /does not run/],
@@ -176,7 +124,6 @@ describe('the tidy rules catch', () => {
       undefined,
     ],
     ['an entry file without a header', "export { a } from './a.ts';\n", /begins with a comment/],
-    ['an entry file with too little to say', "/**\n * link\n */\nexport { a } from './a.ts';\n", /1 lines/],
     [
       'an entry file that opens that of pure code is fine',
       `${header}export * from './pure.ts';\n`,

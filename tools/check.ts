@@ -72,6 +72,11 @@ const steps: readonly Step[] = [
     command: [...prettier, '--check', '.'],
     fix: [...prettier, '--write', '.'],
   },
+  {
+    name: 'widths',
+    command: [process.execPath, path.join(root, 'tools/wrap-lines.ts')],
+    fix: [process.execPath, path.join(root, 'tools/wrap-lines.ts'), '--fix'],
+  },
   { name: 'unused', command: [binary('knip'), '--no-progress'] },
   {
     name: 'generated',

@@ -30,11 +30,6 @@ export function parseSource(file: string, text: string): SourceText {
   return { file, text, code: blankLiteralsAndComments(text) };
 }
 
-/** The comments and the insides of literals, line by line; code is blank. */
-export function proseOf({ text, code }: SourceText): string {
-  return text.replaceAll(/\S/g, (char, at: number) => (code[at] === char ? ' ' : char));
-}
-
 /** Every TypeScript file below the given folders, sorted by name. */
 export function readSources(...folders: string[]): SourceText[] {
   return folders
