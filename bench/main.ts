@@ -18,7 +18,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
-import { ensureLabPackages, labPackages, LabUnavailable } from '../test/lab/packages.ts';
+import { ensureHostPackages, labPackages, LabUnavailable } from '../test/lab/host-packages.ts';
 import { buildProduct } from '../tools/build.ts';
 import { benchmarkConnections } from './connections/benchmark.ts';
 import { measureDirectorNatively } from './director-scale.ts';
@@ -97,7 +97,6 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   if (asked.includes('evidence')) {
     if (asked.length > 1) throw new Error('"evidence" is a benchmark of its own: name no part beside it.');
-    ensureLabPackages(console.error);
     const { file } = await buildProduct({
       entry: 'bench/evidence-program.ts',
       outfile: 'build/bench/evidence.mjs',
@@ -126,7 +125,6 @@ async function main(argv: readonly string[]): Promise<number> {
       `There is no part "${unknown}": ${parts.join(', ')}, burst, scale, connections, evidence, weights, real-weights, scrape, page, switch.`,
     );
   const progress = (line: string) => process.stderr.write(`${line}\n`);
-  ensureLabPackages(progress);
   const inside = await buildProduct({ entry: 'bench/inside.ts', outfile: 'build/bench/inside.mjs' });
 
   const chosen = parts.filter((part) => asked.length === 0 || asked.includes(part));
@@ -140,7 +138,7 @@ async function main(argv: readonly string[]): Promise<number> {
     product: needsProduct ? path.resolve(values.product ?? (await buildProduct()).file) : '',
     checkerProgram: chosen.includes('health') ? await buildChecker() : '',
     serverProgram: chosen.includes('health') ? await buildServers() : '',
-    senderProgram: chosen.includes('forwarding') ? await buildSender(progress) : '',
+    senderProgram: chosen.includes('forwarding') ? await buildSender() : '',
     healthAspects: chooseAspects(values.aspect, isQuick),
     healthSize: isQuick ? 'quick' : 'whole',
   };
@@ -192,8 +190,7 @@ async function measureOnRealServer(
   if (!(services % 10 === 0 && services > 0 && services <= 30_000))
     throw new Error('--services must be a multiple of 10, up to 30,000.');
   const load = `${(os.loadavg()[0] ?? 0).toFixed(2)} on ${os.cpus().length} CPUs before the start`;
-  if (isScale)
-    ensureLabPackages(console.error, { ...labPackages, slirp4netns: 'connects the lab to the API server' });
+  if (isScale) ensureHostPackages(console.error, { slirp4netns: 'connects the lab to the API server' });
   const product = path.resolve(values.product ?? (await buildProduct()).file);
   const result = await (isScale ? benchmarkScale : benchmarkBurst)(product, services, console.error);
   return { ...result, environment: { kernel: os.release(), node: process.version, load } };
@@ -206,7 +203,6 @@ async function measureConnections(values: {
   readonly product?: string;
   readonly 'own-time'?: boolean;
 }): Promise<Report> {
-  ensureLabPackages(console.error);
   const load = `${(os.loadavg()[0] ?? 0).toFixed(2)} on ${os.cpus().length} CPUs before the start`;
   const hasOwnTime = values['own-time'] === true;
   const result = await benchmarkConnections({
@@ -243,8 +239,7 @@ async function buildChecker(): Promise<string> {
   return built.file;
 }
 
-async function buildSender(progress: (line: string) => void): Promise<string> {
-  ensureLabPackages(progress, { ethtool: 'switches the offloads of interfaces' });
+async function buildSender(): Promise<string> {
   const built = await buildProduct({
     entry: 'bench/forwarding/sender-program.ts',
     outfile: 'build/bench/sender.mjs',

@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core';
 import type { Overview, OverviewSource } from '../src/overview/index.ts';
 import { windowMs } from '../src/ui/history.ts';
 import { browserPackages, launchChromium, openPage } from '../test/browser/chromium.ts';
-import { ensureLabPackages } from '../test/lab/packages.ts';
+import { ensureHostPackages } from '../test/lab/host-packages.ts';
 import { serveSource } from '../test/ui/made-page.ts';
 import { makeOverview, makeService, makeSource } from '../test/ui/made-source.ts';
 
@@ -20,7 +20,7 @@ export interface PageOptions {
 
 /** @returns a table for people */
 export async function benchmarkPage({ services, realServers, rounds }: PageOptions): Promise<string> {
-  ensureLabPackages(console.error, browserPackages);
+  ensureHostPackages(console.error, browserPackages);
   const overviewAt = (atMs: number): Overview =>
     makeOverview(atMs, {
       services: Array.from({ length: services }, (_, n) => makeService(n, realServers, atMs)),

@@ -3,14 +3,14 @@
  * It runs natively, in a network namespace of its own. `-- traffic` has the way through a director, too.
  */
 import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
-import { provideImagePrograms } from '../test/lab/image-programs.ts';
+import { dirname, join } from 'node:path';
+import { findImageProgram, provideImagePrograms } from '../test/lab/image-programs.ts';
 import { buildProduct } from '../tools/build.ts';
 import type { SwitchBenchmarkOptions } from './switch/site.ts';
 
 /** @returns a table for people */
 export async function benchmarkSwitch(size: Omit<SwitchBenchmarkOptions, 'product'>): Promise<string> {
-  provideImagePrograms(console.error);
+  await provideImagePrograms(console.error);
   const options = { ...size, product: (await buildProduct()).file };
   // As root of the namespace, HAProxy would change to a user that does not exist there.
   const namespaces = ['--net', '--map-user=1000', '--map-group=1000', '--keep-caps'];
@@ -18,6 +18,7 @@ export async function benchmarkSwitch(size: Omit<SwitchBenchmarkOptions, 'produc
   const processes = ['--pid', '--fork', '--kill-child', '--mount-proc'];
   const program = [process.execPath, join(import.meta.dirname, 'switch/inside.ts'), JSON.stringify(options)];
   return execFileSync('unshare', [...namespaces, ...processes, ...program], {
+    env: { ...process.env, PATH: `${dirname(findImageProgram('haproxy'))}:${process.env['PATH']}` },
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
   }).trimEnd();

@@ -6,7 +6,8 @@
  * itself is inside.ts. It exits with 0 only if every result is the expected one.
  */
 import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
-import { LabUnavailable, ensureLabPackages } from '../test/lab/packages.ts';
+import { provideLabRoot } from '../test/lab/root.ts';
+import { LabUnavailable } from '../test/lab/unavailable.ts';
 import { buildProduct } from '../tools/build.ts';
 import { showPage } from './page.ts';
 
@@ -25,7 +26,7 @@ async function main(argv: readonly string[]): Promise<number> {
     console.error('demo: --shell needs a terminal.');
     return 2;
   }
-  ensureLabPackages((line) => console.log(line));
+  await provideLabRoot(console.log);
   if (argv.includes('--ui')) return showPage();
   console.log('Building the product, and booting a Linux kernel of our own (User-Mode Linux) …');
   await buildProduct();
@@ -35,7 +36,7 @@ async function main(argv: readonly string[]): Promise<number> {
       argv: [process.execPath, story.file, ...(hasShell ? ['--shell'] : [])],
       env: { DEMO_COLOR: process.stdout.isTTY && process.env['NO_COLOR'] === undefined ? '1' : '' },
     },
-    { interactive: hasShell, ...(hasShell ? {} : { timeoutMs: 900_000 }) },
+    { interactive: hasShell, ...(hasShell ? {} : { longestSilenceMs: 900_000 }) },
   );
   if (result.outcome === 'exited') return result.code;
   console.error(`demo: ${describeLabResult(result)}`);

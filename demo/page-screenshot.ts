@@ -2,10 +2,10 @@
 import path from 'node:path';
 import { browserPackages, launchChromium, openPage } from '../test/browser/chromium.ts';
 import { bootPageLab } from '../test/browser/page-lab.ts';
-import { ensureLabPackages, labPackages } from '../test/lab/packages.ts';
+import { ensureHostPackages } from '../test/lab/host-packages.ts';
 import { playTroubles } from './page.ts';
 
-ensureLabPackages(console.log, { ...labPackages, ...browserPackages });
+ensureHostPackages(console.log, browserPackages);
 const browser = await launchChromium();
 const lab = await bootPageLab({ isWhole: true });
 try {

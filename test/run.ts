@@ -1,21 +1,20 @@
 /**
  * `npm test -- [LAYER…|all] [--filter TEXT] [--shard I/N]` runs the unit and kernel tests, or the named layers of
  * runner/layers. It prints a line as each file ends and one closing summary. A test that cannot run counts as failed and
- * says why. The exit status is 0 only when tests ran and none failed.
+ * says why, unless runner/this-machine.ts leaves it out. The exit status is 0 only when tests ran and none failed.
  */
-import { availableParallelism } from 'node:os';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildProduct } from '../tools/build.ts';
-import { bootDistribution } from './lab/distribution/machine.ts';
-import { bootLab } from './lab/kernel.ts';
-import { ensureLabPackages } from './lab/packages.ts';
 import { fileItself } from './runner/events.ts';
-import { fastStarts, prepareFastStarts } from './runner/fast-starts.ts';
+import { fastStarts } from './runner/fast-starts.ts';
 import { ProcessRun, type FileResult } from './runner/file-run.ts';
 import { runInOwnLab } from './runner/in-lab.ts';
 import { layers, usualLayers } from './runner/layers/index.ts';
 import { kernel } from './runner/layers/kernel.ts';
-import type { Environment, Layer, Place } from './runner/layers/layer.ts';
+import { needsLab, type Environment, type Layer } from './runner/layers/layer.ts';
+import { unit } from './runner/layers/unit.ts';
 import { upgradeOlder } from './runner/layers/upgrade.ts';
 import { hasMatchingName } from './runner/matching-names.ts';
 import { runNatively } from './runner/native.ts';
@@ -27,6 +26,7 @@ import {
   type Shard,
   type TestProcess,
 } from './runner/selection.ts';
+import { fitToMachine, type LeftOut } from './runner/this-machine.ts';
 
 /** A process that prints nothing for so long hangs. A busy machine gives it longer. */
 const longestSilenceMs = 900_000;
@@ -35,18 +35,12 @@ const heartbeatMs = 20_000;
 /** Each lab has one processor and keeps it busy (test/lab/own-time.c). More than these would need too much memory. */
 const labsAtOnce = Math.min(availableParallelism(), 8);
 
+const isCi = !['', '0', 'false'].includes(process.env['CI'] ?? '');
+
 const interrupted = new AbortController();
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
-}
-
-/** No test waits for real, and none is late on a busy machine. */
-const bootInOwnTime: typeof bootLab = (program, options) =>
-  bootLab(program, { ...options, hasOwnTime: true, prefaults: true });
-
-function isInKernel({ place }: { place: Place }): boolean {
-  return place === 'lab' || place === 'virtual machine';
 }
 
 async function runProcess(test: TestProcess, layerEnv: Environment): Promise<FileResult[]> {
@@ -57,13 +51,12 @@ async function runProcess(test: TestProcess, layerEnv: Environment): Promise<Fil
   const env = { ...fastStarts[test.place], ...layerEnv };
   const options = { longestSilenceMs, signal: interrupted.signal, namePattern: test.namePattern, env };
   const heartbeat = setInterval(() => print(`...     ${run.progress}`), heartbeatMs);
-  const boot = test.place === 'lab' ? bootInOwnTime : bootDistribution;
-  const end = await (isInKernel(test) ? runInOwnLab(run, options, boot) : runNatively(run, options));
+  const end = await (needsLab(test) ? runInOwnLab(run, options, test.place) : runNatively(run, options));
   clearInterval(heartbeat);
   const results = run.end(end);
   // A lab's own clock counts the waits that it skips, and not the boot.
   const seconds = (performance.now() - startMs) / 1000;
-  return isInKernel(test) ? results.map((result) => countSkippedAsFailed({ ...result, seconds })) : results;
+  return needsLab(test) ? results.map((result) => countSkippedAsFailed({ ...result, seconds })) : results;
 }
 
 /** What the kernel was to prove is not proven by saying why it was not tried. */
@@ -76,37 +69,38 @@ function countSkippedAsFailed(result: FileResult): FileResult {
   return { ...result, skipped: [], failed: [...result.failed, ...unproven] };
 }
 
-let preparedLab: Promise<void> | undefined;
-
-async function prepareLab(): Promise<void> {
-  ensureLabPackages(print);
-  await prepareFastStarts(await buildProduct());
+interface PreparedLayer {
+  readonly runnable: TestProcess[];
+  readonly env?: Environment;
+  readonly leftOut: readonly LeftOut[];
+  /** Files that fail because they cannot run. */
+  readonly failed: FileResult[];
 }
 
-/** @returns the environment of the layer's tests, or why they cannot run */
-async function prepareLayer(layer: Layer, queue: readonly TestProcess[]): Promise<Environment | string> {
+async function prepareLayer(layer: Layer, queue: readonly TestProcess[]): Promise<PreparedLayer> {
   try {
-    if (layer.parts.some(isInKernel)) await (preparedLab ??= prepareLab());
-    const env = await layer.prepare?.({ files: queue.flatMap(({ files }) => files), progress: print });
-    return { LVS_TEST_LAYER: layer.name, ...env };
+    const { runnable, leftOut } = await fitToMachine(queue, print);
+    const files = runnable.flatMap((test) => test.files);
+    const ofLayer = files.length > 0 ? await layer.prepare?.({ files, progress: print }) : {};
+    const env = { LVS_TEST_LAYER: layer.name, ...ofLayer };
+    return isCi
+      ? { runnable, env, leftOut: [], failed: leftOut.map(cannotRun) }
+      : { runnable, env, leftOut, failed: [] };
   } catch (error) {
-    const obstacle = error instanceof Error ? error.message : String(error);
-    print(`FAILED  ${layer.name} tests cannot run: ${obstacle}`);
-    return obstacle;
+    const reason = error instanceof Error ? error.message : String(error);
+    print(`FAILED  ${layer.name} tests cannot run: ${reason}`);
+    return { runnable: [], leftOut: [], failed: [cannotRun({ file: `the layer ${layer.name}`, reason })] };
   }
 }
 
-async function runLayer(layer: Layer, queue: TestProcess[]): Promise<LayerResult> {
+async function runLayer(layer: Layer, queue: readonly TestProcess[]): Promise<LayerResult> {
   const startMs = performance.now();
-  const files: FileResult[] = [];
-  const prepared = queue.length > 0 ? await prepareLayer(layer, queue) : {};
+  const { runnable, env = {}, leftOut, failed: files } = await prepareLayer(layer, queue);
   const work = async (): Promise<void> => {
-    for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
+    for (let next = runnable.shift(); next !== undefined; next = runnable.shift()) {
       if (interrupted.signal.aborted) return;
       if (!(await hasTests(next))) continue;
-      const results =
-        typeof prepared === 'string' ? cannotRun(next, prepared) : await runProcess(next, prepared);
-      for (const result of results) {
+      for (const result of await runProcess(next, env)) {
         const isSilent = next.namePattern !== undefined && result.passed + result.failed.length === 0;
         if (isSilent) continue;
         files.push(result);
@@ -115,13 +109,13 @@ async function runLayer(layer: Layer, queue: TestProcess[]): Promise<LayerResult
     }
   };
   await Promise.all(Array.from({ length: layer.atOnce ?? labsAtOnce }, work));
-  return { layer: layer.name, files, seconds: (performance.now() - startMs) / 1000 };
+  return { layer: layer.name, files, leftOut, seconds: (performance.now() - startMs) / 1000 };
 }
 
 /** A lab is not booted for a file that only has the text of the filter somewhere. */
 async function hasTests(test: TestProcess): Promise<boolean> {
   const { files, namePattern } = test;
-  if (!isInKernel(test) || namePattern === undefined) return true;
+  if (!needsLab(test) || namePattern === undefined) return true;
   const found = await Promise.all(files.map((file) => hasMatchingName(file, namePattern)));
   return found.includes(true);
 }
@@ -134,14 +128,25 @@ function planRun(names: readonly string[], filter: string | undefined): [Layer, 
   return layers.flatMap((layer): [Layer, TestProcess[]][] => {
     if (isWanted(layer)) return [[layer, findTestProcesses(layer, filter)]];
     if (!searchesLabs || layer === upgradeOlder) return [];
-    const found = findTestProcesses(layer, filter).filter(({ place }) => place === 'lab');
+    const found = findTestProcesses(layer, filter).filter(
+      ({ place }) => place === 'lab' || place === 'namespaces',
+    );
     return found.length > 0 ? [[layer, found]] : [];
   });
 }
 
-function cannotRun({ files }: TestProcess, obstacle: string): FileResult[] {
-  const failure = { name: fileItself, at: '', error: `It cannot run: ${obstacle}` };
-  return files.map((file) => ({ file, passed: 0, failed: [failure], skipped: [], seconds: 0, printed: [] }));
+function cannotRun({ file, reason }: LeftOut): FileResult {
+  const failure = { name: fileItself, at: '', error: `It cannot run: ${reason}` };
+  return { file, passed: 0, failed: [failure], skipped: [], seconds: 0, printed: [] };
+}
+
+/** Whatever tests leave in the temporary folder goes with the run. */
+function useOwnTemporaryFolder(): void {
+  // The path of a Unix socket has room for about 100 characters, and the TMPDIR of macOS takes half of that.
+  const folder = mkdtempSync(path.join(process.platform === 'darwin' ? '/private/tmp' : tmpdir(), 'lvs-'));
+  chmodSync(folder, 0o755);
+  process.env['TMPDIR'] = folder;
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
 }
 
 /** @returns what is wrong, where something is. */
@@ -179,9 +184,20 @@ async function main(argv: readonly string[]): Promise<number> {
     });
   }
 
+  useOwnTemporaryFolder();
+  // Tests write scripts, and the product refuses those that a group can write, as Ubuntu's umask allows.
+  process.umask(0o022);
+
   const ran: LayerResult[] = [];
-  for (const [layer, queue] of planRun(options.layers, options.filter))
-    if (!interrupted.signal.aborted) ran.push(await runLayer(layer, takeShard(queue, options.shard)));
+  for (const [layer, queue] of planRun(options.layers, options.filter)) {
+    if (interrupted.signal.aborted) break;
+    const result = await runLayer(layer, takeShard(queue, options.shard));
+    ran.push(result);
+    if (isCi && layer === unit && formatFailures(result.files) !== '') {
+      print('A unit test has failed, and CI is set, so no other layer runs.');
+      break;
+    }
+  }
   const results = ran.flatMap(({ files }) => files);
   const failures = formatFailures(results);
   print(failures === '' ? '' : `\n${failures}\n`);

@@ -1,12 +1,13 @@
 /**
- * npm's `prepare` script: builds `dist/` for `npm pack` and for an installation from a Git URL. It is plain JavaScript,
- * because a fresh clone has only the Node.js of its user.
+ * npm's `prepare` script: sees that the project's Node.js starts, and builds `dist/` for `npm pack` and for an installation
+ * from a Git URL. It is plain JavaScript, because a fresh clone has only the Node.js of its user.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 
 const { env } = process;
+const node = 'node_modules/node/bin/node';
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
 
 /** `npm ci` in a checkout, and the `npm install` with which npm sets up a Git clone, only install tools. */
@@ -38,9 +39,20 @@ function run(command, ...args) {
   });
 }
 
+if (spawnSync(node, ['--version']).stderr?.includes('libatomic')) {
+  const { buildSync } = await import('esbuild');
+  const outfile = 'build/provide-libatomic.mjs';
+  const entryPoints = ['tools/debian/provide-libatomic.ts'];
+  buildSync({ entryPoints, outfile, bundle: true, packages: 'external', platform: 'node', format: 'esm' });
+  const { provideLibatomic } = await import(`../${outfile}`);
+  await provideLibatomic(node).catch(({ message }) => {
+    console.error(`Node.js needs libatomic. Install it, because Debian's could not be unpacked: ${message}`);
+    process.exit(1);
+  });
+}
+
 if (!isSettingUp()) {
   restoreDestination();
-  const node = 'node_modules/node/bin/node';
   if (!existsSync(node)) run('npm', 'ci', '--include=dev', '--include=optional', `--prefix=${process.cwd()}`);
   run(node, 'tools/release/npm-package.ts');
 }

@@ -24,7 +24,7 @@ function findProcesses(text: string): string[] {
 }
 
 suite('a machine with Debian’s own kernel', () => {
-  test('ends with both its file servers when its parent is killed without warning', async () => {
+  test('ends with its file servers when its parent is killed without warning', async () => {
     const temporary = mkdtempSync(path.join(tmpdir(), 'lvs-machine-'));
     const script = `import { bootDistribution } from './test/lab/distribution/machine.ts';
       await bootDistribution({ argv: ['sleep', '600'] });`;
@@ -37,7 +37,7 @@ suite('a machine with Debian’s own kernel', () => {
       assert.equal(parent.exitCode, null, 'it runs until it is killed');
       await sleep(50);
     }
-    assert.equal(findProcesses(temporary).filter((line) => line.includes('/virtiofsd ')).length, 2);
+    assert.equal(findProcesses(temporary).filter((line) => line.includes('/virtiofsd ')).length, 3);
     parent.kill('SIGKILL');
     while (findProcesses(temporary).length > 0) await sleep(50);
     rmSync(temporary, { recursive: true });

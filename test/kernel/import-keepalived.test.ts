@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { runCommand } from '../cli/run-command.ts';
 import { compareTables, manifestsOf, onClosedHost, readTable } from '../import/compare-tables.ts';
 import { everyKeyword } from '../import/every-keyword.ts';
-import { findKeepalivedSamples } from '../import/keepalived-samples.ts';
+import { keepalivedSamples } from '../import/keepalived-samples.ts';
 import { compareWithKeepalived, readKeepalivedTable, startKeepalived } from '../import/run-keepalived.ts';
 import { LabDirector } from '../lab/director-process.ts';
 
@@ -37,7 +37,7 @@ suite('an import gives the table that keepalived makes', () => {
   test("for samples of Debian's package, except what it announces", async () => {
     for (const name of ['IPv6', 'virtual_server_group']) {
       const { unannounced, entries, code, notes } = await compareWithKeepalived(
-        join(findKeepalivedSamples(), `keepalived.conf.${name}`),
+        join(keepalivedSamples, `keepalived.conf.${name}`),
       );
       assert.deepEqual([code, unannounced], [0, []], notes);
       assert.ok(entries > 0);

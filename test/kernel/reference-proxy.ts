@@ -20,7 +20,7 @@ export async function startNginx(
   );
   writeFileSync(
     join(folder, 'nginx.conf'),
-    `daemon off; master_process off; pid ${folder}/pid; events {}
+    `daemon off; master_process off; user root; pid ${folder}/pid; events {}
     http {
       ${temporary.join(' ')}
       access_log off; http2 on; client_max_body_size 0;

@@ -1,24 +1,14 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  cpSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-} from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, suite, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { bootLab, describeLabResult, type LabOptions, type LabResult } from '../lab/kernel.ts';
-import { unpackedKernel } from '../lab/uml-kernel.ts';
-import { describeProcessor } from '../lab/whole-state.ts';
+import { describeProcessor } from '../lab/early-death.ts';
+import { labCommand, labRoot } from '../lab/root.ts';
+import { until } from '../support/until.ts';
 
 const repository = path.resolve(import.meta.dirname, '../..');
 const nobody = 65534;
@@ -69,12 +59,6 @@ function labProcesses(): string[] {
       }
     })
     .filter((line) => line.includes('linux.uml') && line.includes(temporary));
-}
-
-/** Libraries of labs of this file in shared memory. */
-function preloadedFiles(): string[] {
-  const labs = new Set(readdirSync(temporary).map((name) => `${name}.so`));
-  return readdirSync('/dev/shm').filter((name) => labs.has(name));
 }
 
 function assertNothingLeft(): void {
@@ -169,11 +153,7 @@ suite('booting the lab', () => {
     await once(parent.stdout, 'data');
     assert.notDeepEqual(labProcesses(), []);
     parent.kill('SIGKILL');
-    for (let tries = 0; tries < 1200 && labProcesses().length > 0; tries += 1) await sleep(100);
-    assert.deepEqual(labProcesses(), []);
-    for (let tries = 0; tries < 1200 && preloadedFiles().length > 0; tries += 1) await sleep(100);
-    assert.deepEqual(preloadedFiles(), []);
-    for (const left of readdirSync(temporary)) rmSync(path.join(temporary, left), { recursive: true });
+    await until('nothing is left', () => labProcesses().length + readdirSync(temporary).length === 0);
   });
 
   test('npm run lab passes output and exit status through', async () => {
@@ -205,26 +185,48 @@ suite('booting the lab', () => {
     assert.match(stderr, /no-such-program/);
   });
 
-  test('needs no root', async () => {
+  test('without ptrace, the refusal names it, and a test run leaves the lab out unless CI is set', async () => {
+    const filter = path.join(temporary, 'without-ptrace');
+    const [tcc, ...flags] = [...labCommand('tcc'), '-nostdlib', '-static', '-o', filter];
+    assert.equal((await run(tcc, [...flags, 'test/lab-host/without-ptrace.c'])).stderr, '');
+    const lab = await run(filter, [process.execPath, 'test/lab/main.ts', 'true']);
+    assert.equal(lab.code, 125);
+    assert.match(lab.stderr, /^The lab is User-Mode Linux, which needs ptrace, [^\n]*SYS_PTRACE[^\n]*\n$/);
+
+    const tests = [process.execPath, 'test/run.ts', '--filter', '/health.test.ts'];
+    const byUser = await run(filter, ['/usr/bin/env', 'CI=', ...tests]);
+    assert.match(
+      byUser.stdout,
+      /LEFT OUT.*needs ptrace[^]*test\/kernel\/health[^]*\n[1-9]\d* passed, 0 failed\n$/,
+    );
+    assert.equal(byUser.code, 0);
+    const inCi = await run(filter, ['/usr/bin/env', 'CI=true', ...tests]);
+    assert.match(inCi.stdout, /test\/kernel\/health.*\n.*needs ptrace/);
+    assert.equal(inCi.code, 1);
+  });
+
+  test("needs neither root nor /dev/shm, and takes a space in the checkout's path", async () => {
     // A copy, because the repository may lie where nobody else can read.
-    const home = path.join(temporary, 'nobody');
-    mkdirSync(path.join(home, 'bin'), { recursive: true });
-    for (const folder of ['test/lab', 'tools'])
-      cpSync(path.join(repository, folder), path.join(home, folder), { recursive: true });
-    copyFileSync(path.join(repository, 'package.json'), path.join(home, 'package.json'));
-    if (existsSync(unpackedKernel))
-      cpSync(unpackedKernel, path.join(home, 'build/lab-kernel'), { recursive: true });
-    copyFileSync(process.execPath, path.join(home, 'bin/node'));
-    const asNobody = [`--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups', '--'];
-    const script =
-      'id -u; ip netns add a && ip netns exec a ipvsadm -A -t 192.0.2.1:80 -s wlc && ip netns exec a ipvsadm -Sn';
-    const command = [path.join(home, 'bin/node'), 'test/lab/main.ts', 'sh', '-c', script];
-    const isRoot = process.getuid?.() === 0;
-    const { code, stdout, stderr } = isRoot
-      ? await run('setpriv', [...asNobody, ...command], home)
-      : await run(command[0] ?? '', command.slice(1), home);
+    const home = path.join(temporary, 'my checkout');
+    mkdirSync(home);
+    const node = 'node_modules/node/bin';
+    const files = [
+      'test/lab',
+      'tools',
+      'package.json',
+      node,
+      'node_modules/xz-decompress',
+      path.relative(repository, labRoot),
+    ];
+    assert.equal((await run('cp', ['--archive', '--parents', ...files, home])).stderr, '');
+    const inContainer = `chown -R ${nobody} . && mount -t tmpfs -o size=1m,noexec shm /dev/shm &&
+      exec setpriv --reuid=${nobody} --regid=${nobody} --clear-groups "$@"`;
+    const asNobody = process.getuid?.() === 0 ? ['unshare', '--mount', 'sh', '-c', inContainer, 'sh'] : [];
+    const script = 'id -u; stat -c %u /usr/bin/test; ipvsadm -A -t 192.0.2.1:80 -s wlc && ipvsadm -Sn';
+    const [command, ...args] = [...asNobody, `${node}/node`, 'test/lab/main.ts', 'sh', '-c', script];
+    const { code, stdout, stderr } = await run(command, args, home);
     assert.equal(stderr, '');
-    assert.equal(stdout, '0\n-A -t 192.0.2.1:80 -s wlc\n');
+    assert.equal(stdout, '0\n0\n-A -t 192.0.2.1:80 -s wlc\n');
     assert.equal(code, 0);
     assertNothingLeft();
   });

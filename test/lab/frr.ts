@@ -8,7 +8,7 @@ import { frrRoot } from './example-servers.ts';
 import type { LabHost } from './host.ts';
 
 const root = path.resolve(frrRoot);
-const libraries = ['usr/lib/x86_64-linux-gnu/frr', 'usr/lib/x86_64-linux-gnu', 'lib/x86_64-linux-gnu'];
+const libraries = ['usr/lib/x86_64-linux-gnu/frr', 'usr/lib/x86_64-linux-gnu'];
 
 /** Debian's FRR as a router with BGP and BFD, which installs its routes in the kernel of its host. */
 export class LabFrr {
@@ -20,13 +20,13 @@ export class LabFrr {
     const file = (name: string): string => path.join(frr.#folder, name);
     // The package is not installed, and its daemons insist on this group.
     writeFileSync(file('group'), `frrvty:x:990:root\n${readFileSync('/etc/group', 'utf8')}`);
-    const env = { LD_LIBRARY_PATH: libraries.map((folder) => path.join(root, folder)).join(':') };
     const defaultRoutes = 'ip nht resolve-via-default\nipv6 nht resolve-via-default\n';
     // BIRD sends multihop BFD with a TTL of 64.
     const bfdd = 'bfd\n profile multihop\n  minimum-ttl 1\n';
     for (const [daemon, text] of Object.entries({ zebra: defaultRoutes, bfdd, bgpd: configuration })) {
       writeFileSync(file(`${daemon}.conf`), text);
       const argv = [
+        ['env', `LD_LIBRARY_PATH=${libraries.map((folder) => path.join(root, folder)).join(':')}`],
         [
           path.join(root, 'usr/lib/frr', daemon),
           '--user=root',
@@ -39,9 +39,7 @@ export class LabFrr {
         daemon === 'bfdd' ? [`--bfdctl=${file('bfdd.sock')}`] : [],
       ].flat();
       const withGroup = 'mount --bind "$0" /etc/group && exec "$@"';
-      const child = host.spawn(['unshare', '--mount', 'sh', '-c', withGroup, file('group'), ...argv], {
-        env,
-      });
+      const child = host.spawn(['unshare', '--mount', 'sh', '-c', withGroup, file('group'), ...argv]);
       let log = '';
       for (const stream of [child.stdout, child.stderr])
         stream?.setEncoding('utf8').on('data', (line: string) => (log += line));

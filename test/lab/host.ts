@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { readdirSync, readlinkSync, statSync } from 'node:fs';
+import { inNetns, loadLibc } from '../../src/netlink/index.ts';
 
 export interface RunOptions {
   /** Added to this process's environment. */
@@ -40,12 +41,8 @@ export class LabHost {
     argv: readonly string[],
     options: { env?: Readonly<Record<string, string>>; cwd?: string } = {},
   ): ChildProcess {
-    // nsenter and not `ip netns exec`: no second mount namespace with a fresh /sys, hence half the time to start.
-    return spawn('nsenter', [`--net=${this.netnsPath}`, '--', ...argv], {
-      env: { ...process.env, ...options.env },
-      cwd: options.cwd,
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
+    // A child inherits the namespace of its parent's thread. nsenter would double the cost of a small program.
+    return inNetns(loadLibc(), this.netnsPath, () => start(argv, options));
   }
 
   /** Runs a program to its end and returns its status and output; a failing program is not an error here. */
@@ -95,13 +92,11 @@ export class LabHost {
 
 /** Runs a program outside any host's namespace, in the lab's initial one. */
 export function runInLab(argv: readonly string[], options: RunOptions = {}): Promise<RunResult> {
-  const [program = 'true', ...rest] = argv;
-  const child = spawn(program, rest, {
-    env: { ...process.env, ...options.env },
-    cwd: options.cwd,
-    stdio: ['pipe', 'pipe', 'pipe'],
-  });
-  return collect(child, options);
+  return collect(start(argv, options), options);
+}
+
+function start([program = 'true', ...rest]: readonly string[], { env, cwd }: RunOptions): ChildProcess {
+  return spawn(program, rest, { env: { ...process.env, ...env }, cwd, stdio: ['pipe', 'pipe', 'pipe'] });
 }
 
 function collect(child: ChildProcess, options: RunOptions): Promise<RunResult> {

@@ -1,8 +1,8 @@
 /** HAProxy in the version that the image ships, and nginx as a reference, from the image's Debian release. */
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { unpackPackages } from '../../tools/debian-archive.ts';
+import { commandIn, libraryFolder, loader, provideUnpacked } from '../../tools/debian/unpack.ts';
 import { readDockerfile } from '../../tools/dockerfile.ts';
 import { run } from '../../tools/run.ts';
 
@@ -10,8 +10,6 @@ const repository = fileURLToPath(new URL('../..', import.meta.url));
 const { suite } = readDockerfile(repository);
 const folder = path.join(repository, 'build/image-programs', suite);
 const programs = ['haproxy', 'nginx'] as const;
-const libraries = 'usr/lib/x86_64-linux-gnu';
-const loader = `${libraries}/ld-linux-x86-64.so.2`;
 
 /** @throws Error if `provideImagePrograms` has not run */
 export function findImageProgram(name: (typeof programs)[number]): string {
@@ -20,23 +18,19 @@ export function findImageProgram(name: (typeof programs)[number]): string {
 }
 
 /** Unpacks the programs with their libraries, and links them to those, so that they run on any release. */
-export function provideImagePrograms(progress: (line: string) => void): void {
-  if (existsSync(folder)) return;
-  progress(`Unpacking HAProxy and nginx of Debian ${suite} into ${path.relative(repository, folder)}`);
-  const packages = [...programs, 'patchelf'];
-  unpackPackages({ suite, packages, withDependencies: true, beside: folder }, (root) => {
-    const patchelf = [`./${loader}`, '--library-path', libraries, 'usr/bin/patchelf'];
-    const links = [
-      '--set-interpreter',
-      `${folder}/${loader}`,
-      '--force-rpath',
-      '--set-rpath',
-      `${folder}/${libraries}`,
-    ];
-    for (const name of programs) run([...patchelf, ...links, `usr/sbin/${name}`], root);
-    // Another process may have been faster.
-    if (!existsSync(folder)) renameSync(root, folder);
-  });
+export function provideImagePrograms(progress: (line: string) => void): Promise<void> {
+  const links = [
+    '--set-interpreter',
+    `${folder}/${loader}`,
+    '--force-rpath',
+    '--set-rpath',
+    `${folder}/${libraryFolder}`,
+  ];
+  const configure = (root: string): void => {
+    for (const name of programs)
+      run([...commandIn(root, 'usr/bin/patchelf'), ...links, `usr/sbin/${name}`], root);
+  };
+  return provideUnpacked(folder, { suite, packages: [...programs, 'patchelf'], configure }, progress);
 }
 
-if (import.meta.main) provideImagePrograms(console.log);
+if (import.meta.main) await provideImagePrograms(console.log);

@@ -1,12 +1,12 @@
 #!/bin/sh
 # First process of a lab kernel: User-Mode Linux, or Debian's own in a virtual machine. The kernel's command line hands over
-# LAB_KERNEL (uml or machine), LAB_MODULES (the folder with its modules) and LAB_DIR, a folder on the host that both sides
-# can write:
-#   $LAB_DIR/command   what to run (a shell script written by kernel.ts)
-#   $LAB_DIR/visible   host folders that must stay readable although /tmp is hidden
+# LAB_KERNEL (uml or machine) and LAB_DIR, a folder on the host that both sides can write:
+#   $LAB_DIR/command   what to run (a shell script written by lab-folder.ts)
+#   $LAB_DIR/modules   a link to the kernel's modules
+#   $LAB_DIR/visible   paths of the host that are the same in here, one on each line
 #   $LAB_DIR/begun     made before the command starts. Missing afterwards means the kernel never ran it.
 #   $LAB_DIR/rc        written last: exit status of the command. Missing afterwards means the kernel crashed.
-# The root is the host's own file system, mounted read-only: nothing in here can touch the host's disk except
+# The root (root.ts) and the host's files in /host are read-only: nothing in here can touch the host's disk except
 # $LAB_DIR/scratch. Programs are slow to start in this kernel (10 to 70 ms each), hence few of them here.
 PATH=/usr/sbin:/usr/bin:/sbin:/bin
 export PATH
@@ -19,29 +19,33 @@ mount -t devpts devpts /dev/pts
 mount -t tmpfs shm /dev/shm
 [ -e /dev/net/tun ] || mknod /dev/net/tun c 10 200
 mount -t tmpfs run /run
-mkdir -p /run/netns /run/home /run/lock /run/bin /run/lab /run/modules/lib /run/host-tmp
+mkdir -p /run/netns /run/home /run/lock /run/bin /run/lab /run/modules/lib
 mount -t cgroup2 cgroup /sys/fs/cgroup
 
-# /tmp becomes private memory; the folders that the host wants seen below it are mounted again from the host.
-visible=$(cat "$LAB_DIR/visible")
-command=$(cat "$LAB_DIR/command")
-mount --bind /tmp /run/host-tmp
+# mount_host OPTION HOST_FOLDER VIRTIOFS_TAG TARGET
+mount_host() {
+  case $LAB_KERNEL in
+    uml) mount -t hostfs -o "$1,$2" none "$4" ;;
+    machine) mount -t virtiofs -o "$1" "$3" "$4" ;;
+  esac || exit
+}
+mount_host ro / host /host
 mount -t tmpfs -o mode=1777 tmp /tmp
-for folder in $visible; do
-  case $folder in
-    /tmp/*) mkdir -p "$folder" && mount --bind "/run/host-tmp/${folder#/tmp/}" "$folder" ;;
-  esac
-done
-mkdir -p "$LAB_DIR" 2>/dev/null
-case $LAB_KERNEL in
-  # hostfs takes a folder as its option only by mount(2). The mount of Debian 13 would use fsconfig(2).
-  uml) LIBMOUNT_FORCE_MOUNT2=always mount -t hostfs -o "$LAB_DIR" none "$LAB_DIR" ;;
-  machine) mount -t virtiofs lab "$LAB_DIR" ;;
+case $LAB_DIR in
+  /tmp/* | /run/* | /dev/*) ;;
+  *) mount -t tmpfs tmp "${LAB_DIR%/*}" ;;
 esac
+while IFS= read -r path; do
+  # A tmpfs may hide the mount point.
+  [ -e "$path" ] || if [ -d "/host$path" ]; then mkdir -p "$path"; else install -D /dev/null "$path"; fi
+  mount --bind "/host$path" "$path" || exit
+done <"/host$LAB_DIR/visible"
+mkdir -p "$LAB_DIR"
+mount_host rw "$LAB_DIR" lab "$LAB_DIR"
+command=$(cat "$LAB_DIR/command")
 
-# Modules load themselves when the kernel asks for them, from this kernel's folder and not from /lib/modules, which
-# belongs to the host's kernel. People and tests call the same wrapper as `modprobe`.
-ln -s "$LAB_MODULES" /run/modules/lib/modules
+# Modules load themselves when the kernel asks for them. People and tests call the same wrapper as `modprobe`.
+ln -s "$LAB_DIR/modules" /run/modules/lib/modules
 printf '#!/bin/sh\nexec /sbin/modprobe -d /run/modules "$@"\n' >/run/bin/modprobe
 chmod +x /run/bin/modprobe
 echo /run/bin/modprobe >/proc/sys/kernel/modprobe

@@ -2,6 +2,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { readLabFolder, scratchOf } from './lab-folder.ts';
+import { labCommand } from './root.ts';
 import { watchSilence } from './silence.ts';
 
 export interface BootOptions {
@@ -60,13 +61,11 @@ export interface KernelCommand {
    */
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** A file to remove should this process be killed. */
-  readonly leftover?: string;
   /** One line about a kernel that ran nothing, from its log. */
   readonly explainEarlyDeath: (kernelLog: string) => string;
 }
 
-/** @param labDir made by `prepareLabFolder` */
+/** @param labDir made by `makeLabFolder` */
 export async function runKernel(
   labDir: string,
   command: KernelCommand,
@@ -76,7 +75,8 @@ export async function runKernel(
   const terminal = interactive ? saveTerminal() : undefined;
   // A process group of its own, because a kernel is several processes that must end together; and SIGTERM, which each
   // kernel obeys cleanly, should this process die without a word.
-  const kernel = spawn('setpriv', ['--pdeathsig', 'TERM', ...command.argv], {
+  const [program = '', ...args] = [...labCommand('setpriv'), '--pdeathsig', 'TERM', ...command.argv];
+  const kernel = spawn(program, args, {
     detached: true,
     stdio: interactive ? ['inherit', 'inherit', 'pipe'] : ['ignore', 'pipe', 'pipe', 'pipe', 'pipe'],
     env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', ...command.env },
@@ -94,7 +94,7 @@ export async function runKernel(
     endGroup(kernel, 'SIGTERM');
     setTimeout(() => endGroup(kernel, 'SIGKILL'), 2000).unref();
   };
-  const release = guardKernel(kernel, command.leftover, () => stop('aborted'));
+  const release = guardKernel(kernel, labDir, () => stop('aborted'));
   const onAbort = (): void => stop('aborted');
   options.signal?.addEventListener('abort', onAbort, { once: true });
   if (options.signal?.aborted === true) onAbort();
@@ -144,11 +144,11 @@ function endGroup(kernel: ChildProcess, signal: NodeJS.Signals): void {
 }
 
 /** Ends the kernel together with this process, whichever way this process ends. Returns the way back. */
-function guardKernel(kernel: ChildProcess, leftover: string | undefined, stop: () => void): () => void {
+function guardKernel(kernel: ChildProcess, labDir: string, stop: () => void): () => void {
   // SIGKILL lets nobody say good-bye, and a kernel whose parent is gone may leave some of its processes behind. This
-  // shell notices by the end of its input.
-  const script = 'read -r _; kill -s KILL -- "-$1" 2>/dev/null; [ -z "$2" ] || rm -f "$2"';
-  const guardian = spawn('sh', ['-c', script, 'sh', `${kernel.pid}`, leftover ?? ''], {
+  // shell notices because its input ends without a line.
+  const script = 'read -r _ || { kill -s KILL -- "-$1"; rm -rf "$2"; }';
+  const guardian = spawn('sh', ['-c', script, 'sh', `${kernel.pid}`, labDir], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
@@ -158,7 +158,7 @@ function guardKernel(kernel: ChildProcess, leftover: string | undefined, stop: (
   process.once('exit', onExit);
   for (const signal of signals) process.on(signal, stop);
   return () => {
-    guardian.stdin.end();
+    guardian.stdin.on('error', () => {}).end('\n');
     process.off('exit', onExit);
     for (const signal of signals) process.off(signal, stop);
   };

@@ -1,24 +1,19 @@
-import { existsSync, mkdtempSync, rmSync, statfsSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { compileLibrary } from './compile-library.ts';
+import { explainEarlyDeath, explainRefusedPtrace } from './early-death.ts';
 import { runKernel, type BootOptions, type LabResult } from './kernel-process.ts';
-import { prepareLabFolder, type LabProgram } from './lab-folder.ts';
-import { LabUnavailable } from './packages.ts';
+import { makeLabFolder, type LabProgram } from './lab-folder.ts';
 import { takeProcessor } from './processor.ts';
-import { findUmlKernel } from './uml-kernel.ts';
-import { compileLibrary, compilePreload, explainEarlyDeath } from './whole-state.ts';
+import { labCommand, labRoot, provideLabRoot, umlKernel } from './root.ts';
+import { UnfitMachine } from './unavailable.ts';
 
 export { describeLabResult, type LabResult } from './kernel-process.ts';
 
 /**
  * The lab kernel: Debian's User-Mode Linux, an ordinary process on the host that runs one program inside a real Linux
- * kernel with IPVS, on a read-only view of the host's file system. No root is needed.
+ * kernel with IPVS, on the file system of root.ts. It needs no privileges.
  */
-
-/** Where User-Mode Linux keeps its memory: it accepts nothing but a tmpfs, and looks here first. */
-const sharedMemory = '/dev/shm';
-const mebibyte = 1024 * 1024;
-const minMemoryMiB = 320;
 
 export interface LabOptions extends BootOptions {
   /** Upper bound of the kernel's memory; the host only gives what is used. @default 1024 */
@@ -43,34 +38,38 @@ export interface LabOptions extends BootOptions {
  * time of the boot. All processes that the program leaves behind are ended. Standard input is empty unless
  * `interactive`.
  *
- * @throws LabUnavailable when this machine cannot boot the lab: no kernel, no room in /dev/shm
+ * @throws LabUnavailable when this machine cannot boot the lab
  */
 export async function bootLab(program: LabProgram, options: LabOptions = {}): Promise<LabResult> {
-  const kernel = findUmlKernel();
-  if (kernel === undefined) throw new LabUnavailable('The lab kernel is missing. Run: npm run lab -- true');
-  const memoryMiB = affordableMemoryMiB(options.memoryMiB ?? 1024);
+  await provideLabRoot();
   const interactive = options.interactive === true;
-  const labDir = mkdtempSync(join(tmpdir(), 'lvs-lab-'));
-  // Beside the kernel's memory, where files may be executed and no name has a space; /tmp promises neither.
-  const preload = join(sharedMemory, `${basename(labDir)}.so`);
+  const preload = compileLibrary([
+    'any-host.c',
+    ...(options.hasWholeState === false ? [] : ['whole-state.c']),
+    ...(options.hasOwnTime === true ? ['own-time.c'] : []),
+  ]);
+  const prefault = options.prefaults === true && {
+    LD_PRELOAD: compileLibrary(['prefault.c']).slice(labRoot.length),
+  };
+  const labDir = makeLabFolder(
+    { ...program, env: { ...prefault, ...program.env } },
+    umlKernel.modules,
+    interactive,
+  );
   const { processor, release } = takeProcessor();
   try {
-    const prefault = options.prefaults === true ? { LD_PRELOAD: join(labDir, 'prefault.so') } : undefined;
-    prepareLabFolder(labDir, { ...program, env: { ...prefault, ...program.env } }, interactive);
-    if (prefault !== undefined) compileLibrary(prefault.LD_PRELOAD, ['prefault.c']);
-    // The kernel's command line cannot carry a path with a space.
-    symlinkSync(kernel.modules, join(labDir, 'modules'));
-    if (options.hasWholeState !== false) compilePreload(preload, options.hasOwnTime === true);
+    // Neither LD_PRELOAD nor the kernel's command line can carry a path with a space.
+    symlinkSync(preload, join(labDir, 'preload.so'));
     const argv = [
-      'taskset',
+      ...labCommand('taskset'),
       '--cpu-list',
       `${processor}`,
-      kernel.program,
-      `mem=${memoryMiB}M`,
+      umlKernel.program,
+      `mem=${options.memoryMiB ?? 1024}M`,
       'rootfstype=hostfs',
-      'rootflags=/',
+      `rootflags=${labDir}/root/`,
       'ro',
-      `init=${join(labDir, 'init')}`,
+      'init=/init',
       `uml_dir=${labDir}`,
       'quiet',
       'con=null',
@@ -80,29 +79,14 @@ export async function bootLab(program: LabProgram, options: LabOptions = {}): Pr
         : [`vec0:transport=bess,dst=${options.slirpSocket},depth=128,gro=1`]),
       'LAB_KERNEL=uml',
       `LAB_DIR=${labDir}`,
-      `LAB_MODULES=${join(labDir, 'modules')}`,
     ];
-    const env = {
-      TMPDIR: sharedMemory,
-      HOME: labDir,
-      ...(existsSync(preload) && { LD_PRELOAD: preload }),
-    };
-    return await runKernel(labDir, { argv, env, leftover: preload, explainEarlyDeath }, options);
+    const env = { TMPDIR: labDir, HOME: labDir, LD_PRELOAD: join(labDir, 'preload.so') };
+    const result = await runKernel(labDir, { argv, env, explainEarlyDeath }, options);
+    const refusal = result.outcome === 'never began' ? explainRefusedPtrace(result.kernelLog) : undefined;
+    if (refusal !== undefined) throw new UnfitMachine(refusal);
+    return result;
   } finally {
     release();
-    rmSync(preload, { force: true });
     rmSync(labDir, { recursive: true, force: true, maxRetries: 5 });
   }
-}
-
-function affordableMemoryMiB(wanted: number): number {
-  const { bavail, bsize } = statfsSync(sharedMemory);
-  const freeMiB = Math.floor((bavail * bsize) / mebibyte) - 16;
-  if (freeMiB < minMemoryMiB) {
-    throw new LabUnavailable(
-      `The lab keeps its memory in ${sharedMemory}, which has ${freeMiB} MiB free and needs ${minMemoryMiB}. ` +
-        `As root, run: mount -o remount,size=2G ${sharedMemory} (in a container: --shm-size=2g)`,
-    );
-  }
-  return Math.min(wanted, freeMiB);
 }

@@ -2,61 +2,103 @@
  * The folder that host and lab kernel share for the time of one boot: what to run, and what became of it. Its other half
  * is init.sh, the first program inside.
  */
-import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { LabUnavailable } from './packages.ts';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { labRoot } from './root.ts';
+import { LabUnavailable } from './unavailable.ts';
 
-const repository = fileURLToPath(new URL('../..', import.meta.url));
+export const repository = resolve(import.meta.dirname, '../..');
+const nodeFolder = dirname(process.execPath);
 
 export interface LabProgram {
   /** Program and arguments. The program is looked up in the lab's PATH; Node is `process.execPath`. */
   argv: readonly string[];
   /**
    * Added to the lab's own environment (PATH, HOME, TERM, LANG, LAB=1, LAB_SCRATCH). The program that LVS_HAPROXY names
-   * takes the place of the installed HAProxy.
+   * takes the place of the lab's HAProxy.
    */
   env?: Readonly<Record<string, string>>;
   /** @default the repository root */
   cwd?: string;
 }
 
-/** @throws LabUnavailable where the folder's name is one that a kernel's command line cannot carry */
-export function prepareLabFolder(labDir: string, program: LabProgram, interactive: boolean): void {
-  if (/\s/.test(labDir)) {
-    throw new LabUnavailable(
-      `The temporary folder ${labDir} has a space in its name; set TMPDIR to another one.`,
-    );
+export function environmentOf({ env }: LabProgram): Record<string, string> {
+  const PATH = `/run/bin:${nodeFolder}:/usr/sbin:/usr/bin:/sbin:/bin`;
+  return { PATH, HOME: '/run/home', LANG: 'C.UTF-8', TERM: 'dumb', LAB: '1', ...env };
+}
+
+/** @returns what the program sees of the host under the host's own paths. Each has a mount point in the lab's root. */
+export function makeMountPoints({ cwd = repository }: LabProgram): string[] {
+  // These two may be links that lead out of the repository.
+  const linked = ['node_modules', 'build'].map((name) => join(repository, name)).filter(existsSync);
+  const all = [...new Set([repository, cwd, ...linked.map((each) => realpathSync(each)), process.execPath])];
+  const paths = all.filter((each) => !all.some((other) => each.startsWith(`${other}/`)));
+  for (const each of paths) {
+    const isFile = each === process.execPath;
+    mkdirSync(join(labRoot, isFile ? nodeFolder : each), { recursive: true });
+    if (isFile) writeFileSync(join(labRoot, each), '');
   }
-  const cwd = program.cwd ?? repository;
-  const scratch = scratchOf(labDir);
-  mkdirSync(scratch);
+  return paths;
+}
+
+/** Copies init.sh into the lab's root. Other labs are reading it, so it is only replaced after an edit. */
+function installInit(): void {
+  const [init, script] = [join(labRoot, 'init'), readFileSync(join(import.meta.dirname, 'init.sh'))];
+  if (existsSync(init) && readFileSync(init).equals(script)) return;
+  writeFileSync(`${init}.${process.pid}`, script, { mode: 0o755 });
+  renameSync(`${init}.${process.pid}`, init);
+}
+
+/**
+ * @param modules what `/lib/modules` is to the kernel
+ * @returns the new folder
+ * @throws LabUnavailable where its name is one that a kernel's command line cannot carry
+ */
+export function makeLabFolder(program: LabProgram, modules: string, interactive: boolean): string {
+  const temporary = realpathSync(tmpdir());
+  if (/[\s,:]/.test(temporary))
+    throw new LabUnavailable(
+      `The temporary folder ${temporary} has a space, comma or colon in its name; set TMPDIR to another one.`,
+    );
+  installInit();
+  mkdirSync(join(labRoot, temporary), { recursive: true });
+  const labDir = mkdtempSync(join(temporary, 'lvs-lab-'));
+  mkdirSync(scratchOf(labDir));
   chmodSync(labDir, 0o755);
-  copyFileSync(fileURLToPath(new URL('init.sh', import.meta.url)), join(labDir, 'init'));
-  chmodSync(join(labDir, 'init'), 0o755);
-  const nodeFolder = dirname(process.execPath);
+  symlinkSync(labRoot, join(labDir, 'root'));
+  symlinkSync(modules, join(labDir, 'modules'));
   const environment: Record<string, string> = {
-    PATH: `/run/bin:${nodeFolder}:/usr/sbin:/usr/bin:/sbin:/bin`,
-    HOME: '/run/home',
-    LANG: 'C.UTF-8',
-    TERM: interactive ? (process.env['TERM'] ?? 'linux') : 'dumb',
-    LAB: '1',
-    LAB_SCRATCH: scratch,
-    ...program.env,
+    ...environmentOf(program),
+    ...(interactive && { TERM: process.env['TERM'] ?? 'linux' }),
+    LAB_SCRATCH: scratchOf(labDir),
   };
   const haproxy = environment['LVS_HAPROXY'];
   const { columns, rows } = process.stdout;
   const lines = [
     ...(interactive && columns && rows ? [`stty cols ${columns} rows ${rows}`] : []),
-    ...(haproxy === undefined ? [] : [`mount --bind ${quote(haproxy)} /usr/sbin/haproxy || exit 126`]),
-    `cd ${quote(cwd)} || exit 126`,
+    ...(haproxy === undefined
+      ? []
+      : [`mount --bind /host${quote(realpathSync(haproxy))} /usr/sbin/haproxy || exit 126`]),
+    `cd ${quote(program.cwd ?? repository)} || exit 126`,
     `exec env -i ${Object.entries(environment)
       .map(([name, value]) => quote(`${name}=${value}`))
       .join(' ')} ${program.argv.map(quote).join(' ')}`,
   ];
   writeFileSync(join(labDir, 'command'), `${lines.join('\n')}\n`);
-  writeFileSync(join(labDir, 'visible'), `${[...new Set([repository, cwd, nodeFolder])].join('\n')}\n`);
+  writeFileSync(join(labDir, 'visible'), `${makeMountPoints(program).join('\n')}\n`);
   if (interactive) writeFileSync(join(labDir, 'interactive'), '');
+  return labDir;
 }
 
 export function scratchOf(labDir: string): string {

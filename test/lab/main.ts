@@ -3,8 +3,8 @@
  * `npm run lab` alone, on a terminal, opens a shell there. See README.md in this folder.
  */
 import { bootLab, describeLabResult } from './kernel.ts';
-import { LabUnavailable, ensureLabPackages } from './packages.ts';
 import { labShellArgv } from './shell.ts';
+import { LabUnavailable } from './unavailable.ts';
 
 /** Exit status when the lab itself failed, as a shell uses it for "cannot run". */
 const labFailed = 125;
@@ -15,7 +15,6 @@ async function main(argv: readonly string[]): Promise<number> {
     console.error('Nothing to run. Give a command (npm run lab -- COMMAND…) or use a terminal for a shell.');
     return labFailed;
   }
-  ensureLabPackages((line) => console.error(line));
   const result = await bootLab({ argv: interactive ? labShellArgv() : argv }, { interactive });
   if (result.outcome === 'exited') return result.code;
   console.error(`lab: ${describeLabResult(result)}`);

@@ -1,35 +1,48 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { byHand } from './uml-kernel.ts';
+import { existsSync } from 'node:fs';
+import { release } from 'node:os';
+import path from 'node:path';
 
-/** What decides whether the lab can set itself up. */
+/** What decides whether a lab can run. */
 export interface System {
   readonly platform: string;
   readonly arch: string;
-  /** `ID` and `VERSION_ID` of os-release(5): `debian 12`. */
-  readonly release: string;
-  readonly hasApt: boolean;
+  /** As `uname -r` prints it. */
+  readonly kernel: string;
+  /** Undefined with another C library. */
+  readonly glibc: string | undefined;
+  /** Whether the checkout's file system takes `a` and `A` for the same name. */
+  readonly ignoresCase: boolean;
 }
+
+let thisSystem: System | undefined;
 
 export function describeSystem(): System {
-  const text = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
-  const field = (name: string): string => new RegExp(`^${name}="?([^"\\n]*)`, 'm').exec(text)?.[1] ?? '';
-  return {
+  type Report = { header: { glibcVersionRuntime?: string } };
+  return (thisSystem ??= {
     platform: process.platform,
     arch: process.arch,
-    release: `${field('ID')} ${field('VERSION_ID')}`.trim(),
-    hasApt: existsSync('/usr/bin/apt-get') && existsSync('/usr/bin/dpkg-query'),
-  };
+    kernel: release(),
+    glibc: (process.report.getReport() as Report).header.glibcVersionRuntime,
+    ignoresCase: existsSync(path.join(import.meta.dirname, '../../PACKAGE.JSON')),
+  });
 }
 
-/** Why the lab cannot set itself up on this system, and what to do; undefined if it can. */
-export function findObstacle(system: System, hasKernel: boolean): string | undefined {
-  const { platform, arch, release, hasApt } = system;
-  const instead = 'Use a Debian 12 or 13 machine or container on x86-64. "npm run test:unit" needs no lab.';
+/** Why no lab can run on this system, and what to do; undefined if one can. */
+export function findObstacle({ platform, arch, kernel, glibc, ignoresCase }: System): string | undefined {
+  const container = 'Open the checkout in its dev container (.devcontainer)';
+  const needs = 'The lab is User-Mode Linux, which needs';
+  // An emulated x86-64 container has no ptrace.
+  const where = arch === 'x64' ? '' : ' on an x86-64 machine, such as a codespace';
   if (platform !== 'linux' || arch !== 'x64')
-    return `The lab is User-Mode Linux, which needs Linux on x86-64; this is ${platform} on ${arch}. ${instead}`;
-  if (!hasApt)
-    return `The lab installs its kernel and tools with apt, which ${release || 'this system'} lacks. ${instead}`;
-  if (!hasKernel && !release.startsWith('debian'))
-    return `The lab needs the User-Mode Linux 6.1 of Debian 12, and is untested on ${release || 'this system'}. ${byHand}`;
+    return `${needs} Linux on x86-64; this is ${platform} on ${arch}. ${container}${where}.`;
+  if (kernel.endsWith('-Microsoft'))
+    return `${needs} a real Linux kernel, and WSL 1 has none. In Windows, run: wsl --set-version DISTRIBUTION 2`;
+  if (glibc === undefined || glibc.localeCompare('2.34', 'en', { numeric: true }) < 0)
+    return `${needs} glibc 2.34 or later; this system has ${glibc ?? 'another C library'}. ${container}.`;
+  if (ignoresCase)
+    return (
+      "The checkout's file system ignores letter case, and the lab has both xt_DSCP.ko and xt_dscp.ko. " +
+      'Clone into a Linux file system: your home folder in WSL, or a volume in a container.'
+    );
   return undefined;
 }

@@ -1,7 +1,7 @@
 /** A fresh Debian with systemd, which the lab boots to install the package in. */
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { run } from '../../tools/run.ts';
-import { ensureLabPackages } from './packages.ts';
+import { ensureHostPackages } from './host-packages.ts';
 
 /** Relative to the repository, where tests run. */
 export const systemdRoot = 'build/systemd-root';
@@ -12,7 +12,7 @@ const packages = ['systemd', 'iptables', 'iproute2', 'kmod', 'libatomic1', 'keep
 /** Bootstraps Debian 13, which stays until `build` is removed. Only root can; for others, the test says so. */
 export function provideSystemdRoot(progress: (line: string) => void): void {
   if (existsSync(systemdRoot) || process.getuid?.() !== 0) return;
-  ensureLabPackages(progress, { mmdebstrap: 'bootstraps Debian' });
+  ensureHostPackages(progress, { mmdebstrap: 'bootstraps Debian' });
   progress(`Bootstrapping Debian into ${systemdRoot}`);
   const own = `${systemdRoot}.${process.pid}`;
   mkdirSync(own, { recursive: true });

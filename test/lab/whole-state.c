@@ -9,7 +9,7 @@
  * goes on. Around a page fault it does both twice. So the state is read once for each stop, and written only when the
  * program goes on with a state that it does not have yet. That makes a system call in the lab cost half.
  *
- * It is compiled at each boot by tcc, without any header or library: the names below are those of the C library.
+ * It is compiled by tcc, without any header or library: the names below are those of the C library.
  */
 struct iovec {
   void *base;

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { before, describe, it } from 'node:test';
 import { runCommand } from '../cli/run-command.ts';
-import { ensureLabPackages } from '../lab/packages.ts';
+import { ensureHostPackages } from '../lab/host-packages.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 
 const completed: Readonly<Record<string, string>> = {
@@ -35,7 +35,7 @@ zle -N zle-line-init
 `;
 
 describe('completion', () => {
-  before(() => ensureLabPackages(() => {}, { zsh: 'a shell', fish: 'a shell' }));
+  before(() => ensureHostPackages(() => {}, { zsh: 'a shell', fish: 'a shell' }));
 
   it('works in zsh', async () => {
     using folder = temporaryFolder({

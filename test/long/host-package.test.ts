@@ -4,14 +4,14 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { before, it } from 'node:test';
 import { repository } from '../../tools/release/project.ts';
-import { ensureLabPackages } from '../lab/packages.ts';
+import { ensureHostPackages } from '../lab/host-packages.ts';
 import { readCommands } from '../real-cluster/manual.ts';
 import { makeScratch, shell, version } from '../release/inspect.ts';
 
 const scratch = makeScratch();
 
 before(async () => {
-  ensureLabPackages(console.log, { lintian: "oracle: Debian's policy" });
+  ensureHostPackages(console.log, { lintian: "oracle: Debian's policy" });
   const [build = ''] = readCommands('README.md', 'apt install');
   await shell('git -C "$1" archive HEAD | tar -x; cp -a "$1/node_modules" .', scratch, repository);
   const absent = 'mkdir absent; for name in git helm micromamba; do ln -s /bin/false absent/$name; done';

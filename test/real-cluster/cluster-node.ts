@@ -2,26 +2,19 @@
 import path from 'node:path';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { listProcessors } from '../lab/processor.ts';
-import { findUmlKernel, type UmlKernel } from '../lab/uml-kernel.ts';
-import { compilePreload } from '../lab/whole-state.ts';
+import { umlKernel } from '../lab/root.ts';
+import { compileLibrary } from '../lab/compile-library.ts';
 import type { Pki } from './pki.ts';
 import type { Sandbox } from './sandbox.ts';
 import { nodeAddress, nodeName, nodeNumbers } from './topology.ts';
 
-function findKernel(): UmlKernel {
-  const kernel = findUmlKernel();
-  if (kernel === undefined) throw new Error('User-Mode Linux is missing. Run: node test/lab/packages.ts');
-  return kernel;
-}
-
 /** Mounts the root of the nodes at /run/root of the sandbox, and makes their disks. */
 export async function prepareNodes(sandbox: Sandbox, debianRoot: string, pki: Pki): Promise<void> {
-  const preload = path.join(sandbox.folder, 'whole-state.so');
-  compilePreload(preload, false);
+  const preload = compileLibrary(['whole-state.c']);
   const script = `mkdir /run/root; mount --bind "$0" /run/root; cd /run/root
     mount -t tmpfs cluster cluster; mkdir cluster/node cluster/pki
     mount --bind "$1" cluster/node; mount --bind "$2" cluster/pki; mount --bind "$3" usr/lib/modules
-    mount --bind "$4" opt/kubernetes; mount --bind "$5" opt/cni; cp "$6" /run
+    mount --bind "$4" opt/kubernetes; mount --bind "$5" opt/cni; cp "$6" /run/whole-state.so
     for number in ${nodeNumbers.join(' ')}; do mkfs.ext4 -q -E lazy_itable_init=0 /run/disk$number 2G; done`;
   await sandbox.run([
     'sh',
@@ -30,7 +23,7 @@ export async function prepareNodes(sandbox: Sandbox, debianRoot: string, pki: Pk
     debianRoot,
     path.join(import.meta.dirname, 'node'),
     pki.folder,
-    findKernel().modules,
+    umlKernel.modules,
     path.dirname(findKubernetesProgram('kubelet')),
     path.resolve(findKubernetesProgram('cnitool'), '../../lib/cni'),
     preload,
@@ -63,7 +56,7 @@ export class ClusterNode {
       'TMPDIR=/run',
       'HOME=/run',
       'LD_PRELOAD=/run/whole-state.so',
-      findKernel().program,
+      umlKernel.program,
       'mem=2048M',
       'rootfstype=hostfs',
       'rootflags=/run/root',

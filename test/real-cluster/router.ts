@@ -28,13 +28,12 @@ export class Router {
 
   /** Accepts a session with BFD from each node that knows the password. It ends with the test. */
   static async start(cluster: Cluster, test: TestContext, password: string): Promise<Router> {
-    provideFrr(console.log);
+    await provideFrr(console.log);
     await cluster.run('echo 1 >/proc/sys/net/ipv4/fib_multipath_hash_policy');
-    const spawnDaemon = (argv: readonly string[], { env = {} } = {}): ChildProcess => {
-      const variables = Object.entries(env).map(([name, value]) => `${name}=${String(value)}`);
+    const spawnDaemon = (argv: readonly string[]): ChildProcess => {
       // BFD runs on the host's clock, so it needs the priority of the nodes.
       const prefer = ['sh', '-c', 'echo -10 >/proc/self/autogroup; exec nice -n -10 "$@"', 'sh'];
-      const [command = '', ...args] = cluster.onClient([...variables, ...prefer, ...argv]);
+      const [command = '', ...args] = cluster.onClient([...prefer, ...argv]);
       const child = spawn(command, args, { detached: true });
       const closed = once(child, 'close');
       test.after(async () => {

@@ -1,13 +1,15 @@
 /** What a fresh machine needs before it can run the cluster. */
 import { existsSync } from 'node:fs';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
-import { ensureLabPackages, labPackages } from '../lab/packages.ts';
+import { ensureHostPackages } from '../lab/host-packages.ts';
+import { provideLabRoot } from '../lab/root.ts';
 import { previousRelease } from '../upgrade/releases.ts';
 import { provideDebianRoot } from './debian-root.ts';
 import { runProgram } from './run-program.ts';
 
 const hostPackages = {
-  ...labPackages,
+  iproute2: 'the network of the cluster',
+  openssl: 'its certificates',
   mmdebstrap: 'makes the Debian root of images and nodes',
   e2fsprogs: 'the disks of the nodes',
   curl: 'the last command of the quick start',
@@ -24,7 +26,8 @@ export async function setUpMachine(progress: (line: string) => void): Promise<vo
     throw new Error('The cluster needs an x86-64 machine: its nodes are User-Mode Linux.');
   if (!existsSync('/dev/net/tun'))
     throw new Error('The cluster needs /dev/net/tun. As root, run: modprobe tun');
-  ensureLabPackages(progress, hostPackages);
+  ensureHostPackages(progress, hostPackages);
+  await provideLabRoot(progress);
   const debianRoot = provideDebianRoot(progress);
   for (const name of ['kubectl', 'kubelet', 'cnitool'] as const) findKubernetesProgram(name);
   await debianRoot;

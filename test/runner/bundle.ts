@@ -1,10 +1,22 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { build, type BuildOptions } from 'esbuild';
+import { build, type BuildOptions, type Plugin } from 'esbuild';
 import { repository } from './native.ts';
 
 /** As deep below the repository as test/kernel is, so that paths relative to a module stay true in its bundle. */
 const bundleFolder = path.join(repository, 'build/kernel-tests');
+
+let clientNode: Promise<string> | undefined;
+
+/** @kubernetes/client-node has 17 MB of source, which would take most of the time of each bundle. So they share one. */
+const sharedClientNode: Plugin = {
+  name: 'shared-client-node',
+  setup: (bundling) =>
+    bundling.onResolve({ filter: /^\.\/client-node\.ts$/ }, async () => ({
+      path: `./${path.basename(await (clientNode ??= bundleForLab('src/kube/client-node.ts')))}`,
+      external: true,
+    })),
+};
 
 /** Bundles one module for the lab, where loading a tree of TypeScript files takes five seconds. Returns its path. */
 export async function bundleForLab(file: string): Promise<string> {
@@ -21,6 +33,7 @@ export async function bundleForLab(file: string): Promise<string> {
     target: 'node24',
     format: 'esm',
     external: ['koffi', 'esbuild'],
+    plugins: [sharedClientNode],
     // CommonJS dependencies call require() for Node's own modules, which an ES module does not have.
     banner: {
       js: "import { createRequire as createRequireForBundle } from 'node:module'; const require = createRequireForBundle(import.meta.url);",

@@ -13,6 +13,7 @@ const compileCache = path.join(repository, 'build/lab-compile-cache');
 /** With these, tests find what `prepareFastStarts` has made. V8 rejects a code cache from another processor model. */
 export const fastStarts: Readonly<Partial<Record<Place, Environment>>> = {
   lab: { LAB_PROGRAMS: programs, NODE_COMPILE_CACHE: compileCache },
+  namespaces: { LAB_PROGRAMS: programs, NODE_COMPILE_CACHE: compileCache },
   'virtual machine': { LAB_PROGRAMS: programs },
 };
 

@@ -1,7 +1,16 @@
-import { describeLabResult, type bootLab } from '../lab/kernel.ts';
+import { bootDistribution } from '../lab/distribution/machine.ts';
+import { bootLab, describeLabResult } from '../lab/kernel.ts';
+import { commandInNamespaces } from '../lab/namespaces.ts';
 import { bundleForLab } from './bundle.ts';
 import type { ProcessEnd, ProcessRun } from './file-run.ts';
-import { nodeTestArguments, testProgram, type NativeOptions, type TestProgram } from './native.ts';
+import type { Place } from './layers/layer.ts';
+import {
+  nodeTestArguments,
+  runCommand,
+  testProgram,
+  type NativeOptions,
+  type TestProgram,
+} from './native.ts';
 
 let bundledProgram: Promise<TestProgram> | undefined;
 
@@ -12,11 +21,15 @@ async function bundleProgram(): Promise<TestProgram> {
   };
 }
 
-/** Runs test files in a kernel of their own: a crash or a hang costs these files and no other. */
+/** No test waits for real, and none is late on a busy machine. */
+const bootInOwnTime: typeof bootLab = (program, options) =>
+  bootLab(program, { ...options, hasOwnTime: true, prefaults: true });
+
+/** Runs test files in a kernel or in namespaces of their own: a crash or a hang costs these files and no other. */
 export async function runInOwnLab(
   run: ProcessRun,
   options: NativeOptions,
-  boot: typeof bootLab,
+  place: Place,
 ): Promise<ProcessEnd> {
   let program: TestProgram;
   let bundles: readonly string[];
@@ -29,8 +42,11 @@ export async function runInOwnLab(
   }
   try {
     const argv = [process.execPath, ...nodeTestArguments(program, bundles, options.namePattern)];
+    const env = { ...settingsOfTests(), ...options.env };
+    if (place === 'namespaces') return await runCommand(run, commandInNamespaces({ argv, env }), options);
+    const boot = place === 'lab' ? bootInOwnTime : bootDistribution;
     const result = await boot(
-      { argv, env: { ...settingsOfTests(), ...options.env } },
+      { argv, env },
       {
         longestSilenceMs: options.longestSilenceMs,
         signal: options.signal,

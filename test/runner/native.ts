@@ -45,11 +45,22 @@ export function nodeTestArguments(
 
 /** Runs test files in a process of their own on this machine. */
 export function runNatively(run: ProcessRun, options: NativeOptions): Promise<ProcessEnd> {
+  const argv = [process.execPath, ...nodeTestArguments(testProgram, run.files, options.namePattern)];
+  // Types are stripped once and not on every start.
+  const cache = { NODE_COMPILE_CACHE: path.join(repository, 'build/compile-cache') };
+  return runCommand(run, argv, { ...options, env: { ...cache, ...options.env } });
+}
+
+/** Runs a command that reports tests to its end. */
+export function runCommand(
+  run: ProcessRun,
+  [command = '', ...args]: readonly string[],
+  options: NativeOptions,
+): Promise<ProcessEnd> {
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const child = spawn(process.execPath, nodeTestArguments(testProgram, run.files, options.namePattern), {
+  const child = spawn(command, args, {
     cwd: repository,
-    // Types are stripped once and not on every start.
-    env: { NODE_COMPILE_CACHE: path.join(repository, 'build/compile-cache'), ...env, ...options.env },
+    env: { ...env, ...options.env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {

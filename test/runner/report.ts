@@ -1,8 +1,10 @@
 import type { FileResult } from './file-run.ts';
+import type { LeftOut } from './this-machine.ts';
 
 export interface LayerResult {
   readonly layer: string;
   readonly files: readonly FileResult[];
+  readonly leftOut?: readonly LeftOut[];
   readonly seconds: number;
 }
 
@@ -61,7 +63,16 @@ export function formatSummary(layers: readonly LayerResult[]): string {
     .slice(0, 10)
     .map(({ file, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${file}`);
   const ranking = files.length > 1 ? ['slowest files', ...slowest, ''] : [];
-  return [...reasons, ...ranking, ...table, total].join('\n');
+  const leftOut = formatLeftOut(layers.flatMap((layer) => layer.leftOut ?? []));
+  return [...reasons, ...ranking, ...leftOut, ...table, total].join('\n');
+}
+
+function formatLeftOut(leftOut: readonly LeftOut[]): string[] {
+  return [...Map.groupBy(leftOut, ({ reason }) => reason)].flatMap(([reason, some]) => [
+    `LEFT OUT: ${some.length} of the test files did not run. ${reason}`,
+    ...some.map(({ file }) => `    ${file}`).toSorted(),
+    '',
+  ]);
 }
 
 function counts(passed: number, failed: number, skipped: number): string {

@@ -2,13 +2,11 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { bootLab, describeLabResult } from '../lab/kernel.ts';
-import { ensureLabPackages } from '../lab/packages.ts';
 import { buildRelease } from './releases.ts';
 import { fixturesOf, scenariosOf } from './state-fixtures.ts';
 
 /** Replaces the fixtures of a release. @throws Error if a scenario fails; those before it are kept */
 export async function recordState(release: string): Promise<void> {
-  ensureLabPackages((line) => console.error(line));
   const argv = [process.execPath, 'test/upgrade/state-scenarios.ts', buildRelease(release).folder];
   const onScratch = (scratch: string): void => {
     const recorded = path.join(scratch, 'recorded');

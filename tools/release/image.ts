@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { existsSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { assembleImage } from '../assemble-image.ts';
-import { unpackPackages } from '../debian-archive.ts';
+import { unpackPackages } from './apt-packages.ts';
 import { readDockerfile } from '../dockerfile.ts';
 import { imagePaths } from '../image-layout.ts';
 import { listDebianPackages, type DebianPackage } from './debian-files.ts';
@@ -55,12 +55,9 @@ function provideDebian(cache: string, architecture: Architecture): string {
   const packages = [...basePackages, ...installed];
   const folder = path.join(cache, `${suite}-${architecture}-${hash('sha256', packages.join()).slice(0, 8)}`);
   if (existsSync(folder)) return folder;
-  unpackPackages(
-    { suite, architecture, packages, withDependencies: true, withSecurityUpdates: true, beside: folder },
-    (root) => {
-      // Another process may have been faster.
-      if (!existsSync(folder)) renameSync(root, folder);
-    },
-  );
+  unpackPackages({ suite, architecture, packages, withSecurityUpdates: true, beside: folder }, (root) => {
+    // Another process may have been faster.
+    if (!existsSync(folder)) renameSync(root, folder);
+  });
   return folder;
 }

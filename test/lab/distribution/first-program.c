@@ -1,5 +1,5 @@
 /*
- * First program of Debian's own kernel: loads the modules that stand beside it, makes the host's file system the root, and
+ * First program of Debian's own kernel: loads the modules that stand beside it, mounts the lab's root, and
  * becomes the program that the kernel's command line names after "--".
  *
  * It is compiled at each boot by tcc, without any header or library: nothing but this file is there when it runs.
@@ -20,7 +20,6 @@ extern long call_kernel(long number, ...);
 #define FINIT_MODULE 313L
 
 #define MS_RDONLY 1L
-#define MS_NOSUID 2L
 #define MS_MOVE 8192L
 #define NONE 0L
 
@@ -39,8 +38,7 @@ void begin(char **stack) {
   char module[] = "/a.ko";
   for (long file; (file = call_kernel(OPEN, module, NONE)) >= 0; module[1]++)
     check(call_kernel(FINIT_MODULE, file, "", NONE), "lab: a module could not be loaded\n");
-  /* Without set-user-ID: where an ordinary user serves them, the host's files belong to a stranger, who would be mount's user. */
-  check(call_kernel(MOUNT, "host", "/root", "virtiofs", MS_RDONLY | MS_NOSUID, NONE), "lab: the host's file system did not appear\n");
+  check(call_kernel(MOUNT, "root", "/root", "virtiofs", MS_RDONLY, NONE), "lab: the host's file system did not appear\n");
   check(call_kernel(MOUNT, "dev", "/root/dev", "devtmpfs", NONE, NONE), "lab: /dev could not be mounted\n");
   check(call_kernel(CHDIR, "/root"), "lab: no new root\n");
   check(call_kernel(MOUNT, ".", "/", NONE, MS_MOVE, NONE), "lab: the root could not be moved\n");

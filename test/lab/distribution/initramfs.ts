@@ -2,10 +2,10 @@
  * The file system in memory with which Debian's own kernel begins: one small program of ours and the few modules that it
  * needs to reach the host's files.
  */
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { LabUnavailable } from '../packages.ts';
+import { run } from '../../../tools/run.ts';
+import { labCommand } from '../root.ts';
 import type { DistributionKernel } from './distribution-kernel.ts';
 
 /** virtiofs carries the host's files, virtio_console the program's output. */
@@ -14,17 +14,14 @@ const neededModules = ['virtio_pci', 'virtiofs', 'virtio_console'];
 const regularFile = 0o100000;
 const executable = 0o755;
 
-/**
- * @param folder where the compiler may write
- * @throws LabUnavailable when the compiler or modprobe is missing or fails
- */
+/** @param folder where the compiler may write */
 export function makeInitramfs(folder: string, kernel: DistributionKernel): Buffer {
   const source = fileURLToPath(new URL('first-program.c', import.meta.url));
   const program = `${folder}/first-program`;
-  run('tcc', ['-nostdlib', '-static', '-o', program, source]);
+  run([...labCommand('tcc'), '-nostdlib', '-static', '-o', program, source]);
   // In the order in which they must be loaded; what the kernel has built in is told as `builtin NAME`.
   const modules = neededModules.flatMap((name) =>
-    run('modprobe', ['-d', kernel.root, '-S', kernel.release, '--show-depends', name])
+    run([...labCommand('modprobe'), '-d', kernel.root, '-S', kernel.release, '--show-depends', name])
       .split('\n')
       .flatMap((line) => /^insmod (\S+)/.exec(line)?.[1] ?? []),
   );
@@ -35,15 +32,6 @@ export function makeInitramfs(folder: string, kernel: DistributionKernel): Buffe
       data: readFileSync(file),
     })),
   ]);
-}
-
-function run(command: string, args: readonly string[]): string {
-  const { status, stdout, stderr, error } = spawnSync(command, args, {
-    encoding: 'utf8',
-    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
-  });
-  if (status === 0) return stdout;
-  throw new LabUnavailable(`${command} ${args.join(' ')} failed: ${(error?.message ?? stderr).trim()}`);
 }
 
 /** The kernel's cpio, "newc" (Documentation/driver-api/early-userspace/buffer-format.rst), of files in one folder. */

@@ -17,6 +17,7 @@ serve() {
     sleep 0.02
   done
 }
+serve root "$lab/root/"
 serve host /
 serve lab "$lab"
 
@@ -26,6 +27,7 @@ exec qemu-system-x86_64 \
   -m 1G -object memory-backend-memfd,id=memory,size=1G,share=on -machine memory-backend=memory \
   -nodefaults -no-user-config -no-reboot -display none -serial stdio \
   -kernel "$kernel" -initrd "$lab/initramfs" -append "$command_line" \
+  -chardev socket,id=root,path="$lab/root.socket" -device vhost-user-fs-pci,chardev=root,tag=root \
   -chardev socket,id=host,path="$lab/host.socket" -device vhost-user-fs-pci,chardev=host,tag=host \
   -chardev socket,id=lab,path="$lab/lab.socket" -device vhost-user-fs-pci,chardev=lab,tag=lab \
   -device virtio-serial-pci \

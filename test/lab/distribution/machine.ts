@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { runKernel, type BootOptions, type LabResult } from '../kernel-process.ts';
-import { prepareLabFolder, type LabProgram } from '../lab-folder.ts';
+import { makeLabFolder, type LabProgram } from '../lab-folder.ts';
 import { provideDistributionKernel } from './distribution-kernel.ts';
 import { makeInitramfs } from './initramfs.ts';
 
@@ -18,10 +17,9 @@ export async function bootDistribution(
   program: LabProgram,
   options: Omit<BootOptions, 'interactive'> = {},
 ): Promise<LabResult> {
-  const kernel = provideDistributionKernel((line) => process.stderr.write(`${line}\n`));
-  const labDir = mkdtempSync(path.join(tmpdir(), 'lvs-lab-'));
+  const kernel = await provideDistributionKernel(console.error);
+  const labDir = makeLabFolder(program, `${kernel.root}/lib/modules`, false);
   try {
-    prepareLabFolder(labDir, program, false);
     writeFileSync(path.join(labDir, 'initramfs'), makeInitramfs(labDir, kernel));
     const commandLine = [
       'console=ttyS0',
@@ -30,8 +28,7 @@ export async function bootDistribution(
       'panic=-1',
       'LAB_KERNEL=machine',
       `LAB_DIR=${labDir}`,
-      `LAB_MODULES="${kernel.root}/lib/modules"`,
-      `-- ${path.join(labDir, 'init')}`,
+      '-- /init',
     ];
     const starter = fileURLToPath(new URL('machine.sh', import.meta.url));
     const argv = [...asRoot(), 'sh', starter, labDir, kernel.image, commandLine.join(' ')];

@@ -1,10 +1,10 @@
 /** Debian 13 for arm64 in QEMU, with Debian's kernel and systemd. The machine has no network device. */
 import { existsSync, readdirSync, renameSync } from 'node:fs';
 import path from 'node:path';
-import { unpackPackages } from '../../../tools/debian-archive.ts';
+import { unpackPackages } from '../../../tools/release/apt-packages.ts';
 import { repository } from '../../../tools/release/project.ts';
 import { run } from '../../../tools/run.ts';
-import { ensureLabPackages } from '../../lab/packages.ts';
+import { ensureHostPackages } from '../../lab/host-packages.ts';
 import { shell } from '../../release/inspect.ts';
 
 const root = path.join(repository, 'build/arm64-root');
@@ -21,7 +21,7 @@ const packages = [
 /** Unpacks the system, which stays until `build` is removed. */
 function provideRoot(): void {
   if (existsSync(root)) return;
-  const system = { suite: 'trixie', architecture: 'arm64', packages, withDependencies: true, beside: root };
+  const system = { suite: 'trixie', architecture: 'arm64', packages, beside: root };
   unpackPackages(system, (unpacked) => {
     const [release = ''] = readdirSync(path.join(unpacked, 'usr/lib/modules'));
     run(['/usr/sbin/depmod', '--basedir', unpacked, release]);
@@ -76,7 +76,11 @@ const kernelArguments = [
  * @returns what the console has shown
  */
 export async function runOnArm64(folder: string): Promise<string> {
-  ensureLabPackages(console.log, { 'qemu-system-arm': 'emulates arm64', e2fsprogs: 'makes its disk' });
+  ensureHostPackages(console.log, {
+    'qemu-system-arm': 'emulates arm64',
+    e2fsprogs: 'makes its disk',
+    kmod: 'depmod',
+  });
   provideRoot();
   await shell(makeDisk, folder, root);
   return (await shell(boot, folder, root, kernelArguments)).replaceAll('\r', '');

@@ -17,11 +17,8 @@ export async function mountPrograms(): Promise<void> {
   const { code, stderr } = await runInLab([
     'sh',
     '-ec',
-    `mkdir /tmp/etc /tmp/work
-    mount -t overlay -o lowerdir=/usr/lib:${root}/lib:${root}/usr/lib none /tmp/work
-    mount -t overlay -o lowerdir=/usr:${root}/usr none /usr
-    mount --move /tmp/work /usr/lib || mount --bind /tmp/work /usr/lib
-    mkdir /tmp/etc/upper /tmp/etc/work
+    `mount -t overlay -o lowerdir=/usr:${root}/usr none /usr
+    mkdir -p /tmp/etc/upper /tmp/etc/work
     mount -t overlay -o lowerdir=/etc:${root}/etc,upperdir=/tmp/etc/upper,workdir=/tmp/etc/work none /etc
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example \\
       -addext subjectAltName=${names} -keyout ${key} -out ${certificate}`,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { compareBehaviour } from '../../import/behaviour/compare-behaviour.ts';
 import { page, type Scenario } from '../../import/behaviour/site.ts';
-import { findKeepalivedSamples } from '../../import/keepalived-samples.ts';
+import { keepalivedSamples } from '../../import/keepalived-samples.ts';
 import { pairGateway } from '../../kernel/director-pair.ts';
 
 const vip = '192.0.2.150';
@@ -32,7 +32,7 @@ const usual = {
 } as const;
 
 function relocate(name: string): string {
-  return readFileSync(join(findKeepalivedSamples(), `keepalived.conf.${name}`), 'utf8')
+  return readFileSync(join(keepalivedSamples, `keepalived.conf.${name}`), 'utf8')
     .replaceAll(/^\s*smtp_server.*/gm, '')
     .replaceAll(/(notify_\w+).*/g, '$1 /bin/true')
     .replaceAll(/digest \w+/g, `digest ${hash('md5', page)}`)

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { findKeepalivedSamples } from '../../import/keepalived-samples.ts';
+import { keepalivedSamples } from '../../import/keepalived-samples.ts';
 import { compareWithKeepalived } from '../../import/run-keepalived.ts';
 
-const folder = process.env['LVS_KEEPALIVED_FILES'] ?? findKeepalivedSamples();
+const folder = process.env['LVS_KEEPALIVED_FILES'] ?? keepalivedSamples;
 const names = readdirSync(folder).filter((name) => name.includes('.conf'));
 
 suite("an import gives keepalived's table, or announces the difference", () => {

@@ -6,12 +6,18 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { it } from 'node:test';
+import { before, it } from 'node:test';
 import { compareTables, onClosedHost, readTable, serveImport } from '../../import/compare-tables.ts';
 import { importText } from '../../import/import-text.ts';
 import { until } from '../../kernel/director-eyes.ts';
 import { ldirectordRoot } from '../../lab/example-servers.ts';
-import type { LabHost } from '../../lab/host.ts';
+import { runInLab, type LabHost } from '../../lab/host.ts';
+
+before(async () => {
+  const lower = `lowerdir=/usr:${resolve(ldirectordRoot)}/usr`;
+  const { code, stderr } = await runInLab(['mount', '-t', 'overlay', '-o', lower, 'none', '/usr']);
+  assert.equal(code, 0, stderr);
+});
 
 /** ldirectord enables servers in the order of the file, so its table is complete when this one is there. */
 const lastService = 'readdquiescent=yes\nvirtual=198.18.0.2:9\n\treal=198.18.0.3:9 gate\n\tquiescent=no\n';
@@ -26,15 +32,7 @@ async function runLdirectord(host: LabHost, text: string): Promise<readonly stri
     .replaceAll(/^[ \t]+checktype\s*=.*/gm, '#')
     .replaceAll(/^virtual.*/gm, '$&\n\tchecktype=on');
   writeFileSync(file, unchecked);
-  const perl5 = [
-    'usr/share/perl5',
-    ...readdirSync(`${ldirectordRoot}/usr/lib/x86_64-linux-gnu/perl5`).map(
-      (version) => `usr/lib/x86_64-linux-gnu/perl5/${version}`,
-    ),
-  ];
-  const child = host.spawn([resolve(ldirectordRoot, 'usr/sbin/ldirectord'), '--debug', file, 'start'], {
-    env: { PERL5LIB: perl5.map((folder) => resolve(ldirectordRoot, folder)).join(':') },
-  });
+  const child = host.spawn(['ldirectord', '--debug', file, 'start']);
   let log = '';
   let hasEnded = false;
   child.on('close', () => (hasEnded = true));

@@ -2,18 +2,36 @@ import { availableParallelism } from 'node:os';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
 import type { Layer } from './layer.ts';
 
+/**
+ * The suites that run on both servers: those about apply, defaults, conflicts and watches, and one for each kind that the
+ * controller writes, since only a real server validates it.
+ */
+const whereServersDiffer = [
+  'test/{apiserver,cluster,kube}/*.test.ts',
+  ...[
+    'addresses/ownership',
+    'controller',
+    'dead-director',
+    'directors/withdraw-directors',
+    'gateways/gateways',
+    'gateways/ingress',
+    'real-server-reconciler',
+    'refused-writes',
+    'services/service-edits',
+    'services/service-mistakes',
+    'services/services',
+    'status/first-status',
+    'weights/weights',
+  ].map((name) => `test/controller/${name}.test.ts`),
+];
+
 /** Tests that need programs from conda-forge: kube-apiserver, etcd, helm, kubectl, kube-proxy. */
 export const apiserver: Layer = {
   name: 'apiserver',
   parts: [
     { files: ['test/**/*.real.test.ts', 'test/chart/*.test.ts'], place: 'shared process' },
     { files: ['test/real-apiserver/**/*.test.ts'], place: 'own process' },
-    {
-      files: ['test/**/*.test.ts'],
-      containing: /^onEveryServer\(/m,
-      place: 'shared process',
-      isRepeat: true,
-    },
+    { files: whereServersDiffer, containing: /^onEveryServer\(/m, place: 'shared process', isRepeat: true },
     { files: ['test/kube-proxy/*.test.ts'], place: 'lab' },
   ],
   // The suites wait by the real clock about half of the time. Each server takes up to 600 MB.

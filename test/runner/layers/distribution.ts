@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs';
 import { provideDistributionKernel } from '../../lab/distribution/distribution-kernel.ts';
-import { ensureLabPackages, listDistributionPackages } from '../../lab/packages.ts';
+import { ensureHostPackages } from '../../lab/host-packages.ts';
 import type { Layer } from './layer.ts';
 
 /** Packet rules in Debian's own kernel, for what User-Mode Linux lacks. */
@@ -10,8 +11,14 @@ export const distribution: Layer = {
     // These boot that kernel themselves.
     { files: ['test/distribution-host/*.test.ts'], place: 'own process' },
   ],
-  prepare: ({ progress }) => {
-    ensureLabPackages(progress, listDistributionPackages());
-    provideDistributionKernel(progress);
+  prepare: async ({ progress }) => {
+    ensureHostPackages(progress, {
+      'qemu-system-x86': 'the machine that boots the kernel, without any rights',
+      ...(process.getuid?.() !== 0 && { uidmap: 'lets virtiofsd run without root' }),
+    });
+    // In Debian 12 it comes with QEMU.
+    if (!existsSync('/usr/lib/qemu/virtiofsd'))
+      ensureHostPackages(progress, { virtiofsd: 'shows that machine the files of the host' });
+    await provideDistributionKernel(progress);
   },
 };

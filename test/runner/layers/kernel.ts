@@ -2,12 +2,12 @@
 import { dirname } from 'node:path';
 import { assembleImage } from '../../../tools/assemble-image.ts';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
-import { provideKeepalivedSamples } from '../../import/keepalived-samples.ts';
 import { findImageProgram, provideImagePrograms } from '../../lab/image-programs.ts';
 import { provideExampleServers, provideFrr, provideLdirectord } from '../../lab/example-servers.ts';
+import { labRoot } from '../../lab/root.ts';
 import { buildPackages, provideSystemdRoot } from '../../lab/systemd-root.ts';
 import { distribution } from './distribution.ts';
-import type { Layer, Preparation } from './layer.ts';
+import type { Layer, Part, Place, Preparation } from './layer.ts';
 
 /** One or two files for each feature. Together they may take 650 CPU seconds, so that `npm test` stays under ten minutes. */
 const ofEveryFeature = [
@@ -37,9 +37,7 @@ const tooLongForCi = [
   'director-both-roles',
   'director-cluster-failover',
   'director-cluster-node',
-  'director-cluster-outage',
   'director-conflicting-writer',
-  'director-crash',
   'director-crash-points',
   'director-edits',
   'director-emptied-table',
@@ -56,7 +54,6 @@ const tooLongForCi = [
   'director-outage-guard',
   'director-outage-pool',
   'director-reachable',
-  'director-reboot',
   'director-routed-keeper',
   'director-routed-removal',
   'director-source-nat-sync',
@@ -99,27 +96,60 @@ const tooLongForCi = [
   'weights-open-connections',
 ];
 
-function pathsOf(names: readonly string[]): string[] {
-  return names.map((name) => `test/kernel/${name}.test.ts`);
+/** HTTP semantics, which need only HAProxy and loopback. A test of a timeout stays in a lab, for its virtual clock. */
+const onLoopback = [
+  'switch-access-log',
+  'switch-backend-tls',
+  'switch-client-certificates',
+  'switch-conformance',
+  'switch-cors',
+  'switch-drains',
+  'switch-explain',
+  'switch-grpc',
+  'switch-guards',
+  'switch-handshakes',
+  'switch-http',
+  'switch-ingress',
+  'switch-logins',
+  'switch-names',
+  'switch-patterns',
+  'switch-reference',
+  'switch-routes',
+  'switch-security',
+  'switch-shortcut',
+  'switch-targets',
+  'switch-tenants',
+  'switch-tls',
+  'switch-upgrades',
+];
+
+function partsOf(names: readonly string[]): Part[] {
+  const byPlace = Map.groupBy(names, (name): Place => (onLoopback.includes(name) ? 'namespaces' : 'lab'));
+  return Array.from(byPlace, ([place, some]) => ({
+    files: some.map((name) => `test/kernel/${name}.test.ts`),
+    place,
+  }));
 }
 
 async function prepare({ files, progress }: Preparation): Promise<void> {
-  if (files.some((file) => /\/switch-(http|reference|upgrades)\./.test(file))) provideImagePrograms(progress);
+  if (files.some((file) => /\/switch-(http|reference|upgrades)\./.test(file)))
+    await provideImagePrograms(progress);
   if (files.includes('test/long/lab/debian-package.test.ts')) {
     provideSystemdRoot(progress);
     await buildPackages(progress);
   }
-  if (files.some((file) => /^test\/long\/lab\/.*examples?\.test/.test(file))) provideExampleServers(progress);
-  if (files.some((file) => file.includes('/bgp-peers'))) provideFrr(progress);
-  if (files.includes('test/long/lab/import-ldirectord.test.ts')) provideLdirectord(progress);
-  if (files.some((file) => file.includes('/import-keepalived'))) provideKeepalivedSamples(progress);
-  if (files.includes('test/kernel/image.test.ts')) await assembleImage('build/image');
+  if (files.some((file) => /^test\/long\/lab\/.*examples?\.test/.test(file)))
+    await provideExampleServers(progress);
+  if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
+  if (files.includes('test/long/lab/import-ldirectord.test.ts')) await provideLdirectord(progress);
+  if (files.includes('test/kernel/image.test.ts'))
+    await assembleImage('build/image', { root: labRoot, architecture: 'amd64' });
 }
 
 /** The real-kernel tests of `npm test`. */
 export const kernel: Layer = {
   name: 'kernel',
-  parts: [{ files: pathsOf(ofEveryFeature), place: 'lab' }],
+  parts: partsOf(ofEveryFeature),
   prepare,
 };
 
@@ -127,6 +157,7 @@ export const kernel: Layer = {
 export const scenarios: Layer = {
   name: 'scenarios',
   parts: [
+    ...partsOf(onLoopback.filter((name) => !ofEveryFeature.includes(name) && !tooLongForCi.includes(name))),
     { files: ['test/{kernel,scenarios}/*.test.ts'], place: 'lab', isFallback: true },
     // These boot labs themselves.
     { files: ['test/lab-host/*.test.ts'], place: 'own process' },
@@ -146,29 +177,23 @@ export const scenarios: Layer = {
 /** Lab tests whose results depend on HAProxy's version run again with the one that the image ships. */
 export const haproxy: Layer = {
   name: 'haproxy',
-  parts: [
-    {
-      files: pathsOf([
-        'switch-access-log',
-        'switch-backend-tls',
-        'switch-client-certificates',
-        'switch-guards',
-        'switch-http',
-        'switch-logins',
-        'switch-patterns',
-        'switch-quiet',
-        'switch-reference',
-        'switch-targets',
-        'switch-tenants',
-        'switch-timeouts',
-        'switch-uploads',
-      ]),
-      place: 'lab',
-      isRepeat: true,
-    },
-  ],
-  prepare: ({ progress }) => {
-    provideImagePrograms(progress);
+  parts: partsOf([
+    'switch-access-log',
+    'switch-backend-tls',
+    'switch-client-certificates',
+    'switch-guards',
+    'switch-http',
+    'switch-logins',
+    'switch-patterns',
+    'switch-quiet',
+    'switch-reference',
+    'switch-targets',
+    'switch-tenants',
+    'switch-timeouts',
+    'switch-uploads',
+  ]).map((part) => ({ ...part, isRepeat: true })),
+  prepare: async ({ progress }) => {
+    await provideImagePrograms(progress);
     return { LVS_HAPROXY: findImageProgram('haproxy') };
   },
 };
@@ -179,7 +204,8 @@ const slowInQemu = 'test/distribution/kube-proxy.test.ts';
 export const long: Layer = {
   name: 'long',
   parts: [
-    { files: [...pathsOf(tooLongForCi), 'test/long/lab/*.test.ts'], place: 'lab' },
+    ...partsOf(tooLongForCi),
+    { files: ['test/long/lab/*.test.ts'], place: 'lab' },
     {
       files: [
         'test/long/*.test.ts',

@@ -4,10 +4,16 @@ export type Place =
   | 'shared process'
   /** On this machine, in a process of its own. */
   | 'own process'
+  /** Bundled, with the lab's programs, on this machine's kernel and clock. Where namespaces are forbidden: in a lab. */
+  | 'namespaces'
   /** Bundled, in a User-Mode Linux of its own, on the lab's virtual clock. */
   | 'lab'
   /** Bundled, in Debian's own kernel in QEMU. */
   | 'virtual machine';
+
+export function needsLab({ place }: { readonly place: Place }): boolean {
+  return place !== 'shared process' && place !== 'own process';
+}
 
 /** Test files of a layer that run in the same way. */
 export interface Part {
@@ -41,7 +47,7 @@ export interface Layer {
    * runs in a kernel.
    *
    * @returns environment variables for the layer's tests, also for those in a lab
-   * @throws Error that names the command which installs what is missing; every file of the layer then fails with it
+   * @throws Error that names the command which installs what is missing; the layer then fails with it
    */
   readonly prepare?: (preparation: Preparation) => Promise<Environment | void> | Environment | void;
 }

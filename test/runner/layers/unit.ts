@@ -10,3 +10,6 @@ export const unit: Layer = {
   atOnce: Math.min(2 * availableParallelism(), 8),
   prepare: () => ({ PATH: hidePrograms() }),
 };
+
+/** These use netlink, /proc, inotify, abstract sockets or loopback addresses beyond 127.0.0.1. Other systems leave them out. */
+export const linuxOnly: readonly string[] = [];

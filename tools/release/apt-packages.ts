@@ -1,8 +1,8 @@
-/** Packages of another Debian release, unpacked into a folder and not installed. */
+/** Unpacks Debian packages with apt. Unlike tools/debian, it takes security updates and other architectures. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { run } from './run.ts';
+import { run } from '../run.ts';
 
 const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const defaultSecurityMirror = 'http://security.debian.org/debian-security';
@@ -11,9 +11,8 @@ interface Unpacking {
   readonly suite: string;
   /** @default amd64 */
   readonly architecture?: string;
+  /** They come with all that they depend on. */
   readonly packages: readonly string[];
-  /** Whether everything that the packages depend on is unpacked, too. */
-  readonly withDependencies: boolean;
   /** @default false */
   readonly withSecurityUpdates?: boolean;
   /** The temporary folder begins with this path. */
@@ -28,7 +27,7 @@ interface Unpacking {
  * @throws Error that names the command that failed
  */
 export function unpackPackages(
-  { suite, architecture = 'amd64', packages, withDependencies, withSecurityUpdates, beside }: Unpacking,
+  { suite, architecture = 'amd64', packages, withSecurityUpdates, beside }: Unpacking,
   keep: (root: string) => void,
 ): void {
   const mirror = findDebianMirror();
@@ -61,9 +60,7 @@ export function unpackPackages(
       'APT::Architectures': architecture,
       'Acquire::Languages': 'none',
     }).map(([name, value]) => `--option=${name}=${value}`);
-    const download = withDependencies
-      ? ['install', '--download-only', '--no-install-recommends', '--yes']
-      : ['download'];
+    const download = ['install', '--download-only', '--no-install-recommends', '--yes'];
     run(['apt-get', 'update', '-qq', '--error-on=any', ...options], folder);
     run(['apt-get', ...download, '-qq', ...packages, ...options], folder);
     keep(extractArchives(folder));
