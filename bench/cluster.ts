@@ -11,6 +11,7 @@ import { loadLibc } from '../src/netlink/index.ts';
 import { makeCertificate } from '../test/kube/certificates.ts';
 import { LabCluster, labApiServerPort } from '../test/lab/cluster.ts';
 import type { LabHost } from '../test/lab/host.ts';
+import { until } from '../test/support/until.ts';
 import { createContent, serviceKey, type ContentService } from './content.ts';
 import { onFreshHost, waitForTable } from './fresh-host.ts';
 import type { BenchmarkOptions } from './options.ts';
@@ -19,7 +20,7 @@ import type { Measurement, PartResult } from './report.ts';
 
 const nodeName = 'bench';
 const port = 80;
-const patience = 300_000;
+const polling = { timeoutMs: 300_000, intervalMs: 250 };
 /** Services whose pods are all replaced, one pod after another in each. */
 const rolledServices = 100;
 
@@ -58,8 +59,10 @@ async function measureAll(bench: Bench): Promise<Measurement[]> {
   const first = startController(bench);
   const began = performance.now();
   const firstMs = await waitForSlices(bench);
-  await waitFor('all addresses', () =>
-    everyVirtualService(bench, ({ addresses }) => (addresses?.length ?? 0) > 0),
+  await until(
+    'all addresses',
+    () => everyVirtualService(bench, ({ addresses }) => (addresses?.length ?? 0) > 0),
+    polling,
   );
   const statusMs = performance.now() - began;
   await untilQuiet(bench);
@@ -76,10 +79,13 @@ async function measureAll(bench: Bench): Promise<Measurement[]> {
   // Cold, onto what the one before had written; and what it has to say is that the director serves now.
   const controller = startController(bench);
   const secondBegan = performance.now();
-  await waitFor('every VirtualService is ready', () =>
-    everyVirtualService(bench, ({ conditions = [] }) =>
-      conditions.some(({ type, status }) => type === 'Ready' && status === 'True'),
-    ),
+  await until(
+    'every VirtualService is ready',
+    () =>
+      everyVirtualService(bench, ({ conditions = [] }) =>
+        conditions.some(({ type, status }) => type === 'Ready' && status === 'True'),
+      ),
+    polling,
   );
   const secondMs = performance.now() - secondBegan;
   await untilQuiet(bench);
@@ -261,7 +267,7 @@ async function waitForSlices({ cluster, content, options }: Bench): Promise<numb
   const start = performance.now();
   const storage = `${realServerSliceType.group}/${realServerSliceType.plural}`;
   const slices = Math.ceil(options.realServers / 100) * content.length;
-  await waitFor('all slices', () => (cluster.server.store.list(storage)?.length ?? 0) >= slices);
+  await until('all slices', () => (cluster.server.store.list(storage)?.length ?? 0) >= slices, polling);
   return performance.now() - start;
 }
 
@@ -276,14 +282,6 @@ function everyVirtualService({ cluster }: Bench, condition: (status: StatusShown
   return list.length > 0 && list.every(([, { status }]) => condition((status ?? {}) as StatusShown));
 }
 
-async function waitFor(what: string, condition: () => boolean): Promise<void> {
-  const start = performance.now();
-  while (!condition()) {
-    if (performance.now() - start > patience) throw new Error(`after ${patience} ms still not: ${what}`);
-    await sleep(250);
-  }
-}
-
 /** Until nobody has written anything but leases for three seconds. */
 async function untilQuiet(bench: Bench): Promise<void> {
   const start = performance.now();
@@ -291,7 +289,7 @@ async function untilQuiet(bench: Bench): Promise<void> {
     const from = bench.cluster.server.requests.length;
     await sleep(3000);
     if (writesSince(bench, from).length === 0) return;
-    if (performance.now() - start > patience) throw new Error('the API server never comes to rest');
+    if (performance.now() - start > polling.timeoutMs) throw new Error('the API server never comes to rest');
   }
 }
 

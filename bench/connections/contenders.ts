@@ -1,12 +1,13 @@
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { conditionOf, until } from '../../test/kernel/director-eyes.ts';
+import { conditionOf } from '../../test/kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../test/kernel/director-objects.ts';
 import { keepalivedPids, startPair } from '../../test/kernel/director-pair.ts';
 import { echoPort } from '../../test/kernel/sync-rig.ts';
 import type { LabDirector } from '../../test/lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../../test/lab/network.ts';
+import { until } from '../../test/support/until.ts';
 import { startKeepalived } from '../failover.ts';
 import type { ConnectionsRun } from './benchmark.ts';
 import { crowdPort } from './crowd.ts';
@@ -59,7 +60,9 @@ function asBalancer(director: LabDirector, keepsConnections: boolean): Balancer 
       isDrained = true;
       void command('drain');
       const end = keepsConnections ? 'ConnectionsLeft' : 'NoConnections';
-      await until(`the director reports ${end}`, () => conditionOf(director, 'Drained').includes(end));
+      await until(`the director reports ${end}`, () => conditionOf(director, 'Drained').includes(end), {
+        intervalMs: 30,
+      });
     },
     kill: () => director.kill(),
     start: async () => {
@@ -83,7 +86,7 @@ function startAlone(network: LabNetwork, host: DirectorHost, crowdServers: reado
     host,
     drain: async () => {
       child.kill('SIGTERM');
-      await until('keepalived has ended', () => child.exitCode !== null);
+      await until('keepalived has ended', () => child.exitCode !== null, { intervalMs: 30 });
     },
     kill: () => Promise.resolve(),
     mainThreadMs: () => readThreadMs(`/proc/${child.pid}/schedstat`),

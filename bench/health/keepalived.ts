@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { sharedNowMs } from '../../src/health/index.ts';
 import { targetOf } from '../../test/lab/farm/job.ts';
 import type { LabHost } from '../../test/lab/host.ts';
+import { until } from '../../test/support/until.ts';
 import { countTableEntries } from '../fresh-host.ts';
 import type { Pace } from './pace.ts';
 
@@ -85,10 +86,15 @@ export class RunningKeepalived {
     const flags = ['--dont-fork', '--check', '--no-syslog', '--dont-release-ipvs', '--use-file', file];
     const running = new RunningKeepalived(host.spawn(['keepalived', ...flags, ...pids]), reader);
     const entries = pace.targets + Math.ceil(pace.targets / perService);
-    while (countTableEntries(host) < entries) {
-      if (running.#child.exitCode !== null) throw new Error('keepalived ended before its table was complete');
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
+    await until(
+      'the table is complete',
+      () => {
+        if (running.#child.exitCode !== null)
+          throw new Error('keepalived ended before its table was complete');
+        return countTableEntries(host) >= entries;
+      },
+      { timeoutMs: 900_000, intervalMs: 200 },
+    );
     return running;
   }
 

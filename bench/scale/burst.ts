@@ -1,6 +1,7 @@
 /** What a new Service costs the controller, when hundreds are created at once. No director runs. */
+import { until } from '../../test/support/until.ts';
 import type { PartResult } from '../report.ts';
-import { describeWrites, RealCluster, waitFor } from './real-cluster.ts';
+import { describeWrites, patiently, RealCluster } from './real-cluster.ts';
 import { podsPerService, storedNamespace, storedPods, workloadOf } from './workload.ts';
 
 const clients = 12;
@@ -19,7 +20,7 @@ export async function benchmarkBurst(
     return cluster.writes().filter((one) => one.startsWith(resource)).length >= count;
   };
   try {
-    await waitFor('the controller leads', hasWritten('addresspools', 1));
+    await until('the controller leads', hasWritten('addresspools', 1), patiently);
     await cluster.untilQuiet();
     const before = { cpuMs: controller.cpuMs(), writes: cluster.writes().length };
     const pending = workloads.values();
@@ -28,7 +29,7 @@ export async function benchmarkBurst(
         for (const workload of pending) await cluster.createService(workload);
       }),
     );
-    await waitFor('all Services have a status', hasWritten('services', services));
+    await until('all Services have a status', hasWritten('services', services), patiently);
     await cluster.untilQuiet();
     const cpuMs = controller.cpuMs() - before.cpuMs;
     const writes = cluster.writes().slice(before.writes);

@@ -8,8 +8,9 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { IpAddress } from '../../src/base/index.ts';
 import { bootLab, describeLabResult } from '../../test/lab/kernel.ts';
+import { until } from '../../test/support/until.ts';
 import { buildProduct } from '../../tools/build.ts';
-import { waitFor, type PodAccess } from './real-cluster.ts';
+import { patiently, type PodAccess } from './real-cluster.ts';
 
 export interface DirectorSetup {
   readonly product: string;
@@ -50,7 +51,7 @@ export async function withLabDirector<T>(
   const end = new AbortController();
   try {
     await once(server, 'listening');
-    await waitFor('slirp4netns listens', () => existsSync(slirpSocket));
+    await until('slirp4netns listens', () => existsSync(slirpSocket), patiently);
     const questionPort = (server.address() as AddressInfo).port;
     const lab = bootLab(
       { argv: [process.execPath, program.file, JSON.stringify({ ...setup, questionPort })] },

@@ -20,7 +20,7 @@ export interface PodAccess {
 
 type Connection = Awaited<ReturnType<typeof openConnection>>;
 
-const patienceMs = 600_000;
+export const patiently = { timeoutMs: 600_000, intervalMs: 1000 };
 
 export class RealCluster {
   readonly administrator: PodAccess;
@@ -114,12 +114,6 @@ export class RealCluster {
     await this.#connection.dispatcher.destroy();
     await this.#borrowed.giveBack();
   }
-}
-
-export async function waitFor(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  for (const beganMs = performance.now(); !(await condition()); await sleep(1000))
-    if (performance.now() - beganMs > patienceMs)
-      throw new Error(`after ${patienceMs} ms still not: ${what}`);
 }
 
 /** `realservers 1.00, realservers/status 1.25` */

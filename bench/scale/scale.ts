@@ -4,10 +4,11 @@ import { formatNumber } from '../../src/base/index.ts';
 import { directorLabel } from '../../src/cluster/index.ts';
 import { crdBase } from '../../test/apiserver/client.ts';
 import { valueAt } from '../../test/apiserver/objects.ts';
+import { until } from '../../test/support/until.ts';
 import type { ProductProcess } from '../product-process.ts';
 import type { Measurement, PartResult } from '../report.ts';
 import { withLabDirector, type LabDirector } from './lab-director.ts';
-import { describeWrites, RealCluster, waitFor } from './real-cluster.ts';
+import { describeWrites, patiently, RealCluster } from './real-cluster.ts';
 import { copyFirstService } from './served-copies.ts';
 import {
   directorAddress,
@@ -110,7 +111,7 @@ async function serveFirstService({ cluster, product }: Bench): Promise<void> {
     valueAt(await cluster.ask('GET', path), '.status.loadBalancer.ingress[0].ip') === first.vip;
   try {
     await withLabDirector({ product, access: cluster.administrator }, async () => {
-      await waitFor('the first Service is served', isServed);
+      await until('the first Service is served', isServed, patiently);
       await cluster.untilQuiet();
     });
   } finally {
@@ -123,10 +124,14 @@ function measureAt(size: number, bench: Bench): Promise<Figures> {
   const { cluster, product, progress } = bench;
   return withLabDirector({ product, access: cluster.administrator }, async (director) => {
     const directorStartMs = await timeOf(() =>
-      waitFor('the director reports the whole table', async () => {
-        const object = await cluster.ask('GET', `${crdBase}/directors/${directorNode}`);
-        return valueAt(object, '.status.counts.realServers') === size * podsPerService;
-      }),
+      until(
+        'the director reports the whole table',
+        async () => {
+          const object = await cluster.ask('GET', `${crdBase}/directors/${directorNode}`);
+          return valueAt(object, '.status.counts.realServers') === size * podsPerService;
+        },
+        patiently,
+      ),
     );
     progress(`the director has the table after ${directorStartMs.toFixed(0)} ms`);
     const writes = cluster.writes().length;
@@ -134,9 +139,10 @@ function measureAt(size: number, bench: Bench): Promise<Figures> {
     try {
       const running = { ...bench, controller, director };
       const controllerStartMs = await timeOf(() => setReady(running, workloadOf(size - 1), false));
-      await waitFor(
+      await until(
         'the controller rests',
         async () => (await costOf(running, () => sleep(1000))).controllerMs < 20,
+        patiently,
       );
       const controllerStartCpuMs = controller.cpuMs();
       progress(`writes of the start: ${describeWrites(cluster.writes().slice(writes), 1)}`);

@@ -2,12 +2,12 @@
 import { execFile, execFileSync, type ChildProcess } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { objectText } from '../../test/kernel/director-objects.ts';
 import { backend, backendRef, gatewayRoute, gatewayText, secret } from '../../test/kernel/switch-objects.ts';
 import { findImageProgram } from '../../test/lab/image-programs.ts';
+import { until } from '../../test/support/until.ts';
 import type { Comparison, PartResult } from '../report.ts';
 import {
   addressOf,
@@ -211,7 +211,10 @@ async function writeFiles(folder: string, { product, routes }: SwitchBenchmarkOp
   );
   const running = startSwitch(product, folder, ['--manifests', manifests.path, '--haproxy', 'wait']);
   const file = join(folder, 'state/switch/current/haproxy.cfg');
-  for (; !existsSync(file); await sleep(100)) running.checkAlive();
+  await until(`${file} is there`, () => {
+    running.checkAlive();
+    return existsSync(file);
+  });
   await running.stop();
   return file;
 }

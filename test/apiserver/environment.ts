@@ -25,8 +25,6 @@ import { hasRealServer } from './server-choice.ts';
 import { serviceAccountToken, type ServiceAccount } from './service-account.ts';
 import { startApiServer, type ApiServer, type ApiServerOptions } from './start-api-server.ts';
 
-export { until } from './until.ts';
-
 export type ServerKind = 'in-process' | 'kube-apiserver';
 
 export interface EnvironmentOptions extends ApiServerOptions {

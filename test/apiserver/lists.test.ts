@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { realServer, virtualService } from '../api/objects.ts';
+import { until } from '../support/until.ts';
 import { ask, crdBase, pathsIn, WatchClient, type Reply } from './client.ts';
 import { onEveryServer } from './environment.ts';
 import { startApiServer } from './start-api-server.ts';
@@ -232,7 +232,7 @@ describe('the server in this process', () => {
       await ask(server, 'POST', services, virtualService({}, { name: 'a' }));
       const client = watch(`&resourceVersion=${server.store.revision + 1}`);
       const unfiltered = watch(`&resourceVersion=${server.store.revision}`);
-      while (server.faults.watches().length < 2) await setImmediate();
+      await until('both watches are open', () => server.faults.watches().length >= 2);
       await edit('rr');
       await unfiltered.count(1);
       await edit('lc');

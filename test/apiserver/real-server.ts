@@ -6,10 +6,10 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, fetch } from 'undici';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { makeCertificate } from '../kube/certificates.ts';
+import { until } from '../support/until.ts';
 import { auditPolicy, readAuditLog, type AuditedRequest } from './audit-log.ts';
 import { kubeconfigOf } from './kubeconfig.ts';
 
@@ -130,20 +130,15 @@ class Run implements RealServer {
   }
 
   async #whenReady(url: string, token: string, dispatcher: Agent): Promise<void> {
-    const endMs = performance.now() + readyWithinMs;
     const headers = { authorization: `Bearer ${token}` };
+    const isReady = async () => {
+      const dead = [...this.#children].find(([, child]) => hasEnded(child));
+      if (dead !== undefined) throw new Error(`${dead[0]} ended at once:\n${this.#lastLogLine(dead[0])}`);
+      return (await fetch(`${url}/readyz`, { dispatcher, headers }).catch(() => undefined))?.ok;
+    };
+    const seen = () => this.#lastLogLine('kube-apiserver');
     try {
-      for (;;) {
-        const answer = await fetch(`${url}/readyz`, { dispatcher, headers }).catch(() => undefined);
-        if (answer?.ok === true) return;
-        const dead = [...this.#children].find(([, child]) => hasEnded(child));
-        if (dead !== undefined) throw new Error(`${dead[0]} ended at once:\n${this.#lastLogLine(dead[0])}`);
-        if (performance.now() > endMs) {
-          const words = this.#lastLogLine('kube-apiserver');
-          throw new Error(`kube-apiserver is not ready after ${readyWithinMs / 1000} s:\n${words}`);
-        }
-        await sleep(250);
-      }
+      await until('kube-apiserver is ready', isReady, { timeoutMs: readyWithinMs, intervalMs: 250, seen });
     } finally {
       await dispatcher.close();
     }

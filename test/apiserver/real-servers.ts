@@ -1,9 +1,9 @@
 /** Real servers with CRDs. A start costs six seconds of CPU, so the suites of one process can use one in turn. */
 import { kubeconfigCredentials } from '../../src/kube/index.ts';
+import { until } from '../support/until.ts';
 import { ask, openConnection, type Connection } from './client.ts';
 import { valueAt } from './objects.ts';
 import { startRealServer, type RealServer } from './real-server.ts';
-import { until } from './until.ts';
 
 export interface BorrowedServer {
   readonly server: RealServer;
@@ -75,7 +75,7 @@ async function install(server: Connection, definition: unknown): Promise<void> {
       if (status >= 300 && status !== 504) throw new Error(`${name}: ${body.message}`);
       return status !== 504;
     },
-    600_000,
+    { timeoutMs: 600_000 },
   );
   await untilCached(server, collectionOf(definition));
 }
@@ -86,7 +86,7 @@ function collectionOf(definition: unknown): string {
 }
 
 /** Waits until the watch cache, which answers a list at version 0, has the same objects as etcd. */
-function untilCached(server: Connection, collection: string): Promise<void> {
+function untilCached(server: Connection, collection: string): Promise<boolean> {
   return until(`${collection} is cached`, async () => {
     const cached = await ask(server, 'GET', `${collection}?resourceVersion=0`);
     if (cached.status !== 200) return false;

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { before, it } from 'node:test';
 import { ask } from '../apiserver/client.ts';
-import { onRealServer, until } from '../apiserver/environment.ts';
+import { onRealServer } from '../apiserver/environment.ts';
 import type { KubeObject } from '../apiserver/objects.ts';
 import { readDefinitions } from '../apiserver/resource-type.ts';
+import { until } from '../support/until.ts';
 import { applyObject, readDeployment } from './deployment.ts';
 import { monitoringDefinitions } from './monitoring-definitions.ts';
 import { render } from './render.ts';

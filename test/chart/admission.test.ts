@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
 import { ask, crdBase, type Connection, type Reply } from '../apiserver/client.ts';
-import { onRealServer, until } from '../apiserver/environment.ts';
+import { onRealServer } from '../apiserver/environment.ts';
 import { serviceAccountToken, withToken } from '../apiserver/service-account.ts';
+import { until } from '../support/until.ts';
 import { applyAll, controllerAccount, directorAccount, readAccess } from './deployment.ts';
 import { grant } from './granted.ts';
 

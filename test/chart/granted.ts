@@ -1,7 +1,8 @@
 /** Rights on a real API server. */
 import { ask } from '../apiserver/client.ts';
-import { until, type Environment } from '../apiserver/environment.ts';
+import { type Environment } from '../apiserver/environment.ts';
 import { valueAt, type KubeObject } from '../apiserver/objects.ts';
+import { until } from '../support/until.ts';
 import { applyAll } from './deployment.ts';
 
 /**

@@ -4,8 +4,8 @@ import { after, before, it } from 'node:test';
 import { WatchClient, ask, crdBase } from '../apiserver/client.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import type { KubeObject } from '../apiserver/objects.ts';
-import { until } from '../kube/own-time.ts';
 import { ClusterRig } from '../controller/cluster-rig.ts';
+import { time } from '../kube/own-time.ts';
 import { argoHealth, kstatus, type Progress } from './kstatus.ts';
 
 const argoWords: Readonly<Record<Progress, string>> = {
@@ -53,14 +53,14 @@ onRealServer('the status of an object, as tools read it', (server) => {
     const watch = record('virtualservices');
     await rig.virtualService('web');
     await rig.realServer('web', 'web');
-    await until('it is seen', () => Promise.resolve(storyOf(watch, 'web').length === 1));
+    await time.until('it is seen', () => Promise.resolve(storyOf(watch, 'web').length === 1));
     assert.deepEqual(storyOf(watch, 'web'), ['InProgress']);
     await rig.start();
     await rig.pod('web-1', '10.8.0.1', { app: 'web' });
     await rig.waitFor('web', 'RealServersAvailable', 'True Serving');
     await rig.director('a');
     await rig.waitFor('web', 'Ready', 'True Ready');
-    await until('the watch has it', () => Promise.resolve(storyOf(watch, 'web').at(-1) === 'Current'));
+    await time.until('the watch has it', () => Promise.resolve(storyOf(watch, 'web').at(-1) === 'Current'));
     assert.deepEqual(storyOf(watch, 'web'), ['InProgress', 'Current']);
   });
 
@@ -70,12 +70,12 @@ onRealServer('the status of an object, as tools read it', (server) => {
     await rig.realServer('wrong', 'wrong');
     await rig.pod('wrong-1', '10.8.0.9', { app: 'wrong' });
     await rig.waitFor('wrong', 'Stalled', 'True AddressNotInPool');
-    await until('the watch has it', () => Promise.resolve(storyOf(watch, 'wrong').at(-1) === 'Failed'));
+    await time.until('the watch has it', () => Promise.resolve(storyOf(watch, 'wrong').at(-1) === 'Failed'));
     await rig.virtualService('wrong', { addresses: [{ ip: '192.0.2.11' }] });
     await rig.waitFor('wrong', 'RealServersAvailable', 'True Serving');
     await rig.director('a');
     await rig.waitFor('wrong', 'Ready', 'True Ready');
-    await until('the watch has it', () => Promise.resolve(storyOf(watch, 'wrong').at(-1) === 'Current'));
+    await time.until('the watch has it', () => Promise.resolve(storyOf(watch, 'wrong').at(-1) === 'Current'));
     assert.deepEqual(storyOf(watch, 'wrong'), ['InProgress', 'Failed', 'InProgress', 'Current']);
   });
 
@@ -88,7 +88,7 @@ onRealServer('the status of an object, as tools read it', (server) => {
       [realServers, 'late'],
       [pools, server.clusterName('late')],
     ] as const) {
-      await until(`${name} is ready`, () => Promise.resolve(storyOf(watch, name).at(-1) === 'Current'));
+      await time.until(`${name} is ready`, () => Promise.resolve(storyOf(watch, name).at(-1) === 'Current'));
       assert.deepEqual(storyOf(watch, name), ['InProgress', 'Current']);
     }
   });

@@ -27,7 +27,7 @@ import { askForOwnNode } from '../../src/director/source/own-node.ts';
 import { PeerSecret } from '../../src/director/source/peer-secret.ts';
 import { AccessReview, directorAudience } from '../../src/http-server/access-review.ts';
 import { systemTimers } from '../../src/kube/index.ts';
-import { onRealServer, until } from '../apiserver/environment.ts';
+import { onRealServer } from '../apiserver/environment.ts';
 import { ask } from '../apiserver/client.ts';
 import { serviceAccountToken, withToken } from '../apiserver/service-account.ts';
 import type { KubeObject } from '../apiserver/objects.ts';
@@ -38,6 +38,7 @@ import { noLastGood } from '../director/cluster-rig.ts';
 import { makeCertificate } from '../kube/certificates.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { hostTime } from '../kube/own-time.ts';
+import { until } from '../support/until.ts';
 import {
   accountUser,
   applyAll,

@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, it } from 'node:test';
 import { leaseType } from '../../src/kube/index.ts';
-import { Environment, until } from '../apiserver/environment.ts';
+import { Environment } from '../apiserver/environment.ts';
+import { until } from '../support/until.ts';
 import { runCommand } from './run-command.ts';
 import { productFile } from './run-product.ts';
 

@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import { directorType, drainAnnotation, nodeType, podType, realServerType } from '../../src/cluster/index.ts';
 import type { KubeClient, KubeObject } from '../../src/kube/index.ts';
 import { Environment } from '../apiserver/environment.ts';
-import { until } from '../kube/fake-time.ts';
+import { until } from '../support/until.ts';
 import { runCommand } from './run-command.ts';
 import { runProduct } from './run-product.ts';
 
@@ -117,9 +117,7 @@ describe('lvs-operator drain', () => {
   };
   const isDraining = async () =>
     ((await director())['spec'] as { maintenance?: { drain?: boolean } }).maintenance?.drain ?? false;
-  const untilDraining = async () => {
-    while (!(await isDraining())) await new Promise((resolve) => setTimeout(resolve, 20));
-  };
+  const untilDraining = () => until('it drains', isDraining);
 
   it('drains a director with a reason, without one, and takes it back', async () => {
     assert.deepEqual(await run('drain', 'director', 'edge-1', '--reason', 'new disks'), {
@@ -151,9 +149,9 @@ describe('lvs-operator drain', () => {
     let told = '';
     const argv = ['drain', 'director', 'edge-1', '--wait', '--kubeconfig', environment.kubeconfigFile];
     const running = runCommand(argv, {}, (text) => (told += text));
-    await until(() => told.includes('to begin'), 120_000);
+    await until('it waits for the drain to begin', () => told.includes('to begin'));
     await say('False', 'ConnectionsLeft', '2 connections are left (1 open, 1 closing).');
-    await until(() => told.includes('2 connections'), 120_000);
+    await until('it counts the connections', () => told.includes('2 connections'));
     await say('True', 'NoConnections', 'No connection is left.');
     const { code, stdout, stderr } = await running;
     assert.deepEqual([code, stderr], [0, '']);

@@ -13,8 +13,9 @@ import {
 import { openLogLevelSwitch } from '../../src/cli/process/log-level-switch.ts';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import type { LogLevel } from '../../src/cli/flags/log-flags.ts';
-import { Environment, until } from '../apiserver/environment.ts';
+import { Environment } from '../apiserver/environment.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { until } from '../support/until.ts';
 import { runCommand } from './run-command.ts';
 import { productFile } from './run-product.ts';
 

@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { nodeType, realServerType } from '../../src/cluster/index.ts';
 import { openControlSocket, type ControlSocket } from '../../src/cli/process/control-socket.ts';
 import { answerWeightsQuestion } from '../../src/cli/commands/weights-question.ts';
-import { Environment, until } from '../apiserver/environment.ts';
+import { Environment } from '../apiserver/environment.ts';
 import type { Mapping } from '../apiserver/objects.ts';
 import { PodMetrics } from '../apiserver/pod-metrics.ts';
 import { AllowList, rightsOf } from '../apiserver/rights.ts';
@@ -14,6 +14,7 @@ import { ClusterRig } from '../controller/cluster-rig.ts';
 import { CountingDirector } from '../controller/directors/counting-director.ts';
 import { hostTime } from '../kube/own-time.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { until } from '../support/until.ts';
 import { runCommand } from './run-command.ts';
 
 const widest = 100;

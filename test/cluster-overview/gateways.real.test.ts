@@ -13,7 +13,7 @@ import { onRealServer } from '../apiserver/environment.ts';
 import { runCommand } from '../cli/run-command.ts';
 import { GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
 import { switchPod } from '../controller/gateways/switch-pods.ts';
-import { until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 import { classSpec, ofNginx, pathTo, ruleFor } from '../switch/ingress-objects.ts';
 import { startKubelet } from './fake-kubelet.ts';
 
@@ -39,16 +39,20 @@ onRealServer(
     /** @param expected the state of the Gateway, then `SEVERITY KIND REASON` of each of its problems */
     async function untilShown(name: string, ...expected: readonly string[]): Promise<string> {
       let last = '';
-      await until(expected.join(), async () => {
-        await rig.report();
-        last = (await run('status -o json')).stdout;
-        const { services, problems } = JSON.parse(last) as Overview;
-        const own = problems.filter(({ service }) => service?.name === name);
-        const { state } = services.find(({ object }) => object.name === name) ?? {};
-        last = JSON.stringify(own) + state;
-        const told = own.map(({ severity, object, reason }) => `${severity} ${object?.kind} ${reason}`);
-        return [state, ...told].join() === expected.join();
-      }).catch((cause: unknown) => Promise.reject(new Error(last, { cause })));
+      await time.until(
+        expected.join(),
+        async () => {
+          await rig.report();
+          last = (await run('status -o json')).stdout;
+          const { services, problems } = JSON.parse(last) as Overview;
+          const own = problems.filter(({ service }) => service?.name === name);
+          const { state } = services.find(({ object }) => object.name === name) ?? {};
+          last = JSON.stringify(own) + state;
+          const told = own.map(({ severity, object, reason }) => `${severity} ${object?.kind} ${reason}`);
+          return [state, ...told].join() === expected.join();
+        },
+        { seen: () => last },
+      );
       return last;
     }
 

@@ -15,7 +15,7 @@ import { openOverviewSource } from '../../src/cli/overview/open-source.ts';
 import { directorType, gatewayClassType, nodeType, podType, serviceType } from '../../src/cluster/index.ts';
 import type { DirectorStats, Overview } from '../../src/overview/index.ts';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
-import { onRealServer, until } from '../apiserver/environment.ts';
+import { onRealServer } from '../apiserver/environment.ts';
 import { applyAll, readDeployment, readManifests } from '../chart/deployment.ts';
 import { grant } from '../chart/granted.ts';
 import { runCommand } from '../cli/run-command.ts';
@@ -25,6 +25,7 @@ import { controllerName, GatewayRig, withGatewayApi } from '../controller/gatewa
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 import { contestedAddress, faults, isNamed, type Fault } from '../real-cluster/faults.ts';
 import { readCodeBlock } from '../real-cluster/manual.ts';
+import { until } from '../support/until.ts';
 import { startKubelet, type Exec } from './fake-kubelet.ts';
 
 const since = '2026-01-01T00:00:00Z';
@@ -99,13 +100,17 @@ onRealServer(
       check: (text: string, code: number) => boolean,
     ): Promise<string> {
       let last = '';
-      await until('the status is as expected', async () => {
-        if (hasDirectors)
-          for (const name of ['a', 'b']) await rig.director(name, { conditions: [serving], ...report });
-        const { stdout, stderr, code } = await status(flags);
-        last = stdout + stderr;
-        return check(stdout, code);
-      }).catch((cause: unknown) => Promise.reject(new Error(last, { cause })));
+      await until(
+        'the status is as expected',
+        async () => {
+          if (hasDirectors)
+            for (const name of ['a', 'b']) await rig.director(name, { conditions: [serving], ...report });
+          const { stdout, stderr, code } = await status(flags);
+          last = stdout + stderr;
+          return check(stdout, code);
+        },
+        { seen: () => last },
+      );
       for (const line of last.split('\n')) assert.ok(line.length <= 80, line);
       return last;
     }

@@ -18,7 +18,7 @@ import {
 } from '../../src/cluster/index.ts';
 import type { KubeObject, ReflectorHealth } from '../../src/kube/index.ts';
 import { startApiServer } from '../apiserver/start-api-server.ts';
-import { time, untilHolds as until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { connectToServer, surroundings } from './connect-to-server.ts';
 
@@ -50,7 +50,7 @@ describe('a kind that is watched', () => {
     t.after(() => nodes.stop());
     await time.during(nodes.store.whenSynced());
     await connection.client.create(nodeType, node('b'));
-    await until(() => nodes.store.size === 2);
+    await time.until('both nodes are known', () => nodes.store.size === 2);
     assert.deepEqual(
       nodes.store.byIndex('initial', 'b').map(({ name }) => name),
       ['b'],
@@ -102,11 +102,11 @@ describe('a kind that is watched', () => {
     const kinds = watchKind({ connection, type: serviceCidrType, parse: parseNode, logger });
     kinds.start();
     t.after(() => kinds.stop());
-    await until(() => kinds.health.kind === 'degraded');
+    await time.until('it is degraded', () => kinds.health.kind === 'degraded');
     assert.equal(kinds.health.kind === 'degraded' && kinds.health.code, 'LVS_KUBE_NOT_FOUND');
     fault.remove();
     await time.during(kinds.store.whenSynced());
-    await until(() => kinds.health.kind === 'healthy');
+    await time.until('it is healthy', () => kinds.health.kind === 'healthy');
   });
 
   it('keeps the last good form of an object of ours that is malformed', async (t) => {
@@ -161,7 +161,7 @@ describe('a kind that is watched', () => {
     t.after(() => services.stop());
     await time.during(services.store.whenSynced());
     await connection.client.mergePatch(virtualServiceType, name, { spec: { ports: [{ port: 99999 }] } });
-    await until(() => services.store.malformed.size === 1);
+    await time.until('one is malformed', () => services.store.malformed.size === 1);
     assert.match(services.store.malformed.get('default/web')?.message ?? '', /port/);
     assert.equal(services.store.get('default/web')?.spec.ports[0]?.port, 80);
   });

@@ -40,7 +40,7 @@ import { Metrics } from '../../src/metrics/index.ts';
 import type { Environment } from '../apiserver/environment.ts';
 import { valueAt } from '../apiserver/objects.ts';
 import { RecordingLogger } from '../kube/objects.ts';
-import { hostTime, ownTime, sleep, time, until } from '../kube/own-time.ts';
+import { hostTime, ownTime, sleep, time } from '../kube/own-time.ts';
 
 export type Raw = Readonly<Record<string, unknown>>;
 
@@ -448,7 +448,7 @@ export class ClusterRig {
   /** Waits until nothing has been written for a while. */
   async settled(quietMs = 600): Promise<void> {
     let last = '';
-    await until('it settles', async () => {
+    await time.until('it settles', async () => {
       const before = last;
       last = await this.#writesSoFar();
       // On a busy machine, a real server may need longer for one request than the whole wait.
@@ -481,7 +481,7 @@ export class ClusterRig {
   async waitFor(name: string, type: string, wanted: string | undefined): Promise<void> {
     let seen: string | undefined;
     try {
-      await until(`${name} is ${type}=${wanted}`, async () => {
+      await time.until(`${name} is ${type}=${wanted}`, async () => {
         seen = await this.condition(name, type);
         return seen === wanted;
       });

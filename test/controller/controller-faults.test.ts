@@ -4,7 +4,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { directorType, virtualServiceType } from '../../src/cluster/index.ts';
 import { Environment } from '../apiserver/environment.ts';
 import type { ApiServer } from '../apiserver/start-api-server.ts';
-import { sleep, until } from '../kube/own-time.ts';
+import { sleep, time } from '../kube/own-time.ts';
 import { ClusterRig } from './cluster-rig.ts';
 import { PausableTime } from './pausable-time.ts';
 
@@ -71,13 +71,13 @@ describe('a controller that dies between two writes', () => {
         throw new Error('killed');
       },
     });
-    await until('it leads', async () => doomed.controller.isLeading);
+    await time.until('it leads', async () => doomed.controller.isLeading);
     await change(rig);
     await Promise.race([death, rig.settled(700)]);
     await doomed.kill();
     // The VIPs are bound there until the director has seen them given up.
     const next = await rig.start();
-    await until('the next leads', async () => next.controller.isLeading);
+    await time.until('the next leads', async () => next.controller.isLeading);
     await rig.settled(400);
     await assertUnshared(rig, names);
     await rig.director('a', { releasing: ['192.0.2.10', '192.0.2.12'] });
@@ -110,30 +110,30 @@ describe('a controller that dies between two writes', () => {
 describe('a leader that is paused', () => {
   it('does no harm when it wakes up and another leads', async (t) => {
     const { rig } = await open(t);
-    const time = new PausableTime();
+    const pausable = new PausableTime();
     let heldWrites = 0;
     const paused = await rig.start({
-      time,
-      onRequest: () => time.whenRunning(),
+      time: pausable,
+      onRequest: () => pausable.whenRunning(),
       onWrite: async () => {
-        if (!time.isPaused) return;
+        if (!pausable.isPaused) return;
         heldWrites++;
-        await time.whenRunning();
+        await pausable.whenRunning();
       },
     });
     await rig.virtualService('first', ask('192.0.2.10'));
     await rig.waitFor('first', 'Accepted', 'True Accepted');
     const second = await rig.start();
-    time.pause();
+    pausable.pause();
     await rig.virtualService('second', ask('192.0.2.11'));
-    await until('the second leads', async () => second.controller.isLeading, 10_000);
+    await time.until('the second leads', async () => second.controller.isLeading, { timeoutMs: 10_000 });
     await rig.waitFor('second', 'Accepted', 'True Accepted');
     await rig.remove(virtualServiceType, 'first');
     await rig.virtualService('third', ask('192.0.2.10'));
     await rig.waitFor('third', 'Accepted', 'False AddressNotFree');
     await rig.settled();
     const before = await rig.versions();
-    time.resume();
+    pausable.resume();
     await sleep(1500);
     assert.equal(paused.controller.isLeading, false);
     assert.deepEqual(await rig.versions(), before, `${heldWrites} writes were on their way`);
@@ -142,7 +142,7 @@ describe('a leader that is paused', () => {
     await assertUnshared(rig, ['second', 'third']);
     // And the one that was paused stands by, and leads again when its turn comes.
     await second.kill();
-    await until('the first leads again', async () => paused.controller.isLeading, 10_000);
+    await time.until('the first leads again', async () => paused.controller.isLeading, { timeoutMs: 10_000 });
     await rig.virtualService('fourth', ask('192.0.2.12'));
     await rig.waitFor('fourth', 'Accepted', 'True Accepted');
     await assertUnshared(rig, ['second', 'third', 'fourth']);
@@ -196,7 +196,7 @@ describe('an API server that fails', () => {
       server.faults.add({ verb: 'list', resource }, { do: 'empty-list' }, 2),
     );
     for (const watch of server.faults.watches()) watch.expire();
-    await until('each was listed', async () => faults.every(({ hits }) => hits > 0));
+    await time.until('each was listed', async () => faults.every(({ hits }) => hits > 0));
     await sleep(1500);
     for (const fault of faults) fault.remove();
     const status = await rig.status('web');
@@ -205,7 +205,7 @@ describe('an API server that fails', () => {
       ['192.0.2.10'],
     );
     assert.notEqual(await rig.get(directorType, rig.environment.clusterName('a')), undefined);
-    await until('all is as before', async () => (await rig.versions()).join() === before.join());
+    await time.until('all is as before', async () => (await rig.versions()).join() === before.join());
   });
 
   it('lags behind when a term begins, and is not believed', async (t) => {
@@ -229,7 +229,7 @@ describe('an API server that fails', () => {
     const missing = server.faults.add({ verb: 'list', resource: 'directors' }, { do: 'answer', code: 404 });
     const running = await rig.start();
     const lines = (word: string) => running.logger.lines.filter((line) => line.includes(word)).length;
-    await until('it is told', async () => lines('no such kind') > 0);
+    await time.until('it is told', async () => lines('no such kind') > 0);
     await sleep(2500);
     assert.equal(lines('no such kind'), 1);
     const denied = server.faults.add(
@@ -237,11 +237,11 @@ describe('an API server that fails', () => {
       { do: 'answer', code: 403 },
     );
     missing.remove();
-    await until('it is told', async () => lines('not allowed') > 0);
+    await time.until('it is told', async () => lines('not allowed') > 0);
     await sleep(1500);
     assert.equal(lines('not allowed'), 1);
     denied.remove();
-    await until('it is mended', async () => (await rig.poolStatus('public'))['counts'] !== undefined);
+    await time.until('it is mended', async () => (await rig.poolStatus('public'))['counts'] !== undefined);
     assert.equal(lines('writes succeed again'), 1);
   });
 });

@@ -4,7 +4,7 @@ import { after, before, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { addressPoolType, directorType, nodeType, virtualServiceType } from '../../src/cluster/index.ts';
 import { onEveryServer } from '../apiserver/environment.ts';
-import { sleep, until } from '../kube/own-time.ts';
+import { sleep, time } from '../kube/own-time.ts';
 import { ClusterRig } from './cluster-rig.ts';
 
 const ask = (ip: string, port = 80) => ({ addresses: [{ ip }], ports: [{ port }] });
@@ -45,7 +45,7 @@ onEveryServer('the controller', (environment) => {
     });
 
   it('tells people what has turned, once each', async () => {
-    await until('events are written', async () => (await rig.events('web')).includes('Programmed'));
+    await time.until('events are written', async () => (await rig.events('web')).includes('Programmed'));
     assert.deepEqual(await rig.events('web'), [
       'Accepted',
       'AddressAssigned',
@@ -86,7 +86,7 @@ onEveryServer('the controller', (environment) => {
       new RegExp(`as is director ${name}`),
     );
     await rig.director('a', { maintenance: null });
-    await until('both are counted', async () => (await rig.status('web')).directorsReady === '2/2');
+    await time.until('both are counted', async () => (await rig.status('web')).directorsReady === '2/2');
     await rig.remove(directorType, environment.clusterName('b'));
     await rig.virtualService('web', {});
     await rig.director('a');
@@ -128,7 +128,7 @@ onEveryServer('the controller', (environment) => {
   it('remembers an address that was given up through a restart', async () => {
     await rig.remove(virtualServiceType, 'second');
     const holders = async () => (await rig.holders('192.0.2.11')).join();
-    await until('it is released', async () => (await holders()) === `${rig.namespace}/second released`);
+    await time.until('it is released', async () => (await holders()) === `${rig.namespace}/second released`);
     await rig.restart();
     await rig.virtualService('third', ask('192.0.2.11'));
     await rig.waitFor('third', 'Accepted', 'False AddressNotFree');
@@ -153,9 +153,12 @@ onEveryServer('the controller', (environment) => {
   it('overwrites what a tenant writes into a status, and takes away what he adds', async () => {
     const stolen = [{ ip: '192.0.2.10', since: '2020-01-01T00:00:00Z' }];
     await rig.patchStatus('third', { addresses: stolen, ports: [{ protocol: 'TCP', port: 80 }] });
-    await until('the address is the old one', async () => (await rig.vips('third')).join() === '192.0.2.11');
+    await time.until(
+      'the address is the old one',
+      async () => (await rig.vips('third')).join() === '192.0.2.11',
+    );
     await rig.applyStatus('third', 'tenant', { addresses: stolen });
-    await until('the address is alone', async () => (await rig.vips('third')).join() === '192.0.2.11');
+    await time.until('the address is alone', async () => (await rig.vips('third')).join() === '192.0.2.11');
     assert.deepEqual(await rig.vips('web'), ['192.0.2.10']);
   });
 
@@ -163,7 +166,7 @@ onEveryServer('the controller', (environment) => {
     await rig.pool('public', { addresses: ['192.0.2.100-192.0.2.101'], default: true });
     await rig.waitFor('web', 'AddressAssigned', 'True OutsidePool');
     assert.deepEqual(await rig.vips('web'), ['192.0.2.10']);
-    await until('the pool says so', async () =>
+    await time.until('the pool says so', async () =>
       JSON.stringify((await rig.poolStatus('public'))['conditions']).includes('OutsidePool'),
     );
     await rig.pool('public', { addresses: ['192.0.2.10-192.0.2.12'], default: true });
@@ -173,10 +176,10 @@ onEveryServer('the controller', (environment) => {
   it('deletes the Director of a node that is gone, and no other', async () => {
     await rig.director('b');
     await rig.remove(nodeType, environment.clusterName('b'));
-    await until(
+    await time.until(
       'the Director is gone',
       async () => (await rig.get(directorType, environment.clusterName('b'))) === undefined,
-      20_000,
+      { timeoutMs: 20_000 },
     );
     assert.notEqual(await rig.get(directorType, environment.clusterName('a')), undefined);
   });
@@ -186,7 +189,7 @@ onEveryServer('the controller', (environment) => {
     await sleep(1000);
     assert.equal(second.controller.isLeading, false);
     await rig.stopLeader();
-    await until('the other leads', async () => second.controller.isLeading);
+    await time.until('the other leads', async () => second.controller.isLeading);
     await rig.virtualService('later', ask('192.0.2.12'));
     await rig.waitFor('later', 'Accepted', 'True Accepted');
     assert.deepEqual(await rig.vips('web'), ['192.0.2.10']);
@@ -195,19 +198,22 @@ onEveryServer('the controller', (environment) => {
   it('is led by another replica when the leader dies', async () => {
     const second = await rig.start();
     await rig.killLeader();
-    await until('the other leads', async () => second.controller.isLeading);
+    await time.until('the other leads', async () => second.controller.isLeading);
     await rig.virtualService('later', ask('192.0.2.12', 443));
-    await until('its port is accepted', async () => (await rig.status('later'))['portList'] === '443/TCP');
+    await time.until(
+      'its port is accepted',
+      async () => (await rig.status('later'))['portList'] === '443/TCP',
+    );
   });
 
   it('lets go of everything that is deleted', async () => {
     for (const name of ['web', 'third', 'later']) await rig.remove(virtualServiceType, name);
-    await until('the addresses wait', async () => {
+    await time.until('the addresses wait', async () => {
       const { counts } = await rig.poolStatus('public');
       return isDeepStrictEqual(counts, { addresses: '3', allocated: 0, released: 3, quarantined: 3 });
     });
     await rig.director('a');
-    await until('the addresses are free', async () => {
+    await time.until('the addresses are free', async () => {
       const { counts } = await rig.poolStatus('public');
       return isDeepStrictEqual(counts, { addresses: '3', allocated: 0, released: 0, quarantined: 0 });
     });

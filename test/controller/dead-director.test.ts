@@ -8,7 +8,7 @@ import {
   serviceType,
 } from '../../src/cluster/index.ts';
 import { onEveryServer } from '../apiserver/environment.ts';
-import { until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 import { ClusterRig, notStarted } from './cluster-rig.ts';
 
 onEveryServer('a director that does not work', (environment) => {
@@ -65,7 +65,10 @@ onEveryServer('a director that does not work', (environment) => {
   });
 
   it('is described by the controller in its Director', async () => {
-    await until('the Director names the reason', async () => (await ready())?.reason === 'ImageNotPulled');
+    await time.until(
+      'the Director names the reason',
+      async () => (await ready())?.reason === 'ImageNotPulled',
+    );
     assert.equal((await ready())?.status, 'False');
   });
 
@@ -77,7 +80,7 @@ onEveryServer('a director that does not work', (environment) => {
       ports: [{ port: 80, protocol: 'TCP' }],
     });
     const addresses = async () => JSON.stringify((await rig.get(serviceType, 'site'))?.['status'] ?? {});
-    await until('the Service has an address', async () => /"ip":"192\.0\.2\.1/.test(await addresses()));
+    await time.until('the Service has an address', async () => /"ip":"192\.0\.2\.1/.test(await addresses()));
     await rig.remove(podType, 'director-a');
     await pod('director-b', { state: { running: { startedAt: '2026-01-01T00:00:00Z' } } }, [
       'cleanup',
@@ -90,11 +93,11 @@ onEveryServer('a director that does not work', (environment) => {
       [addressPoolType, pool],
       [directorType, environment.clusterName('a')],
     ] as const)
-      await until(`${type.kind} says so`, async () => {
+      await time.until(`${type.kind} says so`, async () => {
         const { conditions } = await rig.status(name, type);
         return conditions.some(({ type: of, status }) => of === 'Ready' && status === 'False');
       });
-    await until('the Service has none', async () => !/"ip":/.test(await addresses()));
+    await time.until('the Service has none', async () => !/"ip":/.test(await addresses()));
     await rig.remove(serviceType, 'site');
     assert.equal(await rig.get(serviceType, 'site'), undefined);
     await rig.remove(podType, 'director-b');
@@ -103,7 +106,7 @@ onEveryServer('a director that does not work', (environment) => {
   it('has the last word once it works again', async () => {
     await pod('director-a', { state: { running: { startedAt: '2026-01-01T00:00:00Z' } } });
     const serving = { ...notStarted, status: 'True', reason: 'Serving' };
-    await until('the VirtualService is ready', async () => {
+    await time.until('the VirtualService is ready', async () => {
       await rig.director('a', { conditions: [serving] });
       return (await rig.condition('web', 'Ready')) === 'True Ready';
     });

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import type { ServerPolicy } from '../../src/plan/index.ts';
 import { onEveryServer, type Environment } from '../apiserver/environment.ts';
-import { Patience, sleep, time, until } from '../kube/own-time.ts';
+import { sleep, time } from '../kube/own-time.ts';
 import { openRig, Shop, type Rig, type RigOptions } from './rig.ts';
 
 async function open(
@@ -14,19 +15,10 @@ async function open(
   return { shop: new Shop(environment, namespace), rig: await openRig(environment, namespace, options) };
 }
 
-/** Waits until it is so, and says what is instead when it is never so. */
-async function eventually<T>(read: () => Promise<T>, wanted: T): Promise<void> {
-  const patience = new Patience();
-  for (;;) {
-    const found = await read();
-    try {
-      assert.deepEqual(found, wanted);
-      return;
-    } catch (error) {
-      if (patience.isOver) throw error;
-    }
-    await time.turn();
-  }
+function untilEqual<T>(read: () => Promise<T>, wanted: T): Promise<void> {
+  let found: T;
+  const isEqual = async () => isDeepStrictEqual((found = await read()), wanted);
+  return time.until(`it is ${JSON.stringify(wanted)}`, isEqual, { seen: () => found });
 }
 
 const bySelector = { podSelector: { matchLabels: { app: 'web' } } };
@@ -39,25 +31,25 @@ onEveryServer(
       rig.start();
       await shop.virtualService();
       await shop.realServer(bySelector);
-      await eventually(() => shop.conditions(), {
+      await untilEqual(() => shop.conditions(), {
         Ready: 'False NoMatchingPods',
         Accepted: 'True Accepted',
         ResolvedEndpoints: 'False NoMatchingPods',
       });
       const uid = await shop.pod('a', '10.0.0.1', { finalizers: ['example.org/kubelet'] });
       await shop.pod('b', '10.0.0.2', { isReady: false });
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving', '10.0.0.2 Draining']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving', '10.0.0.2 Draining']);
       await shop.podStatus('b', '10.0.0.2', true);
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving', '10.0.0.2 Serving']);
-      await eventually(async () => (await shop.status()).status?.endpointsReady, '2/2');
-      await eventually(() => shop.conditions(), {
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving', '10.0.0.2 Serving']);
+      await untilEqual(async () => (await shop.status()).status?.endpointsReady, '2/2');
+      await untilEqual(() => shop.conditions(), {
         Ready: 'True Serving',
         Accepted: 'True Accepted',
         ResolvedEndpoints: 'True Resolved',
       });
 
       await shop.endPod('a');
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Draining', '10.0.0.2 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Draining', '10.0.0.2 Serving']);
       const [slice, ...others] = await shop.slices();
       assert.deepEqual(others, []);
       const [ending] = slice?.spec.endpoints ?? [];
@@ -67,7 +59,7 @@ onEveryServer(
       assert.deepEqual(slice?.metadata.labels, { 'networking.lvs-operator.io/virtual-service': 'web' });
       assert.equal(slice?.metadata.ownerReferences?.length, 1);
       await shop.removePod('a');
-      await eventually(() => shop.endpoints(), ['10.0.0.2 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.2 Serving']);
       assert.deepEqual(rig.failures, []);
     });
 
@@ -80,7 +72,7 @@ onEveryServer(
       await shop.pod('a', '10.0.0.1');
       const rig = await openRig(environment, namespace, { beforeWrite: () => writes++ });
       rig.start();
-      await eventually(async () => (await shop.status()).status?.endpointsReady, '1/1');
+      await untilEqual(async () => (await shop.status()).status?.endpointsReady, '1/1');
       await rig.idle();
       assert.equal(writes, 2, 'a slice and a status');
       await sleep(1500);
@@ -92,19 +84,19 @@ onEveryServer(
       rig.start();
       await shop.virtualService();
       await shop.realServer({ serviceRef: { name: 'web' } });
-      await eventually(async () => (await shop.conditions())['ResolvedEndpoints'], 'False ServiceNotFound');
+      await untilEqual(async () => (await shop.conditions())['ResolvedEndpoints'], 'False ServiceNotFound');
       const target = { kind: 'Pod', namespace: shop.namespace, name: 'a' };
       await shop.endpointSlice('web-1', [
         { addresses: ['10.0.0.1'], targetRef: { ...target, uid: 'later' } },
       ]);
-      await eventually(async () => (await shop.conditions())['ResolvedEndpoints'], 'False EndpointsRefused');
+      await untilEqual(async () => (await shop.conditions())['ResolvedEndpoints'], 'False EndpointsRefused');
       assert.deepEqual(await shop.endpoints(), []);
       const uid = await shop.pod('a', '10.0.0.1');
       await shop.endpointSlice('web-1', [{ addresses: ['10.0.0.1'], targetRef: { ...target, uid } }]);
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       assert.deepEqual((await shop.slices())[0]?.spec.ports, [{ port: 8080 }]);
       await shop.removePod('a');
-      await eventually(() => shop.endpoints(), []);
+      await untilEqual(() => shop.endpoints(), []);
     });
 
     it('wait for their VirtualService in the status alone', async () => {
@@ -112,10 +104,10 @@ onEveryServer(
       rig.start();
       await shop.realServer(bySelector);
       await shop.pod('a', '10.0.0.1');
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
-      await eventually(async () => (await shop.conditions())['Accepted'], 'False VirtualServiceNotFound');
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(async () => (await shop.conditions())['Accepted'], 'False VirtualServiceNotFound');
       await shop.virtualService();
-      await eventually(async () => (await shop.conditions())['Ready'], 'True Serving');
+      await untilEqual(async () => (await shop.conditions())['Ready'], 'True Serving');
     });
 
     it('are refused one by one, and people are told why', async () => {
@@ -127,8 +119,8 @@ onEveryServer(
       rig.start();
       await shop.virtualService();
       await shop.realServer({ addresses: ['198.51.100.1', '198.51.100.2'] });
-      await eventually(() => shop.endpoints(), ['198.51.100.2 Serving']);
-      await eventually(() => shop.conditions(), {
+      await untilEqual(() => shop.endpoints(), ['198.51.100.2 Serving']);
+      await untilEqual(() => shop.conditions(), {
         Ready: 'True Serving',
         Accepted: 'True Accepted',
         ResolvedEndpoints: 'False EndpointsRefused',
@@ -148,13 +140,16 @@ onEveryServer(
       await shop.realServer(bySelector);
       await shop.pod('a', '10.0.0.1');
       const key = `${shop.namespace}/pods`;
-      await until('both are read', () => rig.stores.pods.size === 1 && rig.stores.realServers.size === 1);
-      await until('all are ready', () => [...rig.stores.pods.values()].every(({ isReady }) => isReady));
+      await time.until(
+        'both are read',
+        () => rig.stores.pods.size === 1 && rig.stores.realServers.size === 1,
+      );
+      await time.until('all are ready', () => [...rig.stores.pods.values()].every(({ isReady }) => isReady));
       for (const watch of environment.inProcess?.faults.watches({ resource: 'realserverslices' }) ?? [])
         watch.stall();
       for (let time = 0; time < 3; time++) await rig.reconcile(key);
       await shop.pod('b', '10.0.0.2');
-      await until('it is ready', () => rig.stores.pods.get(`${shop.namespace}/b`)?.isReady === true);
+      await time.until('it is ready', () => rig.stores.pods.get(`${shop.namespace}/b`)?.isReady === true);
       await rig.reconcile(key);
       assert.deepEqual(await shop.endpoints(), ['10.0.0.1 Serving', '10.0.0.2 Serving']);
       assert.equal((await shop.slices()).length, 1);
@@ -166,27 +161,27 @@ onEveryServer(
       await shop.realServer(bySelector);
       await shop.pod('a', '10.0.0.1');
       rig.start();
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       const sliceName = async (): Promise<string> => (await shop.slices())[0]?.metadata.name ?? '';
       const name = await sliceName();
       const stranger = { address: '203.0.113.66', phase: 'Serving' };
       const own = { address: '10.0.0.1', phase: 'Draining', advisedWeight: 7 };
       await shop.patchSlice(name, { spec: { endpoints: [own, stranger] } });
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       await shop.patchSlice(name, {
         metadata: { labels: { 'networking.lvs-operator.io/virtual-service': 'other' } },
         spec: { virtualServiceName: 'other' },
       });
-      await eventually(async () => (await shop.slices())[0]?.spec.virtualServiceName, 'web');
-      await eventually(
+      await untilEqual(async () => (await shop.slices())[0]?.spec.virtualServiceName, 'web');
+      await untilEqual(
         async () => (await shop.slices())[0]?.metadata.labels?.['networking.lvs-operator.io/virtual-service'],
         'web',
       );
       await shop.delete('realserverslices', name);
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       // Without its owner it is nobody's: another slice takes over before it goes.
       await shop.patchSlice(await sliceName(), { metadata: { ownerReferences: [] } });
-      await eventually(async () => (await shop.slices())[0]?.metadata.ownerReferences?.length, 1);
+      await untilEqual(async () => (await shop.slices())[0]?.metadata.ownerReferences?.length, 1);
       assert.deepEqual(await shop.endpoints(), ['10.0.0.1 Serving']);
       await rig.idle();
       assert.deepEqual(rig.failures, []);
@@ -198,10 +193,10 @@ onEveryServer(
       await shop.realServer(bySelector);
       await shop.pod('a', '10.0.0.1');
       rig.start();
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       const name = (await shop.slices())[0]?.metadata.name;
       await shop.realServer({ ...bySelector, ports: [{ port: 8080 }], virtualServiceRef: { name: 'other' } });
-      await eventually(
+      await untilEqual(
         async () =>
           (await shop.slices()).map(({ metadata, spec }) => [
             metadata.name,
@@ -218,17 +213,17 @@ onEveryServer(
       await shop.realServer(bySelector);
       await shop.pod('a', '10.0.0.1');
       rig.start();
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       const [before] = await shop.slices();
       await shop.delete('realservers', 'pods');
       await shop.realServer(bySelector);
-      await eventually(
+      await untilEqual(
         async () => (await shop.slices()).filter(({ metadata }) => metadata.uid === before?.metadata.uid),
         [],
       );
-      await eventually(() => shop.endpoints(), ['10.0.0.1 Serving']);
+      await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       await shop.delete('realservers', 'pods');
-      await eventually(() => shop.endpoints(), []);
+      await untilEqual(() => shop.endpoints(), []);
       await rig.idle();
       assert.deepEqual(rig.failures, []);
     });

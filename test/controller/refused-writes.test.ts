@@ -3,7 +3,7 @@ import { after, before, it } from 'node:test';
 import { podType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
 import { kubeErrorFromResponse } from '../../src/kube/kube-error.ts';
 import { onEveryServer } from '../apiserver/environment.ts';
-import { until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 import { ClusterRig, type RunningController } from './cluster-rig.ts';
 
 /** What API servers answer. */
@@ -43,10 +43,10 @@ onEveryServer('what the API server refuses to store', (environment) => {
     await rig.pod('web-1', '10.8.0.1', { app: 'web' });
     await rig.waitFor('web', 'RealServersAvailable', 'False EndpointsNotStored');
     for (const type of [realServerType, virtualServiceType])
-      await until(`the ${type.kind} names the quota`, async () =>
+      await time.until(`the ${type.kind} names the quota`, async () =>
         (await messagesOf('web', type)).includes('exceeded quota: objects'),
       );
-    await until('an event says it, too', async () =>
+    await time.until('an event says it, too', async () =>
       (await rig.events('web', 'RealServer')).includes('WriteRefused'),
     );
     const logged = running.logger.lines.filter((line) => line.includes('quota'));
@@ -61,14 +61,14 @@ onEveryServer('what the API server refuses to store', (environment) => {
 
   it('keeps no server that is gone, although its successors are refused', async () => {
     await rig.pod('web-2', '10.8.0.2', { app: 'web' });
-    await until('both are stored', async () => (await rig.endpoints('web')).length === 2);
+    await time.until('both are stored', async () => (await rig.endpoints('web')).length === 2);
     refused.set('10.8.0.3', answers.quota);
     await rig.pod('web-3', '10.8.0.3', { app: 'web' });
     await rig.remove(podType, 'web-1');
-    await until('it is gone', async () => (await rig.endpoints('web')).join() === '10.8.0.2');
+    await time.until('it is gone', async () => (await rig.endpoints('web')).join() === '10.8.0.2');
     await rig.waitFor('web', 'RealServersAvailable', 'False EndpointsNotStored');
     refused.clear();
-    await until('the successor is there', async () => (await rig.endpoints('web')).length === 2);
+    await time.until('the successor is there', async () => (await rig.endpoints('web')).length === 2);
   });
 
   it('is told by the VirtualService that gets no address', async () => {
@@ -84,7 +84,7 @@ onEveryServer('what the API server refuses to store', (environment) => {
   it('is told by an event where the status itself is refused, and the log names the role', async () => {
     refused.set('/realservers/web/status', answers.role);
     await rig.pod('web-4', '10.8.0.4', { app: 'web' });
-    await until('the log says it', async () =>
+    await time.until('the log says it', async () =>
       Promise.resolve(
         running.logger.lines.some((line) => line.includes("compare the controller's permissions")),
       ),

@@ -39,7 +39,7 @@ import {
 import type { Environment } from '../apiserver/environment.ts';
 import { ask, crdBase } from '../apiserver/client.ts';
 import { RecordingLogger } from '../kube/objects.ts';
-import { ownTime, time, until } from '../kube/own-time.ts';
+import { ownTime, time } from '../kube/own-time.ts';
 
 const surroundings = { ...ownTime, random: () => 0 };
 
@@ -191,7 +191,7 @@ export async function openRig(
       endFollowing = reconciler.follow((key) => queue.add(key));
       queue.start();
     },
-    idle: () => until('the queue is empty', () => queue.running + queue.size === 0),
+    idle: () => time.until('the queue is empty', () => queue.running + queue.size === 0),
     stop,
   };
 }

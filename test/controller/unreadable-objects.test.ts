@@ -5,7 +5,7 @@ import { virtualAddressName } from '../../src/api/index.ts';
 import { parseIpAddress } from '../../src/base/index.ts';
 import { realServerSliceType, virtualAddressType, virtualServiceType } from '../../src/cluster/index.ts';
 import { Environment } from '../apiserver/environment.ts';
-import { until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 import { ClusterRig } from './cluster-rig.ts';
 
 const vips = ['192.0.2.10', '2001:db8::10'];
@@ -32,7 +32,7 @@ async function open(t: TestContext): Promise<ClusterRig> {
   await rig.realServer('static', 'web', { podSelector: undefined, addresses: ['198.51.100.1'] });
   await rig.pod('one', '10.244.0.1', { app: 'pods' });
   await rig.start();
-  await until('it has its endpoints', async () => (await endpoints(rig)).length === 2);
+  await time.until('it has its endpoints', async () => (await endpoints(rig)).length === 2);
   await rig.settled();
   assert.deepEqual(await rig.vips('web'), vips);
   await rig.close();
@@ -59,9 +59,9 @@ describe('a controller that starts and cannot read', () => {
     assert.deepEqual(await rig.holders('192.0.2.10'), [`${rig.namespace}/web`]);
 
     await rig.pod('two', '10.244.0.2', { app: 'pods' });
-    await until('its pods are followed', async () => (await endpoints(rig)).length === 3);
+    await time.until('its pods are followed', async () => (await endpoints(rig)).length === 3);
     await rig.remove(virtualServiceType, 'web');
-    await until(
+    await time.until(
       'the address is released',
       async () => !(await rig.holders('192.0.2.10')).includes(`${rig.namespace}/web`),
     );

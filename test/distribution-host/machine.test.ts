@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { suite, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { explainEarlyDeath } from '../lab/distribution/machine.ts';
+import { until } from '../support/until.ts';
 
 /** What the machine with Debian's own kernel promises to the host. What holds inside is tried in test/distribution. */
 
@@ -33,13 +33,17 @@ suite('a machine with Debian’s own kernel', () => {
       stdio: 'ignore',
     });
     const isThere = () => findProcesses(temporary).some((line) => line.startsWith('qemu-system'));
-    while (!isThere()) {
-      assert.equal(parent.exitCode, null, 'it runs until it is killed');
-      await sleep(50);
-    }
+    await until(
+      'the machine runs',
+      () => {
+        assert.equal(parent.exitCode, null, 'it runs until it is killed');
+        return isThere();
+      },
+      { timeoutMs: 900_000 },
+    );
     assert.equal(findProcesses(temporary).filter((line) => line.includes('/virtiofsd ')).length, 3);
     parent.kill('SIGKILL');
-    while (findProcesses(temporary).length > 0) await sleep(50);
+    await until('no process is left', () => findProcesses(temporary).length === 0);
     rmSync(temporary, { recursive: true });
   });
 

@@ -4,10 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, it } from 'node:test';
 import { version } from '../../src/cli/version.ts';
-import { onRealServer, until } from '../apiserver/environment.ts';
+import { onRealServer } from '../apiserver/environment.ts';
 import { gatewayDefinitions } from '../apiserver/gateway-definitions.ts';
 import { monitoringDefinitions } from '../chart/monitoring-definitions.ts';
 import { makeCertificate } from '../kube/certificates.ts';
+import { until } from '../support/until.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
 

@@ -17,7 +17,7 @@ import { valueAt } from '../apiserver/objects.ts';
 import { controllerAccount } from '../chart/deployment.ts';
 import { ClusterRig } from '../controller/cluster-rig.ts';
 import { listSwitchPod } from '../controller/gateways/switch-pods.ts';
-import { hostTime, sleep, until } from '../kube/own-time.ts';
+import { hostTime, sleep, time } from '../kube/own-time.ts';
 import { blocksOf, commandsOf, isShell, objectsOf, type Block } from './pages.ts';
 
 export const address = '192.0.2.77';
@@ -169,7 +169,7 @@ export class Reader {
 
   /** The controller creates the VirtualService of a Service a moment after the Service. No person types that fast. */
   #runUntilFound(command: string): Promise<void> {
-    return until(`"${command}" finds its object`, async () => {
+    return time.until(`"${command}" finds its object`, async () => {
       try {
         await this.run(command);
         return true;

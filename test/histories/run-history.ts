@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { sleep, until } from '../kernel/director-eyes.ts';
+import { sleep } from '../kernel/director-eyes.ts';
+import { until } from '../support/until.ts';
 import { listEnds } from './draw-history.ts';
 import { World, type Event, type History } from './history.ts';
 import { findViolations } from './laws.ts';
@@ -39,7 +40,7 @@ export async function runHistory({ setUp, steps }: History): Promise<void> {
     await site.start();
     // The first start has no stated time, and waiting for the longest one would cost a tenth of the history.
     const isServing = async (): Promise<boolean> => (await findViolations(world, site)).length === 0;
-    await until('the directors serve', () => sleep(1000).then(isServing), 30_000).catch(judge);
+    await until('the directors serve', () => sleep(1000).then(isServing), { timeoutMs: 30_000 }).catch(judge);
     for (const step of steps) {
       played.push([]);
       for (const [index, event] of step.entries()) {

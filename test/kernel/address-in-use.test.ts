@@ -6,7 +6,8 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import type { LabHost } from '../lab/host.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { openLinkOn } from './link-hosts.ts';
 
@@ -122,7 +123,7 @@ suite('a host that takes an address of the director and tells nobody', () => {
         new RegExp(`^AddressInUse: ${vip} is claimed by .* ${hardwareAddress} as well.*$`),
       );
       await stranger.ip([`address del ${vip}/32 dev eth1`]);
-      await until('it does not any more', () => named().length === 0, 120_000);
+      await until('it does not any more', () => named().length === 0, { timeoutMs: 120_000 });
     } finally {
       await director.stop();
     }

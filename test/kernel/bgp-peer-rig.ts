@@ -1,14 +1,13 @@
 import { LabFrr } from '../lab/frr.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
-import { sleep, until as untilSoon } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 
 export const routerAsn = 64513;
 /** The start of a program can take the lab's one processor for longer than the default timers allow. */
 export const patientBfd = { receiveMilliseconds: 5000, transmitMilliseconds: 5000 };
 
 /** The lab skips the time in which all programs wait, so rare polls make a wait cheap. */
-export const until: typeof untilSoon = (what, condition) =>
-  untilSoon(what, async () => (await condition()) || sleep(1000).then(() => false));
+export const rarely = { intervalMs: 1000 };
 
 interface Path {
   readonly community?: { readonly string: string };
@@ -75,19 +74,27 @@ export class FrrRouter {
 
   /** Waits until the router has a path from each of these addresses, and no other. */
   async untilLearnt(vip: string, from: readonly string[]): Promise<void> {
-    await until(`the router learns ${vip} from ${from.join(', ') || 'nobody'}`, async () => {
-      const found = (await this.paths(vip)).map(({ peer }) => peer.peerId);
-      return found.toSorted().join() === from.toSorted().join();
-    });
+    await until(
+      `the router learns ${vip} from ${from.join(', ') || 'nobody'}`,
+      async () => {
+        const found = (await this.paths(vip)).map(({ peer }) => peer.peerId);
+        return found.toSorted().join() === from.toSorted().join();
+      },
+      rarely,
+    );
   }
 
   /** Waits until the router's kernel leads an IPv4 VIP to these directors. */
   async untilLed(vip: string, hosts: readonly DirectorHost[]): Promise<void> {
-    await until(`the router leads ${vip} to ${hosts.length} directors`, async () => {
-      const route = await this.#network.client.check(['ip', 'route', 'show', `${vip}/32`]);
-      return this.#network.directors.every(
-        (host) => route.includes(`via ${host.uplink.ip4} `) === hosts.includes(host),
-      );
-    });
+    await until(
+      `the router leads ${vip} to ${hosts.length} directors`,
+      async () => {
+        const route = await this.#network.client.check(['ip', 'route', 'show', `${vip}/32`]);
+        return this.#network.directors.every(
+          (host) => route.includes(`via ${host.uplink.ip4} `) === hosts.includes(host),
+        );
+      },
+      rarely,
+    );
   }
 }

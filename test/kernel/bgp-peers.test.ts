@@ -8,7 +8,8 @@ import { LabDirector, productFile } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { sendRequests, startServers } from '../lab/traffic.ts';
-import { FrrRouter, patientBfd, routerAsn, until } from './bgp-peer-rig.ts';
+import { until } from '../support/until.ts';
+import { FrrRouter, patientBfd, rarely, routerAsn } from './bgp-peer-rig.ts';
 import { conditionOf, configFlags, hasStatus, readStatus } from './director-eyes.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from './director-objects.ts';
 
@@ -134,7 +135,7 @@ suite('directors with BGPPeers', () => {
   test('keep their sessions across a crash, and withdraw a VIP that has no server', async () => {
     const session = () => router.session(network.director.uplink.ip4);
     // The handshake of BFD begins after that of BGP, and each of its packets may take five seconds.
-    await until('BFD is up', async () => (await session()).bfd === 'Up');
+    await until('BFD is up', async () => (await session()).bfd === 'Up', rarely);
     const { drops } = await session();
     await first.kill();
     await first.start();

@@ -9,7 +9,8 @@ import type { LabHost } from '../lab/host.ts';
 import { LabKeepalived } from '../lab/keepalived-container.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startRequests, startServers, type HoldCounts } from '../lab/traffic.ts';
-import { configFlags, sleep, until } from './director-eyes.ts';
+import { timeUntil } from '../support/until.ts';
+import { configFlags, sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 const connections = 10;
@@ -117,7 +118,7 @@ export class BgpRig {
   }
 
   untilLed(nodes: readonly Pick<BgpNode, 'host'>[], to = this.vip): Promise<number> {
-    return until('the router leads clients to the right directors', async () => {
+    return timeUntil('the router leads clients to the right directors', async () => {
       const found = await this.ways(to);
       return found.length === nodes.length && nodes.every(({ host }) => found.includes(host));
     });

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { readDirectorStatus } from '../../src/api/index.ts';
 import { directorType } from '../../src/cluster/index.ts';
+import { until } from '../support/until.ts';
 import { BgpRig } from './bgp-rig.ts';
 import { holdConnections } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { sleep } from './director-eyes.ts';
 
 /** What clients notice when routers lead them to other directors. */
 
@@ -20,7 +21,7 @@ async function drained() {
   return conditions.find(({ type }) => type === 'Drained');
 }
 
-const untilDrained = (): Promise<number> =>
+const untilDrained = () =>
   until('it says that it can be turned off', async () => (await drained())?.status === 'True');
 
 suite('addresses that directors announce by BGP', () => {

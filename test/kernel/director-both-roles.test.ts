@@ -5,7 +5,7 @@ import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startServers } from '../lab/traffic.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { AddressWatch } from './director-pair.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from './director-objects.ts';
 

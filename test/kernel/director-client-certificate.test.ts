@@ -8,7 +8,8 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, configFlags, hasStatus, readStatus, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, configFlags, hasStatus, readStatus } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /** A director without a cluster, and a real server that answers only who shows a certificate. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { serveEcho } from './echo-rig.ts';
 
 /** Somebody sets the clock of the host, or a time server corrects it by hours. */
@@ -21,7 +22,9 @@ describe('a clock that is set', () => {
       await sleep(5000);
       assert.equal(eyes.weight(service, '198.51.100.12:7'), 0, 'it still drains');
     }
-    await until('the drain ends', () => eyes.weight(service, '198.51.100.12:7') === undefined, 600_000);
+    await until('the drain ends', () => eyes.weight(service, '198.51.100.12:7') === undefined, {
+      timeoutMs: 600_000,
+    });
     const tookMs = performance.now() - beganMs;
     assert.ok(tookMs > 110_000, `${tookMs} ms`);
     await sleep(2000);

@@ -7,7 +7,8 @@ import { LabDirector } from '../lab/director-process.ts';
 import { LabKeepalived } from '../lab/keepalived-container.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, sendRequests, startRequests, startServers } from '../lab/traffic.ts';
-import { configFlags, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { configFlags, sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 import { AddressWatch } from './director-pair.ts';
 

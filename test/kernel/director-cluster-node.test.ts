@@ -7,7 +7,8 @@ import { readDirectorStatus } from '../../src/api/index.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 /** A node becomes a director and stops being one; only the API server's own word takes anything from clients. */
@@ -70,7 +71,7 @@ describe('a node', () => {
   it('that is no director any more gives everything back, and nothing of others', async () => {
     assert.ok(isServing());
     await setLabel(false);
-    await until('everything is withdrawn', isGone, 30_000);
+    await until('everything is withdrawn', isGone, { timeoutMs: 30_000 });
     assert.deepEqual([...eyes.table().keys()], ['TCP 192.0.2.99:9']);
     await until('the ledger is gone', () => !existsSync(join(director.stateDirectory, 'ledger.json')));
     await until('its object says so', async () => (await readyReason()) === 'Retired');
@@ -78,7 +79,7 @@ describe('a node', () => {
 
   it('serves again when it is one again', async () => {
     await setLabel(true);
-    await until('it serves', isServing, 30_000);
+    await until('it serves', isServing, { timeoutMs: 30_000 });
     await until('its object says so', async () => (await readyReason()) === 'Serving');
   });
 
@@ -97,9 +98,9 @@ describe('a node', () => {
   it('that lost its label while the process was away serves nothing when it comes back', async () => {
     await cluster.accept();
     director.spawn();
-    await until('everything is withdrawn', isGone, 30_000);
+    await until('everything is withdrawn', isGone, { timeoutMs: 30_000 });
     await setLabel(true);
-    await until('it serves', isServing, 30_000);
+    await until('it serves', isServing, { timeoutMs: 30_000 });
   });
 
   it('withdraws at the stop that follows the loss of its label', async () => {

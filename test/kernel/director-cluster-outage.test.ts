@@ -6,7 +6,8 @@ import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { startRequests, startServers } from '../lab/traffic.ts';
-import { Eyes, conditionOf, readStatus, sleep, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { Eyes, conditionOf, readStatus, sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 /** Directors need the API server for news, never for service. */
@@ -102,7 +103,9 @@ describe('an API server that is gone', () => {
       leave();
       await sleep(1000);
       await spoilByHand(1);
-      const tookMs = await until('the hand edit is repaired', () => weight(1) !== undefined, 30_000);
+      const tookMs = await timeUntil('the hand edit is repaired', () => weight(1) !== undefined, {
+        timeoutMs: 30_000,
+      });
       if (how !== 'silent') {
         await until(
           'people are told',
@@ -115,7 +118,7 @@ describe('an API server that is gone', () => {
       assert.ok(answered > 0);
       await come();
       await setWeight(2, 40 + index);
-      const newsMs = await until('news arrive', () => weight(2) === 40 + index);
+      const newsMs = await timeUntil('news arrive', () => weight(2) === 40 + index);
       console.log(`${how}: repaired after ${tookMs} ms, news after ${newsMs} ms`);
       await until('all is well', () => conditionOf(director, 'ApiServerReachable') === 'True Following');
       assert.equal(eyes.table().size, services);
@@ -191,8 +194,8 @@ describe('a list', () => {
   it('is not needed where the API server says what was deleted: that goes at once', async () => {
     for (let index = 1; index < services; index++)
       await cluster.objects.remove(virtualServiceType, `s${index}`);
-    await until('they are gone', () => eyes.table().size === 1, 20_000);
+    await until('they are gone', () => eyes.table().size === 1, { timeoutMs: 20_000 });
     await cluster.objects.remove(realServerSliceType, 's0-1');
-    await until('the last endpoint is gone', () => weight(0) === undefined, 20_000);
+    await until('the last endpoint is gone', () => weight(0) === undefined, { timeoutMs: 20_000 });
   });
 });

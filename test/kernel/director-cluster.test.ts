@@ -11,7 +11,8 @@ import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startRequests, startServers } from '../lab/traffic.ts';
-import { Eyes, conditionOf, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, conditionOf } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 /**
@@ -208,7 +209,7 @@ describe('a director in a cluster', () => {
     });
     await until('it serves', () => eyes.table().has(key(1)));
     await cluster.objects.remove(virtualServiceType, 'gone');
-    await until('it is gone', () => !eyes.table().has(key(1)), 10_000);
+    await until('it is gone', () => !eyes.table().has(key(1)), { timeoutMs: 10_000 });
     await until('its address too', () => !hasAddress(1));
   });
 

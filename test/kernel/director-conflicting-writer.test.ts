@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
-import { Eyes, readStatus, sleep, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { Eyes, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**
@@ -175,13 +176,13 @@ describe('a program that keeps changing one entry', () => {
       `while :; do ipvsadm -e -t ${service} -r 198.51.100.11:80 -m -w 1; sleep 0.5; done`,
     ]);
     const from = director.log.length;
-    const tookMs = await until(
+    const tookMs = await timeUntil(
       'the condition is set',
       () =>
         readStatus(director).conditions.some(
           ({ type, status }) => type === 'ConflictingWriter' && status === 'True',
         ),
-      20_000,
+      { timeoutMs: 20_000 },
     );
     const [condition] = readStatus(director).conditions.filter(({ type }) => type === 'ConflictingWriter');
     const deprecated = readStatus(director).conditions.find(({ type }) => type === 'ForeignHands');
@@ -196,7 +197,7 @@ describe('a program that keeps changing one entry', () => {
     await until(
       'another entry is repaired',
       () => eyes.weight(`TCP ${service}`, '198.51.100.12:80') === 100,
-      20_000,
+      { timeoutMs: 20_000 },
     );
     await sleep(6000);
     const during = repairs() - before;
@@ -224,10 +225,10 @@ describe('a program that keeps changing one entry', () => {
     const message = (): string =>
       readStatus(director).conditions.find(({ type }) => type === 'ConflictingWriter')?.message ?? '';
     const names = [`VIP ${vip} on lvs0`, `sysctl ${sysctl.replaceAll('/', '.')}`, 'iptables rules'];
-    const tookMs = await until(
+    const tookMs = await timeUntil(
       'all three are named',
       () => names.every((name) => message().includes(name)),
-      30_000,
+      { timeoutMs: 30_000 },
     );
     const before = readStatus(director).counters.driftRepairs;
     await sleep(8000);

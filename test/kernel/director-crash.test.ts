@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, sendRequests, startServers } from '../lab/traffic.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**

@@ -14,7 +14,8 @@ import {
   type HoldCounts,
   type RunningTraffic,
 } from '../lab/traffic.ts';
-import { Eyes, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /** Real servers leave without cutting who is still there, and no later than their deadline. */
@@ -284,7 +285,7 @@ describe('a real server that drains', () => {
   it('goes at the deadline that is older than its director', async () => {
     assert.ok(longDrain !== undefined, 'the drain that a restart interrupted');
     const { key, held } = longDrain;
-    await until('it is deleted', () => eyes.weight(key, `${one}:7`) === undefined, 45_000);
+    await until('it is deleted', () => eyes.weight(key, `${one}:7`) === undefined, { timeoutMs: 45_000 });
     const deletedMs = Date.now();
     const { sinceMs, deadlineMs } = endOf(key);
     assert.equal(deadlineMs - sinceMs, 40_000);

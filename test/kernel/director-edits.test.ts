@@ -9,7 +9,8 @@ import {
   type HoldCounts,
   type RequestCounts,
 } from '../lab/traffic.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**
@@ -146,7 +147,7 @@ describe('live edits under traffic', () => {
       const counts = await underTraffic(network.vip4(0), async () => {
         for (const { what, edit, isDone } of group) {
           edit();
-          console.log(`${what}: in the kernel after ${await until(what, isDone)} ms`);
+          console.log(`${what}: in the kernel after ${await timeUntil(what, isDone)} ms`);
           await sleep(400);
         }
       });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { LabDirector } from '../lab/director-process.ts';
-import { readStatus, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { readStatus } from './director-eyes.ts';
 import { ElectionRig, secondVip, vip } from './election-rig.ts';
 
 let rig: ElectionRig;

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { sendDatagrams, startRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { file, realServer, virtualService } from './director-objects.ts';
 import { serveEcho } from './echo-rig.ts';
 

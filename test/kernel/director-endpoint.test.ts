@@ -18,7 +18,8 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { sendRequests, startServers } from '../lab/traffic.ts';
 import { parseExposition, type Exposition } from '../metrics/exposition.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { clusterPool, labPool, realServer, virtualService } from './director-objects.ts';
 
 /** What a director tells over HTTP, beside what its kernel says by ipvsadm. */

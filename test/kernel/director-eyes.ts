@@ -59,20 +59,6 @@ export function linesOf(table: IpvsTable): string[] {
     .toSorted();
 }
 
-/** Polls until `condition` holds. @returns how long it took, in milliseconds. @throws Error after `timeoutMs`. */
-export async function until(
-  what: string,
-  condition: () => boolean | Promise<boolean>,
-  timeoutMs = 90_000,
-): Promise<number> {
-  const startMs = performance.now();
-  for (;;) {
-    if (await condition()) return Math.round(performance.now() - startMs);
-    if (performance.now() - startMs > timeoutMs) throw new Error(`after ${timeoutMs} ms still not: ${what}`);
-    await sleep(30);
-  }
-}
-
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

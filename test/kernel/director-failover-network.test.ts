@@ -6,7 +6,8 @@ import { after, before, suite, test } from 'node:test';
 import type { LabHost } from '../lab/host.ts';
 import type { DirectorHost } from '../lab/network.ts';
 import { holdConnections, sendRequests, startServers } from '../lab/traffic.ts';
-import { readStatus, sleep, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, countKnownConnections, layOutPair, pairGateway, startPair } from './director-pair.ts';
 import { assertMoved, assertUnnoticed, FailoverRig } from './failover-rig.ts';
@@ -40,14 +41,14 @@ suite('shared addresses', () => {
       await until('both have it: the control', () => rig.owners.length === 2);
       await sleep(3000);
       await dropVrrp('-D');
-      const tookMs = await until('one has it', () => rig.owners.length === 1);
+      const tookMs = await timeUntil('one has it', () => rig.owners.length === 1);
       console.log(`one owner after ${tookMs} ms`);
     });
     // While both have the address, answers of real servers may go to the wrong one, and new requests get none.
     assert.equal(harm.broken, 0);
     const job = { host: rig.vip, port: 80, count: 20 };
     // The others of the network learn in a moment who has kept the address.
-    const servedMs = await until(
+    const servedMs = await timeUntil(
       'all clients are served',
       async () => (await sendRequests(rig.network.client, job)).failed === 0,
     );
@@ -82,7 +83,7 @@ suite('shared addresses', () => {
     assert.deepEqual(named().toSorted(), taken.toSorted());
     assert.deepEqual(rig.owners, [owner]);
     await stranger.ip(taken.map((vip) => `address del ${vip}/${vip.includes(':') ? '128' : '32'} dev eth1`));
-    await until('it does not any more', () => named().length === 0, 120_000);
+    await until('it does not any more', () => named().length === 0, { timeoutMs: 120_000 });
   });
 
   test('stay when another host takes the gateway address of the real servers, and the owner names that host', async () => {
@@ -95,7 +96,7 @@ suite('shared addresses', () => {
     assert.equal(rig.reasonOf(owner), 'GatewayInUse');
     assert.deepEqual(rig.owners, [owner]);
     await stranger.ip([`address del ${pairGateway}/32 dev eth0`]);
-    await until('it does not any more', () => named().length === 0, 120_000);
+    await until('it does not any more', () => named().length === 0, { timeoutMs: 120_000 });
     assert.equal(rig.reasonOf(owner), 'Elected');
   });
 

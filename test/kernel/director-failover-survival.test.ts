@@ -7,7 +7,8 @@ import type { LabDirector } from '../lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { holdConnections, startServers } from '../lab/traffic.ts';
-import { readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { readStatus, sleep } from './director-eyes.ts';
 import { clusterPool, file, labPool, objectText, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, countKnownConnections, layOutPair, startPair } from './director-pair.ts';
 

@@ -4,7 +4,8 @@ import { after, before, suite, test } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, sendRequests, startRequests, startServers } from '../lab/traffic.ts';
-import { conditionOf, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { conditionOf, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, keepalivedPids } from './director-pair.ts';
 

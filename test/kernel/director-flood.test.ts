@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { sendSpoofedSyns } from '../lab/spoofed-syns.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { serveEcho } from './echo-rig.ts';
 
 /** SYNs from addresses that no host has. A persistent service remembers each of them for its whole timeout. */

@@ -5,7 +5,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startServers, type HoldCounts, type RunningTraffic } from '../lab/traffic.ts';
-import { Eyes, configFlags, sleep, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { Eyes, configFlags, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**
@@ -130,7 +131,7 @@ describe('changes by other hands', () => {
       } else {
         await network.director.check(command());
       }
-      const tookMs = await until(what, () => hostText() === goal);
+      const tookMs = await timeUntil(what, () => hostText() === goal);
       console.log(`${what}: repaired after ${tookMs} ms`);
       repairTimesMs.push(tookMs);
       if (command !== 'remove the ledger') await director.waitForLog(/reconcile applied changes/, { from });
@@ -153,7 +154,7 @@ describe('changes by other hands', () => {
     const goal = hostText();
     const cut = await holdConnections(network.client, { host: vip, port: 7, connections: 10, everyMs: 100 });
     await network.director.check(['ipvsadm', '-C']);
-    const tookMs = await until('the table', () => hostText() === goal);
+    const tookMs = await timeUntil('the table', () => hostText() === goal);
     await sleep(1500);
     const counts = await cut.stop();
     console.log(
@@ -178,7 +179,7 @@ describe('changes by other hands', () => {
     const edit = ['ipvsadm', '-e', ...service(), '-r', '198.51.100.12:7', '-m', '-w', '100', '-x', '9'];
     const from = director.log.length;
     await network.director.check(edit);
-    const tookMs = await until('the threshold', () => eyes.tableLines().join('\n') === goal);
+    const tookMs = await timeUntil('the threshold', () => eyes.tableLines().join('\n') === goal);
     console.log(`a threshold is changed: repaired after ${tookMs} ms (fullCheckSeconds 2)`);
     await director.waitForLog(/reconcile applied changes/, { from });
   });
@@ -197,14 +198,16 @@ describe('changes by other hands', () => {
     const before = eyes.tableLines().length;
     let from = director.log.length;
     director.write('many.yaml', file(...many.flat()));
-    await until('a hundred services', () => eyes.tableLines().length === before + 200, 20_000);
+    await until('a hundred services', () => eyes.tableLines().length === before + 200, { timeoutMs: 20_000 });
     await director.waitForLog(/reconcile applied changes/, { from });
     const goal = eyes.tableLines().join('\n');
     for (const port of [first, first + 99]) {
       const edit = ['-e', '-t', `${address}:${port}`, '-r', `198.51.100.11:${port}`, '-m', '-w', '100'];
       from = director.log.length;
       await network.director.check(['ipvsadm', ...edit, '-x', '9']);
-      const tookMs = await until('the threshold', () => eyes.tableLines().join('\n') === goal, 20_000);
+      const tookMs = await timeUntil('the threshold', () => eyes.tableLines().join('\n') === goal, {
+        timeoutMs: 20_000,
+      });
       console.log(`a threshold is changed at port ${port}: repaired after ${tookMs} ms (fullCheckSeconds 2)`);
       // The check may have come before we looked: that there was something to repair is in the log.
       await director.waitForLog(/reconcile applied changes/, { from });

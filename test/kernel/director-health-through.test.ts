@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork, type RealServerHost } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, hasStatus, readStatus, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, hasStatus, readStatus } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /** Probes that go the way of clients, by DR and TUN, in both families. */
@@ -99,22 +100,26 @@ describe('a director that asks through its virtual services', () => {
     const lost = [...vipsOf('DR'), ...vipsOf('TUN')];
     const drop = lost.map((vip) => `addr del ${vip}/${vip.includes(':') ? 128 : 32} dev lo`);
     await server(0).ip(drop);
-    await until('server1 is out', () => weights(server(0), lost).every(isOut), 15_000);
+    await until('server1 is out', () => weights(server(0), lost).every(isOut), { timeoutMs: 15_000 });
     assert.ok(weights(server(1), lost).every(isIn), 'server2 is not asked for server1');
     const straight = [network.routedVip4(2), network.routedVip6(2)];
     assert.ok(weights(server(0), straight).every(isIn), 'negative control: asked straight, it answers');
     await server(0).ip(
       lost.map((vip) => `addr add ${vip}/${vip.includes(':') ? '128 dev lo nodad' : '32 dev lo'}`),
     );
-    await until('server1 is in again', () => weights(server(0), lost).every(isIn), 15_000);
+    await until('server1 is in again', () => weights(server(0), lost).every(isIn), { timeoutMs: 15_000 });
   });
 
   it('takes out a server whose tunnel does not end any more, and keeps it where no tunnel is needed', async () => {
     await server(1).ip(['link set tunl0 down', 'link set ip6tnl0 down']);
-    await until('server2 is out', () => weights(server(1), vipsOf('TUN')).every(isOut), 15_000);
+    await until('server2 is out', () => weights(server(1), vipsOf('TUN')).every(isOut), {
+      timeoutMs: 15_000,
+    });
     assert.ok(weights(server(1), vipsOf('DR')).every(isIn));
     await server(1).ip(['link set tunl0 up', 'link set ip6tnl0 up']);
-    await until('server2 is in again', () => weights(server(1), vipsOf('TUN')).every(isIn), 15_000);
+    await until('server2 is in again', () => weights(server(1), vipsOf('TUN')).every(isIn), {
+      timeoutMs: 15_000,
+    });
   });
 
   it('puts back a service of its own that somebody deleted', async () => {
@@ -132,7 +137,7 @@ describe('a director that asks through its virtual services', () => {
 
   it('leaves nothing of it when nobody asks so any more', async () => {
     for (const [name, text] of Object.entries(manifests('realServer'))) director.write(name, text);
-    await until('they are gone', () => markServices().length === 0, 15_000);
+    await until('they are gone', () => markServices().length === 0, { timeoutMs: 15_000 });
     for (const host of network.realServers)
       assert.ok(weights(host, [...vipsOf('DR'), ...vipsOf('TUN')]).every(isIn));
   });

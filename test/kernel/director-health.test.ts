@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startServer, type RunningServer } from '../lab/traffic.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /** Real servers that do not answer leave the kernel's table, and come back when they do. */
@@ -71,7 +72,7 @@ describe('a director that checks its real servers', () => {
   it('takes out one that was killed, and sends nobody there', async () => {
     servers[0]?.kill();
     for (const name of ['tcp', 'http']) {
-      const tookMs = await until(`${name} is without it`, () => (weights(name)[0] ?? 0) === 0);
+      const tookMs = await timeUntil(`${name} is without it`, () => (weights(name)[0] ?? 0) === 0);
       console.log(`${name}: quiesced after ${tookMs} ms`);
       const requests = await send(name, 20);
       assert.deepEqual([requests.failed, requests.byServer], [0, { server2: 20 }]);

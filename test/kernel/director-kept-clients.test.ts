@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /** Sessions live in the memory of their server: clients of a persistent service return to it while it is drained. */
@@ -95,7 +96,7 @@ describe('a server that a user drains', () => {
     await until(
       'its last client has stayed away for the persistence timeout',
       () => weight('shop', home) === undefined,
-      patienceMs,
+      { timeoutMs: patienceMs },
     );
     await until('the kernel has its old setting', () => valueOf() === '1');
     assert.notEqual(await serverOf('shop', 201), home);

@@ -5,7 +5,8 @@ import type { LabHost } from '../lab/host.ts';
 import { addPods, podNetworks, removePods, runKubeProxy, type LabPod } from '../lab/kube-proxy.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from './director-objects.ts';
 
 /**

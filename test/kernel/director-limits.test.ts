@@ -8,7 +8,8 @@ import { writeFileAtomically } from '../../src/runtime/index.ts';
 import { LabDirector, productFile } from '../lab/director-process.ts';
 import { runInLab } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
-import { Eyes, conditionOf, configFlags, hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, conditionOf, configFlags, hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**

@@ -24,7 +24,8 @@ import {
   type RunningTraffic,
   type StreamCounts,
 } from '../lab/traffic.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 /** Debian's kernel for the lab may lack the newest ones. */

@@ -11,7 +11,8 @@ import {
   type RunningServer,
   type RunningTraffic,
 } from '../lab/traffic.ts';
-import { Eyes, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, readStatus, sleep } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 import { WeightWatch } from './weight-watch.ts';
 

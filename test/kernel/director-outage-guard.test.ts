@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { countByServer, LabSockets } from '../lab/sockets.ts';
-import { conditionOf, Eyes, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { conditionOf, Eyes, readStatus, sleep } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /**

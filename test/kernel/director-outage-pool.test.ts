@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startServers, type RequestCounts, type RunningServer } from '../lab/traffic.ts';
-import { Eyes, readStatus, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, readStatus } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 import { WeightWatch } from './weight-watch.ts';
 
@@ -66,7 +67,7 @@ before(async () => {
   eyes = new Eyes(network.director);
   watch = new WeightWatch(eyes);
   const isWhole = (name: string) => weights(name).every((each) => each === 100);
-  await until('all serve', () => ['quorum', 'panic', 'slow', 'sticky'].every(isWhole), 60_000);
+  await until('all serve', () => ['quorum', 'panic', 'slow', 'sticky'].every(isWhole), { timeoutMs: 60_000 });
   await until('so does the one that will come and go', () => weight('flapping', flapper) === 100);
   watchedSinceMs = performance.now();
   let isWell = true;

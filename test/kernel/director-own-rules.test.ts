@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendDatagrams, sendRequests, startServers } from '../lab/traffic.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /** The guard of a VIP refuses what no service wants. These packets look like that, and belong to a service. */

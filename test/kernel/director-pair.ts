@@ -5,7 +5,8 @@ import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { LabDirector, productFile } from '../lab/director-process.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 
 /** The default gateway of the real servers. It moves with the virtual addresses. */
 export const pairGateway = '198.51.100.254';

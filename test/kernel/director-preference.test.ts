@@ -6,7 +6,8 @@ import { importText } from '../import/import-text.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { conditionOf, configFlags, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { conditionOf, configFlags, readStatus, sleep } from './director-eyes.ts';
 import { file, objectText, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, layOutPair, pairGateway } from './director-pair.ts';
 

@@ -4,7 +4,8 @@ import { after, before, suite, test, type TestContext } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { conditionOf, configFlags, Eyes, hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { conditionOf, configFlags, Eyes, hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { clusterPool, file, labPool, objectText, realServer, virtualService } from './director-objects.ts';
 import { layOutPair, pairGateway } from './director-pair.ts';
 
@@ -93,7 +94,7 @@ suite('two directors', () => {
     await until(
       'both say so',
       () => directors.every((one) => conditionOf(one, 'Owner') === 'True TwoOwners'),
-      20_000,
+      { timeoutMs: 20_000 },
     );
     for (const { log } of directors) assert.match(log, /split brain/);
     const { code, stdout } = await backup.command(['doctor', '--state-dir', backup.stateDirectory]);
@@ -119,7 +120,7 @@ suite('two directors', () => {
           .map((one) => devicesOf(one, ip))
           .toSorted()
           .join();
-      await until(`it is on ${devices}`, () => find() === devices, 30_000).catch(() =>
+      await until(`it is on ${devices}`, () => find() === devices, { timeoutMs: 30_000 }).catch(() =>
         assert.equal(find(), devices, directors.map(({ log }) => log.slice(-1500)).join('\n')),
       );
     }

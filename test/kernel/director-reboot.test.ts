@@ -6,7 +6,8 @@ import { savedTableFile } from '../../src/restart/index.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /** A host that restarts: its kernel has nothing of the director any more, and its disk has everything. */

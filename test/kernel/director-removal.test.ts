@@ -5,7 +5,8 @@ import { after, before, beforeEach, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { runInLab } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
-import { Eyes, conditionOf, configFlags, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, conditionOf, configFlags, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**
@@ -90,9 +91,9 @@ describe('a folder that loses most of its files', () => {
     await director.waitForLog(/most objects are missing/, { from });
     assert.equal(eyes.table().size, services, 'nothing is gone yet');
     // Watched from here on, so that what follows takes nothing from the time that is measured.
-    const confirmed = until('the removal is confirmed', () => eyes.table().size === 2).then(
-      () => performance.now() - startMs,
-    );
+    const confirmed = until('the removal is confirmed', () => eyes.table().size === 2, {
+      intervalMs: 30,
+    }).then(() => performance.now() - startMs);
     await untilCondition('ManifestsRead', 'False RemovalHeld');
     // The program that prints the status may take longer to start than the removal is held.
     const { stdout } = await whileItStandsStill(() =>
@@ -127,7 +128,9 @@ describe('a folder that loses most of its files', () => {
       '"addresses":["198.51.100.11","198.51.100.12"]',
       '"addresses":["198.51.100.13"],"weight":7',
     );
-    await until('the new server is there', () => eyes.weight(key(7), '198.51.100.13:80') === 7, 6000);
+    await until('the new server is there', () => eyes.weight(key(7), '198.51.100.13:80') === 7, {
+      timeoutMs: 6000,
+    });
     assert.equal(eyes.table().size, services);
   });
 });

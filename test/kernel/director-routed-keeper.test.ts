@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test, type TestContext } from 'node:test';
 import type { LabDirector } from '../lab/director-process.ts';
 import { holdConnections, startRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { keepalivedPids } from './director-pair.ts';
 import { RoutedPair } from './routed-pair.ts';
 

@@ -3,7 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
 import type { LabDirector } from '../lab/director-process.ts';
 import { sendRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { keepalivedPids } from './director-pair.ts';
 import { RoutedPair } from './routed-pair.ts';
 

@@ -4,7 +4,8 @@ import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { startServers, type RunningServer } from '../lab/traffic.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /** Servers that take datagrams and never answer, as receivers of logs and flow records do. */

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
 import { holdConnections, startServers } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, layOutPair, startPair } from './director-pair.ts';
 

@@ -3,7 +3,8 @@ import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, configFlags, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, configFlags, sleep } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /**

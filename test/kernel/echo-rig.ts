@@ -2,7 +2,8 @@ import { after, before } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startServers, type HoldCounts, type RunningTraffic } from '../lab/traffic.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /** What `serveEcho` has started. Its parts exist from `before` to `after` of the test file. */

@@ -6,7 +6,8 @@ import { LabDirector } from '../lab/director-process.ts';
 import { LabHost } from '../lab/host.ts';
 import type { LabNetwork } from '../lab/network.ts';
 import { holdConnections, sendRequests, startServers } from '../lab/traffic.ts';
-import { conditionOf, configFlags, hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { conditionOf, configFlags, hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { file, objectText, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, layOutPair, pairGateway } from './director-pair.ts';
 

@@ -3,7 +3,8 @@ import type { TestContext } from 'node:test';
 import type { LabDirector } from '../lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
 import { holdConnections, startRequests, startServers } from '../lab/traffic.ts';
-import { hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, objectText, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, layOutPair, pairGateway, startPair } from './director-pair.ts';
 

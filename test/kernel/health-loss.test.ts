@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { sharedNowMs } from '../../src/health/index.ts';
 import { RunningChecker } from '../lab/farm/running-checker.ts';
 import { TargetFarm } from '../lab/farm/target-farm.ts';
+import { until } from '../support/until.ts';
 
 /** The gate of what `npm run bench -- health` measures at length. */
 
@@ -33,7 +34,7 @@ test('on a wire that loses 5 % of all packets, nobody is taken for dead; with fa
   });
   const turns = (isUp: boolean, policy: number) =>
     checker.turns.filter((turn) => turn.isUp === isUp && turn.policy === policy).length;
-  while (turns(true, 1) < targets) await sleep(200);
+  await until('all are up', () => turns(true, 1) >= targets);
 
   await farm.lose(5);
   const startMs = sharedNowMs();
@@ -48,8 +49,8 @@ test('on a wire that loses 5 % of all packets, nobody is taken for dead; with fa
 
   await farm.lose(0);
   await farm.darken('198.19.0.0/24');
-  while (turns(false, 1) < targets) await sleep(200);
+  await until('all are down', () => turns(false, 1) >= targets);
   await farm.lighten('198.19.0.0/24');
-  while (turns(true, 1) < 2 * targets) await sleep(200);
+  await until('all are up again', () => turns(true, 1) >= 2 * targets);
   await checker.stop();
 });

@@ -23,7 +23,8 @@ import { imageEnvironment, imagePaths, nonRootUid } from '../../tools/image-layo
 import { runInLab, type LabHost, type RunResult } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startServer } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 
 /**
@@ -199,9 +200,7 @@ describe('a director from the image', () => {
   }
 
   it('serves: table, address, packet rules and kernel settings', async () => {
-    await until('it serves', () => /director serves +pid=/.test(log)).catch((error: unknown) => {
-      throw new Error(`${String(error)}\n${log}`);
-    });
+    await until('it serves', () => /director serves +pid=/.test(log), { seen: () => log });
     const { byServer, failed } = await sendRequests(network.client, {
       host: network.vip4(0),
       port: 80,

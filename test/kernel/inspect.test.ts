@@ -10,7 +10,8 @@ import { LabDirector, productFile } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSwitch } from '../lab/switch-process.ts';
 import { holdConnections, startServer, startServers, type RunningServer } from '../lab/traffic.ts';
-import { Eyes, readStatus, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, readStatus } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 import { backend, backendRef, httpRoute, switchedService } from './switch-objects.ts';
 

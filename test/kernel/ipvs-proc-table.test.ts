@@ -20,7 +20,7 @@ import {
   settingsOf,
 } from '../contract/ipvs-entries.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { connectFrom, serveOn } from './link-hosts.ts';
 
 const libc = loadLibc();

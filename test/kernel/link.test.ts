@@ -19,7 +19,7 @@ import {
   type VipClaim,
 } from '../../src/host-network/index.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { ask, openClient, openLinkOn, serveOn } from './link-hosts.ts';
 
 const ip = parseIpAddress;
@@ -545,7 +545,8 @@ suite('link in a real kernel', () => {
       ]);
       await sleep(100);
       socket.write('echo 2');
-      if (value === '1') await until('the client is told', () => last === expected, 10_000).catch(() => {});
+      if (value === '1')
+        await until('the client is told', () => last === expected, { timeoutMs: 10_000 }).catch(() => {});
       else await sleep(600);
       assert.equal(last, expected, value === '1' ? 'told at once' : 'left waiting in silence');
       await network.director.check([

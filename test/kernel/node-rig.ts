@@ -12,7 +12,8 @@ import { describeHosts } from '../lab/describe-hosts.ts';
 import type { LabHost } from '../lab/host.ts';
 import { RealKubeProxy, realKubeProxyPath } from '../lab/real-kube-proxy.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, readStatus, sleep } from './director-eyes.ts';
 import { OperatorRig, directorNodes } from './operator-rig.ts';
 
 /** The Service and its pods. They have another port than clients see, which only nodes can translate. */
@@ -408,10 +409,8 @@ export class NodeRig {
         seen = answers.map((counts) => Object.keys(counts).toSorted().join()).join(' and ');
         return seen === `${wanted} and ${wanted}`;
       },
-      40_000,
-    ).catch(async (error: unknown) => {
-      throw new Error(`${String(error)}, but ${seen}\n${await this.explain()}`);
-    });
+      { timeoutMs: 40_000, seen: async () => `${seen}\n${await this.explain()}` },
+    );
   }
 
   /** Whether the director has seen the answer to each client that it sent to a pod. */

@@ -6,7 +6,8 @@ import { addPods, removePods, runKubeProxy, type LabPod } from '../lab/kube-prox
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabNodeTunnel } from '../lab/node-tunnel-process.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from './director-objects.ts';
 
 /**

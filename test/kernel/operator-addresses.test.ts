@@ -10,7 +10,8 @@ import {
 } from '../../src/cluster/index.ts';
 import type { ResourceType } from '../../src/kube/index.ts';
 import { sendRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { openLinkOn } from './link-hosts.ts';
 import { OperatorRig } from './operator-rig.ts';
 
@@ -95,5 +96,7 @@ it('a host that takes an address which is served is told of by its hardware addr
     rival.releaseVips(bindings);
     rival.close();
   }
-  await until('it is over', async () => (await conditionOf('web', 'AddressInUse')) === undefined, 120_000);
+  await until('it is over', async () => (await conditionOf('web', 'AddressInUse')) === undefined, {
+    timeoutMs: 120_000,
+  });
 });

@@ -12,7 +12,8 @@ import {
 } from '../../src/cluster/index.ts';
 import { controllerName } from '../controller/gateways/gateway-rig.ts';
 import { LabSockets, countByServer } from '../lab/sockets.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { neighbour, OperatorRig } from './operator-rig.ts';
 
 /** The packets of the conformance tests of the Gateway API, with their numbers, and what else a route promises. */

@@ -14,7 +14,7 @@ import {
 import { accountUser, directorAccount, rightsOfRole } from '../chart/deployment.ts';
 import { makeCertificate } from '../kube/certificates.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 /**
@@ -121,7 +121,7 @@ describe('pods that want to see a certificate', () => {
 
   it('are asked with it once their owner has bound the role', async () => {
     for (const right of referenceRights) rig.cluster.rights.granted.add(right);
-    const tookMs = await until('both serve', () => weights().join() === '100,100', 40_000);
+    const tookMs = await timeUntil('both serve', () => weights().join() === '100,100', { timeoutMs: 40_000 });
     console.log(`served ${tookMs} ms after the role was bound`);
     assert.deepEqual([...shown], ['probe']);
     await until('it is ready', () => rig.isReady());
@@ -129,7 +129,7 @@ describe('pods that want to see a certificate', () => {
 
   it('that stop answering leave, and the objects say which and why', async () => {
     sockets[1]?.close();
-    await until('the second is out', () => weights().join() === '100,', 20_000);
+    await until('the second is out', () => weights().join() === '100,', { timeoutMs: 20_000 });
     await until('it is told', async () => /^True .*1 of 2/.test(await condition('RealServersAvailable')));
     const { failing, counts } = await directorStatus();
     assert.deepEqual(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { LabHost, runInLab } from '../lab/host.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { NodeRig, answerBytes } from './node-rig.ts';
 
 /**
@@ -57,7 +57,7 @@ function download(): Promise<readonly number[]> {
       assert.equal(outcome, 'answered', vip);
       let bytes = 0;
       socket.on('data', (chunk) => (bytes += chunk.length)).write('x');
-      const isWhole = until('all is there', () => bytes >= answerBytes, 20_000);
+      const isWhole = until('all is there', () => bytes >= answerBytes, { timeoutMs: 20_000 });
       await isWhole.catch(() => {});
       socket.destroy();
       return bytes;

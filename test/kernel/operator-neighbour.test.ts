@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { realServerType, virtualServiceType } from '../../src/cluster/index.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { OperatorRig, neighbour } from './operator-rig.ts';
 
 /** One tenant has thousands of pods that become ready and unready all the time. Another one edits his only service. */

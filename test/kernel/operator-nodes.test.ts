@@ -3,7 +3,8 @@ import { after, before, it } from 'node:test';
 import { serviceType } from '../../src/cluster/index.ts';
 import type { LabPod } from '../lab/kube-proxy.ts';
 import { LabNodeTunnel } from '../lab/node-tunnel-process.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { NodeRig, answerBytes } from './node-rig.ts';
 
 /**
@@ -173,7 +174,7 @@ for (const [where, other] of [
     assert.ok(await rig.answers(socket), 'open connections go on');
     socket.destroy();
     // For a minute, a client that uses the same port again would get no answer either.
-    await until('no answers of pods miss the director', () => rig.hasNoHalfOpen(), 20_000);
+    await until('no answers of pods miss the director', () => rig.hasNoHalfOpen(), { timeoutMs: 20_000 });
   });
 
 it('a node gets no clients before it has rules for the address', async () => {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { startRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 /** Controllers and API servers die; what is served goes on, and afterwards all is as if they had not. */

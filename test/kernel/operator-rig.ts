@@ -8,7 +8,8 @@ import { LabController } from '../lab/controller-process.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { startServer, type RunningServer } from '../lab/traffic.ts';
-import { Eyes, sleep, until } from './director-eyes.ts';
+import { timeUntil, until } from '../support/until.ts';
+import { Eyes, sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 /** Names of the nodes of the directors. */
@@ -182,13 +183,10 @@ export class OperatorRig {
 
   async untilServing(...servers: readonly number[]): Promise<number> {
     const wanted = servers.toSorted((a, b) => a - b).join();
-    return until(`servers ${wanted} serve`, () => this.serving().join() === wanted).catch(
-      (error: unknown) => {
-        throw new Error(
-          `${String(error)}, but ${this.serving().join()}\n${this.controller.log.slice(-3000)}\n${this.director.log.slice(-3000)}`,
-        );
-      },
-    );
+    return timeUntil(`servers ${wanted} serve`, () => this.serving().join() === wanted, {
+      seen: () =>
+        [this.serving(), this.controller.log.slice(-3000), this.director.log.slice(-3000)].join('\n'),
+    });
   }
 
   async status(): Promise<VirtualServiceStatus> {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { endpointSliceType, podType, serviceType } from '../../src/cluster/index.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { NodeRig } from './node-rig.ts';
 
 /**
@@ -102,7 +103,9 @@ it('source ranges of one family close the address of the other one', async () =>
     [`${client.ip6}/128`, rig.vip6, rig.vip],
   ] as const) {
     await objects().patch(serviceType, 'site', { spec: { loadBalancerSourceRanges: [range] } });
-    await until(`${closed} refuses`, async () => (await ask(closed)).outcome === 'ECONNREFUSED', 20_000);
+    await until(`${closed} refuses`, async () => (await ask(closed)).outcome === 'ECONNREFUSED', {
+      timeoutMs: 20_000,
+    });
     await until(`${open} serves`, async () => (await ask(open)).outcome === 'answered');
   }
   await objects().patch(serviceType, 'site', { spec: { loadBalancerSourceRanges: null } });

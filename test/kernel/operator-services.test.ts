@@ -9,7 +9,8 @@ import {
 } from '../../src/cluster/index.ts';
 import { isKubeError } from '../../src/kube/index.ts';
 import { sendRequests, startRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 /**

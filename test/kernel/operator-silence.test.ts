@@ -4,7 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { realServerSliceType, realServerType } from '../../src/cluster/index.ts';
 import { sliceName } from '../../src/controller/endpoints/slice-names.ts';
 import { startRequests } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 /** An API server that takes every request and answers none: nobody is refused, and everybody waits. */

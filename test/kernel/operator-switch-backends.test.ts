@@ -31,7 +31,7 @@ import { askRaw, request } from '../lab/http-client.ts';
 import type { LabHost } from '../lab/host.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitchPod } from '../lab/switch-pod.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { GrpcClient, grpcServer } from './grpc.ts';
 import { askByHttp2, startClients } from './keep-alive-clients.ts';
 import { OperatorRig, neighbour } from './operator-rig.ts';
@@ -188,13 +188,15 @@ const ask = async (host: string, gateway = 81, path = '/') =>
   );
 
 async function untilAnswered(what: string, ...servers: readonly number[]): Promise<void> {
-  await until(what, async () => {
-    const answers = new Set<string>();
-    for (let sent = 0; sent < 6; sent++) answers.add((await ask('www.example.org', 80)).body);
-    return [...answers].toSorted().join() === servers.map((server) => `server${server}`).join();
-  }).catch((error: unknown) => {
-    throw new Error(`${String(error)}\n${pod?.log.slice(-3000)}`);
-  });
+  await until(
+    what,
+    async () => {
+      const answers = new Set<string>();
+      for (let sent = 0; sent < 6; sent++) answers.add((await ask('www.example.org', 80)).body);
+      return [...answers].toSorted().join() === servers.map((server) => `server${server}`).join();
+    },
+    { seen: () => pod?.log.slice(-3000) },
+  );
 }
 
 it('a pod that fails the check of the policy gets no requests, and without any other the sorry server does', async () => {

@@ -20,7 +20,8 @@ import { addPods, removePods, runKubeProxy, type LabPod } from '../lab/kube-prox
 import type { LabHost } from '../lab/host.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitchPod } from '../lab/switch-pod.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { startClients } from './keep-alive-clients.ts';
 import { OperatorRig } from './operator-rig.ts';
 

@@ -27,7 +27,7 @@ import { askRaw, request } from '../lab/http-client.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitchPod } from '../lab/switch-pod.ts';
 import { startServers } from '../lab/traffic.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { startClients } from './keep-alive-clients.ts';
 import { OperatorRig, neighbour } from './operator-rig.ts';
 
@@ -187,14 +187,16 @@ async function see(address: number, host = 'www.example.org', options: tls.Conne
 
 const untilSeen = async (address: number, host: string, wanted: RegExp): Promise<void> => {
   let seen = '';
-  await until(`${host} shows ${String(wanted)}`, async () => {
-    // Directors send clients to both switches in turn.
-    const both = [await see(address, host), await see(address, host)];
-    seen = both.join();
-    return both.every((one) => wanted.test(one));
-  }).catch((error: unknown) => {
-    throw new Error(`${String(error)}, but ${seen}\n${switches[0]?.log.slice(-3000)}`);
-  });
+  await until(
+    `${host} shows ${String(wanted)}`,
+    async () => {
+      // Directors send clients to both switches in turn.
+      const both = [await see(address, host), await see(address, host)];
+      seen = both.join();
+      return both.every((one) => wanted.test(one));
+    },
+    { seen: () => `${seen}\n${switches[0]?.log.slice(-3000)}` },
+  );
 };
 
 it('two tenants have the same host names, and each its own address, certificate and servers', async () => {

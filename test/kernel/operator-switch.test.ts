@@ -21,7 +21,8 @@ import { askRaw, request } from '../lab/http-client.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitchPod } from '../lab/switch-pod.ts';
 import { startServers } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { startClients } from './keep-alive-clients.ts';
 import { OperatorRig } from './operator-rig.ts';
 
@@ -115,11 +116,9 @@ async function startSwitch(server: number): Promise<void> {
   switches.set(server, pod);
   await pod.start();
   await system.createPod(`switch-${server}`, rig.rip(server), switchPodLabels);
-  await until('the switch is ready', async () => (await askSwitch(server, '/readyz')).status === 200).catch(
-    (error: unknown) => {
-      throw new Error(`${String(error)}\n${pod.log}`);
-    },
-  );
+  await until('the switch is ready', async () => (await askSwitch(server, '/readyz')).status === 200, {
+    seen: () => pod.log,
+  });
 }
 
 const askSwitch = (server: number, path: string, token?: string) =>

@@ -12,7 +12,8 @@ import {
 } from '../../src/cluster/index.ts';
 import type { ClusterObjects } from '../cluster/cluster-objects.ts';
 import { sendRequests, startServer } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 import { OperatorRig, neighbour } from './operator-rig.ts';
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { realServerType } from '../../src/cluster/index.ts';
 import type { LabLoad, LoadCounts } from '../lab/load.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { WeightsRig, reportPort } from './weights-rig.ts';
 
 /** Weights that follow the load, in a real kernel with real requests: three servers, of which one is much slower. */
@@ -46,7 +47,7 @@ async function untilLittle(slow: number): Promise<void> {
     return little > 0 && weights.every((weight, index) => index === slow || weight > 2 * little);
   };
   try {
-    await until('the slow one has less than half of the others', isLittle, 60_000);
+    await until('the slow one has less than half of the others', isLittle, { timeoutMs: 60_000 });
   } catch (error) {
     console.log(rig.controller.log.slice(-3000), rig.director.log.slice(-2000));
     console.log(JSON.stringify((await rig.cluster.objects.get(realServerType, 'web'))['status']));

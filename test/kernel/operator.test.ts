@@ -9,7 +9,8 @@ import {
 } from '../chart/deployment.ts';
 import { drainAnnotation, nodeType } from '../../src/cluster/index.ts';
 import { sendRequests, startRequests, type RequestCounts } from '../lab/traffic.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 /** Controller, director, kernel and traffic together: what people apply is what clients get. */

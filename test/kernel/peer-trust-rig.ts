@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { encodeWeights } from '../../src/director/weights/peer-messages.ts';
 import { inNetns, loadLibc, socketDomains } from '../../src/netlink/index.ts';
 import { LabHost, runInLab } from '../lab/host.ts';
+import { until } from '../support/until.ts';
 import { Eyes, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { weightsIn } from './standalone-weights-rig.ts';
@@ -65,7 +66,7 @@ export async function takesWeights(from: LabHost, director: LabHost, ip: string)
   const eyes = new Eyes(director);
   const isTaken = (): boolean => weightsIn(eyes, vip, rips)[0] === 1;
   // The master first corrects what an earlier call has left.
-  while (isTaken()) await sleep(200);
+  await until('the last message is forgotten', () => !isTaken(), { intervalMs: 200 });
   // A standby applies the last weights once a second, and the master's may arrive just before that every time.
   const iptables = ip.includes(':') ? 'ip6tables-legacy' : 'iptables-legacy';
   const dropOfMaster = 'INPUT -p udp --sport 8847 -m string --algo bm --string LW{ -j DROP'.split(' ');

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { findImageProgram } from '../lab/image-programs.ts';
+import { until } from '../support/until.ts';
 import type { Protocol } from './http-exchanges.ts';
 import { findPort, isOpen } from './switch-rig.ts';
 
@@ -42,10 +42,10 @@ export async function startNginx(
   const args = ['-e', join(folder, 'log'), '-c', join(folder, 'nginx.conf')];
   const child = spawn(findImageProgram('nginx'), args, { stdio: ['ignore', 'ignore', 'inherit'] });
   const exited = once(child, 'exit');
-  while (!(await isOpen(port))) {
+  await until('nginx listens', () => {
     if (child.exitCode !== null) throw new Error('nginx did not start');
-    await sleep(20);
-  }
+    return isOpen(port);
+  });
   return {
     port,
     async stop() {

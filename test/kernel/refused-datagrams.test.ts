@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { file, labPool, virtualService } from './director-objects.ts';
 
 it('clients of UDP are refused while a service has no real servers, also with sourceNAT', async () => {
@@ -24,7 +24,7 @@ it('clients of UDP are refused while a service has no real servers, also with so
   const isRefused = (vip: string, port: number) => sockets.isRefused(network.client, vip, port);
   for (const vip of vips)
     for (const port of [80, 81])
-      await until(`${vip} port ${port} refuses`, () => isRefused(vip, port), 20_000);
+      await until(`${vip} port ${port} refuses`, () => isRefused(vip, port), { timeoutMs: 20_000 });
   // What the director waits for is held: an error of the host itself, about a datagram that IPVS let pass.
   process.kill(director.pid ?? assert.fail('no director runs'), 'SIGSTOP');
   await network.director.check(['ipvsadm', '-C']);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { configFlags, Eyes, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { configFlags, Eyes, sleep } from './director-eyes.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from './director-objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
@@ -82,7 +83,7 @@ export class RoutedPair {
   }
 
   /** Both addresses are on these directors, and on no others. */
-  untilOn(directors: readonly LabDirector[]): Promise<number> {
+  untilOn(directors: readonly LabDirector[]): Promise<boolean> {
     return until(`${directors.map(({ host }) => host.name).join(' and ')} have the addresses`, () =>
       this.directors.every((one) => this.#countOn(one) === (directors.includes(one) ? this.vips.length : 0)),
     );

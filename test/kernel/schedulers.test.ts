@@ -7,7 +7,8 @@ import { addManyClients, manyClients4, manyClients6 } from '../lab/many-clients.
 import { manifestFolder, type ServiceManifest } from '../lab/manifests.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets, countByServer, type Answer, type HeldConnection } from '../lab/sockets.ts';
-import { hasStatus, readStatus, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { hasStatus, readStatus } from './director-eyes.ts';
 
 /**
  * All schedulers, set by manifests, read back from the kernel, and told apart by whom they send connections to. The

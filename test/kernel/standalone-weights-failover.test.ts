@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LabDirector } from '../lab/director-process.ts';
 import { LabLoad } from '../lab/load.ts';
 import type { LabNetwork } from '../lab/network.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch, layOutPair, startPair } from './director-pair.ts';
 import { isLastBelow, startWorkers, weightsIn, weightsStatusOf } from './standalone-weights-rig.ts';
@@ -57,7 +58,9 @@ describe('a standby director and weights that follow the load', () => {
 
   it('the standby copies the weights of the master, and says so', async () => {
     assert.deepEqual(weightsOn(standby), [10, 10, 10]);
-    await until('the slow server has less', () => isLastBelow(weightsOn(master), 0.5), 300_000);
+    await until('the slow server has less', () => isLastBelow(weightsOn(master), 0.5), {
+      timeoutMs: 300_000,
+    });
     await until('both have the same', () => weightsOn(standby).join() === weightsOn(master).join());
     await until('its status says so', () => /copied from the director 192\.0\.2\./.test(messageOn(standby)));
     console.log(`measured: InFlight: weights ${weightsOn(standby).join(' ')}`);

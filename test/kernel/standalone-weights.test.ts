@@ -9,7 +9,8 @@ import { LabDirector } from '../lab/director-process.ts';
 import { LabLoad, type LabWorker, type LoadCounts } from '../lab/load.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { isLastBelow, startWorkers, weightsIn, weightsStatusOf } from './standalone-weights-rig.ts';
 
@@ -90,9 +91,13 @@ describe('weights follow the load on a standalone director', () => {
 
   it('CapacityEstimate gives it less, from the reports of the servers', async () => {
     director.write('web.yaml', manifest(estimate));
-    await until('weights are from the load', () => weightsStatusOf(director)?.reason === 'FromLoad', 300_000);
-    await until('the slow server has less', () => isLastBelow(weights(), 0.45), 300_000);
-    await until('its backlog is gone', () => (workers[2]?.usage(3)?.cores ?? 1) < 0.9, 300_000);
+    await until('weights are from the load', () => weightsStatusOf(director)?.reason === 'FromLoad', {
+      timeoutMs: 300_000,
+    });
+    await until('the slow server has less', () => isLastBelow(weights(), 0.45), { timeoutMs: 300_000 });
+    await until('its backlog is gone', () => (workers[2]?.usage(3)?.cores ?? 1) < 0.9, {
+      timeoutMs: 300_000,
+    });
     const { p99Ms, failed } = await measure('CapacityEstimate');
     assert.equal(failed, 0);
     assert.ok(p99Ms < withEqualWeights.p99Ms / 2);

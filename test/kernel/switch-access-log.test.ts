@@ -10,7 +10,7 @@ import tls from 'node:tls';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { readCounters } from '../../src/switch/haproxy/counters.ts';
-import { until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, echo, parse, route, serverRef } from './switch-rig.ts';
 
 /** The log names the rule of each request, and the reason for each response that the switch makes itself. */
@@ -101,7 +101,7 @@ async function start({ hasAll }, more) {
   const lineOf = async (act, fits = () => true) => {
     const from = lines.length;
     await act();
-    await until(() => lines.slice(from).some(fits));
+    await until('the line is logged', () => lines.slice(from).some(fits));
     return lines.slice(from).find(fits);
   };
   return { rig, log, lines, lineOf };
@@ -207,7 +207,9 @@ describe('by default', () => {
       () => rig.ask({ path: '/missing' }),
       ({ path }) => path === '/missing',
     );
-    await until(async () => summary() !== undefined || void (await flood()));
+    await until('a summary is logged', async () => summary() !== undefined || void (await flood()), {
+      intervalMs: 100,
+    });
     assert.equal(summary().message, 'more requests failed than were logged');
   });
 

@@ -6,6 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
 import { readCounters } from '../../src/switch/haproxy/counters.ts';
 import { findTakenPorts } from '../../src/switch/haproxy/taken-ports.ts';
+import { until } from '../support/until.ts';
 import { askByHttp2, startClients } from './keep-alive-clients.ts';
 import { SwitchRig, route, serverRef, type Echo } from './switch-rig.ts';
 
@@ -127,7 +128,7 @@ describe('a running HAProxy', () => {
     await rig.apply([route('site', [{ ...to(1), filters }])], { keepsClients: true });
     assert.equal(await rig.countOldWorkers(), 1);
     assert.equal((await lasting).echo?.server, 1);
-    while ((await rig.countOldWorkers()) > 0) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until('no old worker is left', async () => (await rig.countOldWorkers()) === 0);
   });
 
   it('keeps its routes if a configuration is refused', async () => {

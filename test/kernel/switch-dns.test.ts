@@ -4,10 +4,11 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
+import { until } from '../support/until.ts';
 import { startNameServer } from '../switch/name-server.ts';
 import { objectText } from './director-objects.ts';
 import { httpRoute } from './switch-objects.ts';
-import { LoopbackSwitch, until } from './switch-on-loopback.ts';
+import { LoopbackSwitch } from './switch-on-loopback.ts';
 
 /** Bits of `srv_admin_state`. */
 const forcedMaintenanceOrDrain = 0x09;
@@ -42,12 +43,12 @@ it('gives HAProxy the allowed addresses of an ExternalName, from its start and w
       .join();
   };
   assert.equal(await servers(), '198.51.100.1');
-  await until(async () =>
+  await until('the report names the address', async () =>
     /nas.example.org resolves to .*169.254.169.254/.test(JSON.stringify(await loopback.running.report())),
   );
 
   dns.state.records.set('nas.example.org', ['198.51.100.2']);
-  await until(async () => (await servers()) === '198.51.100.2');
+  await until('it has the server', async () => (await servers()) === '198.51.100.2');
   dns.state.records.set('nas.example.org', forbidden);
-  await until(async () => (await servers()) === '');
+  await until('it has no server', async () => (await servers()) === '');
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
 import { after, before, it } from 'node:test';
+import { until } from '../support/until.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 /** Requests that run while their real server leaves. */
@@ -31,12 +32,8 @@ async function begin(path: string): Promise<Client> {
   const client = { heard: '', isOpen: true };
   answer.on('error', () => {}).on('close', () => (client.isOpen = false));
   answer.setEncoding('utf8').on('data', (text: string) => (client.heard += text));
-  await until(() => client.heard !== '');
+  await until('the client hears something', () => client.heard !== '');
   return client;
-}
-
-async function until(isReached: () => boolean): Promise<void> {
-  while (!isReached()) await new Promise((resolve) => setTimeout(resolve, 10));
 }
 
 it('go on until its drain is over, and then end, at old workers too and where another server has the slot', async () => {
@@ -54,12 +51,12 @@ it('go on until its drain is over, and then end, at old workers too and where an
   assert.equal(third.heard, 'server 2');
   for (const [path, client] of Object.entries({ '/first': first, '/second': second })) {
     answers.get(path)?.write(' goes on');
-    await until(() => client.heard === 'server 1 goes on');
+    await until('the stream goes on', () => client.heard === 'server 1 goes on');
   }
   assert.equal(await rig.endRequests(1), 2);
-  await until(() => !first.isOpen && !second.isOpen);
+  await until('two streams have ended', () => !first.isOpen && !second.isOpen);
   assert.equal(await rig.endRequests(1), 0);
   answers.get('/third')?.end(' to the end');
-  await until(() => !third.isOpen);
+  await until('the third has ended', () => !third.isOpen);
   assert.equal(third.heard, 'server 2 to the end');
 });

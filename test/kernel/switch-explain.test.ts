@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { explainRequest } from '../../src/switch/desired/explain-request.ts';
-import { until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, parse, route, serverRef } from './switch-rig.ts';
 
 /** `routes explain` names the same rule as the access log of a real HAProxy. */
@@ -82,7 +82,7 @@ it('agrees with HAProxy on every request, and every rule gets one', async () => 
     for (const [method, headers] of variants) {
       const from = lines.length;
       for (const path of targets) await rig.ask({ host, path, method, headers });
-      await until(() => lines.length === from + targets.length);
+      await until('all requests are logged', () => lines.length === from + targets.length);
       const explained = targets.map((target) => {
         const [path, query = ''] = target.split('?');
         const pairs = Object.entries(headers).flatMap(([name, values]) =>

@@ -5,7 +5,6 @@ import http from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '../../src/cli/system-clock.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { findRejectedCertificates } from '../../src/switch/haproxy/certificates.ts';
@@ -15,6 +14,7 @@ import { HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
 import { runSwitch, type RunningSwitch } from '../../src/switch/index.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { productFile } from '../lab/director-process.ts';
+import { until } from '../support/until.ts';
 import { file, objectText } from './director-objects.ts';
 import { httpRoute, switchedService } from './switch-objects.ts';
 
@@ -67,10 +67,6 @@ function leadsTo(hostname: string): Promise<boolean> {
   });
 }
 
-async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await sleep(50);
-}
-
 /** The next process begins with a whole pass, so that none is under way when a test does its damage. */
 async function restart(): Promise<void> {
   await running.stop(false);
@@ -85,15 +81,17 @@ it('a full disk ends no switch: it says so, starts HAProxy with the old routes, 
   assert.throws(() => writeFileSync(filler, Buffer.alloc(500_000)), /ENOSPC/);
   assert.throws(() => findRejectedCertificates(folder, new Map([['a/b', 'PEM']])), /cannot write its files/);
   redirectTo('second');
-  await until(async () => /cannot write its files/.test((await running.report())?.problems.join() ?? ''));
+  await until('it reports the problem', async () =>
+    /cannot write its files/.test((await running.report())?.problems.join() ?? ''),
+  );
   assert.ok(await leadsTo('first'));
   const master = readMaster();
   // The whole group, so that no worker answers any more.
   process.kill(-master, 'SIGKILL');
-  await until(() => hasEnded(master));
-  await until(() => leadsTo('first'));
+  await until('the master has ended', () => hasEnded(master));
+  await until('it leads to the first', () => leadsTo('first'));
   rmSync(filler);
-  await until(() => leadsTo('second'));
+  await until('it leads to the second', () => leadsTo('second'));
 });
 
 it('a switch whose files were removed does not take its own HAProxy for another program', async () => {
@@ -101,7 +99,7 @@ it('a switch whose files were removed does not take its own HAProxy for another 
   const master = readMaster();
   for (const name of ['haproxy.pid', 'current']) rmSync(join(folder, name));
   redirectTo('third');
-  await until(() => leadsTo('third'));
+  await until('it leads to the third', () => leadsTo('third'));
   await restart();
   assert.equal(readMaster(), master);
 });
@@ -111,12 +109,16 @@ it('a hook that was killed while HAProxy finished does not keep the next one fro
   const master = readMaster();
   const haproxy = new HaproxyProcess(folder, '');
   // A master that begins again after a reload hears no signal for a moment.
-  await until(() => {
-    haproxy.finish();
-    return hasEnded(master);
-  });
+  await until(
+    'the master has ended',
+    () => {
+      haproxy.finish();
+      return hasEnded(master);
+    },
+    { intervalMs: 50 },
+  );
   running = await runSwitch(options);
-  await until(() => leadsTo('third'));
+  await until('it leads to the third', () => leadsTo('third'));
 });
 
 it('a second switch with the same state directory says so and ends', () => {

@@ -7,7 +7,7 @@ import { parseCidr } from '../../src/base/index.ts';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { formatAllowedRequests } from '../../src/switch/configuration/allow-list.ts';
 import { explainRequest } from '../../src/switch/desired/explain-request.ts';
-import { until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, echo, parse, route, serverRef } from './switch-rig.ts';
 
 const asked: { method?: string; url?: string; headers: http.IncomingHttpHeaders }[] = [];
@@ -287,7 +287,7 @@ it('the log names the guard that has refused a request', async (test) => {
   for (const [path, session] of [['/near'], ['/app', 'error'], ['/app', 'expired']]) {
     const count = reasons.length;
     await logging.ask({ path, headers: { cookie: `session=${session}` } });
-    await until(() => reasons.length > count);
+    await until('a reason is given', () => reasons.length > count);
   }
   assert.deepEqual(reasons, ['ClientNotAllowed', 'AuthorizationFailed', 'Filter']);
 });

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { systemClock } from '../../src/cli/system-clock.ts';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { until } from '../support/until.ts';
 import { httpRoute } from './switch-objects.ts';
-import { LoopbackSwitch, until } from './switch-on-loopback.ts';
+import { LoopbackSwitch } from './switch-on-loopback.ts';
 
 let site: LoopbackSwitch;
 /** The files are due when this clock has advanced. */
@@ -33,7 +34,7 @@ function statusOf(host: string, path = '/'): Promise<number | undefined> {
 
 async function add(host: string): Promise<void> {
   site.write(`${host}.yaml`, routeOf(host, redirect(301)));
-  await until(async () => (await statusOf(host)) === 301);
+  await until('the host redirects', async () => (await statusOf(host)) === 301);
 }
 
 const isSaved = (host: string) => readFileSync(inState('current/routes.map'), 'utf8').includes(host);
@@ -46,7 +47,7 @@ const readMap = async () =>
 
 async function save(): Promise<void> {
   nowMs += 2000;
-  await until(() => !existsSync(inState('unsaved')));
+  await until('all is saved', () => !existsSync(inState('unsaved')));
 }
 
 before(async () => {
@@ -76,6 +77,7 @@ it('hosts and paths come, change and go without a reload, and the files catch up
   for (const [routes, [root, below]] of steps) {
     site.write('edited.yaml', ...routes);
     await until(
+      'both paths have their status',
       async () => (await statusOf('w.a.org')) === root && (await statusOf('w.a.org', '/x')) === below,
     );
   }
@@ -87,10 +89,10 @@ it('hosts and paths come, change and go without a reload, and the files catch up
 it('an HAProxy that has read the older files gets the change again', async () => {
   await add('reloaded.org');
   process.kill(Number(readFileSync(inState('haproxy.pid'), 'utf8')), 'SIGUSR2');
-  await until(async () => (await statusOf('reloaded.org')) === 404);
+  await until('the host is unknown', async () => (await statusOf('reloaded.org')) === 404);
   assert.equal(await statusOf('h0.org'), 301);
   await save();
-  await until(async () => (await statusOf('reloaded.org')) === 301);
+  await until('the host redirects', async () => (await statusOf('reloaded.org')) === 301);
 });
 
 it('a process that stops saves first, so the next one needs no reload', async () => {

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { it } from 'node:test';
 import { makeCertificate } from '../../src/http-server/index.ts';
-import { until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, parse, serverRef } from './switch-rig.ts';
 
 const { cert, key } = makeCertificate('*.example.org', Date.now(), randomBytes(8));
@@ -70,7 +70,7 @@ it('new, idle and busy connections of a listener survive the others', async (tes
   const port = rig.tlsPort;
   await rig.apply(objectsWith([]));
   const download = get(https, { port, path: '/download' });
-  await until(() => downloads.length === 1);
+  await until('the download has begun', () => downloads.length === 1);
   const clients = [
     repeat(() => get(https, { port })),
     repeat(() => get(https, { port, agent })),

@@ -3,6 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import net from 'node:net';
 import { it } from 'node:test';
+import { until } from '../support/until.ts';
 import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
 
 const key = randomBytes(16).toString('base64');
@@ -49,7 +50,7 @@ it("a tenant's edits leave established WebSockets open, and old workers stay lim
     assert.equal(await edit(version), 'Reload');
     await open();
   }
-  while ((await rig.countOldWorkers()) > 20) await new Promise((resolve) => setTimeout(resolve, 50));
+  await until('at most 20 old workers are left', async () => (await rig.countOldWorkers()) <= 20);
   const states = await Promise.all(sockets.map(isOpen));
   assert.deepEqual(states.slice(0, 5), [true, true, true, true, true]);
   // The negative control: three workers were beyond the limit.

@@ -6,21 +6,12 @@ import http from 'node:http';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { systemClock } from '../../src/cli/system-clock.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { runSwitch, type RunningSwitch } from '../../src/switch/index.ts';
 import { file, objectText } from './director-objects.ts';
 import { httpRoute, switchedService } from './switch-objects.ts';
-
-export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  const limitMs = performance.now() + 120_000;
-  while (!(await holds())) {
-    if (performance.now() > limitMs) throw new Error(`it never held: ${holds}`);
-    await sleep(100);
-  }
-}
 
 export class LoopbackSwitch {
   readonly manifestFolder = mkdtempSync(join(tmpdir(), 'manifests-'));

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { it } from 'node:test';
 import { HaproxyProcess, findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
 import { readHaproxyVersion } from '../../src/switch/index.ts';
-import { until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, route } from './switch-rig.ts';
 
 it('from files, the log does not grow with each reload', async (test) => {
@@ -18,7 +18,7 @@ it('from files, the log does not grow with each reload', async (test) => {
     await rig.apply([
       route('r', [{ filters: [{ type: 'RequestRedirect', requestRedirect: { hostname } }] }]),
     ]);
-    await until(async () => (await rig.countOldWorkers()) === 0);
+    await until('no old worker is left', async () => (await rig.countOldWorkers()) === 0);
   }
   const log = readFileSync(join(dirname(rig.socket), 'haproxy.log'), 'utf8');
   assert.equal(log.match(/Reloading/g)?.length, 1, log);
@@ -41,16 +41,23 @@ it('in a pod, HAProxy writes nothing, and from 3.0 tells why a reload has failed
     await closed;
     rmSync(folder, { recursive: true });
   });
-  await until(async () => haproxy.isRunning && (await haproxy.findWorker())?.mark === 'first');
+  await until(
+    'the first worker runs',
+    async () => haproxy.isRunning && (await haproxy.findWorker())?.mark === 'first',
+  );
   /** The master ignores a signal while it starts. */
   const reloadUntil = (holds: () => Promise<boolean>) => {
     let polls = 0;
-    return until(async () => {
-      if (await holds()) return true;
-      // A reload takes longer than one poll.
-      if (polls++ % 30 === 0) haproxy.reload();
-      return false;
-    });
+    return until(
+      'a reload has its effect',
+      async () => {
+        if (await holds()) return true;
+        // A reload takes longer than one poll.
+        if (polls++ % 30 === 0) haproxy.reload();
+        return false;
+      },
+      { intervalMs: 100 },
+    );
   };
   write('description second');
   await reloadUntil(async () => (await haproxy.findWorker())?.mark === 'second');

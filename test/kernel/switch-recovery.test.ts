@@ -6,7 +6,8 @@ import { after, before, it } from 'node:test';
 import { listWorkers } from '../../src/switch/haproxy/workers.ts';
 import { readProcessState } from '../../src/switch/haproxy/processes.ts';
 import { runCommand } from '../cli/run-command.ts';
-import { LoopbackSwitch, until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
+import { LoopbackSwitch } from './switch-on-loopback.ts';
 
 /** Whichever process of HAProxy is killed or hangs, the switch says so and serves again. */
 
@@ -20,7 +21,7 @@ after(() => lvsSwitch.remove());
 
 async function findPids() {
   let pids;
-  await until(async () => {
+  await until('a master and its worker run', async () => {
     const master = (await lvsSwitch.running.report())?.haproxyPid;
     const workers = await listWorkers(join(lvsSwitch.stateDirectory, 'switch/master.sock')).catch(() => []);
     pids = { master, worker: workers.find(({ isOld }) => !isOld)?.pid };
@@ -43,10 +44,17 @@ for (const [name, signals, hung] of [
   it(`serves again when ${name}`, async () => {
     const pids = await findPids();
     for (const [process_, signal] of Object.entries(signals)) process.kill(pids[process_], signal);
-    await until(() => Object.values(pids).every((pid) => readProcessState(pid) === 'Exited'));
-    await until(async () => (await lvsSwitch.leadsTo('first')) && lvsSwitch.running.isReady);
+    await until('all have exited', () =>
+      Object.values(pids).every((pid) => readProcessState(pid) === 'Exited'),
+    );
+    await until(
+      'it serves and is ready',
+      async () => (await lvsSwitch.leadsTo('first')) && lvsSwitch.running.isReady,
+    );
     if (hung) assert.ok(isLogged('HAProxy hangs and is killed', pids[hung]));
-    await until(() => lvsSwitch.lines.some(({ message }) => message === 'HAProxy has exited'));
+    await until('the exit is logged', () =>
+      lvsSwitch.lines.some(({ message }) => message === 'HAProxy has exited'),
+    );
   });
 
 it('logs a good reload after a restart as no error', async () => {
@@ -54,17 +62,17 @@ it('logs a good reload after a restart as no error', async () => {
   const from = lvsSwitch.lines.length;
   lvsSwitch.redirectTo('second');
   const lines = () => lvsSwitch.lines.slice(from);
-  await until(() => lines().some(({ change }) => change === 'Reload'));
+  await until('a reload is logged', () => lines().some(({ change }) => change === 'Reload'));
   assert.doesNotMatch(JSON.stringify(lines()), /does not accept/);
 });
 
 it('does not say "serves" of an HAProxy that has died after the last status', async () => {
   const status = () => runCommand(['status', '--state-dir', lvsSwitch.stateDirectory]);
   const { master, worker } = await findPids();
-  await until(async () => (await status()).code === 0);
+  await until('the status is good', async () => (await status()).code === 0, { intervalMs: 250 });
   await lvsSwitch.running.stop(false);
   process.kill(-master, 'SIGKILL');
-  await until(() => [master, worker].every((pid) => readProcessState(pid) === 'Exited'));
+  await until('both have exited', () => [master, worker].every((pid) => readProcessState(pid) === 'Exited'));
   const { code, stdout } = await status();
   assert.deepEqual([code, /HAProxy: (.*),/.exec(stdout)[1]], [1, 'DOES NOT SERVE ALL ROUTES']);
 });
@@ -75,5 +83,5 @@ it('takes a port once another program has left it, without waiting for the perio
   await lvsSwitch.start({ clock: { monotonicMs: () => 0, wallMs: Date.now } });
   assert.match((await lvsSwitch.running.report()).problems.join(), /Another program/);
   other.close();
-  await until(() => lvsSwitch.leadsTo('second'));
+  await until('it leads to the second', () => lvsSwitch.leadsTo('second'));
 });

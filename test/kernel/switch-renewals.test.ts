@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import tls from 'node:tls';
 import { runCommand } from '../cli/run-command.ts';
-import { LoopbackSwitch, until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
+import { LoopbackSwitch } from './switch-on-loopback.ts';
 import { gatewayText, secret } from './switch-objects.ts';
 
 /** A bad renewal leaves the last good certificate in use. HAProxy rejects some of them, depending on its OpenSSL. */
@@ -80,7 +81,7 @@ for (const [name, renewal, cause] of [
 ] as const)
   it(`a renewal that ${name} is not served, also after a restart, and the cause is named`, async () => {
     store(renewal);
-    await until(async () => cause.test(await problems()));
+    await until('the cause is reported', async () => cause.test(await problems()));
     assert.match(await problems(), /Its last good certificate is in use\./);
     assert.ok(await presents(good));
     await lvsSwitch.running.stop(false);
@@ -96,10 +97,12 @@ it('an expired renewal is not served, and the next good one is', async () => {
   };
   await startAt(Date.now() + 10 * 86_400_000);
   store(issue('short', 'root', '-days', '1'));
-  await until(async () => /has expired at .* Its last good certificate is in use/.test(await problems()));
+  await until('the expiry is reported', async () =>
+    /has expired at .* Its last good certificate is in use/.test(await problems()),
+  );
   assert.ok(await presents(good));
   store({ ...renewed, cert: renewed.cert + root.cert });
-  await until(() => presents(renewed));
+  await until('the certificate is renewed', () => presents(renewed));
 });
 
 it('a renewal for another hostname is served only once the listener has that hostname', async () => {
@@ -107,14 +110,17 @@ it('a renewal for another hostname is served only once the listener has that hos
   const [shop, blog] = [issueFor('shop.example.org'), issueFor('blog.example.org')];
   store(shop);
   listenFor('shop.example.org');
-  await until(() => presents(shop, 'shop.example.org'));
+  await until('the shop has its certificate', () => presents(shop, 'shop.example.org'));
   // The listener has its hostname once it refuses other names.
-  await until(async () => !(await presents(shop, 'blog.example.org')));
+  await until(
+    'the blog lacks the certificate of the shop',
+    async () => !(await presents(shop, 'blog.example.org')),
+  );
   store(blog);
-  await until(async () =>
+  await until('the wrong hostname is reported', async () =>
     /is not for the hostname .* Its last good certificate is in use/.test(await problems()),
   );
-  await until(() => presents(shop, 'shop.example.org'));
+  await until('the shop has its certificate', () => presents(shop, 'shop.example.org'));
   listenFor('blog.example.org');
-  await until(() => presents(blog, 'blog.example.org'));
+  await until('the blog has its certificate', () => presents(blog, 'blog.example.org'));
 });

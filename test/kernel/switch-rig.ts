@@ -22,6 +22,7 @@ import { folderOf, readAllocations } from '../../src/switch/haproxy/files.ts';
 import { HaproxyReconciler, type SwitchChange } from '../../src/switch/haproxy/haproxy-reconciler.ts';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
 import { systemCaCertificates } from '../../src/switch/system-ca-certificates.ts';
+import { until } from '../support/until.ts';
 
 const apiVersion = 'networking.lvs-operator.io/v1alpha1';
 const group = 'networking.lvs-operator.io';
@@ -184,7 +185,7 @@ export class SwitchRig {
         `frontend f\n bind ${own}:${port}\n default_backend b\nbackend b\n server s ${server}\n`,
     );
     this.#plain = spawn(findHaproxy(), ['-W', '-f', file], { stdio: 'ignore' });
-    while (!(await isOpen(port))) await sleep(20);
+    await until(`port ${port} is open`, () => isOpen(port));
     return port;
   }
 
@@ -240,14 +241,9 @@ export class SwitchRig {
   }
 
   async countOldWorkers(): Promise<number> {
-    for (;;) {
-      try {
-        return await this.#reconciler.countOldWorkers();
-      } catch {
-        // After a reload, the master begins again and has no socket for a moment.
-        await sleep(20);
-      }
-    }
+    const ask = async () => ({ count: await this.#reconciler.countOldWorkers() });
+    // After a reload, the master begins again and has no socket for a moment.
+    return (await until('the master responds', ask, { retriesErrors: true })).count;
   }
 
   get desired(): DesiredSwitchState | undefined {

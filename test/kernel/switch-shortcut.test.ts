@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { after, before, it } from 'node:test';
 import fc from 'fast-check';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
-import { until } from './switch-on-loopback.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, findPort, isOpen, route, serverRef } from './switch-rig.ts';
 
 /** Responds with the bytes that it got. */
@@ -44,7 +44,7 @@ async function startVariant(name: string, test: string): Promise<number> {
     .replace(/if \{ req.hdrs -i -m reg .*/, `if ${test}`);
   writeFileSync(join(folder, name), text);
   children.push(spawn(findHaproxy(), ['-db', '-q', '-f', join(folder, name)], { stdio: 'ignore' }));
-  await until(() => isOpen(port));
+  await until('the port is open', () => isOpen(port));
   return port;
 }
 

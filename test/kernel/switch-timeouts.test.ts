@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, it } from 'node:test';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { until } from '../support/until.ts';
 import { ScriptedServer, connect, protocols } from './http-exchanges.ts';
-import { until } from './switch-on-loopback.ts';
 import { SwitchRig, parse, serverRef } from './switch-rig.ts';
 
 const isOld = /version 2\./.test(execFileSync(findHaproxy(), ['-v'], { encoding: 'utf8' }));
@@ -106,6 +106,6 @@ if (!isOld) {
     await hold();
     assert.deepEqual([await timeoutOf('untimed.a'), await timeoutOf('untimed.b')], [hour, never]);
     for (const connection of held) connection.close();
-    await until(async () => (await timeoutOf('untimed.a')) === never);
+    await until('the timeout is off', async () => (await timeoutOf('untimed.a')) === never);
   });
 }

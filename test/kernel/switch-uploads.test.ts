@@ -3,6 +3,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import { after, before, it } from 'node:test';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { until } from '../support/until.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 /** A server connection whose request is incomplete must never carry another request. */
@@ -55,7 +56,9 @@ async function isLeaking({ headers, bytes }, end, rounds = 3): Promise<boolean> 
     let status: number | undefined;
     stream.on('response', (response) => (status = response[':status']));
     // This upload may itself go into the previous one.
-    while (status === undefined && uploaded === '') await new Promise((resolve) => setTimeout(resolve, 5));
+    await until('the upload has an outcome', () => status !== undefined || uploaded !== '', {
+      intervalMs: 5,
+    });
     if (uploaded === '') assert.equal(status, 401);
     end(stream);
     await new Promise((resolve) => setTimeout(resolve, 20));

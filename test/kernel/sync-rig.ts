@@ -4,7 +4,8 @@ import type { LabDirector } from '../lab/director-process.ts';
 import { LabHost, runInLab } from '../lab/host.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
 import { LabSockets, type AskOptions } from '../lab/sockets.ts';
-import { Eyes, hasStatus, readStatus, sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes, hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { layOutPair, startPair } from './director-pair.ts';
 
 export const echoPort = 7;
@@ -180,7 +181,7 @@ export class SyncRig {
 /** Waits until each stream has its responses or an error. @returns how many have no responses */
 export async function countUnanswered(streams: readonly Stream[]): Promise<number> {
   const isSettled = () => streams.every(({ isAnswered, error }) => isAnswered || error !== undefined);
-  await until('every client has a response or an error', isSettled, 60_000).catch(() => {});
+  await until('every client has a response or an error', isSettled, { timeoutMs: 60_000 }).catch(() => {});
   return streams.filter(({ isAnswered }) => !isAnswered).length;
 }
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { virtualServiceType } from '../../src/cluster/index.ts';
 import { holdConnections, startRequests, startServer } from '../lab/traffic.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { OperatorRig } from './operator-rig.ts';
 
 const connections = 60;

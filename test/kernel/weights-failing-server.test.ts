@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { LabLoad } from '../lab/load.ts';
-import { until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
 import { WeightsRig } from './weights-rig.ts';
 
 /**
@@ -54,7 +54,7 @@ describe('a server that fails fast, among three', () => {
         const [failing = 0, ...others] = rig.weights();
         return others.every((weight = 0) => failing > 1.5 * weight);
       },
-      600_000,
+      { timeoutMs: 600_000 },
     );
     assert.ok((await share()) > 0.5);
   });

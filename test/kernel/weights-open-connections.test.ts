@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { LabLoad } from '../lab/load.ts';
-import { sleep, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 import { WeightsRig } from './weights-rig.ts';
 
 /**
@@ -42,7 +43,7 @@ describe('browsers that keep connections open, and three equal servers under wlc
     await until(
       'weights are computed',
       async () => (await rig.condition('WeightsFromLoad')) === 'True FromLoad',
-      90_000,
+      { timeoutMs: 90_000 },
     );
     for (let round = 0; round < 10; round++)
       assert.ok((await largestShare('CapacityEstimate')) < 0.55, 'one server gets most of them');

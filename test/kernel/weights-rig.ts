@@ -7,7 +7,8 @@ import { LabController } from '../lab/controller-process.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabLoad, LabWorker, reportUsage, type Browsers } from '../lab/load.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
-import { Eyes, until } from './director-eyes.ts';
+import { until } from '../support/until.ts';
+import { Eyes } from './director-eyes.ts';
 import { clusterPool } from './director-objects.ts';
 
 const nodeName = 'n1';

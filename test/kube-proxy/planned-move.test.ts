@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { nodeType } from '../../src/cluster/index.ts';
-import { until } from '../kernel/director-eyes.ts';
 import { layOutPair } from '../kernel/director-pair.ts';
 import { addMasqueradeBit, allLost, MovingPair, noneLost } from '../kernel/planned-move.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import type { LabNetwork } from '../lab/network.ts';
 import { RealKubeProxy, realKubeProxyPath } from '../lab/real-kube-proxy.ts';
+import { until } from '../support/until.ts';
 
 suite('beside a real kube-proxy', () => {
   let network: LabNetwork;

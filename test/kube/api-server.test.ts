@@ -12,8 +12,8 @@ import {
   type ResourceType,
   type StoredMeta,
 } from '../../src/kube/index.ts';
-import { onEveryServer, until as eventually } from '../apiserver/environment.ts';
-import { until } from './fake-time.ts';
+import { onEveryServer } from '../apiserver/environment.ts';
+import { until } from '../support/until.ts';
 import { RecordingLogger } from './objects.ts';
 
 const time = {
@@ -76,7 +76,8 @@ onEveryServer('kube', (server) => {
     });
     reflector.start();
     t.after(() => reflector.stop());
-    const holds = (text: string) => until(() => [...store.values()].toSorted().join(' ') === text);
+    const holds = (text: string) =>
+      until(`the store has "${text}"`, () => [...store.values()].toSorted().join(' ') === text);
     await store.whenSynced();
     await holds('a=1 b=1 c=1');
     await client.create(configMapType, configMap('d', '2'));
@@ -109,11 +110,11 @@ onEveryServer('kube', (server) => {
       });
     const [a, b] = [elect('a'), elect('b')];
     a.start();
-    await until(() => a.isLeading);
+    await until('a leads', () => a.isLeading);
     b.start();
-    await until(() => b.holder === 'a');
+    await until('b knows the leader', () => b.holder === 'a');
     await a.stop();
-    await until(() => b.isLeading);
+    await until('b leads', () => b.isLeading);
     const lease = await client.get(leaseType, { namespace, name: 'controller' });
     assert.equal((lease['spec'] as Record<string, unknown>)['leaseTransitions'], 1);
     await b.stop();
@@ -165,7 +166,7 @@ onEveryServer('kube', (server) => {
       note: 'Nobody serves.',
     });
     const events = async () => (await client.listPage(eventType, { namespace }, {})).items;
-    await eventually('the event is there', async () => (await events()).length === 1);
+    await until('the event is there', async () => (await events()).length === 1);
     await recorder.stop();
   });
 

@@ -79,12 +79,3 @@ export class FakeTime implements Clock, Timers {
 export async function settle(turns = 3): Promise<void> {
   for (let i = 0; i < turns; i++) await new Promise((resolve) => setImmediate(resolve));
 }
-
-/** Waits in real time, for what goes through sockets. */
-export async function until(condition: () => boolean, timeoutMs = 120_000): Promise<void> {
-  const endMs = performance.now() + timeoutMs;
-  while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`not so in ${timeoutMs} ms: ${String(condition)}`);
-    await new Promise((resolve) => setTimeout(resolve, 3));
-  }
-}

@@ -7,6 +7,7 @@
 import { setTimeout as sleepForReal } from 'node:timers/promises';
 import type { Clock, Timers } from '../../src/base/index.ts';
 import { hasRealServer } from '../apiserver/server-choice.ts';
+import { type Condition, until, type UntilOptions } from '../support/until.ts';
 
 interface PendingTimer {
   readonly dueMs: number;
@@ -49,8 +50,25 @@ class OwnTime implements Clock, Timers {
     }
   }
 
+  /** Polls when all is quiet, and whenever time has passed. */
+  async until(
+    what: string,
+    condition: Condition<boolean>,
+    { timeoutMs = 120_000, ...options }: UntilOptions = {},
+  ): Promise<void> {
+    const endMs = this.#nowMs + timeoutMs;
+    await quiet();
+    await until(what, condition, {
+      ...options,
+      // Own time passes in a moment, while a busy machine may still be bringing an answer, so real time must pass too.
+      timeoutMs: Math.min(timeoutMs, 60_000),
+      mayGiveUp: () => this.#nowMs > endMs,
+      pause: () => this.#turn(),
+    });
+  }
+
   /** Resolves when a timer was due, and all that follows from it is done. */
-  turn(): Promise<void> {
+  #turn(): Promise<void> {
     this.#nextTurn ??= Promise.withResolvers();
     return this.during(this.#nextTurn.promise);
   }
@@ -86,7 +104,7 @@ class OwnTime implements Clock, Timers {
   }
 }
 
-const realTime: Clock & Timers & Pick<OwnTime, 'during' | 'turn'> = {
+const realTime: Clock & Timers & Pick<OwnTime, 'during' | 'until'> = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   after: (delayMs, callback) => {
@@ -94,7 +112,10 @@ const realTime: Clock & Timers & Pick<OwnTime, 'during' | 'turn'> = {
     return () => clearTimeout(timer);
   },
   during: (work) => work,
-  turn: () => sleepForReal(50),
+  until: async (what, condition, options) => {
+    // A limit that a test sets is a promise about the product, which only own time can check.
+    await until(what, condition, { ...options, timeoutMs: 240_000, intervalMs: 50 });
+  },
 };
 
 export const time = hasRealServer ? realTime : new OwnTime();
@@ -106,44 +127,6 @@ export const hostTime = { clock: realTime, timers: realTime };
 
 export function sleep(delayMs: number): Promise<void> {
   return time.during(new Promise((resolve) => void time.after(delayMs, resolve)));
-}
-
-/**
- * When a test gives up. Own time passes in a moment, while a busy machine may still be bringing an answer: so some real time
- * has to pass as well.
- */
-export class Patience {
-  readonly #endMs: number;
-  readonly #realEndMs: number;
-
-  constructor(timeoutMs = 120_000) {
-    this.#endMs = time.monotonicMs() + timeoutMs;
-    // A limit that a test sets is a promise about the product, which only own time can check.
-    this.#realEndMs = performance.now() + (hasRealServer ? 240_000 : Math.min(timeoutMs, 60_000));
-  }
-
-  get isOver(): boolean {
-    return time.monotonicMs() > this.#endMs && performance.now() > this.#realEndMs;
-  }
-}
-
-/** Waits until the condition holds, which is looked at when all is quiet and whenever time has passed. */
-export async function until(
-  what: string,
-  condition: () => boolean | Promise<boolean>,
-  timeoutMs?: number,
-): Promise<void> {
-  const patience = new Patience(timeoutMs);
-  if (!hasRealServer) await quiet();
-  while (!(await condition())) {
-    if (patience.isOver) throw new Error(`it took too long: ${what}`);
-    await time.turn();
-  }
-}
-
-/** The same, where the condition says what is waited for. */
-export function untilHolds(condition: () => boolean, timeoutMs?: number): Promise<void> {
-  return until(String(condition), condition, timeoutMs);
 }
 
 /** Resolves when nothing happens any more until a timer is due, by whatever clock. */

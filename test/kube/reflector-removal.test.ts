@@ -1,7 +1,8 @@
 /** A list that lacks most of what is known is no deletion before a second one agrees. */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { settle, until } from './fake-time.ts';
+import { until } from '../support/until.ts';
+import { settle } from './fake-time.ts';
 import { widget, widgetList } from './objects.ts';
 import { startReflector, type ReflectorRig } from './reflector-rig.ts';
 import type { ScriptedReply } from './scripted-server.ts';
@@ -47,7 +48,7 @@ describe('reflector and lists that lack too much', () => {
       const listedMs = rig.time.monotonicMs();
       await rig.time.advanceUntil(() => rig.lists.length === 3, 100);
       assert.ok(rig.time.monotonicMs() - listedMs >= 4900, 'not before 5 s');
-      await until(() => rig.watches.length === 3);
+      await until('the third watch is open', () => rig.watches.length === 3);
       assert.equal(rig.store.size, second.length, 'the second list agreed');
       assert.equal(rig.reflector.heldRemovals, 0);
       assert.equal(rig.store.observedVersion, '120');
@@ -95,11 +96,11 @@ describe('reflector and lists that lack too much', () => {
     let watch: ScriptedReply | undefined;
     const rig = await startWith(t, [widgets(30), []], (reply) => (watch = reply.open()));
     for (let index = 0; index < 29; index++) watch?.event('DELETED', widget(`w${index}`, 200 + index));
-    await until(() => rig.store.size === 1);
+    await until('one object is left', () => rig.store.size === 1);
     assert.equal(rig.reflector.heldRemovals, 1);
     assert.equal(rig.store.observedVersion, '100', 'one absence is still open');
     watch?.event('MODIFIED', widget('w29', 300, 5));
-    await until(() => rig.reflector.heldRemovals === 0);
+    await until('no removal is held', () => rig.reflector.heldRemovals === 0);
     assert.equal(rig.store.observedVersion, '300');
     assert.deepEqual(rig.contents(), ['w29=5']);
   });
@@ -125,7 +126,7 @@ describe('reflector and lists that lack too much', () => {
       watch: (reply, number) => (number === 0 ? reply.refuse(410, 'Expired') : void reply.open()),
     });
     await rig.time.advanceUntil(() => rig.lists.length === 5);
-    await until(() => rig.watches.length === 3);
+    await until('the third watch is open', () => rig.watches.length === 3);
     assert.equal(rig.store.size, 30);
     assert.equal(rig.reflector.heldRemovals, 0);
   });
@@ -146,7 +147,7 @@ describe('reflector and lists that lack too much', () => {
         { list: (reply) => reply.json(widgetList(100, [])), watch: (reply) => void reply.open() },
         { expectsEntries: () => isExpected },
       );
-      await until(() => rig.lists.length === 1);
+      await until('it has listed', () => rig.lists.length === 1);
       await settle(20);
       assert.equal(rig.store.state.kind, isExpected ? 'unsynced' : 'synced');
       const startMs = rig.time.monotonicMs();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { settle, until } from './fake-time.ts';
+import { until } from '../support/until.ts';
+import { settle } from './fake-time.ts';
 import { widget, widgetList } from './objects.ts';
 import { startReflector } from './reflector-rig.ts';
 import { statusObject, type ScriptedReply } from './scripted-server.ts';
@@ -25,7 +26,7 @@ describe('reflector', () => {
       },
       { pageSize: 2 },
     );
-    await until(() => rig.watches.length === 1);
+    await until('it watches', () => rig.watches.length === 1);
     assert.deepEqual(rig.contents(), ['a=1', 'b=1', 'c=1']);
     assert.deepEqual(
       rig.lists.map(({ query }) => query.toString()),
@@ -47,7 +48,7 @@ describe('reflector', () => {
       },
       watch: quiet,
     });
-    await until(() => hold !== undefined);
+    await until('the request is held', () => hold !== undefined);
     assert.deepEqual(rig.store.state, { kind: 'unsynced' });
     assert.equal(rig.store.size, 0);
     assert.deepEqual(rig.parsed, ['a'], 'but it keeps no page in its raw form');
@@ -59,7 +60,7 @@ describe('reflector', () => {
   it('tells an empty cluster from one it has not seen', async (t) => {
     const rig = await startReflector(t, { list: (reply) => reply.json(widgetList(5, [])), watch: quiet });
     assert.deepEqual(rig.store.state, { kind: 'unsynced' });
-    await until(() => rig.store.state.kind === 'synced');
+    await until('the store is synced', () => rig.store.state.kind === 'synced');
     assert.deepEqual(rig.store.state, { kind: 'synced', resourceVersion: '5', lists: 1 });
   });
 
@@ -72,7 +73,7 @@ describe('reflector', () => {
         reply.event('MODIFIED', widget('a', 12, 7));
       },
     });
-    await until(() => rig.changes.length === 6);
+    await until('all changes have come', () => rig.changes.length === 6);
     await settle();
     assert.deepEqual(rig.contents(), ['a=7', 'c=3']);
     assert.deepEqual(rig.changes.slice(3), ['added default/c', 'changed default/a', 'removed default/b']);
@@ -96,7 +97,7 @@ describe('reflector', () => {
         })();
       },
     });
-    await until(() => rig.store.size === 1);
+    await until('the store has one object', () => rig.store.size === 1);
     assert.deepEqual(rig.contents(), ['ł🐧=4']);
   });
 
@@ -111,7 +112,7 @@ describe('reflector', () => {
         reset = () => reply.reset();
       },
     });
-    await until(() => rig.contents()[0] === 'a=2');
+    await until('the edit has come', () => rig.contents()[0] === 'a=2');
     reset();
     await rig.time.advanceUntil(() => rig.contents()[0] === 'a=5');
     assert.equal(rig.lists.length, 1, 'a reset is no reason to list');
@@ -131,11 +132,11 @@ describe('reflector', () => {
         if (number === 0) first = reply;
       },
     });
-    await until(() => first !== undefined);
+    await until('the first request has come', () => first !== undefined);
     await settle();
     rig.time.advance(300_000);
     first?.end();
-    await until(() => rig.watches.length === 2);
+    await until('it watches again', () => rig.watches.length === 2);
     assert.equal(rig.lists.length, 1);
   });
 
@@ -147,7 +148,7 @@ describe('reflector', () => {
         if (number === 0) reply.event('ADDED', widget('a', 11)).end();
       },
     });
-    await until(() => rig.watches.length === 2);
+    await until('it watches again', () => rig.watches.length === 2);
     assert.equal(rig.watches[1]?.query.get('resourceVersion'), '11');
   });
 
@@ -172,7 +173,7 @@ describe('reflector', () => {
         if (number === 0) reply.event('BOOKMARK', bookmark(50));
       },
     });
-    await until(() => rig.time.delaysMs.includes(120_000));
+    await until('its timer is set', () => rig.time.delaysMs.includes(120_000));
     rig.time.advance(119_000);
     await settle();
     assert.equal(rig.watches.length, 1);
@@ -184,7 +185,10 @@ describe('reflector', () => {
 
   it('gives up a silent watch at the latest when the server should have ended it', async (t) => {
     const rig = await startReflector(t, { list: (reply) => reply.json(widgetList(10, [])), watch: quiet });
-    await until(() => rig.watches.length === 1 && rig.reflector.health.kind === 'healthy');
+    await until(
+      'it watches and is healthy',
+      () => rig.watches.length === 1 && rig.reflector.health.kind === 'healthy',
+    );
     await settle();
     rig.time.advance(459_000);
     await settle();
@@ -238,8 +242,8 @@ describe('reflector', () => {
         else quiet(reply);
       },
     });
-    await until(() => rig.reflector.health.kind === 'degraded');
-    await until(() => rig.time.delaysMs.length > 0);
+    await until('it is degraded', () => rig.reflector.health.kind === 'degraded');
+    await until('its timer is set', () => rig.time.delaysMs.length > 0);
     assert.deepEqual(rig.time.delaysMs, [20_000]);
     await rig.time.advanceUntil(() => rig.reflector.health.kind === 'healthy');
     assert.equal(rig.watches.length, 5);
@@ -314,7 +318,7 @@ describe('reflector', () => {
           .event('ADDED', widget('c', 12));
       },
     });
-    await until(() => rig.store.get('default/c') !== undefined);
+    await until('c is stored', () => rig.store.get('default/c') !== undefined);
     assert.deepEqual(rig.contents(), ['a=1', 'c=1']);
     assert.deepEqual(
       [...rig.store.malformed.values()].map(({ key, resourceVersion, message }) => [
@@ -395,7 +399,7 @@ describe('reflector', () => {
     rig.store.subscribe(() => {
       throw new Error('not my day');
     });
-    await until(() => rig.store.size === 2);
+    await until('the store has two objects', () => rig.store.size === 2);
     assert.equal(rig.listenerErrors.length, 3);
   });
 
@@ -412,9 +416,11 @@ describe('reflector', () => {
           held = reply.open();
         },
       });
-      await until(() => (moment === 'backoff' ? rig.time.delaysMs.length > 0 : held !== undefined));
+      await until(`it has reached the ${moment}`, () =>
+        moment === 'backoff' ? rig.time.delaysMs.length > 0 : held !== undefined,
+      );
       await rig.reflector.stop();
-      await until(() => held?.isClosed !== false);
+      await until('the request is closed', () => held?.isClosed !== false);
       const requests = rig.server.requests.length;
       rig.time.advance(600_000);
       await settle(20);
@@ -429,9 +435,9 @@ describe('reflector', () => {
         list: (reply) => reply.json(widgetList(10, [])),
         watch: (reply) => void reply.open(),
       });
-      await until(() => rig.server.requests.length === 2);
+      await until('two requests have come', () => rig.server.requests.length === 2);
       rig.reflector.restart();
-      await until(() => rig.server.requests.length === 4);
+      await until('four requests have come', () => rig.server.requests.length === 4);
       if (!isStopFirst) rig.reflector.restart();
       const stopped = rig.reflector.stop();
       if (isStopFirst) rig.reflector.restart();

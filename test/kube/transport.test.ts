@@ -8,8 +8,9 @@ import {
   type KubeTransport,
 } from '../../src/kube/index.ts';
 import type { ErrorCode } from '../../src/base/index.ts';
+import { until } from '../support/until.ts';
 import { makeCertificate } from './certificates.ts';
-import { FakeTime, until } from './fake-time.ts';
+import { FakeTime } from './fake-time.ts';
 import {
   startScriptedServer,
   type Script,
@@ -162,7 +163,7 @@ describe('transport', () => {
         { hasFakeTimers: true },
       );
       const failure = failureOf(transport.request({ ...get, timeoutMs: 5000 }));
-      await until(() => server.requests.length === 1);
+      await until('the request has come', () => server.requests.length === 1);
       time.advance(5000);
       const error = await failure;
       assert.deepEqual([error.code, error.isRetryable], ['LVS_KUBE_TIMEOUT', true]);
@@ -179,7 +180,7 @@ describe('transport', () => {
       { hasFakeTimers: true },
     );
     const failure = failureOf(transport.stream({ path: '/stalls' }));
-    await until(() => server.requests.length === 1);
+    await until('the request has come', () => server.requests.length === 1);
     time.advance(30_000);
     assert.equal((await failure).code, 'LVS_KUBE_TIMEOUT');
     await transport.stream({ path: '/lasts' });
@@ -218,7 +219,7 @@ describe('transport', () => {
     const { transport, server } = await open(t, () => {});
     const stop = new AbortController();
     const answer = transport.request({ ...get, signal: stop.signal });
-    await until(() => server.requests.length === 1);
+    await until('the request has come', () => server.requests.length === 1);
     stop.abort(new Error('enough'));
     await assert.rejects(answer, /enough/);
   });
@@ -232,7 +233,7 @@ describe('transport', () => {
       for await (const _ of stream);
     })();
     const call = failureOf(transport.request(get));
-    await until(() => server.requests.length === 2);
+    await until('the second request has come', () => server.requests.length === 2);
     await Promise.all([transport.close(), assert.rejects(reading, /closed/)]);
     assert.equal((await call).code, 'LVS_KUBE_UNREACHABLE');
     await failureOf(transport.request(get));

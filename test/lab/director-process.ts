@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { until } from '../support/until.ts';
 import type { LabHost, RunResult } from './host.ts';
 
 /** The bundle that is tested, found from the repository root: tests themselves are bundled elsewhere. */
@@ -129,12 +130,7 @@ export class LabDirector {
     condition: () => boolean | Promise<boolean>,
     { timeoutMs = patienceMs }: { timeoutMs?: number } = {},
   ): Promise<void> {
-    const untilMs = performance.now() + timeoutMs;
-    while (!(await condition())) {
-      if (performance.now() > untilMs)
-        throw new Error(`after ${timeoutMs} ms still not: ${what}. Log:\n${this.#log.slice(-4000)}`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    await until(what, condition, { timeoutMs, intervalMs: 50, seen: () => this.#log.slice(-4000) });
   }
 
   /** The kernel table of its host as `ipvsadm -Sn` prints it: one line per entry, sorted. */

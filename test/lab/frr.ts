@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../support/until.ts';
 import { frrRoot } from './example-servers.ts';
 import type { LabHost } from './host.ts';
 
@@ -43,10 +43,10 @@ export class LabFrr {
       let log = '';
       for (const stream of [child.stdout, child.stderr])
         stream?.setEncoding('utf8').on('data', (line: string) => (log += line));
-      while (!existsSync(file(`${daemon}.vty`))) {
+      await until(`${daemon} listens`, () => {
         if (child.exitCode !== null) throw new Error(`${daemon} has exited: ${log}`);
-        await sleep(100);
-      }
+        return existsSync(file(`${daemon}.vty`));
+      });
     }
     return frr;
   }

@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { until } from '../support/until.ts';
 import { productFile } from './director-process.ts';
 import type { LabHost } from './host.ts';
 
@@ -25,10 +26,11 @@ export class LabNodeTunnel {
   ): Promise<LabNodeTunnel> {
     const argv = [...rights, process.execPath, productFile, 'node-tunnel', '--log-format=text', ...flags];
     const tunnel = new LabNodeTunnel(host.spawn(argv));
-    while (!tunnel.log.includes('node tunnel is ready')) {
+    await until('the node tunnel is ready', () => {
+      if (tunnel.log.includes('node tunnel is ready')) return true;
       if (tunnel.#child.exitCode !== null) throw new Error(`the node tunnel has ended:\n${tunnel.log}`);
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+      return false;
+    });
     return tunnel;
   }
 

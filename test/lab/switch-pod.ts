@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { until } from '../support/until.ts';
 import { productFile } from './director-process.ts';
 import type { LabHost } from './host.ts';
 
@@ -40,7 +41,7 @@ export class LabSwitchPod {
     this.startProduct();
     const folder = join(this.#stateDirectory, 'switch');
     const configuration = join(folder, 'current/haproxy.cfg');
-    while (!existsSync(configuration)) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until('the switch has written its configuration', () => existsSync(configuration));
     const socket = `${join(folder, 'master.sock')},mode,600`;
     const pidFile = join(folder, 'haproxy.pid');
     this.#haproxy = this.#spawn(

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { until } from '../support/until.ts';
 import { productFile } from './director-process.ts';
 import type { LabHost } from './host.ts';
 
@@ -51,10 +52,14 @@ export class LabSwitch {
 
   /** Waits for a line in the log after a place in it. @throws Error with the log when the process ends before */
   async waitForLog(pattern: RegExp, from = 0): Promise<void> {
-    while (!pattern.test(this.#log.slice(from))) {
-      if (this.#child?.exitCode !== null) throw new Error(`the switch has ended:\n${this.#log}`);
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+    const isLogged = () => pattern.test(this.#log.slice(from));
+    const isOver = () => isLogged() || this.#child?.exitCode !== null;
+    await until(`the log says ${pattern}`, isOver, {
+      timeoutMs: 600_000,
+      intervalMs: 20,
+      seen: () => this.#log,
+    });
+    if (!isLogged()) throw new Error(`the switch has ended:\n${this.#log}`);
   }
 
   /** SIGKILL for the product alone: HAProxy goes on. */

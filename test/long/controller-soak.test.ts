@@ -18,7 +18,8 @@ import {
 } from '../../src/cluster/index.ts';
 import { Environment } from '../apiserver/environment.ts';
 import { controllerName, GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
-import { nameOf, serverOf, Soak, vipOf, waitFor } from './soak.ts';
+import { until } from '../support/until.ts';
+import { nameOf, serverOf, Soak, vipOf } from './soak.ts';
 
 const loadBalancer = {
   type: 'LoadBalancer',
@@ -50,11 +51,15 @@ it('a controller has not grown after a day of names that never return', { timeou
   await once(child, 'message');
   const nodes = new Set<string>();
   /** Directors keep reporting, because an address is free only once they have let go of it. */
-  const until = (what: string, condition: () => Promise<boolean>) =>
-    waitFor(what, async () => {
-      for (const node of nodes) await rig.director(node);
-      return condition();
-    });
+  const reportUntil = (what: string, condition: () => Promise<boolean>) =>
+    until(
+      what,
+      async () => {
+        for (const node of nodes) await rig.director(node);
+        return condition();
+      },
+      { timeoutMs: 300_000 },
+    );
   const subject = {
     pid: child.pid,
     add: async (round: number) => {
@@ -71,7 +76,7 @@ it('a controller has not grown after a day of names that never return', { timeou
       await rig.serviceWithoutPods(`${name}-sql`, [serverOf(round, 1)]);
       await rig.gateway(name, [{ name: 'sql', port: 5432, protocol: 'TCP' }]);
       await rig.route('TCP', name, [{ name }], [{ name: `${name}-sql`, port: 8080 }]);
-      await until('it is ready', async () => (await rig.condition(name, 'Ready')) === 'True Ready');
+      await reportUntil('it is ready', async () => (await rig.condition(name, 'Ready')) === 'True Ready');
     },
     remove: async (round: number) => {
       const name = nameOf(round);
@@ -90,14 +95,15 @@ it('a controller has not grown after a day of names that never return', { timeou
             await rig.remove(type, metadata.name);
       nodes.delete(name);
       await rig.remove(nodeType, server.clusterName(name));
-      await until('its address is free', async () => (await rig.holders(vipOf(round, 0))).length === 0);
+      await reportUntil('its address is free', async () => (await rig.holders(vipOf(round, 0))).length === 0);
     },
     scrape: async () => {
       child.send('');
       return String((await once(child, 'message'))[0]);
     },
     measureState: async () => {
-      for (let second = 0; second < 10; second++) await until('directors report', () => sleep(1000, true));
+      for (let second = 0; second < 10; second++)
+        await reportUntil('directors report', () => sleep(1000, true));
       return Object.fromEntries(
         await Promise.all(written.map(async (type) => [type.kind, (await list(type)).length])),
       );

@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { realServerType } from '../../src/cluster/index.ts';
 import { Environment } from '../apiserver/environment.ts';
 import { ClusterRig } from '../controller/cluster-rig.ts';
-import { until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 
 const times = <T>(count: number, make: (index: number) => T) =>
   Array.from({ length: count }, (_, index) => make(index + 1));
@@ -29,7 +29,7 @@ it('a controller refuses the servers of four million entries, and goes on servin
   const names = times(16, (n) => `r${n}`);
   for (const [group, name] of names.entries()) await rig.realServer(name, 'big', servers(group, 250));
   await rig.start();
-  await until('each RealServer says why', async () => {
+  await time.until('each RealServer says why', async () => {
     const statuses = await Promise.all(names.map((name) => rig.status(name, realServerType)));
     return statuses.every((status) => JSON.stringify(status).includes('TooManyEntries'));
   });
@@ -37,6 +37,6 @@ it('a controller refuses the servers of four million entries, and goes on servin
   await rig.virtualService('shop');
   await rig.realServer('shop', 'shop', servers(99, 3));
   await rig.waitFor('shop', 'Accepted', 'True Accepted');
-  await until('it has its servers', async () => (await rig.endpoints('shop')).length === 3);
+  await time.until('it has its servers', async () => (await rig.endpoints('shop')).length === 3);
   assert.doesNotMatch(JSON.stringify(await rig.status('shop', realServerType)), /TooManyEntries/);
 });

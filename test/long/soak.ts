@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../support/until.ts';
 
 const rounds = 48;
 /** The objects of a round live for this many rounds. */
@@ -81,14 +82,7 @@ export class Soak {
     const path = join(this.#folder, name);
     rmSync(path, { force: true });
     process.kill(pid, signal);
-    await waitFor(`the process has written its ${name}`, () => existsSync(path));
+    await until(`the process has written its ${name}`, () => existsSync(path), { timeoutMs: 300_000 });
     return readFileSync(path, 'latin1');
-  }
-}
-
-export async function waitFor(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  for (let round = 0; !(await condition()); round++) {
-    assert.ok(round < 3000, `it took too long: ${what}`);
-    await sleep(100);
   }
 }

@@ -4,13 +4,12 @@ import { join } from 'node:path';
 import { after, before, describe, it, mock } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openManifestFolder, readManifestFolder, type ManifestReading } from '../../src/manifests/index.ts';
+import { until } from '../support/until.ts';
 import { serviceYaml, temporaryFolder } from './temporary-folder.ts';
 
 /** The times of files come from the system, so the clock has to. */
 const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() };
 
-/** Only what never comes ends by it. */
-const patienceMs = 120_000;
 /** The watch also compares all files, every two seconds and less often. Here events alone have to be enough. */
 const shortestPollMs = 2000;
 
@@ -57,17 +56,12 @@ function follow(folder: string) {
   known = read(() => manifests.read());
   return {
     async catchesUp(after: string): Promise<void> {
-      const endMs = performance.now() + patienceMs;
-      for (;;) {
-        await sleep(20);
-        const truth = lookAnew(folder);
-        try {
-          assert.deepEqual(known, truth, after);
-          return;
-        } catch (error) {
-          if (performance.now() > endMs) throw error;
-        }
-      }
+      const agrees = () => {
+        assert.deepEqual(known, lookAnew(folder));
+        return true;
+      };
+      await sleep(20);
+      await until(`it has caught up: ${after}`, agrees, { retriesErrors: true });
     },
     [Symbol.dispose]: () => manifests.close(),
   };

@@ -3,7 +3,7 @@ import { findKubernetesProgram, type KubernetesProgram } from '../../tools/kuber
 import type { Pki } from './pki.ts';
 import type { Sandbox } from './sandbox.ts';
 import { clientAddress, controlPlaneAddress, nodeAddress, nodeNumbers, podNetwork } from './topology.ts';
-import { until } from './until.ts';
+import { untilPasses } from './until.ts';
 
 export async function layOutNetwork(sandbox: Sandbox): Promise<void> {
   const ip = (flags: readonly string[], lines: readonly string[]): Promise<string> =>
@@ -69,7 +69,7 @@ export async function startControlPlane(sandbox: Sandbox, pki: Pki): Promise<voi
     // The control plane has no kube-proxy, so it reaches an aggregated API at its pods.
     'enable-aggregator-routing': true,
   });
-  await until(`the API server is ready (see ${sandbox.logFile('kube-apiserver')})`, () =>
+  await untilPasses(`the API server is ready (see ${sandbox.logFile('kube-apiserver')})`, () =>
     kubectl('get', '--raw=/readyz'),
   );
   await kubectl(

@@ -3,7 +3,7 @@ import { fork, spawnSync } from 'node:child_process';
 import { on } from 'node:events';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../support/until.ts';
 import { Cluster } from './cluster.ts';
 import { faults } from './faults.ts';
 import type { KeeperMessage } from './keeper.ts';
@@ -57,7 +57,7 @@ async function startKeeper(): Promise<void> {
 async function down(): Promise<void> {
   if (!cluster.isRunning) return;
   process.kill(Number(readFileSync(path.join(cluster.folder, 'keeper'), 'utf8')));
-  while (cluster.isRunning) await sleep(100);
+  await until('the cluster has ended', () => !cluster.isRunning);
 }
 
 async function applyFaults(command: 'break' | 'repair', names: readonly string[]): Promise<void> {

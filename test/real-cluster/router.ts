@@ -7,7 +7,7 @@ import { LabFrr } from '../lab/frr.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import type { Cluster } from './cluster.ts';
 import { clientAddress } from './topology.ts';
-import { until } from './until.ts';
+import { untilPasses } from './until.ts';
 
 export const [routerAsn, nodeAsn] = [64513, 64512];
 
@@ -61,7 +61,7 @@ export class Router {
   /** Waits until BFD is up with every node, and each has promised a packet at this interval. */
   async untilBfd(milliseconds: number): Promise<void> {
     type Peers = { peer: string; status: string; 'remote-transmit-interval': number }[];
-    await until(`BFD runs every ${milliseconds} ms`, async () => {
+    await untilPasses(`BFD runs every ${milliseconds} ms`, async () => {
       const peers = await this.#frr.show<Peers>('bfd peers', 'bfdd');
       const up = peers.filter(
         (one) => one.status === 'up' && one['remote-transmit-interval'] === milliseconds,
@@ -72,11 +72,14 @@ export class Router {
 
   /** Waits until the kernel leads the VIP to these nodes, and to no other. */
   async untilLed(vip: string, nodes: readonly ClusterNode[]): Promise<void> {
-    await until(`the router leads ${vip} to ${nodes.map(({ name }) => name).join(' and ')}`, async () => {
-      const route = await this.#cluster.run(`ip route show ${vip}/32`);
-      return this.#cluster.nodes.every(
-        (node) => route.includes(`via ${node.address} `) === nodes.includes(node),
-      );
-    });
+    await untilPasses(
+      `the router leads ${vip} to ${nodes.map(({ name }) => name).join(' and ')}`,
+      async () => {
+        const route = await this.#cluster.run(`ip route show ${vip}/32`);
+        return this.#cluster.nodes.every(
+          (node) => route.includes(`via ${node.address} `) === nodes.includes(node),
+        );
+      },
+    );
   }
 }

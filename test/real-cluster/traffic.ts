@@ -5,7 +5,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Cluster } from './cluster.ts';
 import type { Outcome, TrafficJob } from './traffic-client.ts';
-import { until } from './until.ts';
+import { untilPasses } from './until.ts';
 
 export interface OpenConnection {
   pod?: string;
@@ -66,7 +66,7 @@ export class Traffic {
       pod === (onlyPod ?? pod) ? responses + count : 0,
     );
     const first = this.requests.length;
-    await until(`traffic to ${this.url} flows`, () => {
+    await untilPasses(`traffic to ${this.url} flows`, () => {
       const latest = this.requests.slice(first).slice(-count);
       const isServed = latest.length === count && latest.every(({ error }) => error === undefined);
       const isOpen = this.connections.every(

@@ -1,27 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Condition, until } from '../support/until.ts';
 
 /** Long enough for nodes that get a fifth of a processor. Only a failing test waits this long. */
 export const limitSeconds = 420;
 
-/**
- * Repeats `check` until it neither throws nor returns false or undefined.
- * @param what completes "Waited in vain until"
- */
-export async function until<T>(
-  what: string,
-  check: () => Promise<T | false | undefined> | T | false | undefined,
-): Promise<T> {
-  const deadline = performance.now() + limitSeconds * 1000;
-  for (;;) {
-    let reason = '';
-    try {
-      const result = await check();
-      if (result !== false && result !== undefined) return result;
-    } catch (error) {
-      reason = ` ${error instanceof Error ? error.message : String(error)}`;
-    }
-    if (performance.now() > deadline) throw new Error(`Waited in vain until ${what}.${reason}`);
-    // The timer does not keep the process alive once its cluster is gone.
-    await sleep(1000, undefined, { ref: false });
-  }
+/** A command on a cluster is dear, and fails until the cluster is ready for it. */
+export function untilPasses<T>(what: string, check: Condition<T>): Promise<T> {
+  // The timer does not keep the process alive once its cluster is gone.
+  const pause = () => sleep(1000, undefined, { ref: false });
+  return until(what, check, { timeoutMs: limitSeconds * 1000, retriesErrors: true, pause });
 }

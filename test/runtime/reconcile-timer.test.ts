@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ReconcileTimer } from '../../src/runtime/index.ts';
+import { until } from '../support/until.ts';
 
 /** Passes that end when the test says so. */
 class Passes {
@@ -37,7 +38,7 @@ describe('passes', () => {
     passes.nextInMs = 500;
     await passes.end(false);
     assert.equal(passes.ends.length, 1);
-    while (passes.ends.length === 1) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until('the next pass begins', () => passes.ends.length !== 1);
     await passes.end(true);
     await passes.timer.stop();
   });
@@ -50,7 +51,7 @@ describe('passes', () => {
     );
     passes.nextInMs = 0;
     await passes.timer.start(async () => {});
-    while (passes.ends.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until('a pass begins', () => passes.ends.length > 0);
     const stopped = passes.timer.stop();
     await passes.end(true);
     await stopped;

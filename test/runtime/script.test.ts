@@ -13,8 +13,8 @@ import {
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { after, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { findScriptProblem, startScript, type ScriptResult } from '../../src/runtime/index.ts';
+import { until } from '../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lvs-script-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -48,7 +48,7 @@ it('kills a script with its children', async () => {
   const { promise, resolve } = Promise.withResolvers<ScriptResult>();
   const body = `sleep 60 & echo $! > ${pidFile}.new; mv ${pidFile}.new ${pidFile}; wait`;
   const kill = startScript(scriptOf(write('hang', body)), {}, resolve);
-  while (!existsSync(pidFile)) await sleep(10);
+  await until('the script runs', () => existsSync(pidFile));
   kill();
   assert.deepEqual(await promise, { kind: 'killed', signal: 'SIGKILL' });
   const isAlive = (): boolean => {
@@ -58,8 +58,7 @@ it('kills a script with its children', async () => {
       return false;
     }
   };
-  for (let round = 0; round < 2000 && isAlive(); round++) await sleep(10);
-  assert.equal(isAlive(), false);
+  await until('its child has ended', () => !isAlive(), { timeoutMs: 30_000 });
 });
 
 it('refuses what others can replace, and what cannot run', async () => {

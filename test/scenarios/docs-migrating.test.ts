@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { hasOwnerFlag } from '../../src/ipvs/index.ts';
 import { blocksOf, commandsOf } from '../docs/pages.ts';
-import { Eyes, sleep, until } from '../kernel/director-eyes.ts';
+import { Eyes, sleep } from '../kernel/director-eyes.ts';
 import { AddressWatch } from '../kernel/director-pair.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startRequests, startServers } from '../lab/traffic.ts';
+import { until } from '../support/until.ts';
 import { TypingHost } from './typing-host.ts';
 
 const [natVip, drVip, gateway] = ['192.0.2.10', '2001:db8:c::10', '198.51.100.254'];

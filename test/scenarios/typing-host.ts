@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { until } from '../kernel/director-eyes.ts';
 import { productFile } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
+import { until } from '../support/until.ts';
 
 const units: Readonly<Record<string, { readonly file: string; readonly ready?: RegExp }>> = {
   keepalived: { file: '/lib/systemd/system/keepalived.service' },

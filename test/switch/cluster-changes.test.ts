@@ -12,11 +12,12 @@ import {
 } from '../../src/cluster/index.ts';
 import { ClusterStateSource } from '../../src/switch/cluster-state-source.ts';
 import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
-import { onEveryServer, until } from '../apiserver/environment.ts';
+import { onEveryServer } from '../apiserver/environment.ts';
 import { ClusterObjects } from '../cluster/cluster-objects.ts';
 import { withGatewayApi } from '../controller/gateways/gateway-rig.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { hostTime } from '../kube/own-time.ts';
+import { until } from '../support/until.ts';
 import { comparable } from './comparable-state.ts';
 import { GatewayObjects } from './gateway-objects.ts';
 

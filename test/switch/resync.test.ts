@@ -6,7 +6,7 @@ import { Environment } from '../apiserver/environment.ts';
 import { ClusterObjects } from '../cluster/cluster-objects.ts';
 import { withGatewayApi } from '../controller/gateways/gateway-rig.ts';
 import { FollowedSwitch } from '../controller/histories/followed-switch.ts';
-import { sleep, time, until } from '../kube/own-time.ts';
+import { sleep, time } from '../kube/own-time.ts';
 import { GatewayObjects } from './gateway-objects.ts';
 
 it('an L7 switch drops a static server whose address a foreign pod takes, and a resync repairs what it misses', async (test) => {
@@ -28,7 +28,7 @@ it('an L7 switch drops a static server whose address a foreign pod takes, and a 
     await environment.close();
   });
   const servers = () => [...(followed.desired?.serving.keys() ?? [])];
-  await until('the static server is served', () => servers().length === 1);
+  await time.until('the static server is served', () => servers().length === 1);
 
   await foreign.createPod('taker', '10.9.0.1', {});
   await sleep(1000);

@@ -6,10 +6,11 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { ask } from '../apiserver/client.ts';
-import { Environment, until } from '../apiserver/environment.ts';
+import { Environment } from '../apiserver/environment.ts';
 import { gatewayDefinitions } from '../apiserver/gateway-definitions.ts';
 import { valueAt } from '../apiserver/objects.ts';
 import { controllerAccount } from '../chart/deployment.ts';
+import { until } from '../support/until.ts';
 import { listAt } from './objects-summary.ts';
 import { buildRelease, type Release } from './releases.ts';
 

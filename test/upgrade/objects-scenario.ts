@@ -15,8 +15,9 @@ import {
   tcpRouteType,
   virtualServiceType,
 } from '../../src/cluster/index.ts';
-import { until, type Environment } from '../apiserver/environment.ts';
+import { type Environment } from '../apiserver/environment.ts';
 import { ClusterObjects } from '../cluster/cluster-objects.ts';
+import { until } from '../support/until.ts';
 import { addressesOf, exportObjects, listAt, nameOf, tenants } from './objects-summary.ts';
 import type { Release } from './releases.ts';
 

@@ -12,7 +12,7 @@ import { readDefinitions } from '../apiserver/resource-type.ts';
 import { readManifests } from '../chart/deployment.ts';
 import { ClusterObjects } from '../cluster/cluster-objects.ts';
 import { ClusterRig } from '../controller/cluster-rig.ts';
-import { until } from '../kube/own-time.ts';
+import { time } from '../kube/own-time.ts';
 import { nextAddress } from './objects-scenario.ts';
 import {
   addressesOf,
@@ -52,7 +52,7 @@ for (const release of releases)
         environment.inProcess?.store.put(`${group}/${plural}`, objectKey(object.metadata), object);
       }
       await rig.start();
-      await until(
+      await time.until(
         'each address has its record',
         async () => listHolders(await exportObjects(environment)).byRecord.length > 0,
       );
@@ -71,10 +71,10 @@ for (const release of releases)
       const shop = new ClusterObjects(rig.client, 'shop');
       await shop.create(virtualServiceType, 'new', { spec: { ports: [{ port: 80 }] } });
       const addresses = async () => addressesOf(await shop.get(virtualServiceType, 'new'));
-      await until('a new VirtualService has an address', async () => (await addresses()).length > 0);
+      await time.until('a new VirtualService has an address', async () => (await addresses()).length > 0);
       assert.deepEqual(await addresses(), [nextAddress]);
       await shop.endPod('web-3');
-      await until(
+      await time.until(
         'the drain ends with its pod',
         async () => !JSON.stringify(await shop.list(realServerSliceType)).includes('Draining'),
       );

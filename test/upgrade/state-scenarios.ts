@@ -18,7 +18,7 @@ import path from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { directorType, nodeType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
 import { readText } from '../../src/runtime/index.ts';
-import { sleep, until } from '../kernel/director-eyes.ts';
+import { sleep } from '../kernel/director-eyes.ts';
 import {
   clusterPool,
   file,
@@ -32,6 +32,7 @@ import { LabCluster } from '../lab/cluster.ts';
 import type { LabHost } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startServers } from '../lab/traffic.ts';
+import { until } from '../support/until.ts';
 import { labFolder, scenariosOf } from './state-fixtures.ts';
 
 const [releaseFolder = ''] = process.argv.slice(2);
@@ -66,9 +67,9 @@ function write(name: string, text: string): void {
   renameSync(path.join(labFolder, 'next'), path.join(manifests, name));
 }
 
-function untilStored(name: string, pattern: RegExp, isThere = true): Promise<void> {
+function untilStored(name: string, pattern: RegExp, isThere = true): Promise<boolean> {
   const holds = () => pattern.test(readText(path.join(state, name)) ?? '') === isThere;
-  return until(`${name} ${isThere ? 'has' : 'lacks'} ${pattern}`, holds, 120_000);
+  return until(`${name} ${isThere ? 'has' : 'lacks'} ${pattern}`, holds, { timeoutMs: 120_000 });
 }
 
 /** A VirtualService with addresses from a pool, and its servers. */

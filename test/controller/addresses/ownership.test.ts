@@ -5,7 +5,7 @@ import { readVirtualServiceStatus } from '../../../src/api/index.ts';
 import { addressPoolType, virtualAddressType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
-import { ownTime, sleep, until } from '../../kube/own-time.ts';
+import { ownTime, sleep, time } from '../../kube/own-time.ts';
 
 const ask = (ip: string, port = 80) => ({ addresses: [{ ip }], ports: [{ port }] });
 
@@ -72,10 +72,10 @@ onEveryServer('an address', (environment) => {
 
   it('belongs to one namespace with all of its ports, unless its VirtualService shares them', async () => {
     await applyInTeam('own', ask('192.0.2.50', 443));
-    await until('it is refused', async () => (await inTeam('own')).accepted === 'AddressTaken');
+    await time.until('it is refused', async () => (await inTeam('own')).accepted === 'AddressTaken');
     assert.deepEqual((await inTeam('own')).vips, []);
     await rig.virtualService('web', { shareAddressesWith: [team] });
-    await until('it is shared', async () => (await inTeam('own')).vips.join() === '192.0.2.50');
+    await time.until('it is shared', async () => (await inTeam('own')).vips.join() === '192.0.2.50');
     await rig.virtualService('web', {});
     await rig.settled();
     assert.deepEqual((await inTeam('own')).vips, ['192.0.2.50'], 'what was given stays');
@@ -95,14 +95,14 @@ onEveryServer('an address', (environment) => {
       ...everywhere(),
     });
     await applyInTeam('waits', ask('192.0.2.50'));
-    await until('it waits', async () => (await inTeam('waits')).accepted === 'AddressTaken');
+    await time.until('it waits', async () => (await inTeam('waits')).accepted === 'AddressTaken');
     for (let round = 0; round < 3; round++) {
       await rig.remove(virtualServiceType, 'web');
-      await until('it is released', async () =>
+      await time.until('it is released', async () =>
         (await rig.holders('192.0.2.50')).includes(`${rig.namespace}/web released`),
       );
       await rig.director('a');
-      await until('it still waits', async () => (await inTeam('waits')).accepted === 'AddressNotFree');
+      await time.until('it still waits', async () => (await inTeam('waits')).accepted === 'AddressNotFree');
       await rig.virtualService('web');
       await rig.waitFor('web', 'AddressAssigned', 'True Assigned');
       assert.deepEqual(await rig.vips('web'), ['192.0.2.50']);
@@ -119,9 +119,9 @@ onEveryServer('an address', (environment) => {
     await rig.close();
     for (const name of ['web', 'later']) await rig.patchStatus(name, { addresses: null, ports: null });
     await rig.start();
-    await until('the statuses are written again', restored);
+    await time.until('the statuses are written again', restored);
     await rig.remove(virtualAddressType, '192.0.2.50');
-    await until('the record is written again', async () => (await rig.holders('192.0.2.50')).length > 0);
+    await time.until('the record is written again', async () => (await rig.holders('192.0.2.50')).length > 0);
     assert.ok(await restored());
   });
 
@@ -139,7 +139,7 @@ onEveryServer('an address', (environment) => {
       await rig.waitFor('short', 'AddressAssigned', 'True Assigned');
       const removedMs = clock.monotonicMs();
       await rig.remove(virtualServiceType, 'short');
-      await until('it is released', async () =>
+      await time.until('it is released', async () =>
         (await rig.holders('203.0.113.55')).join().includes('released'),
       );
       await rig.director('a');
@@ -151,13 +151,13 @@ onEveryServer('an address', (environment) => {
         await sleep(3000);
         assert.deepEqual(await rig.vips('next'), []);
       }
-      await until('it is free', async () => (await rig.vips('next')).join() === '203.0.113.55');
+      await time.until('it is free', async () => (await rig.vips('next')).join() === '203.0.113.55');
       // The record has whole seconds, and a controller knows the time of the API server only within three.
       const keptMs = clock.monotonicMs() - removedMs;
       assert.ok(keptMs >= 5000, `${keptMs} ms`);
       await rig.remove(virtualServiceType, 'next');
       await rig.director('a');
-      await until('nobody has it', async () => (await rig.holders('203.0.113.55')).length === 0);
+      await time.until('nobody has it', async () => (await rig.holders('203.0.113.55')).length === 0);
     }
   });
 
@@ -172,7 +172,7 @@ onEveryServer('an address', (environment) => {
 
   it('changes when the spec asks for another one, and an event says so', async () => {
     await rig.virtualService('web', { addresses: [{ pool: environment.clusterName('new') }] });
-    await until('it has another one', async () => (await rig.vips('web')).join() === '192.0.2.81');
-    await until('an event says so', async () => (await rig.events('web')).includes('AddressChange'));
+    await time.until('it has another one', async () => (await rig.vips('web')).join() === '192.0.2.81');
+    await time.until('an event says so', async () => (await rig.events('web')).includes('AddressChange'));
   });
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
 import { onRealServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 const changeGuide = readFileSync('docs/guides/change-a-vip.md', 'utf8');
@@ -29,7 +29,7 @@ onRealServer(
           const patch = ['patch', 'virtualservice', 'web', '-n', rig.namespace, '--type', 'merge', '-p'];
           const { status, stderr } = await kubectl([...patch, patches.shift() ?? '']);
           assert.equal(status, 0, stderr);
-          await until(`it has ${expected}`, async () => (await rig.vips('web')).join() === expected);
+          await time.until(`it has ${expected}`, async () => (await rig.vips('web')).join() === expected);
         }
       } finally {
         await rig.close();

@@ -15,7 +15,7 @@ import {
 import { isKubeError, type KubeObject, type ResourceType } from '../../../src/kube/index.ts';
 import { onRealServer, type Environment } from '../../apiserver/environment.ts';
 import { valueAt } from '../../apiserver/objects.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import type { Raw } from '../cluster-rig.ts';
 import { controllerName, GatewayRig, withGatewayApi } from '../gateways/gateway-rig.ts';
 
@@ -45,12 +45,12 @@ class Rig extends GatewayRig {
 
   /** Waits until the VirtualService has addresses. */
   async granted(name: string): Promise<string> {
-    await until(`${name} has an address`, async () => (await this.vips(name)).length > 0);
+    await time.until(`${name} has an address`, async () => (await this.vips(name)).length > 0);
     return (await this.vips(name)).join();
   }
 
   warned(name: string, reason: string): Promise<void> {
-    return until(`${name} is told ${reason}`, async () =>
+    return time.until(`${name} is told ${reason}`, async () =>
       (await this.events(name, 'Service')).includes(reason),
     );
   }
@@ -182,7 +182,7 @@ onRealServer(
       await rig.settled();
       assert.equal(await rig.granted('s0'), ip(45));
       await rig.balancer('s0', { 'metallb.io/loadBalancerIPs': ip(50), [ours('addresses')]: ip(51) });
-      await until('it has moved', async () => (await rig.granted('s0')) === ip(51));
+      await time.until('it has moved', async () => (await rig.granted('s0')) === ip(51));
     });
 
     it('gets and keeps several addresses of one family', async () => {
@@ -219,7 +219,10 @@ onRealServer(
       const namespace = await environment.openNamespace('team');
       const spec = { type: 'LoadBalancer', ports: [{ port: 443, protocol: 'TCP' }] };
       await rig.make(serviceType, 'far', spec, { namespace, annotations });
-      await until('it has its own', async () => (await rig.holders(ip(13))).join() === `${namespace}/far`);
+      await time.until(
+        'it has its own',
+        async () => (await rig.holders(ip(13))).join() === `${namespace}/far`,
+      );
     });
 
     it('may name one address twice', async () => {

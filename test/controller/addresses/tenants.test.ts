@@ -5,7 +5,7 @@ import { readVirtualServiceStatus } from '../../../src/api/index.ts';
 import { virtualServiceType } from '../../../src/cluster/index.ts';
 import { isKubeError, type ResourceType } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 const namespaceType: ResourceType = {
@@ -54,7 +54,7 @@ onEveryServer('an address of a tenant', (environment) => {
     await rig.start();
     for (const [index, team] of teams.entries()) {
       await create(team, 'web');
-      await until('it is served', async () => (await vipsOf(team, 'web')) === ips[index]);
+      await time.until('it is served', async () => (await vipsOf(team, 'web')) === ips[index]);
     }
     for (const [index, team] of teams.entries()) await create(team, 'thief', ips[1 - index]);
   });
@@ -62,7 +62,7 @@ onEveryServer('an address of a tenant', (environment) => {
 
   const assertKept = async (): Promise<void> => {
     for (const [index, team] of teams.entries())
-      await until(`it is back in ${team}`, async () => (await vipsOf(team, 'web')) === ips[index]);
+      await time.until(`it is back in ${team}`, async () => (await vipsOf(team, 'web')) === ips[index]);
     for (const team of teams) assert.equal(await vipsOf(team, 'thief'), '');
   };
 
@@ -80,7 +80,7 @@ onEveryServer('an address of a tenant', (environment) => {
       const [red = ''] = teams;
       const { metadata } = await rig.client.get(namespaceType, { name: red });
       await rig.client.delete(namespaceType, { name: red }, String(metadata.uid));
-      await until('it is gone', async () => {
+      await time.until('it is gone', async () => {
         try {
           await rig.client.get(namespaceType, { name: red });
           return false;

@@ -9,7 +9,7 @@ import { podType, serviceType, virtualServiceType } from '../../../src/cluster/i
 import type { KubeClient, KubeObject } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { valueAt } from '../../apiserver/objects.ts';
-import { ownTime, sleep, time, until } from '../../kube/own-time.ts';
+import { ownTime, sleep, time } from '../../kube/own-time.ts';
 import { podTemplate } from '../endpoints/withdrawn-pods.ts';
 
 onEveryServer('the withdrawal of all directors', (server) => {
@@ -74,7 +74,7 @@ onEveryServer('the withdrawal of all directors', (server) => {
       numberReady: 2,
     });
     const done = withdraw('lvs-director');
-    await until('it is changed', async () => (await get('lvs-director')).metadata['generation'] === 2);
+    await time.until('it is changed', async () => (await get('lvs-director')).metadata['generation'] === 2);
     const { spec } = await get('lvs-director');
     const folders = ['--state-dir=/var/lib/lvs-operator', '--config=/etc/lvs-operator/director.yaml'];
     const at = '.template.spec.containers[0]';
@@ -86,7 +86,7 @@ onEveryServer('the withdrawal of all directors', (server) => {
     const progress = { observedGeneration: 2, desiredNumberScheduled: 2, updatedNumberScheduled: 1 };
     await endPod('first', 0);
     await setStatus('lvs-director', { ...progress, numberReady: 0 });
-    await until('it has told of one', () => Promise.resolve(lines.includes('1 of 2 nodes are clean.')));
+    await time.until('it has told of one', () => Promise.resolve(lines.includes('1 of 2 nodes are clean.')));
     const ready = { type: 'Ready', reason: 'Ready', message: '', lastTransitionTime: '2026-01-01T00:00:00Z' };
     const sayReady = (status: string) =>
       client.mergePatch(
@@ -118,7 +118,7 @@ onEveryServer('the withdrawal of all directors', (server) => {
     await sayReady('True');
     await endPod('second', 0);
     await setStatus('lvs-director', { ...progress, updatedNumberScheduled: 2, numberReady: 0 });
-    await until('all are clean', () => Promise.resolve(lines.includes('2 of 2 nodes are clean.')));
+    await time.until('all are clean', () => Promise.resolve(lines.includes('2 of 2 nodes are clean.')));
     const first = await Promise.race([done, sleep(1500).then(() => 'waiting')]);
     assert.equal(first, 'waiting', 'a status that stays must not say Ready');
     await sayReady('False');

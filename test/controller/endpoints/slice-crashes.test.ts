@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { onEveryServer, type Environment } from '../../apiserver/environment.ts';
 import type { FaultAction } from '../../apiserver/faults.ts';
-import { time, until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { openRig, Shop } from '../rig.ts';
 
 const addresses = (from: number, to: number): string[] =>
@@ -121,11 +121,11 @@ onEveryServer('writing slices', (environment) => {
         addresses(0, count)
           .map((address) => `${address} Serving`)
           .toSorted();
-      await until('150 endpoints', async () => (await shop.endpoints()).length === 150);
+      await time.until('150 endpoints', async () => (await shop.endpoints()).length === 150);
       await rig.idle();
       environment.inProcess?.faults.add({ verb: 'patch', resource: 'realserverslices' }, action, times);
       await shop.realServer({ addresses: addresses(0, 160) }, 'fixed');
-      await until('160 endpoints', async () => (await shop.endpoints()).length === 160);
+      await time.until('160 endpoints', async () => (await shop.endpoints()).length === 160);
       await rig.idle();
       assert.deepEqual(await shop.endpoints(), wanted(160));
       assert.deepEqual(
@@ -159,8 +159,8 @@ onEveryServer('a start', (environment) => {
     const rig = await openRig(environment, namespace);
     rig.start();
     await shop.pod('p4', '10.0.0.4');
-    await until('the new one', async () => (await shop.endpoints()).length === 4, 4000);
-    await until('the old ones are gone', async () => (await shop.endpoints()).length === 1);
+    await time.until('the new one', async () => (await shop.endpoints()).length === 4, { timeoutMs: 4000 });
+    await time.until('the old ones are gone', async () => (await shop.endpoints()).length === 1);
     assert.ok(time.monotonicMs() - startMs > 4900, `after ${time.monotonicMs() - startMs} ms`);
   });
 
@@ -173,7 +173,7 @@ onEveryServer('a start', (environment) => {
     rig.start();
     assert.ok(rig.logger.lines.some((line) => line.includes('most endpoints would be removed')));
     let least = 3;
-    await until('a second list', async () => {
+    await time.until('a second list', async () => {
       least = Math.min(least, (await shop.endpoints()).length);
       return rig.stores.pods.size === 3;
     });

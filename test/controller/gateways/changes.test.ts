@@ -8,7 +8,7 @@ import {
   virtualServiceType,
 } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { sleep, until } from '../../kube/own-time.ts';
+import { sleep, time } from '../../kube/own-time.ts';
 import type { Raw } from '../cluster-rig.ts';
 import { controllerName, GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
@@ -30,7 +30,7 @@ onEveryServer(
     after(() => rig.close());
 
     const untilBackends = (gateway: string, ...wanted: readonly string[]) =>
-      until(`${gateway} has ${wanted.join()}`, async () => {
+      time.until(`${gateway} has ${wanted.join()}`, async () => {
         await rig.director('a');
         return (await rig.backends(gateway)).join() === wanted.join();
       });
@@ -112,7 +112,7 @@ onEveryServer(
       await rig.gateway('other-port', [tcp('main', 81)], spec);
       await rig.waitForGateway('other-port', 'Programmed', 'True Programmed');
       await rig.waitForGateway('same-port', 'Programmed', 'False AddressNotUsable');
-      await until('the stranger is refused', async () =>
+      await time.until('the stranger is refused', async () =>
         /192\.0\.2\.150 belongs to namespace/.test(
           JSON.stringify(await rig.read(gatewayType, 'stranger', { namespace: other })),
         ),
@@ -124,7 +124,10 @@ onEveryServer(
       await rig.gateway('conflict', [tcp('main', 443), { name: 'tls', port: 443, protocol: 'TLS' }]);
       await rig.route('TCP', 'conflict', [{ name: 'conflict' }], [to('web')]);
       await rig.waitForRoute('TCP', 'conflict', 'Accepted', 'True Accepted');
-      await until('it is counted', async () => (await rig.listener('conflict', 'main')).attachedRoutes === 1);
+      await time.until(
+        'it is counted',
+        async () => (await rig.listener('conflict', 'main')).attachedRoutes === 1,
+      );
       assert.deepEqual(await rig.backends('conflict'), []);
     });
   },

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { gatewayClassType, gatewayType, referenceGrantType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, controllerName, withGatewayApi } from './gateway-rig.ts';
 
 const group = gatewayType.group;
@@ -28,13 +28,13 @@ onEveryServer(
     it('GatewayClassObservedGenerationBump', async () => {
       const { className } = rig;
       const isAccepted = () => rig.conditionOf(gatewayClassType, className, 'Accepted');
-      await until('it is accepted', async () => (await isAccepted()) === 'True Accepted');
+      await time.until('it is accepted', async () => (await isAccepted()) === 'True Accepted');
       const { metadata } = await rig.make(gatewayClassType, className, {
         controllerName,
         description: 'new',
       });
       assert.equal(metadata['generation'], 2);
-      await until('it is accepted again', async () => (await isAccepted()) === 'True Accepted');
+      await time.until('it is accepted again', async () => (await isAccepted()) === 'True Accepted');
       const { supportedFeatures } = await rig.read(gatewayClassType, className);
       assert.deepEqual(supportedFeatures, [
         { name: 'Gateway' },
@@ -109,7 +109,7 @@ onEveryServer(
         await rig.route(protocol, name('a-older'), parents, [to(first)]);
         for (const route of [name('a-older'), name('newer')])
           await rig.waitForRoute(protocol, route, 'Accepted', 'True Accepted');
-        await until(
+        await time.until(
           'both are attached',
           async () => (await rig.listener(gateway, 'main')).attachedRoutes === 2,
         );
@@ -129,7 +129,7 @@ onEveryServer(
           await rig.route(protocol, gateway, [{ name: gateway }], [to(first)]);
           await rig.waitForRoute(protocol, gateway, 'Accepted', 'True Accepted');
           const ips = first === 'one' ? '10.8.1.1 10.8.1.2' : '10.8.3.1';
-          await until('each port has the pods', async () => {
+          await time.until('each port has the pods', async () => {
             const found = await rig.backends(gateway);
             const wanted = ports.map((port) => `${name(String(port))} ${first}-8080 1 ${ips}`);
             return found.join() === wanted.join();
@@ -168,11 +168,11 @@ onEveryServer(
         await rig.waitForRoute(protocol, gateway, 'ResolvedRefs', 'True ResolvedRefs');
         const ip = protocol === 'TCP' ? '10.8.4.1' : '10.8.5.1';
         const told = `${name('9320')} ${web}.${far}-8080 1 ${ip}`;
-        await until('the pod serves', async () => (await rig.backends(gateway)).join() === told);
+        await time.until('the pod serves', async () => (await rig.backends(gateway)).join() === told);
         const { metadata } = await rig.client.get(referenceGrantType, { name: gateway, namespace: web });
         await rig.client.delete(referenceGrantType, { name: gateway, namespace: web }, String(metadata.uid));
         await rig.waitForRoute(protocol, gateway, 'ResolvedRefs', 'False RefNotPermitted');
-        await until('the pod is gone', async () => (await rig.backends(gateway)).length === 0);
+        await time.until('the pod is gone', async () => (await rig.backends(gateway)).length === 0);
       });
 
       it(`${kind}WeightedRouting`, async () => {
@@ -186,7 +186,7 @@ onEveryServer(
           protocol === 'TCP'
             ? [`${port} one-8080 70 10.8.1.1 10.8.1.2`, `${port} two-8080 30 10.8.2.1`]
             : [`${port} dns-8080 70 10.8.3.1`, `${port} refused 30`];
-        await until(
+        await time.until(
           'all have their weight',
           async () => (await rig.backends(gateway)).join() === wanted.join(),
         );

@@ -20,7 +20,7 @@ import { apiVersionOf, type KubeObject, type ResourceType } from '../../../src/k
 import type { ApiServerOptions } from '../../apiserver/start-api-server.ts';
 import { gatewayDefinitions } from '../../apiserver/gateway-definitions.ts';
 import { readDefinitions } from '../../apiserver/resource-type.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig, type Raw, type StartOptions } from '../cluster-rig.ts';
 import { listSwitchPod } from './switch-pods.ts';
 
@@ -276,7 +276,7 @@ export class GatewayRig extends ClusterRig {
   async #wait(what: string, wanted: string, read: () => Promise<string | undefined>): Promise<void> {
     let seen: string | undefined;
     try {
-      await until(what, async () => (seen = await read()) === wanted);
+      await time.until(what, async () => (seen = await read()) === wanted);
     } catch (error) {
       throw new Error(`not so: ${what}; it is ${seen}`, { cause: error });
     }

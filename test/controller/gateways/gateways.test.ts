@@ -14,7 +14,7 @@ import {
 } from '../../../src/cluster/index.ts';
 import { kstatus } from '../../chart/kstatus.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import type { Raw } from '../cluster-rig.ts';
 import { controllerName, GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
@@ -51,10 +51,10 @@ onEveryServer(
       const told = async () =>
         kstatus((await rig.get(gatewayType, 'waited')) as Parameters<typeof kstatus>[0]);
       await rig.gateway('waited', [tcp('main', 80)], { addresses: [{ value: '203.0.113.9' }] });
-      await until('it has failed', async () => (await told()) === 'Failed');
+      await time.until('it has failed', async () => (await told()) === 'Failed');
       // No director reports for the time being.
       await rig.gateway('waited', [tcp('main', 80)]);
-      await until('it is in progress', async () => (await told()) === 'InProgress');
+      await time.until('it is in progress', async () => (await told()) === 'InProgress');
       await rig.waitForGateway('waited', 'Programmed', 'True Programmed');
       assert.equal(await told(), 'Current');
     });
@@ -119,7 +119,7 @@ onEveryServer(
         ],
       };
       const place = { name: 'selected', namespace: other };
-      await until('the route is accepted', async () => {
+      await time.until('the route is accepted', async () => {
         const told = await rig.routeCondition('TCP', 'selected', 'Accepted', { namespace: other });
         return told.join() === 'True Accepted';
       });
@@ -129,7 +129,7 @@ onEveryServer(
       const status = { parents: [foreign, ...own] };
       await rig.client.mergePatch(tcpRouteType, place, { status }, { subresource: 'status' });
       await rig.route('TCP', 'selected', parents, [to('nobody')], { namespace: other });
-      await until('its backend is missed', async () => {
+      await time.until('its backend is missed', async () => {
         const told = await rig.routeCondition('TCP', 'selected', 'ResolvedRefs', { namespace: other });
         return told.join() === 'False BackendNotFound';
       });
@@ -146,7 +146,7 @@ onEveryServer(
       await rig.gateway('unready', [tcp('main', 80)]);
       await rig.route('TCP', 'unready', [{ name: 'unready' }], [to('web', { weight: 3 }), to('half')]);
       const served = 'tcp-80 half-8080 1 10.8.3.1,tcp-80 web-8080 3 10.8.1.1';
-      await until('both serve', async () => (await rig.backends('unready')).join() === served);
+      await time.until('both serve', async () => (await rig.backends('unready')).join() === served);
       const place = { name: 'half-x', namespace: rig.namespace };
       const { endpoints = [] } = (await rig.client.get(endpointSliceType, place)) as { endpoints?: Raw[] };
       const set = (ready: boolean) =>
@@ -154,11 +154,11 @@ onEveryServer(
           endpoints: endpoints.map((endpoint) => ({ ...endpoint, conditions: { ready, serving: ready } })),
         });
       await set(false);
-      await until('its share is refused', async () =>
+      await time.until('its share is refused', async () =>
         (await rig.backends('unready')).includes('tcp-80 refused 1'),
       );
       await set(true);
-      await until('both serve again', async () => (await rig.backends('unready')).join() === served);
+      await time.until('both serve again', async () => (await rig.backends('unready')).join() === served);
     });
 
     it('names what is wrong with a backend, and serves the others', async () => {
@@ -189,7 +189,10 @@ onEveryServer(
         `tcp-${9000 + index} refused 1`,
         `tcp-${9000 + index} web-8080 1 10.8.1.1`,
       ]);
-      await until('the others serve', async () => (await rig.backends('mistaken')).join() === wanted.join());
+      await time.until(
+        'the others serve',
+        async () => (await rig.backends('mistaken')).join() === wanted.join(),
+      );
     });
 
     it('gives a forged RealServer no pod of another namespace, whoever it says owns it', async () => {
@@ -214,7 +217,7 @@ onEveryServer(
       await forge('forged', 'thief', []);
       await forge('forged-owner', 'thief', [{ ...owner, controller: true }]);
       for (const name of ['forged', 'forged-owner'])
-        await until('it is refused', async () => {
+        await time.until('it is refused', async () => {
           const { conditions } = await rig.status(name, realServerType);
           return conditions.some(({ reason }) => reason === 'RefNotPermitted');
         });
@@ -249,14 +252,17 @@ onEveryServer(
         annotations: { [`${group}/scheduler`]: 'mh' },
       });
       await policy('own', { scheduler: 'rr' });
-      await until('the annotation counts more', async () => (await specOf('balanced'))['scheduler'] === 'mh');
+      await time.until(
+        'the annotation counts more',
+        async () => (await specOf('balanced'))['scheduler'] === 'mh',
+      );
     });
 
     it('follows a policy in which an object becomes empty', async () => {
       const parametersRef = { group, kind: 'BalancingPolicy', name: 'emptied' };
       await rig.gateway('emptied', [tcp('main', 80)], { infrastructure: { parametersRef } });
       const untilItHas = (tcp: Raw) =>
-        until('the VirtualService has the check', async () =>
+        time.until('the VirtualService has the check', async () =>
           isDeepStrictEqual((await specOf('emptied'))['healthCheck']?.tcp, tcp),
         );
       const send = { text: 'ping' };
@@ -280,7 +286,7 @@ onEveryServer(
       await rig.waitForGateway('closed', 'Programmed', 'True Programmed');
       assert.deepEqual((await specOf('closed'))['sourceRanges'], ['192.0.2.0/24', '10.0.0.0/8']);
       await rig.gateway('wrong', listeners, {}, { annotations: { ...ofIpv4, [key]: 'office' } });
-      await until('its author reads which annotation is wrong', async () =>
+      await time.until('its author reads which annotation is wrong', async () =>
         JSON.stringify(await rig.read(gatewayType, 'wrong')).includes(`annotation ${key}`),
       );
     });
@@ -289,11 +295,11 @@ onEveryServer(
       const spec = { type: 'LoadBalancer', loadBalancerClass: `${group}/lvs`, ports: [{ port: 80 }] };
       const annotations = { [`${group}/policy`]: 'of-services' };
       await rig.make(serviceType, 'exposed', spec, { annotations });
-      await until('it is missed', async () =>
+      await time.until('it is missed', async () =>
         (await rig.events('exposed', 'Service')).includes('PolicyNotFound'),
       );
       await rig.put(balancingPolicyType, 'of-services', { drain: { timeoutSeconds: 7 }, scheduler: 'sed' });
-      await until('it applies', async () => {
+      await time.until('it applies', async () => {
         const { drain, scheduler } = ((await rig.get(virtualServiceType, 'exposed'))?.['spec'] ?? {}) as Raw;
         return scheduler === 'sed' && (drain as Raw)['timeoutSeconds'] === 7;
       });
@@ -308,14 +314,14 @@ onEveryServer(
       await rig.route('TCP', 'leaving', [{ name: 'leaving' }], [to('web')]);
       await rig.waitForGateway('leaving', 'Programmed', 'True Programmed');
       await rig.gateway('leaving', [tcp('main', 80)], { gatewayClassName: className });
-      await until('its VirtualService is gone', async () => {
+      await time.until('its VirtualService is gone', async () => {
         const left = [
           await rig.get(virtualServiceType, 'leaving.gateway'),
           ...(await rig.backends('leaving')),
         ];
         return left.every((object) => object === undefined);
       });
-      await until(
+      await time.until(
         'the route does not name us',
         async () => (await rig.routeCondition('TCP', 'leaving', 'Accepted')).length === 0,
       );
@@ -339,10 +345,10 @@ onEveryServer(
       it('takes its objects with it when it is deleted, and its routes forget it', async () => {
         await rig.gateway('short', [tcp('main', 80)]);
         await rig.route('TCP', 'short', [{ name: 'short' }], [to('web')]);
-        await until('it has a backend', async () => (await rig.backends('short')).length === 1);
+        await time.until('it has a backend', async () => (await rig.backends('short')).length === 1);
         await rig.remove(gatewayType, 'short');
-        await until('all are gone', async () => (await rig.backends('short')).length === 0);
-        await until(
+        await time.until('all are gone', async () => (await rig.backends('short')).length === 0);
+        await time.until(
           'the route forgets it',
           async () => (await rig.routeCondition('TCP', 'short', 'Accepted')).length === 0,
         );

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { gatewayType, grpcRouteType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const http = (name: string, more = {}) => ({ name, port: 80, protocol: 'HTTP', ...more });
@@ -64,7 +64,7 @@ onEveryServer(
             async (number) => (await rig.listener('hostnames', `listener-${number}`)).attachedRoutes,
           ),
         );
-      await until('each listener has its route', async () => (await attached()).join() === '1,0,1,1');
+      await time.until('each listener has its route', async () => (await attached()).join() === '1,0,1,1');
     });
 
     it('an HTTPRoute and a GRPCRoute share a host name', async () => {
@@ -75,7 +75,7 @@ onEveryServer(
       await rig.grpcRoute('second', parents, { hostnames: ['api.example.org'], rules });
       await rig.waitForRoute('GRPC', 'second', 'Accepted', 'True Accepted');
       await rig.waitForRoute('HTTP', 'first', 'Accepted', 'True Accepted');
-      await until('both count', async () => (await rig.listener('shared', 'http')).attachedRoutes === 2);
+      await time.until('both count', async () => (await rig.listener('shared', 'http')).attachedRoutes === 2);
     });
 
     it('a rule with an unsupported regular expression is refused in words', async () => {
@@ -94,7 +94,7 @@ onEveryServer(
       await rig.httpRoute('page', parents, { rules });
       await rig.waitForRoute('GRPC', 'call', 'Accepted', 'True Accepted');
       await rig.waitForRoute('HTTP', 'page', 'Accepted', 'False NotAllowedByListeners');
-      await until('it says so', async () => {
+      await time.until('it says so', async () => {
         const { supportedKinds } = await rig.listener('calls', 'http');
         return (
           JSON.stringify(supportedKinds) === JSON.stringify([{ group: gatewayType.group, kind: 'GRPCRoute' }])

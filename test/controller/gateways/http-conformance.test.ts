@@ -15,7 +15,7 @@ import {
 } from '../../../src/cluster/index.ts';
 import type { KubeObject, ResourceType } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const group = gatewayType.group;
@@ -47,7 +47,7 @@ onEveryServer(
     it('its class says what routes can ask for', async () => {
       const features = async () =>
         JSON.stringify((await rig.read(gatewayClassType, rig.className))['supportedFeatures'] ?? []);
-      await until('it names HTTPRoute', async () => (await features()).includes('"HTTPRoute"'));
+      await time.until('it names HTTPRoute', async () => (await features()).includes('"HTTPRoute"'));
       assert.doesNotMatch(await features(), /Mirror/);
     });
 
@@ -153,7 +153,10 @@ onEveryServer(
     it('GatewayWithAttachedRoutesWithPort8080', async () => {
       await rig.gateway('two-ports', [http('usual'), http('other', 8080)]);
       await rig.httpRoute('at-8080', [{ name: 'two-ports', sectionName: 'other' }], rules(to('one')));
-      await until('it counts', async () => (await rig.listener('two-ports', 'other')).attachedRoutes === 1);
+      await time.until(
+        'it counts',
+        async () => (await rig.listener('two-ports', 'other')).attachedRoutes === 1,
+      );
       assert.equal((await rig.listener('two-ports', 'usual')).attachedRoutes, 0);
     });
 
@@ -177,7 +180,7 @@ onEveryServer(
     it('HTTPRouteMultipleGateways', async () => {
       await rig.httpRoute('twice', [{ name: 'same-namespace' }, { name: 'ports' }], rules(to('one')));
       const told = async () => (await rig.routeCondition('HTTP', 'twice', 'Accepted')).join();
-      await until('both accept it', async () => (await told()) === 'True Accepted,True Accepted');
+      await time.until('both accept it', async () => (await told()) === 'True Accepted,True Accepted');
     });
 
     it('GatewayNameMaximumLength', async () => {
@@ -202,14 +205,17 @@ onEveryServer(
       const parents = [{ name: 'same-namespace', namespace: rig.namespace }];
       await rig.httpRoute('stranger', parents, rules(to('far')), { namespace: web });
       const conditions = () => rig.routeCondition('HTTP', 'stranger', 'Accepted', { namespace: web });
-      await until('it is refused', async () => (await conditions()).join() === 'False NotAllowedByListeners');
+      await time.until(
+        'it is refused',
+        async () => (await conditions()).join() === 'False NotAllowedByListeners',
+      );
       const allowedRoutes = { namespaces: { from: 'All' } };
       await rig.gateway('open', [http('http', 80, { allowedRoutes })]);
       await rig.httpRoute('guest', [{ name: 'open', namespace: rig.namespace }], rules(to('far')), {
         namespace: web,
       });
       const ofGuest = () => rig.routeCondition('HTTP', 'guest', 'Accepted', { namespace: web });
-      await until('it is accepted', async () => (await ofGuest()).join() === 'True Accepted');
+      await time.until('it is accepted', async () => (await ofGuest()).join() === 'True Accepted');
     });
 
     for (const [name, parent] of [
@@ -258,7 +264,7 @@ onEveryServer(
       await rig.waitForRoute('HTTP', 'strange', 'Accepted', 'False NoMatchingListenerHostname');
       await rig.waitForGateway('hosts', 'Programmed', 'True Programmed');
       const attached = async (name: string) => (await rig.listener('hosts', name)).attachedRoutes;
-      await until('one is attached', async () => (await attached('wildcard')) === 1);
+      await time.until('one is attached', async () => (await attached('wildcard')) === 1);
       assert.equal(await attached('exact'), 0);
     });
 
@@ -270,7 +276,7 @@ onEveryServer(
         http('invalid', 80, kinds('InvalidRoute')),
         http('both', 81, kinds('InvalidRoute', 'HTTPRoute')),
       ]);
-      await until(
+      await time.until(
         'its listeners are judged',
         async () => (await rig.listener('kinds', 'both'))['ResolvedRefs'] !== undefined,
       );
@@ -334,7 +340,7 @@ onEveryServer(
     it('clients keep their addresses if the Gateway asks for it, and come by the nodes', async () => {
       const annotations = { 'networking.lvs-operator.io/forwarding': 'DR' };
       await rig.gateway('direct', [http('http')], {}, { annotations });
-      await until('nodes know its address', async () => {
+      await time.until('nodes know its address', async () => {
         await rig.director('a');
         const service = (await switchServices()).get('direct');
         return service?.isToNodes === true && service.ingress.length > 0;
@@ -400,12 +406,12 @@ onEveryServer(
         await rig.client.delete(gatewayType, object, metadata.uid ?? '');
       };
       await remove('modified');
-      await until('its Service is gone', () => isGone('modified'));
+      await time.until('its Service is gone', () => isGone('modified'));
       await rig.close();
       await remove('ports');
       assert.equal(await isGone('ports'), false);
       await rig.start({ hasSwitches: true });
-      await until('the other one is gone', () => isGone('ports'));
+      await time.until('the other one is gone', () => isGone('ports'));
     });
   },
   withGatewayApi,

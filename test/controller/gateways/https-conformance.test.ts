@@ -9,7 +9,7 @@ import {
   virtualServiceType,
 } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const group = gatewayType.group;
@@ -37,7 +37,7 @@ onEveryServer(
     const own = (name: string) => `${rig.namespace}/${name}`;
     /** @param wanted `ResolvedRefs` and `Programmed` of the listener `https` */
     const untilTold = (name: string, ...wanted: readonly string[]) =>
-      until(`${name}: ${wanted.join()}`, async () => {
+      time.until(`${name}: ${wanted.join()}`, async () => {
         await rig.report();
         const told = await rig.listener(name, 'https');
         return [told['ResolvedRefs'], told['Programmed']].slice(0, wanted.length).join() === wanted.join();
@@ -61,10 +61,10 @@ onEveryServer(
       const name = 'same-namespace-with-https-listener';
       const remark = 'The certificate of Secret web/certificate has expired.';
       await rig.certificates({ [own('certificate')]: '', [listenerName(own(name), 'https')]: remark });
-      await until('the listener says so', async () => (await messageOf(name)).includes(remark));
+      await time.until('the listener says so', async () => (await messageOf(name)).includes(remark));
       await untilTold(name, 'True ResolvedRefs', 'True Programmed');
       await rig.certificates({ [own('certificate')]: '' });
-      await until('it is renewed', async () => !(await messageOf(name)).includes(remark));
+      await time.until('it is renewed', async () => !(await messageOf(name)).includes(remark));
     });
 
     it('stay programmed with the last good certificate', async () => {
@@ -93,7 +93,7 @@ onEveryServer(
           ...more,
         });
       const untilAttached = (gateway: string, listener: string, count: number) =>
-        until(
+        time.until(
           `${gateway} has ${count} routes`,
           async () => (await rig.listener(gateway, listener)).attachedRoutes === count,
         );
@@ -172,7 +172,7 @@ onEveryServer(
         far(),
         https('other', { name: 'certificate' }, { hostname: 'a.example.org' }),
       ]);
-      await until('the other listener is judged', async () =>
+      await time.until('the other listener is judged', async () =>
         /True/.test(String((await rig.listener('far', 'other'))['ResolvedRefs'])),
       );
       await untilTold('far', 'False RefNotPermitted');
@@ -278,7 +278,7 @@ onEveryServer(
         https('https', certificate),
         { name: 'http', port: 443, protocol: 'HTTP' },
       ]);
-      await until(
+      await time.until(
         'both are refused',
         async () => (await rig.listener('hosts', 'https'))['Conflicted'] === 'True ProtocolConflict',
       );

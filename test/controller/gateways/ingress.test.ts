@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { ingressClassType, ingressType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { backendOf, classSpec, ingressListeners, ofNginx, ruleFor } from '../../switch/ingress-objects.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
@@ -26,7 +26,7 @@ onEveryServer(
       const hasAddress = async (name: string, place = {}) =>
         JSON.stringify(await rig.read(ingressType, name, place)).includes('"ip":"192.0.2.');
       const untilEvent = (name: string, reason: string) =>
-        until(`${name} has ${reason}`, async () => (await rig.events(name, 'Ingress')).includes(reason));
+        time.until(`${name} has ${reason}`, async () => (await rig.events(name, 'Ingress')).includes(reason));
 
       await rig.make(ingressClassType, ingressClassName, classSpec(namespace, 'site'));
       await rig.make(ingressType, 'foreign', { ...spec, ingressClassName: 'other' });
@@ -35,14 +35,14 @@ onEveryServer(
       await rig.gateway('site', ingressListeners);
       await rig.waitForGateway('site', 'Programmed', 'True Programmed');
       await untilEvent('shop', 'IngressClosed');
-      await until('it has the address', () => hasAddress('shop'));
+      await time.until('it has the address', () => hasAddress('shop'));
 
       await rig.make(ingressType, 'shop', spec, noted);
       await untilEvent('shop', 'BackendNotFound');
       await rig.certificates({ [`${namespace}/shop`]: 'It has no key.' });
       await untilEvent('shop', 'InvalidCertificateRef');
       await rig.certificates({ [`${namespace}/shop`]: '' });
-      await until(
+      await time.until(
         'HTTPS has a certificate',
         async () => (await rig.listener('site', 'https'))['ResolvedRefs'] === 'True ResolvedRefs',
       );
@@ -54,7 +54,7 @@ onEveryServer(
       await rig.settled(1000);
       assert.deepEqual([await hasAddress('shop'), await hasAddress('rival', other)], [true, false]);
       await rig.make(ingressType, 'shop', { ...spec, ingressClassName: 'other' }, noted);
-      await until(
+      await time.until(
         'the host has moved',
         async () => (await hasAddress('rival', other)) && !(await hasAddress('shop')),
       );

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { gatewayClassType, gatewayType, listenerSetType } from '../../../src/cluster/index.ts';
 import { describeRoutes } from '../../../src/switch/desired/describe-routes.ts';
 import { Environment } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { FollowedSwitch } from '../histories/followed-switch.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
@@ -47,10 +47,12 @@ const route = (name: string, parents: readonly object[], namespace = rig.namespa
 
 async function expect(wanted: unknown, read: () => unknown): Promise<void> {
   let seen: unknown;
-  await until('it holds', async () => {
-    await rig.report();
-    return isDeepStrictEqual((seen = await read()), wanted);
-  }).catch(() => assert.deepEqual(seen, wanted));
+  await time
+    .until('it holds', async () => {
+      await rig.report();
+      return isDeepStrictEqual((seen = await read()), wanted);
+    })
+    .catch(() => assert.deepEqual(seen, wanted));
 }
 
 /** @param wanted the conditions of the ListenerSet, and then those of each listener */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { gatewayClassType, gatewayType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { controllerName, GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 onEveryServer(
@@ -28,7 +28,7 @@ onEveryServer(
         await rig.virtualService('plain');
         await rig.waitFor('plain', 'AddressAssigned', 'True Assigned');
         const about = () => logger.lines.filter((line) => /Gateway|no such kind/.test(line));
-        await until('it notices', async () => Promise.resolve(about().length > 0));
+        await time.until('it notices', async () => Promise.resolve(about().length > 0));
         assert.deepEqual(about(), [
           'info the cluster has no Gateway API; Gateways are served once its CRDs are installed',
         ]);
@@ -55,13 +55,13 @@ onEveryServer(
             if (path.includes(name) && ++writes >= number) throw new Error('killed');
           },
         });
-        await until('it dies', async () => Promise.resolve(writes >= number));
+        await time.until('it dies', async () => Promise.resolve(writes >= number));
         await dying.kill();
         await rig.start();
         await rig.waitForGateway(name, 'Programmed', 'True Programmed');
         await rig.waitForRoute('TCP', name, 'ResolvedRefs', 'False BackendNotFound');
         const wanted = ['tcp-80 other-8080 1 10.8.2.1', 'tcp-80 refused 1', 'tcp-80 web-8080 1 10.8.1.1'];
-        await until('all are there', async () => (await rig.backends(name)).join() === wanted.join());
+        await time.until('all are there', async () => (await rig.backends(name)).join() === wanted.join());
         assert.ok(await rig.get(virtualServiceType, `${name}.gateway`));
         await rig.close();
       }

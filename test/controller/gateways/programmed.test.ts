@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { gatewayType, listenerSetType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const http = (port: number) => ({ name: `http-${port}`, port, protocol: 'HTTP' });
@@ -31,14 +31,14 @@ onEveryServer(
       })),
     });
     const untilWaitingFor = (port: number, report = {}) =>
-      until(`it waits for port ${port}`, async () => {
+      time.until(`it waits for port ${port}`, async () => {
         await rig.report(report);
         const { conditions = [] } = await rig.read(gatewayType, 'site');
         const programmed = conditions.find(({ type }) => type === 'Programmed');
         return programmed?.message === `Waiting for the L7 switch to accept connections on port ${port}.`;
       });
     const untilServersAre = (reason: string, report = {}) =>
-      until(`the servers are ${reason}`, async () => {
+      time.until(`the servers are ${reason}`, async () => {
         await rig.report(report);
         const { conditions } = await rig.read(virtualServiceType, 'site.gateway');
         return conditions.find(({ type }) => type === 'RealServersAvailable').reason === reason;
@@ -75,7 +75,7 @@ onEveryServer(
       await rig.httpRoute('site', [{ name: 'site' }], {
         rules: [{ backendRefs: [{ name: 'empty', port: 8080 }] }],
       });
-      await until(
+      await time.until(
         'it has the route',
         async () => (await rig.listener('site', 'http-80')).attachedRoutes === 1,
       );
@@ -95,7 +95,7 @@ onEveryServer(
       await rig.make(listenerSetType, 'more', { parentRef: { name: 'site' }, listeners: [http(82)] });
       const ofSet = () => rig.conditionOf(listenerSetType, 'more', 'Programmed');
       const untilSetIs = (wanted: string, report: object) =>
-        until(`the ListenerSet is ${wanted}`, async () => {
+        time.until(`the ListenerSet is ${wanted}`, async () => {
           await rig.report(report);
           await rig.director('b', report);
           return (await ofSet()) === wanted;

@@ -12,7 +12,7 @@ import {
 } from '../../../src/cluster/index.ts';
 import type { ResourceType } from '../../../src/kube/index.ts';
 import type { Environment } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig } from './gateway-rig.ts';
 
 export function serveRelease(environment: Environment, definitions: readonly object[]): () => GatewayRig {
@@ -61,12 +61,14 @@ export function serveRelease(environment: Environment, definitions: readonly obj
         const rules = [{ backendRefs: [{ name: backend, namespace: team, port: 8080 }] }];
         await rig.make(routeType, name, { parentRefs: [{ name }], rules, ...spec });
         await rig.waitForGateway(name, 'Programmed', 'True Programmed');
-        await until('it is accepted and resolved', async () => {
+        await time.until('it is accepted and resolved', async () => {
           const { parents = [] } = await rig.read(routeType, name);
           return parents[0]?.conditions.map(({ reason }) => reason).join() === 'Accepted,ResolvedRefs';
         });
         if (protocol === 'TCP' || protocol === 'UDP')
-          await until('its pod serves', async () => /10\.8\.\d\.1$/.test((await rig.backends(name)).join()));
+          await time.until('its pod serves', async () =>
+            /10\.8\.\d\.1$/.test((await rig.backends(name)).join()),
+          );
       });
   }
 
@@ -76,7 +78,7 @@ export function serveRelease(environment: Environment, definitions: readonly obj
       const targetRefs = [{ group: '', kind: 'Service', name: 'web' }];
       const validation = { hostname: 'web.example.org', wellKnownCACertificates: 'System' };
       await rig.make(policyType, 'web', { targetRefs, validation }, { namespace: team });
-      await until(
+      await time.until(
         'it has one',
         async () => (await rig.read(policyType, 'web', { namespace: team })).ancestors?.length === 1,
       );

@@ -6,7 +6,7 @@ import { ask } from '../../apiserver/client.ts';
 import { onRealServer } from '../../apiserver/environment.ts';
 import { definitionsOfRelease } from '../../apiserver/gateway-definitions.ts';
 import { readDefinitions } from '../../apiserver/resource-type.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { serveRelease } from './release-suite.ts';
 
 const oldest = definitionsOfRelease('1.2', 'experimental');
@@ -26,7 +26,7 @@ onRealServer(
       const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${metadata.name}`;
       const { status, body } = await ask(environment, 'PATCH', path, { spec: { versions } }, 'merge');
       assert.equal(status, 200, body.message);
-      await until('v1 is served', async () => (await rig.get(tcpRouteType, 'tcp')) !== undefined);
+      await time.until('v1 is served', async () => (await rig.get(tcpRouteType, 'tcp')) !== undefined);
       await rig.route('TCP', 'upgraded', [{ name: 'tcp' }], [{ name: 'nobody', port: 8080 }]);
       await rig.waitForRoute('TCP', 'upgraded', 'ResolvedRefs', 'False BackendNotFound');
       await rig.waitForGateway('tcp', 'Programmed', 'True Programmed');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { httpRouteType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const list = <Item>(length: number, make: (index: number) => Item) =>
@@ -20,7 +20,7 @@ onEveryServer(
       await rig.gateway('site', [{ name: 'http', port: 80, protocol: 'HTTP', allowedRoutes }]);
       const parents = [{ name: 'site', namespace: rig.namespace }];
       const waitForOld = (reason: string) =>
-        until(`the old route is ${reason}`, async () => {
+        time.until(`the old route is ${reason}`, async () => {
           const { status } = await rig.client.get(httpRouteType, { ...other, name: 'old' });
           return JSON.stringify(status ?? {}).includes(`"reason":"${reason}"`);
         });
@@ -60,7 +60,7 @@ onEveryServer(
         await rig.waitForRoute('HTTP', name, 'Accepted', wanted);
       };
       const waitForAttached = (name: string, count: number) =>
-        until(
+        time.until(
           `${name} has ${count} routes`,
           async () => (await rig.listener(name, 'http')).attachedRoutes === count,
         );

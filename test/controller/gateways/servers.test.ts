@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { endpointSliceType, gatewayType, tcpRouteType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import type { Raw } from '../cluster-rig.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
@@ -23,7 +23,7 @@ onEveryServer(
     after(() => rig.close());
 
     const untilBackends = (gateway: string, ...wanted: readonly string[]) =>
-      until(`${gateway} has ${wanted.join()}`, async () => {
+      time.until(`${gateway} has ${wanted.join()}`, async () => {
         await rig.director('a');
         return (await rig.backends(gateway)).join() === wanted.join();
       });
@@ -98,7 +98,7 @@ onEveryServer(
       }
       const families = { [key('address-families')]: 'IPv4, ipv6' };
       await rig.gateway('misspelt', [tcp('main', 80)], {}, of('both', families));
-      await until('it is refused', async () =>
+      await time.until('it is refused', async () =>
         /annotation networking\.lvs-operator\.io\/address-families/.test(
           JSON.stringify(await rig.read(gatewayType, 'misspelt')),
         ),
@@ -111,7 +111,7 @@ onEveryServer(
       assert.equal(await addresses('growing'), 'IPv4');
       const ranges = ['192.0.2.10-192.0.2.99', '2001:db8:3::/120'];
       await rig.pool('public', { addresses: ranges, default: true });
-      await until('it has both', async () => {
+      await time.until('it has both', async () => {
         await rig.director('a');
         return (await addresses('growing')) === 'IPv4,IPv6';
       });

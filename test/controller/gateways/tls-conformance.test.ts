@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { gatewayClassType, gatewayType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const group = gatewayType.group;
@@ -48,7 +48,7 @@ onEveryServer(
       await rig.waitForRoute('TLS', 'simple', 'Accepted', 'True Accepted');
       await rig.waitForRoute('TLS', 'simple', 'ResolvedRefs', 'True ResolvedRefs');
       await rig.waitForGateway('simple', 'Programmed', 'True Programmed');
-      await until('it is attached', async () => (await attached('simple', 'https')) === 1);
+      await time.until('it is attached', async () => (await attached('simple', 'https')) === 1);
     });
 
     it('TLSRouteHostnameIntersection and TLSRouteInvalidNoMatchingListenerHostname', async () => {
@@ -57,7 +57,7 @@ onEveryServer(
       await rig.waitForRoute('TLS', 'wider', 'Accepted', 'True Accepted');
       await rig.tlsRoute('mismatch', [{ name: 'exact' }], ['www.nomatch.com', '*.nomatch.com'], to('one'));
       await rig.waitForRoute('TLS', 'mismatch', 'Accepted', 'False NoMatchingListenerHostname');
-      await until('one is attached', async () => (await attached('exact', 'tls')) === 1);
+      await time.until('one is attached', async () => (await attached('exact', 'tls')) === 1);
     });
 
     it('TLSRouteInvalidBackendRefNonexistent and TLSRouteInvalidBackendRefUnknownKind', async () => {
@@ -117,7 +117,7 @@ onEveryServer(
       await rig.tlsRoute('passing', [{ name: 'mixed' }], ['abc.example.com'], to('one'));
       await rig.waitForGateway('mixed', 'Programmed', 'True Programmed');
       for (const name of ['tls-terminate', 'tls-passthrough']) {
-        await until('it has one route', async () => (await attached('mixed', name)) === 1);
+        await time.until('it has one route', async () => (await attached('mixed', name)) === 1);
         assert.equal((await rig.listener('mixed', name))['Accepted'], 'True Accepted');
       }
       const object = { namespace: rig.namespace, name: 'mixed.gateway' };
@@ -133,7 +133,7 @@ onEveryServer(
         { name: 'http', port: 80, protocol: 'HTTP' },
       ]);
       const told = async (name: string) => (await rig.listener('conflicts', name))['Conflicted'];
-      await until('it is judged', async () => (await told('tls')) === 'True HostnameConflict');
+      await time.until('it is judged', async () => (await told('tls')) === 'True HostnameConflict');
       assert.equal(await told('https'), 'True HostnameConflict');
       assert.equal(await told('beside'), 'True ProtocolConflict');
     });
@@ -142,7 +142,7 @@ onEveryServer(
     it('the class says so', async () => {
       const features = async () =>
         JSON.stringify((await rig.read(gatewayClassType, rig.className))['supportedFeatures'] ?? []);
-      await until('it names TLSRoute', async () => (await features()).includes('"TLSRouteModeMixed"'));
+      await time.until('it names TLSRoute', async () => (await features()).includes('"TLSRouteModeMixed"'));
       assert.match(await features(), /"TLSRouteModeTerminate"/);
     });
   },

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { backendTlsPolicyType, httpRouteType, serviceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 interface Told {
@@ -53,19 +53,21 @@ onEveryServer(
     /** `Accepted` and `ResolvedRefs` at the Gateway. */
     const untilTold = async (name: string, wanted: string): Promise<void> => {
       let seen = '';
-      await until(`${name}: ${wanted}`, async () => {
-        const { ancestors = [] } = (await rig.read(backendTlsPolicyType, name)) as {
-          ancestors?: readonly Told[];
-        };
-        seen = ancestors
-          .map(({ ancestorRef, conditions }) =>
-            [ancestorRef.name, ...conditions.map(({ status, reason }) => `${status} ${reason}`)].join(),
-          )
-          .join('; ');
-        return seen === wanted;
-      }).catch((error: unknown) => {
-        throw new Error(`${name} is ${seen}`, { cause: error });
-      });
+      await time.until(
+        `${name}: ${wanted}`,
+        async () => {
+          const { ancestors = [] } = (await rig.read(backendTlsPolicyType, name)) as {
+            ancestors?: readonly Told[];
+          };
+          seen = ancestors
+            .map(({ ancestorRef, conditions }) =>
+              [ancestorRef.name, ...conditions.map(({ status, reason }) => `${status} ${reason}`)].join(),
+            )
+            .join('; ');
+          return seen === wanted;
+        },
+        { seen: () => seen },
+      );
     };
 
     it('a route says if the appProtocol of its backend needs a policy, or has no effect', async () => {
@@ -94,7 +96,7 @@ onEveryServer(
         { targetRefs: [target('normative', 'main')] },
         { hostname: 'foo.example.com' },
       );
-      await until('it is about the new spec', async () => {
+      await time.until('it is about the new spec', async () => {
         const { metadata, status } = await rig.client.get(backendTlsPolicyType, {
           namespace: rig.namespace,
           name: 'normative',

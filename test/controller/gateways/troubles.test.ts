@@ -13,7 +13,7 @@ import {
 } from '../../../src/cluster/index.ts';
 import { KubeError, type ResourceType } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
 const key = (name: string) => `networking.lvs-operator.io/${name}`;
@@ -46,13 +46,13 @@ onEveryServer(
     const messageOf = async (name: string, type: string): Promise<string> =>
       (await rig.read(gatewayType, name)).conditions.find((one) => one.type === type).message;
     const untilRouteSays = (type: ResourceType, name: string, message: string) =>
-      until(`${name} says: ${message}`, async () => {
+      time.until(`${name} says: ${message}`, async () => {
         const { parents = [] } = await rig.read(type, name);
         const accepted = parents[0]?.conditions.find((one) => one.type === 'Accepted');
         return accepted?.status === 'True' && accepted.message === message;
       });
     const untilRangesAre = (name: string, ranges: readonly string[]) =>
-      until(`${name} admits ${ranges.join()}`, async () =>
+      time.until(`${name} admits ${ranges.join()}`, async () =>
         isEqualJson((await rig.get(virtualServiceType, `${name}.gateway`))?.spec.sourceRanges, ranges),
       );
     const open = async (name: string, listeners: readonly object[]): Promise<string> => {
@@ -107,7 +107,7 @@ onEveryServer(
       assert.match(await messageOf('denied', 'Programmed'), /exceeded quota/);
       await rig.tlsRoute('denied', [{ name: 'denied' }], ['a.example.org'], ...backendRefs);
       for (const type of [tlsRouteType, gatewayType]) {
-        await until('an event says so', async () =>
+        await time.until('an event says so', async () =>
           (await rig.events('denied', type.kind)).includes('WriteRefused'),
         );
         await rig.remove(type, 'denied');
@@ -130,7 +130,7 @@ onEveryServer(
       await untilRangesAre('guarded', ['198.18.0.0/24']);
       await annotate({ [key('source-ranges')]: '198.18.0.0/24, office' });
       await untilRangesAre('guarded', ['0.0.0.0/32']);
-      await until('it says so', async () =>
+      await time.until('it says so', async () =>
         /All new clients are refused/.test(await messageOf('guarded', 'Accepted')),
       );
       await annotate({ [key('source-ranges')]: '198.18.1.0/24' });
@@ -162,23 +162,23 @@ onEveryServer(
     it('is warned of a Service that lists its address in externalIPs', async () => {
       const ip = await open('victim', tcp);
       await rig.make(serviceType, 'other', { externalIPs: [ip], ports: [{ port: 5432, protocol: 'TCP' }] });
-      await until('an event says so', async () =>
+      await time.until('an event says so', async () =>
         (await rig.events('victim', 'Gateway')).includes('AddressCaptured'),
       );
     });
 
     const untilEvent = (name: string, reason: string) =>
-      until(`${name} has the event ${reason}`, async () =>
+      time.until(`${name} has the event ${reason}`, async () =>
         (await rig.events(name, 'Gateway')).includes(reason),
       );
 
     it('keeps its address, without servers, while it has no valid listener', async () => {
       const ip = await open('mistyped', tcp);
       await rig.route('TCP', 'mistyped', [{ name: 'mistyped' }], backendRefs);
-      await until('it has a server', async () => (await rig.backends('mistyped')).length === 1);
+      await time.until('it has a server', async () => (await rig.backends('mistyped')).length === 1);
       await rig.gateway('mistyped', [{ ...tcp[0], protocol: 'example.org/sql' }]);
       await rig.waitForGateway('mistyped', 'Accepted', 'False ListenersNotValid');
-      await until('it has no server', async () => (await rig.backends('mistyped')).length === 0);
+      await time.until('it has no server', async () => (await rig.backends('mistyped')).length === 0);
       assert.notEqual(await rig.get(virtualServiceType, 'mistyped.gateway'), undefined);
       assert.equal((await rig.read(gatewayType, 'mistyped')).addresses[0].value, ip);
     });
@@ -214,7 +214,7 @@ onEveryServer(
       await rig.waitForGateway('arrived', 'Programmed', 'False Invalid');
       const status = { addresses: [{ type: 'IPAddress', value: '192.0.2.79' }], listeners: [] };
       await rig.client.mergePatch(gatewayType, metadata, { status }, { subresource: 'status' });
-      await until(
+      await time.until(
         'its status is written again',
         async () => (await rig.read(gatewayType, 'arrived')).listeners?.length === 1,
       );
@@ -234,7 +234,7 @@ onEveryServer(
       await rig.gateway('idle', tcp);
       await rig.route('TCP', 'idle', [{ name: 'idle' }], [...backendRefs, { name: 'empty', port: 8080 }]);
       const message = `All backends are found. Service ${rig.namespace}/empty has no ready pod for port 8080.`;
-      await until('the route says so', async () => {
+      await time.until('the route says so', async () => {
         const { parents = [] } = await rig.read(tcpRouteType, 'idle');
         return parents[0]?.conditions.some((one) => one.message === message) === true;
       });

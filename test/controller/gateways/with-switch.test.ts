@@ -11,7 +11,7 @@ import {
 import { ClusterStateSource } from '../../../src/switch/cluster-state-source.ts';
 import { Environment } from '../../apiserver/environment.ts';
 import { RecordingLogger } from '../../kube/objects.ts';
-import { ownTime, until } from '../../kube/own-time.ts';
+import { ownTime, time } from '../../kube/own-time.ts';
 import { classSpec, pathTo, ruleFor } from '../../switch/ingress-objects.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
 
@@ -56,7 +56,7 @@ it('roles without ListenerSets serve routes, and a tenant learns why its DNS nam
     takenPorts: new Set(),
     rejectedCertificates: new Map(),
   };
-  await until('the status of the route says why', async () => {
+  await time.until('the status of the route says why', async () => {
     if (source.version() === undefined) return false;
     source.compute(facts);
     source.reportRejected(facts.rejectedCertificates);
@@ -64,7 +64,7 @@ it('roles without ListenerSets serve routes, and a tenant learns why its DNS nam
       JSON.stringify(await rig.read(httpRouteType, 'nas')),
     );
   });
-  await until('so does an event', async () =>
+  await time.until('so does an event', async () =>
     (await rig.events('nas', 'Ingress')).includes('EndpointsRefused'),
   );
   assert.deepEqual(source.problems(), []);

@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { serviceType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { valueAt } from '../../apiserver/objects.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 onEveryServer('another default scheduler', (environment) => {
@@ -26,12 +26,12 @@ onEveryServer('another default scheduler', (environment) => {
         },
       });
     await rig.start();
-    await until(
+    await time.until(
       'both are served',
       async () => (await schedulerOf('plain')) === 'wlc' && (await schedulerOf('hashed')) === 'mh',
     );
     await rig.restart({ defaultScheduler: 'wrr' });
-    await until('the Service has the new default', async () => (await schedulerOf('plain')) === 'wrr');
+    await time.until('the Service has the new default', async () => (await schedulerOf('plain')) === 'wrr');
     await rig.settled();
     assert.equal(await schedulerOf('hashed'), 'mh');
   });

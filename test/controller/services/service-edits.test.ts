@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { endpointSliceType, serviceType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
 
 const key = (name: string) => `networking.lvs-operator.io/${name}`;
@@ -49,9 +49,12 @@ onEveryServer('a Service with clients', (environment) => {
   const addressesOf = async (name: string): Promise<readonly string[]> =>
     (await ingressOf(name)).map(({ ip }) => ip);
   const untilModeIs = (name: string, mode: string) =>
-    until(`${name} has ipMode ${mode}`, async () => (await ingressOf(name))[0]?.ipMode === mode);
+    time.until(`${name} has ipMode ${mode}`, async () => (await ingressOf(name))[0]?.ipMode === mode);
   const untilItHas = async (name: string, count = 1): Promise<readonly string[]> => {
-    await until(`${name} has ${count} addresses`, async () => (await addressesOf(name)).length === count);
+    await time.until(
+      `${name} has ${count} addresses`,
+      async () => (await addressesOf(name)).length === count,
+    );
     return addressesOf(name);
   };
 
@@ -65,7 +68,7 @@ onEveryServer('a Service with clients', (environment) => {
       const name = policy.toLowerCase();
       await apply(name, { externalTrafficPolicy: policy, loadBalancerIP: before });
       const hasAlone = (ip: string) =>
-        until(`${name} has ${ip} alone`, async () => {
+        time.until(`${name} has ${ip} alone`, async () => {
           await rig.director('a');
           return (await addressesOf(name)).join() === ip;
         });
@@ -88,7 +91,7 @@ onEveryServer('a Service with clients', (environment) => {
       '192.0.2.71,2001:db8::71',
     ]) {
       await apply('double', both, { [key('addresses')]: addresses });
-      await until(`it has ${addresses}`, async () => {
+      await time.until(`it has ${addresses}`, async () => {
         await rig.director('a');
         return (await addressesOf('double')).join() === addresses;
       });
@@ -111,7 +114,7 @@ onEveryServer('a Service with clients', (environment) => {
       endpoints: [{ addresses: ['198.51.100.77'] }],
       ports: [{ name: '', port: 8080, protocol: 'TCP' }],
     });
-    await until('an event says so', async () =>
+    await time.until('an event says so', async () =>
       (await rig.events('machines', 'Service')).includes('EndpointsRefused'),
     );
     await rig.remove(endpointSliceType, 'machines');
@@ -134,7 +137,7 @@ onEveryServer('a Service with clients', (environment) => {
     });
     for (const port of [80, 81]) {
       await apply('meshed', { selector, ports: [{ port, protocol: 'TCP' }] });
-      await until(
+      await time.until(
         `it has port ${port}`,
         async () => (await rig.status('meshed'))['portList'] === `${port}/TCP`,
       );
@@ -160,7 +163,7 @@ onEveryServer('a Service with clients', (environment) => {
     const both = { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'PreferDualStack' };
     await apply('narrow', { ...both, loadBalancerSourceRanges: ['10.0.0.0/8'] });
     await untilItHas('narrow', 2);
-    await until('an event says so', async () =>
+    await time.until('an event says so', async () =>
       (await rig.events('narrow', 'Service')).includes('AddressClosed'),
     );
     await rig.remove(serviceType, 'narrow');
@@ -185,7 +188,7 @@ onEveryServer('a Service with clients', (environment) => {
   });
 
   const untilItIsAt = (name: string, ips: readonly string[]) =>
-    until(`${name} has ${ips.join()}`, async () => (await addressesOf(name)).join() === ips.join());
+    time.until(`${name} has ${ips.join()}`, async () => (await addressesOf(name)).join() === ips.join());
 
   it('stays where it is when older ones with its key no longer name their address', async () => {
     const shared = { [key('shared-address')]: 'unpinned' };
@@ -200,7 +203,7 @@ onEveryServer('a Service with clients', (environment) => {
     await apply('b-pinned', at(82), shared);
     await rig.start();
     for (const name of ['a-pinned', 'b-pinned', 'member']) await untilItIsAt(name, addresses);
-    await until('the one that moved is warned', async () =>
+    await time.until('the one that moved is warned', async () =>
       (await rig.events('a-pinned', 'Service')).includes('AddressLost'),
     );
     for (const name of ['a-pinned', 'b-pinned', 'member']) await rig.remove(serviceType, name);
@@ -249,7 +252,9 @@ onEveryServer('a Service with clients', (environment) => {
     await apply('early', named(80, 443), { [key('scheduler')]: 'none' });
     await apply('late', named(443));
     await untilModeIs('early', 'Proxy');
-    await until('an event says so', async () => (await rig.events('early', 'Service')).includes('PortTaken'));
+    await time.until('an event says so', async () =>
+      (await rig.events('early', 'Service')).includes('PortTaken'),
+    );
     await untilModeIs('late', 'VIP');
     await apply('early', named(80));
     await untilModeIs('early', 'VIP');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { serviceType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
 
 const key = (name: string) => `networking.lvs-operator.io/${name}`;
@@ -120,11 +120,13 @@ onEveryServer('a Service that asks for', (environment) => {
         },
         { fieldManager: 'team' },
       );
-      await until(`${name} has its address`, async () => (await rig.holders(ip)).length === 1);
+      await time.until(`${name} has its address`, async () => (await rig.holders(ip)).length === 1);
     }
     const { metadata } = await rig.client.get(virtualServiceType, { name: 'gone', namespace: team });
     await rig.client.delete(virtualServiceType, metadata, String(metadata.uid));
-    await until('it is given up', async () => /released/.test((await rig.holders('192.0.2.130')).join()));
+    await time.until('it is given up', async () =>
+      /released/.test((await rig.holders('192.0.2.130')).join()),
+    );
     await apply('first', {}, { [key('shared-address')]: 'site' });
     await rig.waitFor('first', 'AddressAssigned', 'True Assigned');
   });
@@ -134,8 +136,8 @@ onEveryServer('a Service that asks for', (environment) => {
     it(`${what} is told ${reason}, and nothing else is harmed`, async () => {
       const name = `mistake-${index}`;
       await apply(name, spec, annotations);
-      await until('an event says so', async () => (await rig.events(name, 'Service')).includes(reason));
-      await until('its status says so', async () => (await refusalOf(name)) !== '');
+      await time.until('an event says so', async () => (await rig.events(name, 'Service')).includes(reason));
+      await time.until('its status says so', async () => (await refusalOf(name)) !== '');
       const [told = '', ...words] = (await refusalOf(name)).split(': ');
       assert.equal(told, reason);
       assert.match(words.join(': '), message);

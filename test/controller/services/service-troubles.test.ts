@@ -12,7 +12,7 @@ import {
 } from '../../../src/cluster/index.ts';
 import { KubeError } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
 
 const key = (name: string) => `networking.lvs-operator.io/${name}`;
@@ -76,9 +76,11 @@ onEveryServer('a Service in trouble', (environment) => {
     return `${found?.status} ${found?.reason}: ${found?.message}`;
   };
   const untilItSays = (name: string, type: string, pattern: RegExp) =>
-    until(`${type} of ${name} matches ${pattern}`, async () => pattern.test(await conditionOf(name, type)));
+    time.until(`${type} of ${name} matches ${pattern}`, async () =>
+      pattern.test(await conditionOf(name, type)),
+    );
   const untilWarned = (name: string, reason: string) =>
-    until(`${name} has the event ${reason}`, async () =>
+    time.until(`${name} has the event ${reason}`, async () =>
       (await rig.events(name, 'Service')).includes(reason),
     );
   const addressesOf = async (name: string): Promise<readonly string[]> => {
@@ -87,7 +89,7 @@ onEveryServer('a Service in trouble', (environment) => {
   };
   const publish = async (name: string, spec: Raw = {}): Promise<string> => {
     await apply(name, spec);
-    await until(`${name} has an address`, async () => {
+    await time.until(`${name} has an address`, async () => {
       await rig.director('a');
       return (await addressesOf(name)).length > 0;
     });
@@ -96,7 +98,7 @@ onEveryServer('a Service in trouble', (environment) => {
   const rangesOf = async (name: string) =>
     ((await rig.get(virtualServiceType, name))?.['spec'] as Raw | undefined)?.['sourceRanges'] ?? [];
   const untilRangesAre = (name: string, ranges: readonly string[]) =>
-    until(`${name} admits ${ranges.join()}`, async () => isEqualJson(await rangesOf(name), ranges));
+    time.until(`${name} admits ${ranges.join()}`, async () => isEqualJson(await rangesOf(name), ranges));
 
   it('names the missing director and the pod that is not ready, then failing checks, and is Ready without them', async () => {
     const { metadata } = await rig.pod('web-1', '10.8.0.1', { app: 'web' });
@@ -113,7 +115,7 @@ onEveryServer('a Service in trouble', (environment) => {
     await untilWarned('web', 'NoReadyPods');
 
     await slice('web', { addresses: ['10.8.0.1'], targetRef });
-    await until('it is ready', async () => {
+    await time.until('it is ready', async () => {
       await rig.director('a');
       return (await conditionOf('web', 'Ready')) === 'True Ready: Clients are served.';
     });
@@ -195,7 +197,7 @@ onEveryServer('a Service in trouble', (environment) => {
     await apply('lost', {}, { [key('policy')]: 'later' });
     await untilItSays('lost', 'Accepted', /^False PolicyNotFound/);
     await rig.remove(virtualServiceType, 'lost');
-    await until('the address is gone', async () => (await addressesOf('lost')).length === 0);
+    await time.until('the address is gone', async () => (await addressesOf('lost')).length === 0);
   });
 
   it('does not show its address while a finalizer keeps it without its objects', async () => {
@@ -203,7 +205,7 @@ onEveryServer('a Service in trouble', (environment) => {
     const name = { name: 'ending', namespace: rig.namespace };
     await rig.client.mergePatch(serviceType, name, { metadata: { finalizers: ['example.org/waits'] } });
     await rig.remove(serviceType, 'ending');
-    await until('the address is gone', async () => {
+    await time.until('the address is gone', async () => {
       await rig.remove(virtualServiceType, 'ending');
       return (await addressesOf('ending')).length === 0;
     });
@@ -222,7 +224,7 @@ onEveryServer('a Service in trouble', (environment) => {
     await rig.pod('local-1', '10.8.0.6', {});
     await slice('local', { addresses: ['10.8.0.6'] });
     await apply('local', { externalTrafficPolicy: 'Local', healthCheckNodePort: 30_007 });
-    await until('its slice has the port', async () => {
+    await time.until('its slice has the port', async () => {
       const { items } = await rig.client.listPage(realServerSliceType, { namespace: rig.namespace }, {});
       return items.some(
         ({ spec }) => spec.realServerName === 'local' && spec.endpoints[0].nodeHealthPort === 30_007,
@@ -237,7 +239,7 @@ onEveryServer('a Service in trouble', (environment) => {
     const metadata = { name: 'any', namespace };
     const spec = { virtualServiceRef: { name: 'nothing' }, addresses };
     await rig.client.create(realServerType, { apiVersion, kind: 'RealServer', metadata, spec });
-    await until(
+    await time.until(
       'it is refused',
       async () => (await rig.client.get(realServerType, metadata)).status !== undefined,
     );

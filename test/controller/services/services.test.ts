@@ -12,7 +12,7 @@ import {
 } from '../../../src/cluster/index.ts';
 import type { KubeObject } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
-import { sleep, until } from '../../kube/own-time.ts';
+import { sleep, time } from '../../kube/own-time.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
 
 const loadBalancerClass = 'networking.lvs-operator.io/lvs';
@@ -54,7 +54,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     return (await Promise.all(owned)).every((object) => object === undefined);
   };
   const toldOf = (name: string, reason: string) =>
-    until(`an event of ${name} says ${reason}`, async () =>
+    time.until(`an event of ${name} says ${reason}`, async () =>
       (await rig.events(name, 'Service')).includes(reason),
     );
 
@@ -63,7 +63,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await rig.waitFor('web', 'AddressAssigned', 'True Assigned');
     await rig.settled();
     assert.deepEqual(await ingressOf('web'), []);
-    await until('the status has it', () => isPublished('web'));
+    await time.until('the status has it', () => isPublished('web'));
     assert.deepEqual(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode: 'Proxy' }]);
     await toldOf('web', 'AddressAssigned');
     assert.equal(await acceptedOf('web'), 'True Accepted: Addresses and ports are accepted.');
@@ -71,7 +71,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
 
   it('has its address at once with externalTrafficPolicy: Local, since nodes write their rules by it', async () => {
     await apply('local', { externalTrafficPolicy: 'Local' });
-    await until('the status has it', async () => (await ingressOf('local')).length > 0);
+    await time.until('the status has it', async () => (await ingressOf('local')).length > 0);
     const [{ ip } = assert.fail()] = await ingressOf('local');
     assert.deepEqual(await ingressOf('local'), [{ ip, ipMode: 'VIP' }]);
     const { spec } = (await rig.get(serviceType, 'local')) ?? assert.fail();
@@ -81,7 +81,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
       (spec as Raw)['healthCheckNodePort'],
     );
     await apply('local', { externalTrafficPolicy: 'Cluster' });
-    await until('packets go to pods', async () =>
+    await time.until('packets go to pods', async () =>
       isEqualJson(await ingressOf('local'), [{ ip, ipMode: 'Proxy' }]),
     );
     await rig.remove(serviceType, 'local');
@@ -89,7 +89,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
 
   it('leaves its own pods to each node if it has source ranges that kube-proxy reads', async () => {
     const untilMode = (ipMode: string) =>
-      until(`ipMode is ${ipMode}`, async () =>
+      time.until(`ipMode is ${ipMode}`, async () =>
         isEqualJson(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode }]),
       );
     const legacy = 'service.beta.kubernetes.io/load-balancer-source-ranges';
@@ -136,7 +136,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
 
   it('says which pods directors cannot reach, in words of a director', async () => {
     await apply('far', { externalTrafficPolicy: 'Local' });
-    await until('the status has it', async () => (await ingressOf('far')).length > 0);
+    await time.until('the status has it', async () => (await ingressOf('far')).length > 0);
     const refused = {
       object: `RealServer ${rig.namespace}/far`,
       reason: 'NodeOutOfReach',
@@ -160,11 +160,11 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
 
   it('keeps its address while its ports change, and what others change there is changed back', async () => {
     await apply('web', { ports: [{ port: 443, protocol: 'TCP' }] });
-    await until('the port is another', async () => (await rig.status('web'))['portList'] === '443/TCP');
+    await time.until('the port is another', async () => (await rig.status('web'))['portList'] === '443/TCP');
     await rig.settled();
     assert.deepEqual(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode: 'Proxy' }]);
     await rig.virtualService('web', { ports: [{ port: 22 }], scheduler: 'rr', onePacket: false });
-    await until('it is as before', async () => {
+    await time.until('it is as before', async () => {
       const { spec } = (await rig.get(virtualServiceType, 'web')) ?? assert.fail();
       const { ports, scheduler } = spec as Raw;
       return isEqualJson([ports, scheduler], [[{ port: 443, protocol: 'TCP' }], 'wlc']);
@@ -212,7 +212,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await rig.settled();
     assert.deepEqual([await rig.endpoints('named'), await portList()], [['10.8.0.1'], '80/TCP']);
     await slice(['web', 'tls']);
-    await until('both ports are served', async () => (await portList()) === '80,443/TCP');
+    await time.until('both ports are served', async () => (await portList()) === '80,443/TCP');
     await rig.waitFor('named', 'RealServersAvailable', 'True Serving');
     await rig.remove(serviceType, 'named');
   });
@@ -227,7 +227,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     );
     assert.deepEqual(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode: 'Proxy' }]);
     await annotate('web', { [annotation('scheduler')]: 'rr' });
-    await until('it is corrected', async () => {
+    await time.until('it is corrected', async () => {
       const { spec } = (await rig.get(virtualServiceType, 'web')) ?? assert.fail();
       return (spec as Raw)['scheduler'] === 'rr';
     });
@@ -236,7 +236,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
   it('hears what pools say of its VirtualService', async () => {
     await apply('strange', { loadBalancerIP: '203.0.113.1' });
     await toldOf('strange', 'AddressNotInPool');
-    await until(
+    await time.until(
       'its status says so',
       async () =>
         (await acceptedOf('strange'))?.startsWith(
@@ -256,7 +256,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     assert.deepEqual([metadata['ownerReferences'], spec], [undefined, before?.['spec']]);
     assert.equal(await rig.get(realServerType, 'mine'), undefined);
     await rig.remove(virtualServiceType, 'mine');
-    await until('it is served', () => isPublished('mine'));
+    await time.until('it is served', () => isPublished('mine'));
     await rig.remove(serviceType, 'mine');
   });
 
@@ -277,7 +277,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await toldOf('knative', 'NameTaken');
     await ownedBy('v1', 'restored');
     await apply('restored');
-    await until('it is served', () => isPublished('restored'));
+    await time.until('it is served', () => isPublished('restored'));
     const { metadata } = (await rig.get(virtualServiceType, 'restored')) ?? assert.fail();
     assert.equal((metadata['ownerReferences'] as unknown[]).length, 1);
     for (const name of ['knative', 'restored']) await rig.remove(serviceType, name);
@@ -298,16 +298,16 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
 
   it('loses its objects when its type changes, and gets them again', async () => {
     await apply('web', { type: 'ClusterIP', loadBalancerClass: undefined });
-    await until('they are gone', () => isGone('web'));
+    await time.until('they are gone', () => isGone('web'));
     assert.deepEqual([await ingressOf('web'), await acceptedOf('web')], [[], undefined]);
     await apply('web');
-    await until('it is served again', () => isPublished('web'));
+    await time.until('it is served again', () => isPublished('web'));
     assert.deepEqual(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode: 'Proxy' }]);
   });
 
   it('without a class is served while the flag says so', async () => {
     await rig.restart({ servesWithoutClass: true });
-    await until('it is served', () => isPublished('default'));
+    await time.until('it is served', () => isPublished('default'));
     const before = await ingressOf('default');
     const keeps = (seconds: number) =>
       rig.pool('public', {
@@ -317,14 +317,14 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
       });
     await keeps(300);
     await rig.restart();
-    await until('its objects are gone', () => isGone('default'));
+    await time.until('its objects are gone', () => isGone('default'));
     assert.deepEqual([await ingressOf('default'), await acceptedOf('default')], [[], undefined]);
     await toldOf('default', 'NotServed');
     assert.equal((await ingressOf('web')).length, 1);
     await apply('next');
-    await until('another one is served', () => isPublished('next'));
+    await time.until('another one is served', () => isPublished('next'));
     await rig.restart({ servesWithoutClass: true });
-    await until('it is served again', () => isPublished('default'));
+    await time.until('it is served again', () => isPublished('default'));
     assert.deepEqual(await ingressOf('default'), before, 'its address was kept');
     await rig.remove(serviceType, 'next');
     await keeps(0);
@@ -335,10 +335,10 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await rig.put(serviceType, 'borrowed', loadBalancer);
     await annotate('borrowed', { 'metallb.universe.tf/ip-allocated-from-pool': 'public' });
     await rig.restart({ servesWithoutClass: true });
-    await until('it is served', () => isPublished('borrowed'));
+    await time.until('it is served', () => isPublished('borrowed'));
     const [served] = await ingressOf('borrowed');
     await rig.restart();
-    await until('its objects are gone', () => isGone('borrowed'));
+    await time.until('its objects are gone', () => isGone('borrowed'));
     assert.deepEqual(await ingressOf('borrowed'), [{ ip: served?.ip, ipMode: 'VIP' }]);
     assert.equal(await acceptedOf('borrowed'), undefined);
     await rig.remove(serviceType, 'borrowed');
@@ -352,21 +352,21 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     await rig.settled();
     assert.equal(await rig.get(virtualServiceType, 'web'), undefined);
     await rig.client.mergePatch(serviceType, name, { metadata: { finalizers: null } });
-    if (environment.collectsGarbage) await until('all is gone', () => isGone('web'));
+    if (environment.collectsGarbage) await time.until('all is gone', () => isGone('web'));
   });
 
   it('that is deleted and made again at once keeps its address, and owns its objects', async () => {
     await apply('again');
-    await until('it is served', () => isPublished('again'));
+    await time.until('it is served', () => isPublished('again'));
     const before = await ingressOf('again');
     await rig.remove(serviceType, 'again');
     const { metadata } = await apply('again');
-    await until('its objects are those of the new one', async () => {
+    await time.until('its objects are those of the new one', async () => {
       const owned = [virtualServiceType, realServerType].map((type) => rig.get(type, 'again'));
       const owners = (await Promise.all(owned)).map((object) => object?.metadata['ownerReferences']);
       return owners.every((owner) => JSON.stringify(owner ?? '').includes(String(metadata.uid)));
     });
-    await until('it is served again', () => isPublished('again'));
+    await time.until('it is served again', () => isPublished('again'));
     assert.deepEqual(await ingressOf('again'), before);
     await rig.remove(serviceType, 'again');
   });
@@ -375,7 +375,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     const second = await rig.start();
     await rig.killLeader();
     await apply('later');
-    await until('it is served', () => isPublished('later'));
+    await time.until('it is served', () => isPublished('later'));
     assert.equal(second.controller.isLeading, true);
     await rig.remove(serviceType, 'later');
   });
@@ -384,7 +384,7 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     const names = ['zzz', 'mmm', 'aaa'];
     for (const name of names) {
       await apply(name);
-      await until(`${name} has an address`, () => isPublished(name));
+      await time.until(`${name} has an address`, () => isPublished(name));
     }
     const addresses = () => Promise.all(names.map(ingressOf));
     const before = await addresses();
@@ -412,9 +412,9 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
       await annotate('odd', { [annotation('scheduler')]: 'none' });
       const told = async () =>
         (await rig.events('odd', 'Service')).filter((reason) => reason === 'InvalidValue').length;
-      await until('an event says so', async () => (await told()) === 1);
+      await time.until('an event says so', async () => (await told()) === 1);
       await sleep(31 * 60_000);
-      await until('another one does', async () => (await told()) === 2);
+      await time.until('another one does', async () => (await told()) === 2);
       await rig.remove(serviceType, 'odd');
     });
 
@@ -443,11 +443,11 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
     for (let number = 0; ; number++) {
       const name = `killed-${number}`;
       const created = await killBefore(number, () => apply(name));
-      await until('it is served', () => isPublished(name));
+      await time.until('it is served', () => isPublished(name));
       const left = await killBefore(number, () =>
         apply(name, { type: 'ClusterIP', loadBalancerClass: undefined }),
       );
-      await until('its objects are gone', () => isGone(name));
+      await time.until('its objects are gone', () => isGone(name));
       kills += Number(created) + Number(left);
       if (!created && !left) break;
     }

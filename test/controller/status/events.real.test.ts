@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { onRealServer } from '../../apiserver/environment.ts';
-import { until } from '../../kube/own-time.ts';
 import { podType } from '../../../src/cluster/index.ts';
+import { time } from '../../kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 onRealServer(
@@ -42,7 +42,9 @@ onRealServer(
       await rig.waitFor('web', 'Ready', 'True Ready');
       await rig.client.delete(podType, pod.metadata, String(pod.metadata.uid));
       await rig.waitFor('web', 'RealServersAvailable', 'False NoRealServers');
-      await until('all is told', async () => (await rig.events('web')).includes('RealServersUnavailable'));
+      await time.until('all is told', async () =>
+        (await rig.events('web')).includes('RealServersUnavailable'),
+      );
       const text = await describe('lvsvs/web');
       const events = eventsOf(text);
       console.log(text.split(/^(?=Events:)/m)[1]);
@@ -66,7 +68,7 @@ onRealServer(
 
     it('of a VirtualService that is refused say what to do', async () => {
       await rig.virtualService('refused', { addresses: [{ ip: '203.0.113.9' }] });
-      await until('it is told', async () => (await rig.events('refused')).length > 0);
+      await time.until('it is told', async () => (await rig.events('refused')).length > 0);
       assert.match(eventsOf(await describe('lvsvs/refused')).join('\n'), /^Warning \w+ .*203\.0\.113\.9/);
     });
 
@@ -75,7 +77,7 @@ onRealServer(
       for (const name of names) await rig.virtualService(name, { addresses: [{ ip: '203.0.113.9' }] });
       const counts = async () =>
         (await Promise.all(names.map((name) => rig.events(name)))).map(({ length }) => length);
-      await until('each has its event', async () => (await counts()).every((count) => count > 0));
+      await time.until('each has its event', async () => (await counts()).every((count) => count > 0));
       await rig.settled();
       assert.deepEqual([...new Set(await counts())], [1]);
     });

@@ -5,7 +5,7 @@ import { realServerType, virtualServiceType } from '../../../src/cluster/index.t
 import type { KubeRequest } from '../../../src/kube/index.ts';
 import { Environment } from '../../apiserver/environment.ts';
 import { PodMetrics } from '../../apiserver/pod-metrics.ts';
-import { sleep, until } from '../../kube/own-time.ts';
+import { sleep, time } from '../../kube/own-time.ts';
 import type { StartOptions } from '../cluster-rig.ts';
 import { GatewayRig } from '../gateways/gateway-rig.ts';
 
@@ -44,7 +44,7 @@ async function runWithHangingMetrics(t: TestContext, intercept: NonNullable<Star
   await rig.director('a');
   const fault = environment.inProcess?.faults.add({ group: 'metrics.k8s.io' }, { do: 'stall' });
   const { controller } = await rig.start({ lease, intercept });
-  await until('requests for metrics hang', () => (fault?.hits ?? 0) >= 4);
+  await time.until('requests for metrics hang', () => (fault?.hits ?? 0) >= 4);
   let secondsWithoutLease = 0;
   for (let second = 0; second < 60; second++) {
     await sleep(1000);
@@ -75,9 +75,9 @@ describe('a metrics API that hangs', () => {
     await rig.pod('new', '10.8.1.1', { app: 'new' });
     await rig.virtualService('new');
     await rig.realServer('new', 'new');
-    await until('a new pod is an endpoint', async () => (await rig.endpoints('new')).length === 1);
+    await time.until('a new pod is an endpoint', async () => (await rig.endpoints('new')).length === 1);
     for (const namespace of namespaces)
-      await until(`the condition in ${namespace} has the cause`, async () =>
+      await time.until(`the condition in ${namespace} has the cause`, async () =>
         /did not respond within 5 s; check the server of the APIService/.test(
           JSON.stringify(await rig.read(virtualServiceType, 'web', { namespace })),
         ),

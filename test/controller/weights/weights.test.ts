@@ -4,7 +4,7 @@ import { after, before, it } from 'node:test';
 import { nodeType, realServerSliceType, realServerType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { PodMetrics } from '../../apiserver/pod-metrics.ts';
-import { sleep, time, until } from '../../kube/own-time.ts';
+import { sleep, time } from '../../kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 import { CountingDirector } from '../directors/counting-director.ts';
 
@@ -53,7 +53,7 @@ onEveryServer(
         spec.endpoints.map(({ advisedWeight }) => advisedWeight),
       );
     const untilWeights = (wanted: readonly (number | undefined)[]): Promise<void> =>
-      until(`weights are ${wanted.join()}`, async () => (await weights()).join() === wanted.join());
+      time.until(`weights are ${wanted.join()}`, async () => (await weights()).join() === wanted.join());
 
     it('by CPU limit: need neither metrics nor directors, and allow a slow start', async () => {
       const policy = { weightPolicy: { type: 'CPULimit' }, slowStart: { durationSeconds: 30 } };
@@ -61,7 +61,7 @@ onEveryServer(
         await rig.pod(`sized-${number}`, `10.8.1.${number}`, { app: 'sized' }, { limits: { cpu } });
       await rig.virtualService('sized', { scheduler: 'sed', ...policy });
       await rig.realServer('sized', 'sized');
-      await until('weights follow the limits', async () => (await weights('sized')).join() === '50,150');
+      await time.until('weights follow the limits', async () => (await weights('sized')).join() === '50,150');
       await rig.waitFor('sized', 'WeightsFromLoad', 'True CPULimit');
       await rig.settled(1500);
       assert.deepEqual(director.authorizations, []);
@@ -80,7 +80,7 @@ onEveryServer(
       for (const address of ['10.8.0.1', '10.8.0.2'])
         director.count(`${rig.namespace}/web`, address).active = 1;
       await rig.waitFor('web', 'WeightsFromLoad', 'True InFlight');
-      await until('the status tells weights', async () => {
+      await time.until('the status tells weights', async () => {
         const { endpoints } = (await rig.status('web', realServerType)) as unknown as {
           endpoints?: readonly Record<string, unknown>[];
         };

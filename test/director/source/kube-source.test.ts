@@ -4,7 +4,7 @@ import { describe, it, type TestContext } from 'node:test';
 import type { DesiredView } from '../../../src/director/source/desired-source.ts';
 import type { KubeSource } from '../../../src/director/source/kube-source.ts';
 import { LastGoodStore, type LastGood } from '../../../src/director/state/last-good.ts';
-import { sleep, time, untilHolds as until } from '../../kube/own-time.ts';
+import { sleep, time } from '../../kube/own-time.ts';
 import { temporaryFolder } from '../../manifests/temporary-folder.ts';
 import {
   addressPoolType,
@@ -88,42 +88,42 @@ describe('the goal from a cluster', () => {
     await rig.objects.create(directorType, 'other', { spec: { maintenance: { drain: true } } });
     await rig.objects.create(directorType, 'n1', { spec: {} });
     const own = () => source.current().cluster?.ownDirector;
-    await until(() => own()?.generation === 1);
+    await time.until('it has generation 1', () => own()?.generation === 1);
     assert.equal(own()?.maintenance, undefined);
     await rig.objects.patch(directorType, 'n1', {
       spec: { maintenance: { drain: true, reason: 'new disks' } },
     });
-    await until(() => own()?.generation === 2);
+    await time.until('it has generation 2', () => own()?.generation === 2);
     assert.deepEqual(own()?.maintenance, { drain: true, reason: 'new disks' });
-    await until(() => changes() > 0);
+    await time.until('a change is reported', () => changes() > 0);
     const told = changes();
     const view = source.current();
     for (const version of ['1', '2', '3'])
       await rig.objects.patch(directorType, 'n1', { status: { version } }, 'status');
     await rig.objects.patch(realServerType, 'web', { metadata: { labels: { a: 'b' } } });
-    await until(() => source.current() !== view);
+    await time.until('the view is new', () => source.current() !== view);
     assert.equal(own(), view.cluster?.ownDirector);
-    await until(() => changes() > told);
+    await time.until('a change is reported', () => changes() > told);
     await rig.objects.remove(directorType, 'n1');
-    await until(() => own()?.generation === undefined);
+    await time.until('it has no generation', () => own()?.generation === undefined);
   });
 
   it('says at once what changed, and stays the same object while nothing that counts does', async (t) => {
     const rig = await startWebCluster(t);
     const { source, changes } = rig.open();
     const before = await complete(source);
-    await until(() => changes() > 0);
+    await time.until('a change is reported', () => changes() > 0);
     // A label, a status and a node that says that it is well: nothing that a director serves by.
     await rig.objects.patch(realServerType, 'web', { metadata: { labels: { a: 'b' } } });
     await rig.objects.patch(virtualServiceType, 'web', { status: { realServersReady: '2/2' } }, 'status');
-    await until(() => source.current() !== before);
+    await time.until('the view is new', () => source.current() !== before);
     await sleep(50);
     const same = source.current();
     assert.equal(same.resources, before.resources);
     assert.equal(same.cluster?.facts, before.cluster?.facts);
     assert.notDeepEqual(same.cluster?.versions, before.cluster?.versions, 'but it was taken in');
     await rig.objects.setEndpoints('web', [{ address: '10.244.1.3' }]);
-    await until(() => addressesOf(source.current()).join() === '10.244.1.3');
+    await time.until('it has the new address', () => addressesOf(source.current()).join() === '10.244.1.3');
     const after = source.current();
     assert.equal(after.resources.virtualServices, before.resources.virtualServices);
     assert.equal(after.resources.realServers, before.resources.realServers);
@@ -133,16 +133,16 @@ describe('the goal from a cluster', () => {
     const rig = await startWebCluster(t);
     const { source, changes } = rig.open();
     const { cluster } = await complete(source);
-    await until(() => changes() > 0);
+    await time.until('a change is reported', () => changes() > 0);
     const count = changes();
     const sentAt = time.monotonicMs();
     await rig.objects.patch(virtualServiceType, 'web', { status: { realServersReady: '2/2' } }, 'status');
-    await until(() => changes() > count);
+    await time.until('a change is reported', () => changes() > count);
     assert.ok(time.monotonicMs() - sentAt >= 95, 'an echo may wait a tenth of a second');
     assert.notDeepEqual(source.current().cluster?.versions, cluster?.versions);
     await rig.objects.patch(virtualServiceType, 'web', { status: { realServersReady: '1/2' } }, 'status');
     await rig.objects.setEndpoints('web', [{ address: '10.244.1.4' }]);
-    await until(() => changes() > count + 1);
+    await time.until('another change is reported', () => changes() > count + 1);
     assert.deepEqual(addressesOf(source.current()), ['10.244.1.4'], 'it is told with the first news');
   });
 
@@ -161,7 +161,10 @@ describe('the goal from a cluster', () => {
     await sleep(1000);
     assert.equal(source.current().resources, resources);
     await rig.objects.patch(virtualAddressType, name, { spec: { holders: [{ ...holder, name: 'other' }] } });
-    await until(() => source.current().resources.addressRecords !== resources.addressRecords);
+    await time.until(
+      'the records are new',
+      () => source.current().resources.addressRecords !== resources.addressRecords,
+    );
   });
 
   it('follows deletions at once, and says up to which version', async (t) => {
@@ -169,7 +172,7 @@ describe('the goal from a cluster', () => {
     const { source } = rig.open();
     const before = await complete(source);
     await rig.objects.remove(virtualServiceType, 'web');
-    await until(() => source.current().resources.virtualServices.length === 0);
+    await time.until('no service is left', () => source.current().resources.virtualServices.length === 0);
     const was = BigInt(before.cluster?.versions.virtualServices ?? 0);
     assert.ok(BigInt(source.current().cluster?.versions.virtualServices ?? 0) > was);
   });
@@ -193,7 +196,10 @@ describe('the goal from a cluster', () => {
     source.setServerAddresses(['192.0.2.9' as never]);
     assert.deepEqual(source.current().cluster?.facts.apiServerAddresses, ['192.0.2.9']);
     await rig.objects.patch(namespaceType, 'shop', { metadata: { labels: { team: 'a' } } });
-    await until(() => source.current().resources.namespaceLabels?.get('shop')?.['team'] === 'a');
+    await time.until(
+      'the label is known',
+      () => source.current().resources.namespaceLabels?.get('shop')?.['team'] === 'a',
+    );
     // What the label changed is told a moment after it can be seen.
     const count = await settled(changes);
     await rig.objects.patch(
@@ -216,11 +222,17 @@ describe('the goal from a cluster', () => {
       'status',
     );
     await rig.objects.patch(virtualServiceType, 'web', { spec: { scheduler: 'rr' } });
-    await until(() => source.current().resources.virtualServices[0]?.spec.scheduler === 'rr');
+    await time.until(
+      'the scheduler is rr',
+      () => source.current().resources.virtualServices[0]?.spec.scheduler === 'rr',
+    );
     assert.equal(source.current().resources.virtualServices[0]?.spec.addresses?.[0]?.ip, '192.0.2.10');
     await rig.objects.remove(virtualServiceType, 'web');
     await rig.objects.create(virtualServiceType, 'web', serviceSpec);
-    await until(() => source.current().resources.pendingVirtualServices?.length === 1);
+    await time.until(
+      'a service is pending',
+      () => source.current().resources.pendingVirtualServices?.length === 1,
+    );
     assert.equal(source.current().resources.virtualServices.length, 0);
   });
 });
@@ -236,7 +248,9 @@ describe('an API server that cannot be followed', () => {
     assert.deepEqual(addressesOf(view), ['10.244.1.1', '10.244.1.2']);
     assert.equal(view.resources.virtualServices[0]?.spec.addresses?.[0]?.ip, '192.0.2.10');
     assert.deepEqual(view.cluster?.versions, {});
-    await until(() => source.current().condition.reason === 'Unreachable', 8000);
+    await time.until('the server is unreachable', () => source.current().condition.reason === 'Unreachable', {
+      timeoutMs: 8000,
+    });
     assert.match(source.current().condition.message, /serves the last good state and removes nothing/);
     rig.server.faults.clear();
     await rig.objects.setEndpoints('web', [{ address: '10.244.1.9' }]);
@@ -273,10 +287,11 @@ describe('an API server that cannot be followed', () => {
     rig.server.faults.add({ resource: 'nodes' }, { do: 'answer', code: 403, reason: 'Forbidden' });
     rig.server.faults.add({ resource: 'realserverslices' }, { do: 'answer', code: 404, reason: 'NotFound' });
     const { source } = rig.open();
-    await until(
+    await time.until(
+      'the condition names the nodes',
       () =>
         /nodes/.test(source.current().condition.message) && source.current().condition.reason !== 'Starting',
-      8000,
+      { timeoutMs: 8000 },
     );
     await sleep(2500);
     const told = rig.log.filter((line) => /director/.test(line) && /Give this|Install/.test(line));
@@ -293,12 +308,18 @@ describe('an API server that cannot be followed', () => {
     await rig.objects.create(virtualServiceType, 'new', serviceSpec);
     await sleep(50_000);
     assert.equal(source.current().condition.reason, 'Following');
-    await until(() => source.current().condition.reason === 'ControllerSilent', 20_000);
+    await time.until(
+      'the controller is silent',
+      () => source.current().condition.reason === 'ControllerSilent',
+      { timeoutMs: 20_000 },
+    );
     assert.match(source.current().condition.message, /has reconciled VirtualService default\/new, which/);
     assert.equal(source.current().condition.status, 'True');
     assert.equal(source.current().isComplete, view.isComplete);
     await rig.objects.patch(virtualServiceType, 'new', { status: { observedGeneration: 1 } }, 'status');
-    await until(() => source.current().condition.reason === 'Following', 5000);
+    await time.until('it follows', () => source.current().condition.reason === 'Following', {
+      timeoutMs: 5000,
+    });
   });
 
   for (const [code, reason] of [
@@ -360,7 +381,7 @@ describe('a director that starts and cannot read an object', () => {
     const { source: next } = rig.open(await rememberedOf(first));
     assert.deepEqual(specsOf(await complete(next)), specsOf(before));
     await rig.objects.remove(virtualServiceType, 'web');
-    await until(() => next.current().resources.virtualServices.length === 0);
+    await time.until('no service is left', () => next.current().resources.virtualServices.length === 0);
   });
 
   it('does not take it for an earlier object of the same name', async (t) => {

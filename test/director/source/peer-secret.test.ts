@@ -6,7 +6,8 @@ import { after, before, describe, it } from 'node:test';
 import { secretType } from '../../../src/cluster/index.ts';
 import { PeerSecret } from '../../../src/director/source/peer-secret.ts';
 import { systemTimers } from '../../../src/kube/index.ts';
-import { Environment, until } from '../../apiserver/environment.ts';
+import { Environment } from '../../apiserver/environment.ts';
+import { until } from '../../support/until.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'peer-secret-'));
 const opened: PeerSecret[] = [];

@@ -14,19 +14,12 @@ import { startProbeWorker, type WorkerEvents } from '../../../src/health/prober/
 import type { ProberCommand } from '../../../src/health/prober/worker-protocol.ts';
 import { buildProduct } from '../../../tools/build.ts';
 import { FakeTime } from '../../kube/fake-time.ts';
+import { until } from '../../support/until.ts';
 import { check, probe, specOf } from '../checks.ts';
 import { serve } from '../servers.ts';
 import { realTimers } from '../timers.ts';
 
 const quiet: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => quiet };
-
-async function until(condition: () => boolean, what: string, limitMs = 120_000): Promise<void> {
-  const endMs = sharedNowMs() + limitMs;
-  while (!condition()) {
-    if (sharedNowMs() > endMs) throw new Error(`not so in ${limitMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
 
 /** Connections that the kernel has completed for a listener: the receive queue of its line in /proc/net/tcp. */
 function countUnaccepted(port: number): number {
@@ -58,14 +51,14 @@ describe('a checker with a prober on its own thread', () => {
     const checker = new Checker(options);
     checker.setChecks([loopbackCheck('a', server.port)]);
     assert.equal(checker.stateOf('a')?.isUp, false);
-    await until(() => checker.stateOf('a')?.isUp === true, 'up');
+    await until('up', () => checker.stateOf('a')?.isUp === true);
     isServing = false;
-    await until(() => checker.stateOf('a')?.isUp === false, 'down');
-    await until(() => checker.stateOf('a')?.reason === 'AnswerTimeout', 'down for its silence');
+    await until('down', () => checker.stateOf('a')?.isUp === false);
+    await until('down for its silence', () => checker.stateOf('a')?.reason === 'AnswerTimeout');
     isServing = true;
-    await until(() => checker.stateOf('a')?.isUp === true, 'up again');
-    await until(() => checker.recordOf('a')?.outcome !== undefined, 'a sample');
-    await until(() => checker.proberHealth().overdue === 0, 'no probe is overdue');
+    await until('up again', () => checker.stateOf('a')?.isUp === true);
+    await until('a sample', () => checker.recordOf('a')?.outcome !== undefined);
+    await until('no probe is overdue', () => checker.proberHealth().overdue === 0);
     await checker.close();
     await server.stop();
   });
@@ -78,15 +71,15 @@ describe('a checker with a prober on its own thread', () => {
     checker.setChecks([
       check('a', { probe: { target, spec: specOf({ tcp: {} }), intervalMs: 100, timeoutMs: 80 } }),
     ]);
-    await until(() => checker.stateOf('a')?.isUp === true, 'up');
+    await until('up', () => checker.stateOf('a')?.isUp === true);
     const since = checker.stateOf('a')?.sinceMs;
-    await until(() => checker.totals().length > 0, 'totals');
+    await until('totals', () => checker.totals().length > 0);
     const before = checker.totals()[0]?.outcomes['passed'] ?? 0;
     const endMs = sharedNowMs() + 120_000;
     while (countUnaccepted(server.port) < 20) assert.ok(sharedNowMs() < endMs, 'probes go on meanwhile');
-    await until(() => (checker.totals()[0]?.outcomes['passed'] ?? 0) >= before + 10, 'they are counted');
+    await until('they are counted', () => (checker.totals()[0]?.outcomes['passed'] ?? 0) >= before + 10);
     assert.equal(checker.stateOf('a')?.sinceMs, since);
-    await until(() => checker.proberHealth().overdue === 0, 'no probe is overdue');
+    await until('no probe is overdue', () => checker.proberHealth().overdue === 0);
     await checker.close();
     await server.stop();
   });
@@ -101,16 +94,16 @@ describe('a checker with a prober on its own thread', () => {
     assert.equal(starts, 0);
     const server = await serve((socket) => socket.write('ok'));
     checker.setChecks([loopbackCheck('a', server.port)]);
-    await until(() => server.connections > 0, 'a probe');
+    await until('a probe', () => server.connections > 0);
     checker.setChecks([]);
     assert.equal(checker.stateOf('a'), undefined);
     // The thread hears of it when it is its turn.
     let last = { connections: 0, atMs: 0 };
-    await until(() => {
+    await until('three intervals without a probe', () => {
       const { connections } = server;
       if (connections !== last.connections) last = { connections, atMs: sharedNowMs() };
       return sharedNowMs() - last.atMs > 700;
-    }, 'three intervals without a probe');
+    });
     await checker.close();
     await server.stop();
   });

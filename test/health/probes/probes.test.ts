@@ -7,8 +7,8 @@ import { TLSSocket, createServer as createTlsServer } from 'node:tls';
 import type { FetchedTls, ProbeSpec } from '../../../src/health/probe-spec.ts';
 import { prepareTls } from '../../../src/health/probes/tls.ts';
 import { makeCertificate } from '../../kube/certificates.ts';
+import { until } from '../../support/until.ts';
 import { TestServer, probeOnce, countDescriptors, serve } from '../servers.ts';
-import { until } from '../../kube/fake-time.ts';
 import { specOf } from '../checks.ts';
 
 const certificate = makeCertificate('server');
@@ -124,7 +124,7 @@ describe('tcp', () => {
       socket.on('error', (error: NodeJS.ErrnoException) => ends.push(error.code ?? '')),
     );
     for (let i = 0; i < 20; i++) await probeOnce(specOf({ tcp: {} }), server.port);
-    await until(() => server.open === 0);
+    await until('no connection is open', () => server.open === 0);
     await server.stop();
     assert.deepEqual(new Set(ends), new Set(['ECONNRESET']));
   });
@@ -583,7 +583,7 @@ describe('whatever a server does', () => {
     await new Promise((resolve) => setTimeout(resolve, 100));
     const growth = (process.memoryUsage().rss - before.bytes) / 2 ** 20;
     for (const server of servers) await server.stop();
-    await until(() => countDescriptors() <= before.descriptors);
+    await until('the descriptors are closed', () => countDescriptors() <= before.descriptors);
     assert.ok(growth < 100, `${growth.toFixed(0)} MiB more`);
   });
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { readDirectorStatus, type DirectorStatus } from '../../../src/api/index.ts';
 import { bgpPeerType, directorType, nodeType, secretType } from '../../../src/cluster/index.ts';
-import { FrrRouter, patientBfd, routerAsn, until } from '../../kernel/bgp-peer-rig.ts';
+import { FrrRouter, patientBfd, rarely, routerAsn } from '../../kernel/bgp-peer-rig.ts';
 import { configFlags, sleep } from '../../kernel/director-eyes.ts';
 import { clusterPool } from '../../kernel/director-objects.ts';
 import { startBirdContainer } from '../../lab/bird-container.ts';
@@ -12,6 +12,7 @@ import { LabCluster } from '../../lab/cluster.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../../lab/network.ts';
 import { holdConnections, startRequests, startServers } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 
 /** What clients notice when directors of a cluster fail or drain, with BIRD as the chart runs it and FRR as the router. */
 
@@ -116,17 +117,25 @@ async function cutPower(): Promise<number> {
 suite('directors of a cluster with BGPPeers', () => {
   test('say why they announce nothing, until the Secret exists', async () => {
     await createPeer('router', { passwordSecretRef: { namespace: 'default', name: 'bgp' } });
-    await until('the pool lacks a session', async () => {
-      const { bgp } = await statusOf('n1');
-      return lacksIpv4(bgp) && /no Secret bgp/.test(bgp?.sessions[0]?.error ?? '');
-    });
+    await until(
+      'the pool lacks a session',
+      async () => {
+        const { bgp } = await statusOf('n1');
+        return lacksIpv4(bgp) && /no Secret bgp/.test(bgp?.sessions[0]?.error ?? '');
+      },
+      rarely,
+    );
     const data = { password: Buffer.from('secret').toString('base64') };
     await cluster.objects.create(secretType, 'bgp', { data });
     await router.untilLed(vip, hosts);
-    await until('the status has the route', async () => {
-      const { bgp } = await statusOf('n1');
-      return !lacksIpv4(bgp) && bgp?.sessions[0]?.prefixes.join() === `${vip}/32`;
-    });
+    await until(
+      'the status has the route',
+      async () => {
+        const { bgp } = await statusOf('n1');
+        return !lacksIpv4(bgp) && bgp?.sessions[0]?.prefixes.join() === `${vip}/32`;
+      },
+      rarely,
+    );
   });
 
   test('add a multihop session from another address on the selected node, and keep the others', async () => {
@@ -134,7 +143,7 @@ suite('directors of a cluster with BGPPeers', () => {
     const nodeSelector = { matchLabels: { rack: 'n1' } };
     await createPeer('far', { address: farRouter, multihop: 2, sourceAddress: secondSource, nodeSelector });
     await router.untilLearnt(vip, [secondSource, ...hosts.map(({ uplink }) => uplink.ip4)]);
-    await until('multihop BFD is up', async () => (await router.session(secondSource)).bfd === 'Up');
+    await until('multihop BFD is up', async () => (await router.session(secondSource)).bfd === 'Up', rarely);
     await sleep(17_000);
     assert.doesNotMatch(first.log, /BFDDown/);
     assert.equal((await statusOf('n2')).bgp?.sessions.length, 1);
@@ -147,8 +156,10 @@ suite('directors of a cluster with BGPPeers', () => {
   });
 
   test('keep their sessions across a restart without the API server', async () => {
-    await until('the peer is saved', () =>
-      /"BGPPeer"(?![^]*"far")/.test(readFileSync(join(first.stateDirectory, 'last-good.json'), 'utf8')),
+    await until(
+      'the peer is saved',
+      () => /"BGPPeer"(?![^]*"far")/.test(readFileSync(join(first.stateDirectory, 'last-good.json'), 'utf8')),
+      rarely,
     );
     const { drops } = await router.session(hosts[0].uplink.ip4);
     await first.stop();
@@ -165,8 +176,13 @@ suite('directors of a cluster with BGPPeers', () => {
     const losses = await lossesDuring(async () => {
       await maintain({ drain: true });
       await router.untilLed(vip, [hosts[1]]);
-      await until('it is drained', async () =>
-        (await statusOf('n1')).conditions.some(({ type, status }) => type === 'Drained' && status === 'True'),
+      await until(
+        'it is drained',
+        async () =>
+          (await statusOf('n1')).conditions.some(
+            ({ type, status }) => type === 'Drained' && status === 'True',
+          ),
+        rarely,
       );
     });
     assert.deepEqual(losses, [0, 0]);
@@ -184,6 +200,7 @@ suite('directors of a cluster with BGPPeers', () => {
     await until(
       'BFD has its default timers',
       async () => (await router.bfdInterval(hosts[1].uplink.ip4)) === 300,
+      rarely,
     );
     let withBfd = Number.NaN;
     const [broken] = await lossesDuring(async () => void (withBfd = await cutPower()));
@@ -192,6 +209,7 @@ suite('directors of a cluster with BGPPeers', () => {
     await until(
       'the session has the new hold time',
       async () => (await router.session(hosts[1].uplink.ip4)).drops > 1,
+      rarely,
     );
     await router.untilLed(vip, hosts);
     const without = await cutPower();
@@ -208,6 +226,7 @@ suite('directors of a cluster with BGPPeers', () => {
     await until(
       'BIRD no longer listens',
       async () => !(await hosts[0].check(['ss', '-Hltn'])).includes(':9179'),
+      rarely,
     );
     await router.untilLed(vip, [hosts[1]]);
   });

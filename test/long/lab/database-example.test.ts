@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
-import { hasStatus, readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { hasStatus, readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
+import { until } from '../../support/until.ts';
 import { mountPrograms, startRedis } from './example-programs.ts';
 
 /** examples/standalone/database.yaml as it is, in front of Debian's Redis. Times are on the lab's virtual clock. */
@@ -26,10 +27,11 @@ function send(ip: string, command: string): Promise<string> {
 }
 
 async function untilReply(ip: string, command: string, expected: RegExp): Promise<void> {
-  for (let round = 0; !expected.test(await send(ip, command)); round++) {
-    assert.ok(round < 600, `${ip} never replies ${expected.source} to ${command}`);
-    await sleep(100);
-  }
+  await until(
+    `${ip} replies ${expected.source} to ${command}`,
+    async () => expected.test(await send(ip, command)),
+    { intervalMs: 100 },
+  );
 }
 
 before(async () => {

@@ -9,6 +9,7 @@ import { formatConfiguration, formatManifest, manifestFolder } from '../../lab/m
 import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
 import { SystemdHost } from '../../lab/systemd-host.ts';
 import { holdConnections, sendRequests, startRequests, startServers } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 
 const units = 'lvs-operator-director lvs-operator-switch';
 const state = '/var/lib/lvs-operator';
@@ -70,19 +71,18 @@ spec:
     debian.write('/etc/lvs-operator/director.yaml', formatConfiguration({ failover }));
   }
 
-  async function waitUntil(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-    for (let left = 60; !(await holds()); left--) {
-      if (left === 0) assert.fail(`${what}: ${await debian.check('journalctl --no-pager --lines=60')}`);
-      await sleep(1000);
-    }
-  }
+  const withJournal = { intervalMs: 1000, seen: () => debian.check('journalctl --no-pager --lines=60') };
 
   async function waitUntilServed(): Promise<void> {
     for (const host of vips())
-      await waitUntil(`${host} does not answer`, async () => {
-        const { answered } = await sendRequests(network.client, { host, port: 80, count: 1 });
-        return answered === 1;
-      });
+      await until(
+        `${host} does not answer`,
+        async () => {
+          const { answered } = await sendRequests(network.client, { host, port: 80, count: 1 });
+          return answered === 1;
+        },
+        withJournal,
+      );
   }
 
   /** Counts failed requests and broken connections on each VIP while a command runs, and for a while after it. */
@@ -220,8 +220,10 @@ spec:
 
   it('refuses scripts without a drop-in (negative control)', async () => {
     await restartWithScripts('nobody', '');
-    await waitUntil('no script is refused', async () =>
-      (await debian.run('lvs-operator status')).stdout.includes('CAP_SETUID'),
+    await until(
+      'no script is refused',
+      async () => (await debian.run('lvs-operator status')).stdout.includes('CAP_SETUID'),
+      withJournal,
     );
     assert.ok(!hasLine('/var/tmp/user'));
   });
@@ -231,27 +233,37 @@ spec:
     const dropIn = blocks.find(({ label }) => label === dropInFile)?.text ?? '';
     assert.equal(dropIn, `# ${dropInFile}\n${listDropInLines([{ user: 'nobody' }]).join('\n')}\n`);
     await restartWithScripts('nobody', dropIn);
-    await waitUntil(
+    await until(
       'the check does not run',
       () => hasLine('/var/tmp/user') && read('/var/tmp/user') === 'nobody\n',
+      withJournal,
     );
-    await waitUntil('the checked server gets no client', async () => {
-      const { answered } = await sendRequests(network.client, { host: network.vip4(2), port: 80, count: 1 });
-      return answered === 1;
-    });
+    await until(
+      'the checked server gets no client',
+      async () => {
+        const { answered } = await sendRequests(network.client, {
+          host: network.vip4(2),
+          port: 80,
+          count: 1,
+        });
+        return answered === 1;
+      },
+      withJournal,
+    );
     debian.write('/var/tmp/down', '');
-    await waitUntil('the hook does not run', () => hasLine('/var/tmp/hook'));
+    await until('the hook does not run', () => hasLine('/var/tmp/hook'), withJournal);
     const hook = debian.pathOf(`/proc/${read('/var/tmp/hook').trim()}`);
-    await waitUntil('the hook is not killed', () => !existsSync(hook));
+    await until('the hook is not killed', () => !existsSync(hook), withJournal);
     assert.match(await debian.check('journalctl'), /hook ServerDown 198\.51\.100\.\d+$/m);
     await waitUntilServed();
   });
 
   it('runs scripts as root with the drop-in for root', async () => {
     await restartWithScripts('root', listDropInLines([{ user: 'root' }]).join('\n'));
-    await waitUntil(
+    await until(
       'the check does not run',
       () => hasLine('/var/tmp/user') && read('/var/tmp/user') === 'root\n',
+      withJournal,
     );
     const [director = ''] = await mainPids();
     // CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_KILL, CAP_SETUID and their neighbours.
@@ -264,9 +276,10 @@ spec:
   it('ends all processes at a removal, and serves again from the kept state', async () => {
     const pids = [...(await mainPids()), ...daemonPids()];
     await debian.check('dpkg --remove lvs-operator');
-    await waitUntil(
+    await until(
       'a process is left',
       () => !pids.some((pid) => existsSync(debian.pathOf(`/proc/${pid}`))),
+      withJournal,
     );
     const ledger = read(`${state}/ledger.json`);
     assert.ok(ledger.includes(network.vip4(0)));

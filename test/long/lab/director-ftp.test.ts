@@ -4,9 +4,10 @@ import { after, before, suite, test } from 'node:test';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { iptables } from '../../kernel/planned-move.ts';
+import { until } from '../../support/until.ts';
 
 /** Passive FTP by NAT, with the kernel's helper `ip_vs_ftp`. */
 

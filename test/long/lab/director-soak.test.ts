@@ -8,7 +8,8 @@ import { askEndpoint } from '../../lab/ask-endpoint.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
-import { nameOf, serverOf, Soak, vipOf, waitFor } from '../soak.ts';
+import { until } from '../../support/until.ts';
+import { nameOf, serverOf, Soak, vipOf } from '../soak.ts';
 
 const pool = objectText('AddressPool', 'lab', {
   ...clusterPool,
@@ -78,7 +79,9 @@ test('a director has not grown after a day of names that never return', { timeou
     },
     scrape: async () => (await askEndpoint(sockets, network.director, { path: '/metrics' })).body,
     measureState: async () => {
-      await waitFor('the drains have ended', () => readStatus(director).counts.drains === 0);
+      await until('the drains have ended', () => readStatus(director).counts.drains === 0, {
+        timeoutMs: 300_000,
+      });
       await sleep(15_000);
       const names = readdirSync(director.stateDirectory, { recursive: true, encoding: 'utf8' });
       const sizes = names.map((name) => [name, statSync(join(director.stateDirectory, name)).size]);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { iptables } from '../../kernel/planned-move.ts';
 import { addFirewall, countLost, echoPort, SyncRig, syncWarning } from '../../kernel/sync-rig.ts';
+import { until } from '../../support/until.ts';
 
 /** Connection sync with the default settings, on hosts that have a firewall and a node's address on `tunl0`. */
 

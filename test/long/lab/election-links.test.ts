@@ -1,8 +1,9 @@
 /** Links other than the VRRP interface, on directors without health checks. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { layOutElection, secondVip, vip } from '../../kernel/election-rig.ts';
+import { until } from '../../support/until.ts';
 
 test('the addresses follow the link to the real servers, and outlast the director processes', async (t) => {
   const rig = await layOutElection(t, 2);

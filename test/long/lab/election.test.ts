@@ -1,8 +1,9 @@
 /** Directors come and go under traffic, and real servers fail for all of them. None of it may disturb the master. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { layOutElection, secondVip, vip } from '../../kernel/election-rig.ts';
+import { until } from '../../support/until.ts';
 
 const checked = { healthCheck: { tcp: {} } };
 

@@ -3,12 +3,13 @@ import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { connect } from 'node:tls';
-import { hasStatus, readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { hasStatus, readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { request } from '../../lab/http-client.ts';
 import { layOutNetwork, type LabNetwork, type RealServerHost } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
+import { until } from '../../support/until.ts';
 import * as programs from './example-programs.ts';
 
 /**
@@ -97,7 +98,7 @@ async function untilFailing(expected: readonly string[]): Promise<void> {
       ) && found.join() === distinct(expected).join()
     );
   };
-  await until('the health checks agree', isSo, 90_000).catch(() =>
+  await until('the health checks agree', isSo, { timeoutMs: 90_000 }).catch(() =>
     assert.fail(`${JSON.stringify(readStatus(director).failing)}\n${[...programs.logs.values()].join('\n')}`),
   );
 }
@@ -109,7 +110,7 @@ async function talk(socket: Socket, ...steps: readonly (string | RegExp)[]): Pro
   for (const step of steps) {
     if (typeof step === 'string') socket.write(step);
     else
-      await until(String(step), () => step.test(heard), 20_000).catch(() =>
+      await until(String(step), () => step.test(heard), { timeoutMs: 20_000 }).catch(() =>
         assert.fail(`no ${step} in: ${heard}`),
       );
   }

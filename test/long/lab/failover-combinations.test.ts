@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import { conditionOf, hasStatus, readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { conditionOf, hasStatus, readStatus, sleep } from '../../kernel/director-eyes.ts';
 import {
   clusterPool,
   file,
@@ -13,6 +13,7 @@ import { AddressWatch, layOutPair, pairGateway, startPair } from '../../kernel/d
 import type { LabDirector } from '../../lab/director-process.ts';
 import type { LabNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
+import { until } from '../../support/until.ts';
 
 /** Settings of failover that work alone, in combination: each serves its clients, or gets a warning that names it. */
 

@@ -9,8 +9,8 @@ import { join, resolve } from 'node:path';
 import { before, it } from 'node:test';
 import { compareTables, onClosedHost, readTable, serveImport } from '../../import/compare-tables.ts';
 import { importText } from '../../import/import-text.ts';
-import { until } from '../../kernel/director-eyes.ts';
 import { ldirectordRoot } from '../../lab/example-servers.ts';
+import { until } from '../../support/until.ts';
 import { runInLab, type LabHost } from '../../lab/host.ts';
 
 before(async () => {
@@ -40,7 +40,7 @@ async function runLdirectord(host: LabHost, text: string): Promise<readonly stri
   await until(
     'ldirectord has made its table',
     () => hasEnded || log.includes('Added real server: 198.18.0.3:9'),
-    600_000,
+    { timeoutMs: 600_000 },
   );
   if (child.exitCode === null)
     return (await readTable(host)).filter((line) => !line.includes(' 198.18.0.2:9 '));

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { until } from '../../kernel/director-eyes.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
 import { temporaryFolder } from '../../manifests/temporary-folder.ts';
+import { until } from '../../support/until.ts';
 
 test('what init writes serves a client without any change of the servers', async (t) => {
   const network = await layOutNetwork({ realServers: 1 });

@@ -4,12 +4,13 @@ import type { ChildProcess } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
-import { sleep, until, Eyes } from '../../kernel/director-eyes.ts';
+import { sleep, Eyes } from '../../kernel/director-eyes.ts';
 import { AddressWatch } from '../../kernel/director-pair.ts';
 import { makeCertificate } from '../../kube/certificates.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../../lab/network.ts';
+import { until } from '../../support/until.ts';
 import { findServerProgram } from './kubernetes-programs.ts';
 
 const vip = '192.0.2.100';
@@ -84,7 +85,7 @@ async function untilBalancedOver(...hosts: readonly DirectorHost[]): Promise<voi
     const eyes = new Eyes(director);
     const isUp = (ip: string): boolean => (eyes.weight(`TCP ${vip}:6443`, `${ip}:6443`) ?? 0) > 0;
     const isRight = (): boolean => ['192.0.2.1', '192.0.2.2', '192.0.2.3'].filter(isUp).join() === expected;
-    await until(`${director.name} balances over "${expected}"`, isRight, 400_000)
+    await until(`${director.name} balances over "${expected}"`, isRight, { timeoutMs: 400_000 })
       .catch((error: unknown) => assert.fail(`${String(error)}\n${log}`))
       .finally(() => eyes.close());
   }

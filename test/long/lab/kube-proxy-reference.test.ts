@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { serviceType } from '../../../src/cluster/index.ts';
-import { until } from '../../kernel/director-eyes.ts';
 import { NodeRig } from '../../kernel/node-rig.ts';
 import { iptables } from '../../kernel/planned-move.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { podNetworks } from '../../lab/kube-proxy.ts';
+import { until } from '../../support/until.ts';
 import { findServerProgram } from './kubernetes-programs.ts';
 
 const lan = '192.0.2.0/24';
@@ -55,8 +55,10 @@ async function listServed(): Promise<readonly string[]> {
 
 async function untilServed(expected: readonly string[] | undefined, what: string): Promise<void> {
   let served: readonly string[] = [];
-  await until(what, async () => isDeepStrictEqual((served = await listServed()), expected), 60_000).catch(
-    async () => assert.deepEqual(served, expected, `${what}: ${served.join()}\n${await rig.explain()}`),
+  await until(what, async () => isDeepStrictEqual((served = await listServed()), expected), {
+    timeoutMs: 60_000,
+  }).catch(async () =>
+    assert.deepEqual(served, expected, `${what}: ${served.join()}\n${await rig.explain()}`),
   );
 }
 

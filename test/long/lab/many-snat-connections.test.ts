@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { countUnanswered, echoPort, SyncRig, type Stream } from '../../kernel/sync-rig.ts';
 import { runInLab } from '../../lab/host.ts';
+import { until } from '../../support/until.ts';
 
 const batches = 15;
 const perBatch = 200;

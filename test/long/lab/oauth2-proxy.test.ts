@@ -6,8 +6,8 @@ import http from 'node:http';
 import net from 'node:net';
 import { pipeline } from 'node:stream';
 import { after, before, it } from 'node:test';
-import { until } from '../../kernel/switch-on-loopback.ts';
 import { echo, findPort, isOpen, parse, SwitchRig, serverRef } from '../../kernel/switch-rig.ts';
+import { until } from '../../support/until.ts';
 import { ingress, ingressBasics, pathTo, ruleFor } from '../../switch/ingress-objects.ts';
 
 /** An OAuth 2.0 provider at which ann is logged in. The test plays her visit there, and gets the code `good`. */
@@ -94,7 +94,7 @@ before(async () => {
     { stdio: ['ignore', 'ignore', 'inherit'], env: {} },
   );
   await rig.apply(objects.map(parse));
-  await until(() => isOpen(port));
+  await until('the port is open', () => isOpen(port));
 });
 after(() => {
   proxy.kill();

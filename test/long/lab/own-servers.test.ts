@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { clusterPool, file, objectText, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { AddressWatch, startPair } from '../../kernel/director-pair.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
+import { until } from '../../support/until.ts';
 
 /** Directors that are their own real servers. */
 

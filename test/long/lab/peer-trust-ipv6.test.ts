@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { AddressWatch, layOutPair, startPair } from '../../kernel/director-pair.ts';
 import { addHostBehind, advertise, manifests, takesWeights, vip } from '../../kernel/peer-trust-rig.ts';
 import type { LabDirector } from '../../lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../../lab/network.ts';
+import { until } from '../../support/until.ts';
 
 suite('directors with IPv6 addresses', () => {
   const keyFile = '/tmp/peer.key';

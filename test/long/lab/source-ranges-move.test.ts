@@ -4,12 +4,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { ownerKindAnnotation } from '../../../src/plan/index.ts';
-import { Eyes, sleep, until } from '../../kernel/director-eyes.ts';
+import { Eyes, sleep } from '../../kernel/director-eyes.ts';
 import { layOutPair } from '../../kernel/director-pair.ts';
 import { iptables, MovingPair, noneLost } from '../../kernel/planned-move.ts';
 import { runKubeProxy } from '../../lab/kube-proxy.ts';
 import type { LabNetwork } from '../../lab/network.ts';
 import { holdConnections } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 
 const range = '192.0.2.0/24';
 const annotations = `, annotations: { ${ownerKindAnnotation}: Service }`;
@@ -82,7 +83,7 @@ it('they connect by DR while the last NAT server drains, as after a change to Lo
   );
   const has = (pattern: RegExp): boolean => eyes.tableLines().some((line) => pattern.test(line));
   await until('a server has DR', () => has(/"DR","weight":[1-9]/));
-  await until('a client connects', canConnect, 15_000);
+  await until('a client connects', canConnect, { timeoutMs: 15_000 });
   const direct = await holdConnections(network.client, { host: vip, port: 7, connections: 4, everyMs: 200 });
   await sleep(3000);
   const { opened, broken } = await direct.stop();
@@ -93,5 +94,5 @@ it('they connect by DR while the last NAT server drains, as after a change to Lo
 it('the firewall drops the clients of a VirtualService that belongs to no Service: the control', async () => {
   assert.ok(await canConnect());
   editManifests((text) => text.replaceAll(annotations, ''));
-  await until('no client connects', async () => !(await canConnect()), 15_000);
+  await until('no client connects', async () => !(await canConnect()), { timeoutMs: 15_000 });
 });

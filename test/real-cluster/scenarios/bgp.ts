@@ -8,7 +8,7 @@ import { listPodNames, listPods } from '../pods.ts';
 import { nodeAsn, Router, routerAsn } from '../router.ts';
 import { clientAddress } from '../topology.ts';
 import { sample } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { assertSurvived } from './failover.ts';
 import { directorSet, findDirectorPod, shopPods, startTrafficTo } from './shop.ts';
 
@@ -60,7 +60,7 @@ export async function announceByBgp(cluster: Cluster, test: TestContext): Promis
   await cluster.waitForRollout(directorSet);
   await untilBothServe(cluster, router);
   await router.untilBfd(patientMs);
-  await until('status lists both sessions', async () => {
+  await untilPasses('status lists both sessions', async () => {
     const status = await cluster.run('lvs-operator status || true');
     for (const { name } of cluster.nodes)
       assert.match(status, new RegExp(`^${name} +router +${clientAddress} +Established +${vip}/32$`, 'm'));
@@ -94,7 +94,7 @@ async function untilBothServe(cluster: Cluster, router: Router): Promise<void> {
     Number(/^TCP +\S+ +(\d+)/m.exec(await node.run(`ipvsadm -Ln --stats --exact -t ${vip}:80`))?.[1]);
   // The kernel sums its counters up every two seconds, so they need not grow within one sample.
   const before = await Promise.all(cluster.nodes.map(countConnections));
-  await until('both directors lead clients to all pods', async () => {
+  await untilPasses('both directors lead clients to all pods', async () => {
     const { pods, sources } = await sample(cluster, url);
     const after = await Promise.all(cluster.nodes.map(countConnections));
     assert.deepEqual(sources, [clientAddress]);
@@ -107,7 +107,7 @@ async function untilBothServe(cluster: Cluster, router: Router): Promise<void> {
 async function crashDirector(cluster: Cluster, node: ClusterNode): Promise<void> {
   const { restarts = 0 } = (await findDirectorPod(cluster, node)) ?? {};
   await node.run(`kill -KILL $(grep -l -e '--node-name=[n]ode' /proc/[0-9]*/cmdline | cut -d/ -f3)`);
-  await until(`the director of ${node.name} runs again`, async () => {
+  await untilPasses(`the director of ${node.name} runs again`, async () => {
     const pod = await findDirectorPod(cluster, node);
     return pod?.isReady === true && pod.restarts === restarts + 1;
   });
@@ -145,7 +145,7 @@ async function cutPower(
   const errors = traffic.connections.filter((one) => one.pod === pod).map(({ error }) => error);
   assert.deepEqual(new Set(errors), new Set([undefined]));
   await traffic.abort();
-  await until('the remaining pod gets all new clients', async () =>
+  await untilPasses('the remaining pod gets all new clients', async () =>
     isDeepStrictEqual((await sample(cluster, url)).pods, [pod]),
   );
 }

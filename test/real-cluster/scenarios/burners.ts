@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import type { Cluster } from '../cluster.ts';
 import { readCodeBlock } from '../manual.ts';
 import { perlImage } from '../perl-image.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 
 /** The CPU time of a request in each pod. `slow` stands for an old processor or a busy neighbour. */
 export const costsMs = { plain: 20, sidecar: 20, slow: 60 } as const;
@@ -112,8 +112,10 @@ export async function deployBurners(
   await cluster.wait(`--for=condition=Ready pods --selector=${label}`);
   await apply(services.flatMap((service) => describeService(service, scheduler)));
   for (const service of services)
-    await until(`the Service ${service} responds`, () =>
-      cluster.run(`curl --silent --show-error --fail --max-time 10 http://${burnerServices[service]}/`),
+    await untilPasses(`the Service ${service} responds`, () =>
+      cluster
+        .run(`curl --silent --show-error --fail --max-time 10 http://${burnerServices[service]}/`)
+        .then(() => true),
     );
 }
 

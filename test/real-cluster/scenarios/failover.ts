@@ -5,7 +5,7 @@ import type { ClusterNode } from '../cluster-node.ts';
 import type { Cluster } from '../cluster.ts';
 import { listPods } from '../pods.ts';
 import type { Traffic } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import {
   directorSet,
   findDirectorPod,
@@ -35,7 +35,7 @@ export async function openConnections(
 
 /** Opens connections of which some lead to `pod`. A health check may have taken it out while its director restarted. */
 function openConnectionsTo(cluster: Cluster, test: TestContext, way: Way, pod: string): Promise<Traffic> {
-  return until(`connections to ${shop[way]} lead to ${pod}`, async () => {
+  return untilPasses(`connections to ${shop[way]} lead to ${pod}`, async () => {
     await untilAllPodsRespond(cluster, way);
     const traffic = startTraffic(cluster, test, way, { connections: 6 });
     await traffic.flows(6);
@@ -60,8 +60,11 @@ export async function moveAddresses(cluster: Cluster): Promise<void> {
   const { owner, standby } = await findOwner(cluster);
   const pod = await findDirectorPod(cluster, owner);
   await cluster.run(`kubectl delete pod --namespace=lvs-directors ${pod?.name} --wait=false`);
-  await until(`${standby.name} has taken over`, async () => (await findOwner(cluster)).owner === standby);
-  await until(
+  await untilPasses(
+    `${standby.name} has taken over`,
+    async () => (await findOwner(cluster)).owner === standby,
+  );
+  await untilPasses(
     `${owner.name} has a new director`,
     async () => (await findDirectorPod(cluster, owner))?.isReady,
   );
@@ -86,7 +89,7 @@ export async function cutPowerOfOwner(cluster: Cluster, test: TestContext): Prom
   // Images that were just pulled would otherwise be lost, which is containerd's problem.
   await owner.run('sync');
   await owner.cutPower();
-  await until(`${standby.name} has taken over`, () => hasAddress(standby));
+  await untilPasses(`${standby.name} has taken over`, () => hasAddress(standby));
   // Health checks take the dead node's pod out long before Kubernetes does.
   await Promise.all([direct.flows(10, survivor), translated.flows(10, survivor)]);
 
@@ -114,7 +117,7 @@ export async function reboot(cluster: Cluster, test: TestContext): Promise<void>
   const restarts = (await findDirectorPod(cluster, node))?.restarts ?? 0;
 
   await node.powerOn();
-  await until(`the director of ${node.name} is ready again`, async () => {
+  await untilPasses(`the director of ${node.name} is ready again`, async () => {
     const pod = await findDirectorPod(cluster, node);
     return pod?.isReady === true && pod.restarts > restarts;
   });
@@ -137,5 +140,5 @@ async function findNodeThatIsOff(cluster: Cluster): Promise<ClusterNode> {
 }
 
 function untilRespondsAlone(cluster: Cluster, way: Way): Promise<unknown> {
-  return until(`only the remaining pod responds at ${shop[way]}`, () => sampleShop(cluster, way));
+  return untilPasses(`only the remaining pod responds at ${shop[way]}`, () => sampleShop(cluster, way));
 }

@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster.ts';
 import { listPodNames } from '../pods.ts';
 import { clientAddress } from '../topology.ts';
 import { sample } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { assertSurvived, openConnections } from './failover.ts';
 import { deployShop, shop, shopPods, untilAllPodsRespond } from './shop.ts';
 
@@ -24,7 +24,7 @@ async function untilServed(cluster: Cluster, expected: readonly string[]): Promi
     ...cluster.nodes.map((node) => ['node', () => node.run(`busybox ${wget}`)] as const),
     ...pods.map((pod) => ['pod', () => cluster.run(`kubectl exec ${pod} -- ${wget}`)] as const),
   ];
-  await until(`only these clients are served: ${expected.join(', ')}`, async () => {
+  await untilPasses(`only these clients are served: ${expected.join(', ')}`, async () => {
     const served = await Promise.all(
       clients.map(([kind, ask]) =>
         ask().then(
@@ -51,7 +51,7 @@ export async function applySourceRanges(cluster: Cluster, test: TestContext): Pr
   const flows = await openConnections(cluster, test, ['cluster']);
   for (const externalTrafficPolicy of ['Local', 'Cluster']) {
     await changeShop(cluster, { externalTrafficPolicy });
-    await until(`new clients are served with ${externalTrafficPolicy}`, async () => {
+    await untilPasses(`new clients are served with ${externalTrafficPolicy}`, async () => {
       const { sources } = await sample(cluster, shop.cluster);
       return sources.every((source) => (source === clientAddress) === (externalTrafficPolicy === 'Local'));
     });
@@ -100,7 +100,7 @@ export async function serveBesideIpvsMode(cluster: Cluster, test: TestContext): 
   const clusterIp = await cluster.run('kubectl get service shop --output=jsonpath={.spec.clusterIP}');
   const hasClusterIp = () =>
     Promise.all(cluster.nodes.map((node) => node.run(`ipvsadm -Ln -t ${clusterIp}:80`)));
-  await until('kube-proxy has written its services', hasClusterIp);
+  await untilPasses('kube-proxy has written its services', hasClusterIp);
   for (const way of ways) await untilAllPodsRespond(cluster, way);
   await untilServed(cluster, ['outside', 'node', 'pod']);
 
@@ -108,7 +108,7 @@ export async function serveBesideIpvsMode(cluster: Cluster, test: TestContext): 
   const flows = await openConnections(cluster, test, ways);
   await cluster.apply(control);
   let port = 1;
-  await until('both directors report the conflict', async () => {
+  await untilPasses('both directors report the conflict', async () => {
     // kube-proxy 1.34 deletes foreign services only when a Service changes, and once an hour.
     await cluster.run(
       `kubectl patch service changing --type=merge --patch='{"spec":{"ports":[{"port":${++port}}]}}'`,

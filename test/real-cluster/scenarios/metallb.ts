@@ -11,7 +11,7 @@ import { perlImage } from '../perl-image.ts';
 import { listPods } from '../pods.ts';
 import { repository } from '../run-program.ts';
 import { Traffic } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { shopPods } from './shop.ts';
 import { uninstallBy } from './uninstall.ts';
 
@@ -51,7 +51,7 @@ export async function takeOverFromMetalLB(cluster: Cluster, test: TestContext): 
   assert.deepEqual(await listInKernels(cluster), []);
   await keepingAddresses(cluster, test, async () => {
     await follow(cluster, 'import metallb');
-    await until(
+    await untilPasses(
       'MetalLB has ended',
       async () => (await cluster.run('kubectl get pods -n metallb-system')) === '',
     );
@@ -82,7 +82,7 @@ async function keepingAddresses(
   steps: () => Promise<void>,
 ): Promise<void> {
   const published = watchAddresses(cluster, test);
-  await until('the watch has listed the Services', () => published.size >= services.length);
+  await untilPasses('the watch has listed the Services', () => published.size >= services.length);
   const traffic = new Traffic(cluster, { url: `http://${services[0].address}/`, perSecond: 2 });
   test.after(() => traffic.abort());
   await steps();
@@ -123,7 +123,7 @@ async function follow(cluster: Cluster, text: string): Promise<void> {
 /** The client forgets its neighbours first, so that only an address that is announced now responds. */
 async function untilAllRespond(cluster: Cluster): Promise<void> {
   const urls = services.map(({ address, port }) => `http://${address}:${port}/`).join(' ');
-  await until('all Services respond', async () => {
+  await untilPasses('all Services respond', async () => {
     const output = await cluster.run(
       `ip neighbour flush to 192.0.2.128/27; curl --silent --show-error --fail --fail-early --max-time 5 ${urls}`,
     );

@@ -7,7 +7,7 @@ import { listPodNames } from '../pods.ts';
 import { imageArchive, locateReaderFolder } from '../release.ts';
 import { imageRepository } from '../topology.ts';
 import { sample } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 
 const address = '192.0.2.77';
 
@@ -26,7 +26,7 @@ export async function runQuickStart(cluster: Cluster): Promise<void> {
 
   const pods = await listPodNames(cluster, '--selector=app=web');
   assert.equal(pods.length, 3);
-  await until('all three pods respond', async () =>
+  await untilPasses('all three pods respond', async () =>
     isDeepStrictEqual((await sample(cluster, `http://${address}/`)).pods, pods),
   );
   const inDirector = 'kubectl exec --namespace=lvs-directors daemonset/lvs-director --';

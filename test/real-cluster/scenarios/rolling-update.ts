@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import { timeoutFlag, type Cluster } from '../cluster.ts';
 import { listPodNames } from '../pods.ts';
 import { Traffic, sample } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { shopPods, startTraffic, untilAllPodsRespond } from './shop.ts';
 
 export async function updateApplication(cluster: Cluster, test: TestContext): Promise<void> {
@@ -35,12 +35,12 @@ export async function recreateApplication(cluster: Cluster, test: TestContext): 
       loadBalancerClass: networking.lvs-operator.io/lvs
       selector: { app: brittle }
       ports: [{ port: 80 }]`);
-  await until('the pod responds', () => sample(cluster, url));
+  await untilPasses('the pod responds', () => sample(cluster, url));
   const traffic = new Traffic(cluster, { url });
   test.after(() => traffic.abort());
   await traffic.flows();
   await cluster.run('kubectl rollout restart deployment/brittle');
-  await until('a request fails', () => traffic.failures.length > 0);
+  await untilPasses('a request fails', () => traffic.failures.length > 0);
   await traffic.flows();
   await cluster.run(`kubectl delete service/brittle deployment/brittle ${timeoutFlag}`);
 }

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Cluster } from '../cluster.ts';
 import { listPodNames } from '../pods.ts';
 import { clientAddress } from '../topology.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { sampleShop, shopPods, startTraffic, untilAllPodsRespond } from './shop.ts';
 
 export async function serveClusterService(cluster: Cluster): Promise<void> {
@@ -23,7 +23,7 @@ export async function serveLocalService(cluster: Cluster): Promise<void> {
 }
 
 function readIngress(cluster: Cluster, service: string): Promise<string> {
-  return until(`the Service ${service} has an address`, () =>
+  return untilPasses(`the Service ${service} has an address`, () =>
     cluster
       .run(`kubectl get service/${service} --output=jsonpath={.status.loadBalancer.ingress[0].ip}`)
       .then((address) => address !== '' && address),
@@ -35,7 +35,7 @@ export async function checkHealth(cluster: Cluster, test: TestContext): Promise<
   const traffic = startTraffic(cluster, test, 'checked');
   await traffic.flows();
   await cluster.run(`kubectl exec ${sick} -- touch /tmp/sick`);
-  await until('only the healthy pod responds', async () =>
+  await untilPasses('only the healthy pod responds', async () =>
     isDeepStrictEqual((await sampleShop(cluster, 'checked')).pods, [well]),
   );
   // The pod is still ready: a Service, which has no such check, keeps it.

@@ -12,7 +12,7 @@ import { repository } from '../run-program.ts';
 import { imageRepository } from '../topology.ts';
 import type { TrafficJob } from '../traffic-client.ts';
 import { Traffic, sample } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 
 /** The ways to the application. */
 export const shop = {
@@ -81,7 +81,7 @@ export function sampleShop(cluster: Cluster, way: Way, host = hostname): ReturnT
 }
 
 export async function untilAllPodsRespond(cluster: Cluster, way: Way): Promise<void> {
-  await until(`all pods respond at ${shop[way]}`, async () =>
+  await untilPasses(`all pods respond at ${shop[way]}`, async () =>
     isDeepStrictEqual((await sampleShop(cluster, way)).pods, await listPodNames(cluster, shopPods)),
   );
 }
@@ -112,7 +112,7 @@ export async function hasAddress(node: ClusterNode): Promise<boolean> {
 
 /** Waits until exactly one node has the shop's addresses. */
 export function findOwner(cluster: Cluster): Promise<{ owner: ClusterNode; standby: ClusterNode }> {
-  return until('one director owns the addresses', async () => {
+  return untilPasses('one director owns the addresses', async () => {
     const owns = await Promise.all(cluster.nodes.map(hasAddress));
     const [owner, standby] = [cluster.nodes[owns.indexOf(true)], cluster.nodes[owns.indexOf(false)]];
     return owner && standby && { owner, standby };

@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import type { Overview } from '../../../src/overview/index.ts';
 import type { Cluster } from '../cluster.ts';
 import { faults, isNamed, type Fault } from '../faults.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { directorSet, findOwner, untilAllPodsRespond } from './shop.ts';
 
 /** A node has one slow processor. */
@@ -24,7 +24,7 @@ export async function nameFaults(cluster: Cluster, test: TestContext): Promise<v
   test.diagnostic(await untilNamed(cluster, [noDirector]));
   await Promise.all(Object.values(others).map((fault) => fault.repair(cluster)));
   // A director that is still ending would be taken for the new one.
-  await until(
+  await untilPasses(
     'the directors have ended',
     async () =>
       (await cluster.run(
@@ -41,7 +41,7 @@ export async function nameFaults(cluster: Cluster, test: TestContext): Promise<v
 
 /** Without live figures, a look costs the nodes nothing. */
 async function untilWell(cluster: Cluster): Promise<void> {
-  await until('status exits with 0, and both directors are ready', async () => {
+  await untilPasses('status exits with 0, and both directors are ready', async () => {
     const text = await cluster.run('kubectl lvs status --live-timeout=0 || echo "exit status $?"');
     assert.doesNotMatch(text, /^exit status/m, text);
     return cluster.nodes.every(({ name }) => new RegExp(`^${name} +Ready `, 'm').test(text));
@@ -53,7 +53,7 @@ function untilNamed(
   expected: readonly Fault[],
   flag = '--live-timeout=0',
 ): Promise<string> {
-  return until('status names each fault, and exits with 1', async () => {
+  return untilPasses('status names each fault, and exits with 1', async () => {
     const text = await cluster.run(`kubectl lvs status ${flag} || echo "exit status $?"`);
     assert.ok(text.endsWith('exit status 1\n') && expected.every((fault) => isNamed(fault, text)), text);
     return text;
@@ -63,7 +63,7 @@ function untilNamed(
 async function checkLiveFigures(cluster: Cluster): Promise<void> {
   await untilAllPodsRespond(cluster, 'cluster');
   const { owner } = await findOwner(cluster);
-  await until('the live figures have the requests of the client', async () => {
+  await untilPasses('the live figures have the requests of the client', async () => {
     const { gaps, directors, services } = JSON.parse(
       await cluster.run(`kubectl lvs status -ojson ${patience}`),
     ) as Overview;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { ClusterNode } from '../cluster-node.ts';
 import type { Cluster } from '../cluster.ts';
 import { readCommands } from '../manual.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import { sampleShop } from './shop.ts';
 
 /** Each prints what a node has beyond the things of Kubernetes and of node/init.sh. */
@@ -33,7 +33,7 @@ async function listLeftovers(node: ClusterNode): Promise<string[]> {
 }
 
 export async function assertNodesAreClean(cluster: Cluster): Promise<void> {
-  await until('no pod of lvs-operator is left', async () => {
+  await untilPasses('no pod of lvs-operator is left', async () => {
     const pods =
       'kubectl get pods --all-namespaces --selector=app.kubernetes.io/name=lvs-operator --output=name';
     return (await cluster.run(pods)) === '';

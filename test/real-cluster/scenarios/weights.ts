@@ -5,7 +5,7 @@ import type { WeightsExplanation } from '../../../src/weight-pools/index.ts';
 import type { Cluster } from '../cluster.ts';
 import { startMonitoring } from '../monitoring.ts';
 import { Traffic } from '../traffic.ts';
-import { until } from '../until.ts';
+import { untilPasses } from '../until.ts';
 import {
   burnerServices,
   capacityPerSecond,
@@ -31,7 +31,7 @@ async function expectWeights(cluster: Cluster, test: TestContext, service: Burne
   test.after(() => traffic.abort());
   const { owner } = await findOwner(cluster);
 
-  await until(`the weights of ${service} follow the load`, async () => {
+  await untilPasses(`the weights of ${service} follow the load`, async () => {
     const weights = await readWeights(cluster, service);
     const seen = JSON.stringify(weights);
     for (const { weightReason } of Object.values(weights)) assert.equal(weightReason, 'FromLoad', seen);
@@ -49,7 +49,7 @@ async function expectWeights(cluster: Cluster, test: TestContext, service: Burne
   });
   await cluster.wait(`--for=condition=WeightsFromLoad lvsvs/${service}`);
 
-  await until(`the estimates of ${service} follow the metrics`, async () => {
+  await untilPasses(`the estimates of ${service} follow the metrics`, async () => {
     assertEstimates(JSON.parse(await cluster.run(`lvs-operator weights explain ${service} --json`)));
     return true;
   });

@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import { Eyes, conditionOf, readStatus, sleep, until } from '../../kernel/director-eyes.ts';
+import { Eyes, conditionOf, readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { AddressWatch, layOutPair, startPair } from '../../kernel/director-pair.ts';
 import { productFile, type LabDirector } from '../../lab/director-process.ts';
 import { runInLab } from '../../lab/host.ts';
 import type { DirectorHost, LabNetwork } from '../../lab/network.ts';
 import { startServers } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 import { locateRelease } from '../releases.ts';
 import { firstWithFailover, testedReleases } from '../tested-releases.ts';
 import { assertHarmed, noHarm, startClients } from './clients.ts';

@@ -95,8 +95,7 @@ for (const release of testedReleases())
     const weightOf = (name: string, rip: string, port = 80) =>
       eyes.weight(`TCP ${vipOf(name)}:${port}`, `${rip}:${port}`);
 
-    const waitUntil = (what: string, condition: () => boolean) =>
-      director.waitUntil(what, condition, { timeoutMs: 60_000 });
+    const inAMinute = { timeoutMs: 60_000 };
 
     before(async () => {
       network = await layOutNetwork({ realServers: 3 });
@@ -110,14 +109,17 @@ for (const release of testedReleases())
       const manifests = manifestsOf(release);
       for (const [name, text] of Object.entries(manifests)) director.write(name, text);
       const count = Object.keys(manifests).length;
-      await waitUntil('all are served', () => Object.keys(addresses()).length === count);
+      await director.waitUntil('all are served', () => Object.keys(addresses()).length === count, inAMinute);
       director.remove('gone.yaml');
-      await waitUntil(
+      await director.waitUntil(
         'the lowest address is free',
         () => !eyes.addressLines().join().includes('192.0.2.150/'),
+        inAMinute,
       );
-      await waitUntil('web is healthy', () =>
-        [...rips, leaving].every((rip) => (weightOf('web', rip, 7) ?? 0) > 0),
+      await director.waitUntil(
+        'web is healthy',
+        () => [...rips, leaving].every((rip) => (weightOf('web', rip, 7) ?? 0) > 0),
+        inAMinute,
       );
     });
 
@@ -130,13 +132,19 @@ for (const release of testedReleases())
       const vips = [...(addresses()['default/web'] ?? []), vipOf('edited'), vipOf('marked'), shared];
       const stopClients = await startClients(network.client, vips);
       director.remove('leaving.yaml');
-      await waitUntil('a drain is under way', () => drains().length === 1);
-      await waitUntil('only the held connections drain', () => weightOf('web', leaving) === undefined);
+      await director.waitUntil('a drain is under way', () => drains().length === 1, inAMinute);
+      await director.waitUntil(
+        'only the held connections drain',
+        () => weightOf('web', leaving) === undefined,
+        inAMinute,
+      );
       // The release saves its last good state after a pause.
       await sleep(10_000);
       director.edit('edited.yaml', '"rr"', '"nonsense"');
-      await waitUntil('the edit is refused', () =>
-        conditionOf(director, 'ManifestsRead').startsWith('False'),
+      await director.waitUntil(
+        'the edit is refused',
+        () => conditionOf(director, 'ManifestsRead').startsWith('False'),
+        inAMinute,
       );
       const old = {
         table: eyes.tableLines(),
@@ -148,7 +156,11 @@ for (const release of testedReleases())
       assert.equal(await director.stop(), 0);
       director.program = productFile;
       await director.start();
-      await waitUntil('it has written its status', () => readStatus(director).pid === director.pid);
+      await director.waitUntil(
+        'it has written its status',
+        () => readStatus(director).pid === director.pid,
+        inAMinute,
+      );
       // Several rounds of health checks.
       await sleep(5000);
 
@@ -167,18 +179,23 @@ for (const release of testedReleases())
       }
 
       director.edit('edited.yaml', '"nonsense"', '"wlc"');
-      await waitUntil(
+      await director.waitUntil(
         'the corrected edit is in the kernel',
         () => eyes.table().get(`TCP ${vipOf('edited')}:80`)?.config.scheduler === 'wlc',
+        inAMinute,
       );
       director.write('new.yaml', pooled('new'));
-      await waitUntil('a new service is served', () => 'default/new' in addresses());
+      await director.waitUntil('a new service is served', () => 'default/new' in addresses(), inAMinute);
       assert.equal(vipOf('new'), '192.0.2.150');
       servers[1]?.answer({ body: 'down' });
-      await waitUntil('the pattern takes a server out', () => (weightOf('web', '198.51.100.12') ?? 0) === 0);
+      await director.waitUntil(
+        'the pattern takes a server out',
+        () => (weightOf('web', '198.51.100.12') ?? 0) === 0,
+        inAMinute,
+      );
       servers[1]?.answer({});
       assert.deepEqual(await stopClients(), noHarm);
-      await waitUntil('the drain ends', () => weightOf('web', leaving, 7) === undefined);
+      await director.waitUntil('the drain ends', () => weightOf('web', leaving, 7) === undefined, inAMinute);
     });
 
     it('control: the clients notice when the kernel is emptied between two processes', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { suite, test, type TestContext } from 'node:test';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { layOutPair } from '../../kernel/director-pair.ts';
 import { allLost, iptables, MovingPair, noneLost } from '../../kernel/planned-move.ts';
@@ -8,6 +8,7 @@ import { LabDirector, productFile } from '../../lab/director-process.ts';
 import { runKubeProxy } from '../../lab/kube-proxy.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 import { holdConnections, sendRequests, startServers } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 import { locateRelease, type Release } from '../releases.ts';
 import { firstWithFailover } from '../tested-releases.ts';
 

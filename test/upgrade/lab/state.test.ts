@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { productFile } from '../../lab/director-process.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 import { startServers } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 import { earlierReleases, locateRelease, previousRelease } from '../releases.ts';
 import { fixturesOf, labFolder } from '../state-fixtures.ts';
 

@@ -1,7 +1,7 @@
 /** A release's L7 switch serves behind its director, and today's build takes over both, with the running HAProxy. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { sleep, until } from '../../kernel/director-eyes.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { labPool } from '../../kernel/director-objects.ts';
 import { startClients } from '../../kernel/keep-alive-clients.ts';
 import { backend, backendRef, httpRoute, switchedService } from '../../kernel/switch-objects.ts';
@@ -11,6 +11,7 @@ import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
 import { LabSwitch } from '../../lab/switch-process.ts';
 import { startRequests, startServers } from '../../lab/traffic.ts';
+import { until } from '../../support/until.ts';
 import { locateRelease } from '../releases.ts';
 import { firstWithFailover, testedReleases } from '../tested-releases.ts';
 
