@@ -3,6 +3,12 @@ import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { layOutNetwork, type LabNetwork } from '../test/lab/network.ts';
+import {
+  addressPoolObject,
+  realServerObject,
+  toYaml,
+  virtualServiceObject,
+} from '../test/support/objects.ts';
 import { measureAnswers } from './answers.ts';
 import { ProductProcess } from './product-process.ts';
 import type { BenchmarkOptions } from './options.ts';
@@ -114,29 +120,10 @@ async function firstLine(stream: NodeJS.ReadableStream | null): Promise<string> 
 }
 
 function manifest(vip: string, rip: string): string {
-  return `apiVersion: networking.lvs-operator.io/v1alpha1
-kind: AddressPool
-metadata:
-  name: bench
-spec:
-  addresses: [${vip}]
-  realServerCIDRs: [${rip}]
-  namespaces: ["*"]
----
-apiVersion: networking.lvs-operator.io/v1alpha1
-kind: VirtualService
-metadata:
-  name: first
-spec:
-  addresses: [{ip: ${vip}}]
-  ports: [{port: ${port}}]
----
-apiVersion: networking.lvs-operator.io/v1alpha1
-kind: RealServer
-metadata:
-  name: first
-spec:
-  virtualServiceRef: {name: first}
-  addresses: [${rip}]
-`;
+  const objects = [
+    addressPoolObject('bench', { addresses: [vip], realServerCIDRs: [rip], namespaces: ['*'] }),
+    virtualServiceObject('first', { addresses: [{ ip: vip }], ports: [{ port }] }),
+    realServerObject('first', { virtualServiceRef: { name: 'first' }, addresses: [rip] }),
+  ];
+  return objects.map(toYaml).join('---\n');
 }

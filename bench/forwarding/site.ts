@@ -2,6 +2,7 @@
 import { LabDirector } from '../../test/lab/director-process.ts';
 import type { LabHost } from '../../test/lab/host.ts';
 import { layOutNetwork, type LabNetwork, type RealServerHost } from '../../test/lab/network.ts';
+import { ownObject } from '../../test/support/objects.ts';
 import { createContent } from '../content.ts';
 
 export const methods = {
@@ -47,7 +48,7 @@ export async function programByDirector(
   product: string,
 ): Promise<void> {
   const object = (kind: string, name: string, spec: object): string =>
-    JSON.stringify({ apiVersion: 'networking.lvs-operator.io/v1alpha1', kind, metadata: { name }, spec });
+    JSON.stringify(ownObject(kind, name, spec));
   const { forwarding } = methods[method];
   const objects = [
     object('AddressPool', 'bench', {

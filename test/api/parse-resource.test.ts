@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { parseResource, readObjectRef, schedulerNames } from '../../src/api/index.ts';
-import { addressPool, apiVersion, realServer, realServerSlice, virtualService } from './objects.ts';
+import { apiVersion } from '../support/objects.ts';
+import { addressPool, realServer, realServerSlice, virtualService } from './objects.ts';
 
 function accept(value: unknown) {
   const result = parseResource(value);

@@ -1,7 +1,8 @@
 import { healthCheckTypes, schedulerNames } from '../../src/api/index.ts';
+import { apiVersion } from '../support/objects.ts';
 import { clusterRefusals } from './cluster-refusal-table.ts';
 import { healthRefusals } from './health-refusal-table.ts';
-import { addressPool, apiVersion, realServer, virtualService, type RefusalRow } from './objects.ts';
+import { addressPool, realServer, virtualService, type RefusalRow } from './objects.ts';
 import { realServerRefusals } from './real-server-refusal-table.ts';
 import { weightObstacles, weightRefusals } from './weight-refusal-table.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, it } from 'node:test';
-import { apiVersion } from '../api/objects.ts';
+import { apiVersion } from '../support/objects.ts';
 import { ask, pathsIn } from './client.ts';
 import { onEveryServer } from './environment.ts';
 import { valueAt } from './objects.ts';

@@ -16,6 +16,7 @@ import {
 import type { Listing } from '../../src/cluster-overview/watches.ts';
 import { directorType, gatewayType, parseGateway, virtualServiceType } from '../../src/cluster/index.ts';
 import { finishOverview, type Overview, type OverviewQuery } from '../../src/overview/index.ts';
+import { addressPoolObject, realServerObject, virtualServiceObject } from '../support/objects.ts';
 
 const now = '2026-01-01T00:01:00Z';
 
@@ -27,10 +28,7 @@ function condition(line: string): object {
 
 function virtualService(name: string, conditions: readonly string[] = [], metadata: object = {}) {
   return readVirtualService({
-    apiVersion,
-    kind: 'VirtualService',
-    metadata: { namespace: 'shop', name, generation: 1, ...metadata },
-    spec: { ports: [{ port: 80 }] },
+    ...virtualServiceObject(name, {}, { namespace: 'shop', generation: 1, ...metadata }),
     status: {
       observedGeneration: 1,
       conditions: ['Accepted True Accepted', ...conditions].map(condition),
@@ -63,10 +61,7 @@ function listing<T>(items: readonly T[], more: Partial<Listing<T>> = {}): Listin
 }
 
 const pool = readPool({
-  apiVersion,
-  kind: 'AddressPool',
-  metadata: { name: 'wide' },
-  spec: { addresses: ['2001:db8::/64'], namespaces: ['shop'] },
+  ...addressPoolObject('wide', { addresses: ['2001:db8::/64'], namespaces: ['shop'] }),
   status: {
     conditions: [condition('Ready True Ready')],
     counts: { addresses: String(2n ** 64n), allocated: 1 },
@@ -244,10 +239,11 @@ describe('the overview of a cluster', () => {
 
   it('lists the real servers of the focus, and says when a status has only some', () => {
     const realServer = readRealServer({
-      apiVersion,
-      kind: 'RealServer',
-      metadata: { namespace: 'shop', name: 'pods' },
-      spec: { virtualServiceRef: { name: 'web' }, addresses: ['2001:db8::1'] },
+      ...realServerObject(
+        'pods',
+        { virtualServiceRef: { name: 'web' }, addresses: ['2001:db8::1'] },
+        { namespace: 'shop' },
+      ),
       status: {
         counts: { endpoints: 60, serving: 60, draining: 0 },
         endpoints: [{ address: '2001:db8::1', phase: 'Serving' }],

@@ -1,43 +1,31 @@
 /** Objects of tests, short to write: resources as the stores hold them, and records of pods and EndpointSlices. */
-import assert from 'node:assert/strict';
 import {
   apiVersion,
-  parseResource,
   type RealServerResource,
   type RealServerSliceResource,
-  type Resource,
   type VirtualServiceResource,
 } from '../../src/api/index.ts';
 import { parseIpAddress } from '../../src/base/index.ts';
 import type { EndpointRecord, EndpointSliceRecord, PodRecord } from '../../src/cluster/index.ts';
-
-function parse<Kind extends Resource['kind']>(
-  kind: Kind,
-  metadata: object,
-  spec: object,
-  status?: object,
-): Extract<Resource, { kind: Kind }> {
-  const parsed = parseResource({ apiVersion, kind, metadata, spec, ...(status && { status }) });
-  assert.ok(parsed.ok, JSON.stringify(parsed));
-  assert.equal(parsed.resource.kind, kind);
-  return parsed.resource as Extract<Resource, { kind: Kind }>;
-}
+import { ownObject, realServerObject, virtualServiceObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
 
 export function virtualService(spec: object = {}, status?: object, name = 'web'): VirtualServiceResource {
-  const metadata = { name, namespace: 'shop', uid: `uid-vs-${name}`, generation: 1 };
-  return parse('VirtualService', metadata, { ports: [{ port: 80 }], ...spec }, status);
+  const metadata = { namespace: 'shop', uid: `uid-vs-${name}`, generation: 1 };
+  return toParsed({ ...virtualServiceObject(name, spec, metadata), ...(status && { status }) });
 }
 
 export function realServer(spec: object, name = 'pods'): RealServerResource {
-  const metadata = { name, namespace: 'shop', uid: `uid-rs-${name}`, generation: 1 };
-  return parse('RealServer', metadata, { virtualServiceRef: { name: 'web' }, ...spec });
+  const metadata = { namespace: 'shop', uid: `uid-rs-${name}`, generation: 1 };
+  return toParsed(realServerObject(name, { virtualServiceRef: { name: 'web' }, ...spec }, metadata));
 }
 
 export function realServerSlice(name: string, addresses: readonly string[]): RealServerSliceResource {
   const controller = { apiVersion, kind: 'RealServer', name: 'pods', uid: 'uid-rs-pods', controller: true };
-  const metadata = { name, namespace: 'shop', uid: `uid-${name}`, ownerReferences: [controller] };
+  const metadata = { namespace: 'shop', uid: `uid-${name}`, ownerReferences: [controller] };
   const endpoints = addresses.map((address) => ({ address, phase: 'Serving' }));
-  return parse('RealServerSlice', metadata, { virtualServiceName: 'web', realServerName: 'pods', endpoints });
+  const spec = { virtualServiceName: 'web', realServerName: 'pods', endpoints };
+  return toParsed(ownObject('RealServerSlice', name, spec, metadata));
 }
 
 export interface PodOptions extends Partial<Omit<PodRecord, 'ips'>> {

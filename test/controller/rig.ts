@@ -40,6 +40,7 @@ import type { Environment } from '../apiserver/environment.ts';
 import { ask, crdBase } from '../apiserver/client.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { ownTime, time } from '../kube/own-time.ts';
+import { realServerObject, virtualServiceObject } from '../support/objects.ts';
 
 const surroundings = { ...ownTime, random: () => 0 };
 
@@ -216,8 +217,6 @@ function countingTransport(
   };
 }
 
-const ours = 'networking.lvs-operator.io/v1alpha1';
-
 /** A namespace and what a person, kubelet and kube-controller-manager would do in it. */
 export class Shop {
   readonly namespace: string;
@@ -231,21 +230,13 @@ export class Shop {
   }
 
   async virtualService(spec: object = {}, name = 'web'): Promise<void> {
-    await this.#apply(virtualServiceType, {
-      apiVersion: ours,
-      kind: 'VirtualService',
-      metadata: { name, namespace: this.namespace },
-      spec: { addresses: [{ ip: '192.0.2.10' }], ports: [{ port: 80 }], ...spec },
-    });
+    const whole = { addresses: [{ ip: '192.0.2.10' }], ...spec };
+    await this.#apply(virtualServiceType, virtualServiceObject(name, whole, { namespace: this.namespace }));
   }
 
   async realServer(spec: object, name = 'pods'): Promise<void> {
-    await this.#apply(realServerType, {
-      apiVersion: ours,
-      kind: 'RealServer',
-      metadata: { name, namespace: this.namespace },
-      spec: { virtualServiceRef: { name: 'web' }, ...spec },
-    });
+    const whole = { virtualServiceRef: { name: 'web' }, ...spec };
+    await this.#apply(realServerType, realServerObject(name, whole, { namespace: this.namespace }));
   }
 
   async pod(

@@ -6,6 +6,7 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import type { LabHost } from '../lab/host.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabSockets } from '../lab/sockets.ts';
+import { addressPoolObject, virtualServiceObject } from '../support/objects.ts';
 import { until } from '../support/until.ts';
 import { Eyes, hasStatus, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
@@ -132,12 +133,14 @@ suite('a host that takes an address of the director and tells nobody', () => {
 
 suite('a pool that holds addresses of live hosts, the router among them', () => {
   const pool = (addresses: readonly string[]): string =>
-    JSON.stringify({
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'AddressPool',
-      metadata: { name: 'lab' },
-      spec: { addresses, namespaces: ['default'], default: true, realServerCIDRs: ['198.51.100.0/24'] },
-    });
+    JSON.stringify(
+      addressPoolObject('lab', {
+        addresses,
+        namespaces: ['default'],
+        default: true,
+        realServerCIDRs: ['198.51.100.0/24'],
+      }),
+    );
   test('an address that another host has is left to it, and bound when that host gives it up', async () => {
     const vip = network.vip4(20);
     await network.client.ip([`address add ${vip}/24 dev eth0`]);
@@ -198,12 +201,14 @@ suite('an address that is on the host already, put there by the network configur
     return first;
   };
   const files = (vip: string, announce?: object): Record<string, string> => ({
-    'pool.json': JSON.stringify({
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'AddressPool',
-      metadata: { name: 'lab' },
-      spec: { addresses: [vip], namespaces: ['default'], realServerCIDRs: ['198.51.100.0/24'], announce },
-    }),
+    'pool.json': JSON.stringify(
+      addressPoolObject('lab', {
+        addresses: [vip],
+        namespaces: ['default'],
+        realServerCIDRs: ['198.51.100.0/24'],
+        announce,
+      }),
+    ),
     'web.yaml': file(virtualService('web', vip), realServer('web', server().rip4)),
   });
   const addresses = (): Promise<string> =>
@@ -275,9 +280,4 @@ suite('an address that is on the host already, put there by the network configur
   });
 });
 
-const virtualServiceFromPool = {
-  apiVersion: 'networking.lvs-operator.io/v1alpha1',
-  kind: 'VirtualService',
-  metadata: { name: 'web' },
-  spec: { ports: [{ port: 80 }] },
-};
+const virtualServiceFromPool = virtualServiceObject('web');

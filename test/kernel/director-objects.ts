@@ -1,9 +1,8 @@
 /** Manifests of the director tests: an object a line, specs as JSON, which is YAML too. */
-
-const apiVersion = 'networking.lvs-operator.io/v1alpha1';
+import { ownObject, realServerObject, toYaml, virtualServiceObject } from '../support/objects.ts';
 
 export function objectText(kind: string, name: string, spec: unknown): string {
-  return `apiVersion: ${apiVersion}\nkind: ${kind}\nmetadata: { name: ${name} }\nspec: ${JSON.stringify(spec)}\n`;
+  return toYaml(ownObject(kind, name, spec));
 }
 
 /** Several objects as one file. */
@@ -32,13 +31,8 @@ export function virtualService(
   vip: string,
   spec: Readonly<Record<string, unknown>> = {},
 ): string {
-  return objectText('VirtualService', name, {
-    addresses: [{ ip: vip }],
-    ports: [{ name: 'http', port: 80 }],
-    scheduler: 'rr',
-    drain: { timeoutSeconds: 300 },
-    ...spec,
-  });
+  const usual = { ports: [{ name: 'http', port: 80 }], scheduler: 'rr', drain: { timeoutSeconds: 300 } };
+  return toYaml(virtualServiceObject(name, { addresses: [{ ip: vip }], ...usual, ...spec }));
 }
 
 /** Named by its service and the last part of its first address. */
@@ -49,9 +43,6 @@ export function realServer(
 ): string {
   const addresses = typeof rips === 'string' ? [rips] : rips;
   const suffix = addresses[0]?.split(/[.:]/).at(-1) ?? 'none';
-  return objectText('RealServer', `${service}-${suffix}`, {
-    virtualServiceRef: { name: service },
-    addresses,
-    ...spec,
-  });
+  const usual = { virtualServiceRef: { name: service }, addresses };
+  return toYaml(realServerObject(`${service}-${suffix}`, { ...usual, ...spec }));
 }

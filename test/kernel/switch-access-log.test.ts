@@ -10,8 +10,9 @@ import tls from 'node:tls';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { readCounters } from '../../src/switch/haproxy/counters.ts';
+import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
-import { SwitchRig, echo, parse, route, serverRef } from './switch-rig.ts';
+import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
 
 /** The log names the rule of each request, and the reason for each response that the switch makes itself. */
 
@@ -30,7 +31,8 @@ const servers = [
 ];
 
 const gatewayApi = 'gateway.networking.k8s.io/v1';
-const object = (apiVersion, kind, name, fields) => parse({ apiVersion, kind, metadata: { name }, ...fields });
+const object = (apiVersion, kind, name, fields) =>
+  toParsed({ apiVersion, kind, metadata: { name }, ...fields });
 const to = (value, server, more = {}) => ({
   matches: [{ path: { value } }],
   backendRefs: [serverRef(server)],

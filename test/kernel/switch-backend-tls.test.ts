@@ -7,7 +7,8 @@ import { after, before, it } from 'node:test';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import type { Resource } from '../../src/api/index.ts';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
-import { SwitchRig, parse, route, serverRef } from './switch-rig.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 /** A real server that speaks TLS, and a BackendTLSPolicy for it in the same folder. */
 
@@ -42,11 +43,11 @@ before(async () => {
 after(() => rig.stop());
 
 function configMap(pem: string): Resource {
-  return parse({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'ca' }, data: { 'ca.crt': pem } });
+  return toParsed({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'ca' }, data: { 'ca.crt': pem } });
 }
 
 function policy(validation: object, target: object = {}): Resource {
-  return parse({
+  return toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'BackendTLSPolicy',
     metadata: { name: 'tls' },
@@ -118,7 +119,7 @@ for (const reuseConnections of [undefined, 'Always'])
     const listeners = [{ name: 'http', port: 80, protocol: 'HTTP' }];
     const infrastructure = { parametersRef: { group: ours, kind: 'BalancingPolicy', name: 'p' } };
     const object = (apiVersion: string, kind: string, spec: object) =>
-      parse({ apiVersion, kind, metadata: { name: 'p' }, spec });
+      toParsed({ apiVersion, kind, metadata: { name: 'p' }, spec });
     await rig.apply([
       object(`${ours}/v1alpha1`, 'BalancingPolicy', { requests: { reuseConnections } }),
       object(theirs, 'Gateway', { addresses: [{ value: '192.0.2.10' }], listeners, infrastructure }),

@@ -7,7 +7,8 @@ import { after, before, it } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { makeCertificate as makeServerCertificate } from '../../src/http-server/index.ts';
 import { makeCertificate } from '../kube/certificates.ts';
-import { SwitchRig, echo, parse, serverRef } from './switch-rig.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, echo, serverRef } from './switch-rig.ts';
 
 const host = 'www.example.org';
 const site = makeServerCertificate(host, Date.now(), Buffer.alloc(8, 1));
@@ -27,9 +28,9 @@ before(async () => {
 after(() => rig.stop());
 
 const object = (kind: string, name: string, spec: object) =>
-  parse({ apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name }, spec });
+  toParsed({ apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name }, spec });
 const secret = (name: string, { cert, key }: typeof ann) =>
-  parse({
+  toParsed({
     apiVersion: 'v1',
     kind: 'Secret',
     metadata: { name },
@@ -37,7 +38,7 @@ const secret = (name: string, { cert, key }: typeof ann) =>
     stringData: { 'tls.crt': cert, 'tls.key': key },
   });
 const authority = (name: string, pem: string) =>
-  parse({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { 'ca.crt': pem } });
+  toParsed({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { 'ca.crt': pem } });
 const caRefs = (name: string) => [{ group: '', kind: 'ConfigMap', name }];
 const by = (name: string, mode?: string) => ({ validation: { caCertificateRefs: caRefs(name), mode } });
 
@@ -45,7 +46,7 @@ const addresses = [{ value: '192.0.2.10' }];
 const secure = { name: 'https', port: 443, protocol: 'HTTPS', tls: { certificateRefs: [{ name: 'site' }] } };
 const problems = () => rig.desired?.refusals.map(({ reason }) => reason);
 
-function apply(tls: object, ...more: readonly ReturnType<typeof parse>[]) {
+function apply(tls: object, ...more: readonly ReturnType<typeof toParsed>[]) {
   const listeners = [{ name: 'http', port: 80, protocol: 'HTTP' }, secure];
   const rules = [
     { backendRefs: [serverRef(1)] },

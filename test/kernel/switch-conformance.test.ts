@@ -6,7 +6,8 @@ import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
-import { SwitchRig, echo, parse, serverRef } from './switch-rig.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, echo, serverRef } from './switch-rig.ts';
 
 /** What the conformance tests of the Gateway API ask about listeners, redirects and WebSockets, under their names. */
 
@@ -32,7 +33,7 @@ const http = (name: string, hostname?: string, port = 80) => ({
   ...(hostname === undefined ? {} : { hostname }),
 });
 const gateway = (...listeners: readonly object[]) =>
-  parse({
+  toParsed({
     apiVersion,
     kind: 'Gateway',
     metadata: { name: 'web' },
@@ -43,7 +44,7 @@ function secureGateway(): readonly Resource[] {
   const { cert, key } = makeCertificate('www.example.org', Date.now(), randomBytes(8));
   const stringData = { 'tls.crt': cert, 'tls.key': key };
   return [
-    parse({
+    toParsed({
       apiVersion: 'v1',
       kind: 'Secret',
       type: 'kubernetes.io/tls',
@@ -71,7 +72,7 @@ function routeOf(
   hostnames: readonly string[] = [],
 ) {
   const spec = { parentRefs: [{ name: 'web', ...parent }], hostnames, rules };
-  return parse({ apiVersion, kind: 'HTTPRoute', metadata: { name }, spec });
+  return toParsed({ apiVersion, kind: 'HTTPRoute', metadata: { name }, spec });
 }
 
 const at = (value: string) => ({ matches: [{ path: { value } }] });

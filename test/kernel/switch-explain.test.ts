@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { explainRequest } from '../../src/switch/desired/explain-request.ts';
+import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
-import { SwitchRig, parse, route, serverRef } from './switch-rig.ts';
+import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 /** `routes explain` names the same rule as the access log of a real HAProxy. */
 
@@ -31,7 +32,7 @@ const routes = [
     '*.example.org',
   ]),
   route('any', [rule({ headers: [{ name: 'version', value: 'two' }] })]),
-  parse({
+  toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'GRPCRoute',
     metadata: { name: 'calls' },

@@ -4,8 +4,9 @@ import http2 from 'node:http2';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
+import { toParsed } from '../support/parsed.ts';
 import { GrpcClient, createUnframer, frame, grpcServer, type GrpcCall, type GrpcCode } from './grpc.ts';
-import { SwitchRig, parse, route, serverRef } from './switch-rig.ts';
+import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 /** What the Gateway API says about GRPCRoutes. Names in capitals are those of its conformance tests about the same rules. */
 
@@ -30,7 +31,7 @@ const called = (method?: string) => ({ method: { service, ...(method === undefin
 const header = (name: string, value: string) => ({ name, value });
 
 function grpcRoute(name: string, rules: readonly unknown[], spec: object = {}): Resource {
-  return parse({
+  return toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'GRPCRoute',
     metadata: { name },
@@ -124,7 +125,7 @@ describe('a GRPCRoute', () => {
       'listener-3': '*.bar.com',
       'listener-4': '*.foo.com',
     };
-    const gateway = parse({
+    const gateway = toParsed({
       apiVersion: 'gateway.networking.k8s.io/v1',
       kind: 'Gateway',
       metadata: { name: 'hosts' },

@@ -7,8 +7,9 @@ import { parseCidr } from '../../src/base/index.ts';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { formatAllowedRequests } from '../../src/switch/configuration/allow-list.ts';
 import { explainRequest } from '../../src/switch/desired/explain-request.ts';
+import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
-import { SwitchRig, echo, parse, route, serverRef } from './switch-rig.ts';
+import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
 
 const asked: { method?: string; url?: string; headers: http.IncomingHttpHeaders }[] = [];
 const page = '<p>Sign in</p>'.repeat(700);
@@ -337,8 +338,8 @@ it('behind SNAT, the address of a connection is no client', async () => {
 describe('under a policy', () => {
   const group = 'networking.lvs-operator.io';
   const underPolicy = (spec: object) => [
-    parse({ apiVersion: `${group}/v1alpha1`, kind: 'BalancingPolicy', metadata: { name: 'site' }, spec }),
-    parse({
+    toParsed({ apiVersion: `${group}/v1alpha1`, kind: 'BalancingPolicy', metadata: { name: 'site' }, spec }),
+    toParsed({
       apiVersion: 'gateway.networking.k8s.io/v1',
       kind: 'Gateway',
       metadata: { name: 'site' },
@@ -350,7 +351,7 @@ describe('under a policy', () => {
     }),
     ...routes
       .filter((one) => one !== ingress)
-      .map((one) => parse({ ...one, spec: { ...one.spec, parentRefs: [{ name: 'site' }] } })),
+      .map((one) => toParsed({ ...one, spec: { ...one.spec, parentRefs: [{ name: 'site' }] } })),
   ];
 
   it('a trusted proxy reports the client', async () => {

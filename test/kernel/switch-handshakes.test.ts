@@ -7,7 +7,8 @@ import tls from 'node:tls';
 import type { Resource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
-import { SwitchRig, parse, serverRef } from './switch-rig.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, serverRef } from './switch-rig.ts';
 
 /** Clients of HTTPS before their first request. */
 
@@ -48,7 +49,7 @@ function site(): readonly Resource[] {
       metadata,
       spec: { parentRefs: [metadata], rules: [{ backendRefs: [serverRef(1)] }] },
     },
-  ].map((object) => parse(object));
+  ].map((object) => toParsed(object));
 }
 
 /** The first bytes of a ClientHello, which says that 512 bytes follow. */

@@ -6,8 +6,10 @@ import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { makeCertificate } from '../../src/http-server/index.ts';
+import { realServerObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
 import { backendOf, ingress, ingressBasics, pathTo, ruleFor } from '../switch/ingress-objects.ts';
-import { echo as echoServer, parse, SwitchRig } from './switch-rig.ts';
+import { echo as echoServer, SwitchRig } from './switch-rig.ts';
 
 const exact = (path: string, server: number) => pathTo(path, `server-${server}`, 'Exact');
 const prefix = (path: string, server: number) => pathTo(path, `server-${server}`);
@@ -41,12 +43,7 @@ const objects = [
       ruleFor('foo.bar.com', { ...prefix('/', 2), backend: backendOf('server-2', { name: 'http' }) }),
     ],
   }),
-  {
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind: 'RealServer',
-    metadata: { name: 'three' },
-    spec: { addresses: ['198.51.100.1', '198.51.100.2', '198.51.100.3'] },
-  },
+  realServerObject('three', { addresses: ['198.51.100.1', '198.51.100.2', '198.51.100.3'] }),
   ingress('balanced', { rules: [ruleFor('balanced', pathTo('/', 'three'))] }),
   ingress('fallback', {
     defaultBackend: backendOf('server-3'),
@@ -93,7 +90,7 @@ const authServer = http.createServer(({ url, headers }, response) => {
 let rig: SwitchRig;
 before(async () => {
   rig = await SwitchRig.start(4, (server) => (server === 4 ? authServer : echoServer(server)));
-  await rig.apply(objects.map(parse));
+  await rig.apply(objects.map(toParsed));
 });
 after(() => rig.stop());
 
@@ -209,7 +206,7 @@ describe('default backends', () => {
   expectAll({ 'fallback/a': 1, 'fallback/b': 3 });
 
   it('one without rules gets every method and path of unknown hosts, and none of a known host', async () => {
-    await rig.apply([...objects, ingress('all', { defaultBackend: backendOf('server-2') })].map(parse));
+    await rig.apply([...objects, ingress('all', { defaultBackend: backendOf('server-2') })].map(toParsed));
     for (const method of ['GET', 'POST', 'PUT', 'DELETE', 'PATCH']) {
       const { echo } = await rig.ask({ host: 'some-host', path: '/sub-path', method });
       assert.deepEqual([echo?.server, echo?.method, echo?.url], [2, method, '/sub-path']);

@@ -7,8 +7,9 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { it } from 'node:test';
 import { makeCertificate } from '../../src/http-server/index.ts';
+import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
-import { SwitchRig, parse, serverRef } from './switch-rig.ts';
+import { SwitchRig, serverRef } from './switch-rig.ts';
 
 const { cert, key } = makeCertificate('*.example.org', Date.now(), randomBytes(8));
 const tls = { certificateRefs: [{ name: 'site' }] };
@@ -27,10 +28,10 @@ const others = {
 
 function objectsWith(listeners: readonly object[]) {
   const object = (kind: string, spec: object) =>
-    parse({ apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name: 'site' }, spec });
+    toParsed({ apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name: 'site' }, spec });
   const stringData = { 'tls.crt': cert, 'tls.key': key };
   return [
-    parse({
+    toParsed({
       apiVersion: 'v1',
       kind: 'Secret',
       metadata: { name: 'site' },

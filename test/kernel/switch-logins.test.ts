@@ -6,7 +6,8 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import { after, before, it, type TestContext } from 'node:test';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
-import { SwitchRig, parse, route, serverRef } from './switch-rig.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 const hasPools = !/version 2\./.test(execFileSync(findHaproxy(), ['-v'], { encoding: 'utf8' }));
 const ticket = `Negotiate ${btoa('ticket')}`;
@@ -36,7 +37,7 @@ function grpcServer(): http2.Http2Server {
 }
 
 const own = route('own', [{ matches: [{ path: { value: '/login' } }], backendRefs: [serverRef(1)] }]);
-const calls = parse({
+const calls = toParsed({
   apiVersion: 'gateway.networking.k8s.io/v1',
   kind: 'GRPCRoute',
   metadata: { name: 'calls' },

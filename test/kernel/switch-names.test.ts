@@ -9,7 +9,8 @@ import { after, before, describe, it } from 'node:test';
 import type { Resource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
-import { SwitchRig, echo, parse, serverRef } from './switch-rig.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, echo, serverRef } from './switch-rig.ts';
 
 /** Connections that go to servers by the name that their clients ask for in TLS. */
 
@@ -61,14 +62,14 @@ interface Listener {
 function gateway(listeners: Readonly<Record<string, Listener>>): readonly Resource[] {
   const { cert, key } = makeCertificate('switch', Date.now(), randomBytes(8));
   return [
-    parse({
+    toParsed({
       apiVersion: 'v1',
       kind: 'Secret',
       type: 'kubernetes.io/tls',
       metadata: { name: 'switch' },
       stringData: { 'tls.crt': cert, 'tls.key': key },
     }),
-    parse({
+    toParsed({
       apiVersion: 'gateway.networking.k8s.io/v1',
       kind: 'Gateway',
       metadata: { name: 'web' },
@@ -87,7 +88,7 @@ function gateway(listeners: Readonly<Record<string, Listener>>): readonly Resour
 }
 
 function tlsRoute(hostname: string, ...backendRefs: readonly object[]): Resource {
-  return parse({
+  return toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'TLSRoute',
     metadata: { name: hostname.replace('*', 'all') },
@@ -95,7 +96,7 @@ function tlsRoute(hostname: string, ...backendRefs: readonly object[]): Resource
   });
 }
 
-const httpRoute = parse({
+const httpRoute = toParsed({
   apiVersion: 'gateway.networking.k8s.io/v1',
   kind: 'HTTPRoute',
   metadata: { name: 'pages' },

@@ -9,7 +9,7 @@ import http from 'node:http';
 import net, { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseResource, type HttpRouteResource, type Resource } from '../../src/api/index.ts';
+import { type HttpRouteResource, type Resource } from '../../src/api/index.ts';
 import type { Timers } from '../../src/base/index.ts';
 import { groupResources } from '../../src/manifests/index.ts';
 import { finishHaproxy } from '../../src/switch/finish-haproxy.ts';
@@ -22,9 +22,10 @@ import { folderOf, readAllocations } from '../../src/switch/haproxy/files.ts';
 import { HaproxyReconciler, type SwitchChange } from '../../src/switch/haproxy/haproxy-reconciler.ts';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
 import { systemCaCertificates } from '../../src/switch/system-ca-certificates.ts';
+import { ownObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
 
-const apiVersion = 'networking.lvs-operator.io/v1alpha1';
 const group = 'networking.lvs-operator.io';
 const own = '127.0.0.1';
 
@@ -67,7 +68,7 @@ export function route(
   hostnames: readonly string[] = [],
   creationTimestamp?: string,
 ): HttpRouteResource {
-  const parsed = parse({
+  const parsed = toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'HTTPRoute',
     metadata: { name, ...(creationTimestamp === undefined ? {} : { creationTimestamp }) },
@@ -79,13 +80,6 @@ export function route(
   });
   if (parsed.kind !== 'HTTPRoute') throw new Error('no route');
   return parsed;
-}
-
-/** @throws Error with what is wrong */
-export function parse(value: unknown): Resource {
-  const parsed = parseResource(value);
-  if (!parsed.ok) throw new Error(parsed.problems.map(({ message }) => message).join('\n'));
-  return parsed.resource;
 }
 
 const logger = { warn: (message: string, keys?: object) => console.warn(message, keys) };
@@ -354,8 +348,7 @@ export class SwitchRig {
   }
 
   #objects(): readonly Resource[] {
-    const object = (kind: string, name: string, spec: unknown) =>
-      parse({ apiVersion, kind, metadata: { name }, spec });
+    const object = (kind: string, name: string, spec: unknown) => toParsed(ownObject(kind, name, spec));
     return [
       object('AddressPool', 'all', {
         addresses: ['192.0.2.0/24'],

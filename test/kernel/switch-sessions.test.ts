@@ -5,7 +5,9 @@ import type { Resource } from '../../src/api/index.ts';
 import type { WeightOf } from '../../src/switch/desired/weighed-pools.ts';
 import { readServerCounters } from '../../src/switch/haproxy/counters.ts';
 import { ServerLoads } from '../../src/switch/server-loads.ts';
-import { SwitchRig, parse, serverRef } from './switch-rig.ts';
+import { realServerObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, serverRef } from './switch-rig.ts';
 
 const servers = 4;
 let rig: SwitchRig;
@@ -31,8 +33,13 @@ function objects(
   const ours = 'networking.lvs-operator.io';
   const gateway = 'gateway.networking.k8s.io/v1';
   return [
-    parse({ apiVersion: `${ours}/v1alpha1`, kind: 'BalancingPolicy', metadata: { name: 'p' }, spec: policy }),
-    parse({
+    toParsed({
+      apiVersion: `${ours}/v1alpha1`,
+      kind: 'BalancingPolicy',
+      metadata: { name: 'p' },
+      spec: policy,
+    }),
+    toParsed({
       apiVersion: gateway,
       kind: 'Gateway',
       metadata: { name: 'g' },
@@ -42,7 +49,7 @@ function objects(
         infrastructure: { parametersRef: { group: ours, kind: 'BalancingPolicy', name: 'p' } },
       },
     }),
-    parse({
+    toParsed({
       apiVersion: gateway,
       kind: 'HTTPRoute',
       metadata: { name: 'r' },
@@ -148,12 +155,7 @@ describe('a session with a cookie', () => {
 
   it('moves when the drain of its server is over, without a reload', async () => {
     const going = (state: string) =>
-      parse({
-        apiVersion: 'networking.lvs-operator.io/v1alpha1',
-        kind: 'RealServer',
-        metadata: { name: 'going' },
-        spec: { addresses: ['198.51.100.1'], ports: [{ port: 80 }], state },
-      });
+      toParsed(realServerObject('going', { addresses: ['198.51.100.1'], ports: [{ port: 80 }], state }));
     const routes = objects(sticky, [{ ...serverRef(1), name: 'going' }, serverRef(2)]);
     await rig.apply([going('Enabled'), ...routes]);
     let session = await visit();
@@ -315,12 +317,12 @@ describe('a policy', () => {
       sorryServer: { addresses: ['198.51.100.4'], port: 80 },
     };
     const backends = [{ ...serverRef(1), name: 'three' }];
-    const three = parse({
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'RealServer',
-      metadata: { name: 'three' },
-      spec: { addresses: [1, 2, 3].map((last) => `198.51.100.${last}`), ports: [{ port: 80 }] },
-    });
+    const three = toParsed(
+      realServerObject('three', {
+        addresses: [1, 2, 3].map((last) => `198.51.100.${last}`),
+        ports: [{ port: 80 }],
+      }),
+    );
     const withUp = async (...up: readonly number[]) => {
       await rig.apply([three, ...objects(policy, backends)], {
         isUp: (id) => up.some((last) => id.endsWith(` 198.51.100.${last}:80`)),

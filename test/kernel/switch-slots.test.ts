@@ -3,8 +3,10 @@ import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readCounters } from '../../src/switch/haproxy/counters.ts';
+import { realServerObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
 import { GrpcClient, frame, grpcServer } from './grpc.ts';
-import { SwitchRig, echo, parse, route, serverRef } from './switch-rig.ts';
+import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
 
 /** Connections that are older than a change of servers. */
 
@@ -17,12 +19,12 @@ after(() => rig.stop());
 const group = 'networking.lvs-operator.io';
 const toPods = { backendRefs: [serverRef(1, { name: 'pods' })] };
 const pods = (...servers: readonly number[]) =>
-  parse({
-    apiVersion: `${group}/v1alpha1`,
-    kind: 'RealServer',
-    metadata: { name: 'pods' },
-    spec: { addresses: servers.map((server) => `198.51.100.${server}`), ports: [{ port: 80 }] },
-  });
+  toParsed(
+    realServerObject('pods', {
+      addresses: servers.map((server) => `198.51.100.${server}`),
+      ports: [{ port: 80 }],
+    }),
+  );
 const keepsClients = true;
 
 it('the sections of many backends that have gone leave HAProxy, and the others keep serving', async (test) => {
@@ -59,7 +61,7 @@ describe('a connection that was busy while its slot got another server', () => {
   });
 
   it('gets no calls of gRPC beside its stream', async (test) => {
-    const calls = parse({
+    const calls = toParsed({
       apiVersion: 'gateway.networking.k8s.io/v1',
       kind: 'GRPCRoute',
       metadata: { name: 'calls' },

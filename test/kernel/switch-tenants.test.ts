@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { it } from 'node:test';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
-import { SwitchRig, echo, parse, route, serverRef } from './switch-rig.ts';
+import { realServerObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
+import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
 
 const isOld = /version 2\./.test(execFileSync(findHaproxy(), ['-v'], { encoding: 'utf8' }));
 
@@ -11,16 +13,13 @@ it('servers and their health change while a reload waits', async (test) => {
   const rig = await SwitchRig.start(3, echo, { reloadPauseMs: 3_600_000 });
   test.after(() => rig.stop());
   const pool = (...servers: readonly number[]) =>
-    parse({
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'RealServer',
-      metadata: { name: 'pool' },
-      spec: {
+    toParsed(
+      realServerObject('pool', {
         addresses: servers.map((server) => `198.51.100.${server}`),
         ports: [{ name: 'http', port: 80 }],
         healthCheck: { tcp: {} },
-      },
-    });
+      }),
+    );
   const backendRefs = [serverRef(1, { name: 'pool' })];
   const routes = (value: string) => {
     const filters = [
@@ -54,7 +53,7 @@ if (!isOld)
   it('from HAProxy 3.0, a GRPCRoute lifts the client timeout of its calls', async (test) => {
     const web = route('web', [{ backendRefs: [serverRef(1)] }], ['web.org']);
     const calls = (hostname: string, backendRefs: readonly object[]) =>
-      parse({
+      toParsed({
         apiVersion: 'gateway.networking.k8s.io/v1',
         kind: 'GRPCRoute',
         metadata: { name: 'calls' },

@@ -4,13 +4,14 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, it } from 'node:test';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
 import { ScriptedServer, connect, protocols } from './http-exchanges.ts';
-import { SwitchRig, parse, serverRef } from './switch-rig.ts';
+import { SwitchRig, serverRef } from './switch-rig.ts';
 
 const isOld = /version 2\./.test(execFileSync(findHaproxy(), ['-v'], { encoding: 'utf8' }));
 const apiVersion = 'gateway.networking.k8s.io/v1';
-const gateway = parse({
+const gateway = toParsed({
   apiVersion,
   kind: 'Gateway',
   metadata: { name: 'g' },
@@ -20,7 +21,7 @@ const gateway = parse({
   },
 });
 const route = (namespace: string, host: string, rule: object, kind = 'HTTPRoute') =>
-  parse({
+  toParsed({
     apiVersion,
     kind,
     metadata: { namespace, name: host.replace('*', 'any') },

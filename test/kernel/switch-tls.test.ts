@@ -10,8 +10,9 @@ import type { Resource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { findRejectedCertificates } from '../../src/switch/haproxy/certificates.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { toParsed } from '../support/parsed.ts';
 import { startClients } from './keep-alive-clients.ts';
-import { SwitchRig, parse, serverRef } from './switch-rig.ts';
+import { SwitchRig, serverRef } from './switch-rig.ts';
 
 let rig: SwitchRig;
 before(async () => {
@@ -27,7 +28,7 @@ function secret(
   certificate: string | { readonly cert: string; readonly key: string },
 ): Resource {
   const { cert, key } = typeof certificate === 'string' ? certificateOf(certificate) : certificate;
-  return parse({
+  return toParsed({
     apiVersion: 'v1',
     kind: 'Secret',
     type: 'kubernetes.io/tls',
@@ -44,7 +45,7 @@ interface GatewayListener {
 }
 
 function gateway(listeners: readonly GatewayListener[]): Resource {
-  return parse({
+  return toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'Gateway',
     metadata: { name: 'web' },
@@ -71,7 +72,7 @@ function routeTo(
   rule: Readonly<Record<string, unknown>> = {},
   hostnames: readonly string[] = [],
 ): Resource {
-  return parse({
+  return toParsed({
     apiVersion: 'gateway.networking.k8s.io/v1',
     kind: 'HTTPRoute',
     metadata: { name: `${listener}-${server}` },

@@ -13,6 +13,7 @@ import {
   type StoredMeta,
 } from '../../src/kube/index.ts';
 import { onEveryServer } from '../apiserver/environment.ts';
+import { virtualServiceObject } from '../support/objects.ts';
 import { until } from '../support/until.ts';
 import { RecordingLogger } from './objects.ts';
 
@@ -122,12 +123,10 @@ onEveryServer('kube', (server) => {
 
   it('writes a status that the API server takes, once, and an event beside it', async () => {
     const client = server.connect();
-    const made = await client.create(virtualServiceType, {
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'VirtualService',
-      metadata: { name: 'web', namespace },
-      spec: { addresses: [{ ip: '192.0.2.10' }], ports: [{ port: 80 }] },
-    });
+    const made = await client.create(
+      virtualServiceType,
+      virtualServiceObject('web', { addresses: [{ ip: '192.0.2.10' }] }, { namespace }),
+    );
     const metadata = made.metadata as StoredMeta;
     const writer = new StatusWriter({ client, fieldManager: 'lvs-operator', ...time });
     const status = {

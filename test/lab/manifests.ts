@@ -1,5 +1,5 @@
 /** Manifests as tests write them: objects, printed as JSON, which is YAML. */
-const apiVersion = 'networking.lvs-operator.io/v1alpha1';
+import { addressPoolObject, apiVersion, realServerObject, virtualServiceObject } from '../support/objects.ts';
 
 /** One VirtualService and the RealServers behind it, named after it. */
 export interface ServiceManifest {
@@ -12,13 +12,10 @@ export interface ServiceManifest {
 
 /** The text of one manifest file. */
 export function formatManifest({ name, service, realServers }: ServiceManifest): string {
-  const virtualService = { apiVersion, kind: 'VirtualService', metadata: { name }, spec: service };
-  const servers = realServers.map((spec, index) => ({
-    apiVersion,
-    kind: 'RealServer',
-    metadata: { name: `${name}-${index + 1}` },
-    spec: { virtualServiceRef: { name }, ...spec },
-  }));
+  const virtualService = virtualServiceObject(name, service);
+  const servers = realServers.map((spec, index) =>
+    realServerObject(`${name}-${index + 1}`, { virtualServiceRef: { name }, ...spec }),
+  );
   return [virtualService, ...servers].map((object) => JSON.stringify(object, undefined, 2)).join('\n---\n');
 }
 
@@ -31,16 +28,13 @@ export function manifestFolder(services: readonly ServiceManifest[]): Record<str
 }
 
 /** Everything that `LabNetwork` gives out as a VIP, and its real servers. */
-export const labPool = JSON.stringify({
-  apiVersion,
-  kind: 'AddressPool',
-  metadata: { name: 'lab' },
-  spec: {
+export const labPool = JSON.stringify(
+  addressPoolObject('lab', {
     addresses: ['192.0.2.150-192.0.2.254', '203.0.113.0/24', '2001:db8:c::1000/116', '2001:db8:f::/64'],
     namespaces: ['default'],
     realServerCIDRs: ['198.51.100.0/24', '2001:db8:5::/64'],
-  },
-});
+  }),
+);
 
 /** Text of a director's configuration file. */
 export function formatConfiguration(settings: Readonly<Record<string, unknown>>): string {

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { stringify } from 'yaml';
 import { runProduct } from '../cli/run-product.ts';
+import { ownObject } from '../support/objects.ts';
 
 /** An object as `kubectl get` prints it. */
 function objectOf(kind: string, name: string, spec: object): object {
-  const applied = { apiVersion: 'networking.lvs-operator.io/v1alpha1', kind, metadata: { name }, spec };
+  const applied = ownObject(kind, name, spec);
   const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': `${JSON.stringify(applied)}\n` };
   return { ...applied, metadata: { annotations, generation: 1, name, resourceVersion: '1' } };
 }

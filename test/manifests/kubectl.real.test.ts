@@ -5,6 +5,7 @@ import { apiVersion, parseResource, readListItems, type Resource } from '../../s
 import { compareText } from '../../src/base/index.ts';
 import { readManifestPaths } from '../../src/manifests/index.ts';
 import { onRealServer } from '../apiserver/environment.ts';
+import { virtualServiceObject } from '../support/objects.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 import { writtenForms } from './written-forms.ts';
 
@@ -59,13 +60,7 @@ onRealServer(
 
     it('a folder with all spellings of file names', async () => {
       const names = ['a.yaml', 'b.yml', 'c.json', 'd.YAML', 'e.yaml.txt', 'f.yaml~', 'g', 'h ü.v2.yaml'];
-      const content = (name: string) =>
-        JSON.stringify({
-          apiVersion,
-          kind: 'VirtualService',
-          metadata: { name: name[0] },
-          spec: { ports: [{ port: 80 }] },
-        });
+      const content = (name: string) => JSON.stringify(virtualServiceObject(name.charAt(0)));
       using folder = temporaryFolder(Object.fromEntries(names.map((name) => [name, content(name)])));
       const { ours, theirs } = await compare(folder.path);
       assert.deepEqual(ours, theirs);

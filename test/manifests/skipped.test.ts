@@ -8,6 +8,7 @@ import {
   openManifestFolder,
   readManifestPaths,
 } from '../../src/manifests/index.ts';
+import { virtualServiceObject } from '../support/objects.ts';
 import { serviceYaml, temporaryFolder } from './temporary-folder.ts';
 
 const web = serviceYaml('web');
@@ -146,12 +147,8 @@ describe('limits', () => {
     );
   });
 
-  const item = (name: string, port: unknown) => ({
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind: 'VirtualService',
-    metadata: { name, annotations: { note: 'x'.repeat(150_000) } },
-    spec: { ports: [{ port }] },
-  });
+  const item = (name: string, port: unknown) =>
+    virtualServiceObject(name, { ports: [{ port }] }, { annotations: { note: 'x'.repeat(150_000) } });
   const items = [item('a', 80), item('b', 'wrong'), item('c', 80)];
   const lists = {
     'one line of JSON': JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import {
-  parseResource,
   type AddressPoolResource,
   type RealServerResource,
   type RealServerSliceResource,
@@ -37,30 +36,15 @@ import {
   type DrainRecord,
   type ObservedState,
 } from '../../src/plan/index.ts';
+import { addressPoolObject, ownObject, realServerObject, virtualServiceObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
 
-const apiVersion = 'networking.lvs-operator.io/v1alpha1';
 type Spec = Readonly<Record<string, unknown>>;
 type Meta = Readonly<Record<string, unknown>>;
 
-function resource(kind: string, metadata: Meta, spec: Spec) {
-  const parsed = parseResource({ apiVersion, kind, metadata, spec });
-  assert.ok(parsed.ok, parsed.ok ? '' : JSON.stringify(parsed.problems));
-  return parsed.resource;
-}
-
 /** A VirtualService in namespace default on 192.0.2.10:80, unless the spec says otherwise. */
 export function virtualService(name: string, spec: Spec = {}, metadata: Meta = {}): VirtualServiceResource {
-  const parsed = resource(
-    'VirtualService',
-    { name, ...metadata },
-    {
-      addresses: [{ ip: '192.0.2.10' }],
-      ports: [{ port: 80 }],
-      ...spec,
-    },
-  );
-  assert.ok(parsed.kind === 'VirtualService');
-  return parsed;
+  return toParsed(virtualServiceObject(name, { addresses: [{ ip: '192.0.2.10' }], ...spec }, metadata));
 }
 
 export function realServer(
@@ -70,17 +54,8 @@ export function realServer(
   spec: Spec = {},
   metadata: Meta = {},
 ): RealServerResource {
-  const parsed = resource(
-    'RealServer',
-    { name, ...metadata },
-    {
-      virtualServiceRef: { name: service },
-      addresses,
-      ...spec,
-    },
-  );
-  assert.ok(parsed.kind === 'RealServer');
-  return parsed;
+  const usual = { virtualServiceRef: { name: service }, addresses };
+  return toParsed(realServerObject(name, { ...usual, ...spec }, metadata));
 }
 
 /** A RealServer of a cluster: its endpoints are in slices. */
@@ -90,13 +65,8 @@ export function podServer(
   spec: Spec = {},
   metadata: Meta = {},
 ): RealServerResource {
-  const parsed = resource(
-    'RealServer',
-    { name, ...metadata },
-    { virtualServiceRef: { name: service }, podSelector: { matchLabels: { app: name } }, ...spec },
-  );
-  assert.ok(parsed.kind === 'RealServer');
-  return parsed;
+  const usual = { virtualServiceRef: { name: service }, podSelector: { matchLabels: { app: name } } };
+  return toParsed(realServerObject(name, { ...usual, ...spec }, metadata));
 }
 
 /** An endpoint of a pod, unless `podUID` is undefined. */
@@ -117,34 +87,23 @@ export function slice(
   spec: Spec = {},
   name = `${of.metadata.name}-1`,
 ): RealServerSliceResource {
-  const parsed = resource(
-    'RealServerSlice',
-    { name, namespace: of.metadata.namespace },
-    {
-      virtualServiceName: of.spec.virtualServiceRef?.name,
-      realServerName: of.metadata.name,
-      endpoints: endpoints.map((each) => (typeof each === 'string' ? endpoint(each) : each)),
-      ...spec,
-    },
-  );
-  assert.ok(parsed.kind === 'RealServerSlice');
-  return parsed;
+  const usual = {
+    virtualServiceName: of.spec.virtualServiceRef?.name,
+    realServerName: of.metadata.name,
+    endpoints: endpoints.map((each) => (typeof each === 'string' ? endpoint(each) : each)),
+  };
+  const { namespace } = of.metadata;
+  return toParsed(ownObject('RealServerSlice', name, { ...usual, ...spec }, { namespace }));
 }
 
 export function addressPool(name: string, spec: Spec = {}): AddressPoolResource {
-  const parsed = resource(
-    'AddressPool',
-    { name },
-    {
-      addresses: ['192.0.2.0/24', '2001:db8::/64'],
-      namespaces: ['*'],
-      default: true,
-      realServerCIDRs: ['10.0.0.0/8', '2001:db8:1::/48'],
-      ...spec,
-    },
-  );
-  assert.ok(parsed.kind === 'AddressPool');
-  return parsed;
+  const usual = {
+    addresses: ['192.0.2.0/24', '2001:db8::/64'],
+    namespaces: ['*'],
+    default: true,
+    realServerCIDRs: ['10.0.0.0/8', '2001:db8:1::/48'],
+  };
+  return toParsed(addressPoolObject(name, { ...usual, ...spec }));
 }
 
 export const facts: DirectorFacts = {

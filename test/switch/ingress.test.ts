@@ -6,14 +6,11 @@ import { groupResources } from '../../src/manifests/index.ts';
 import { explainRequest } from '../../src/switch/desired/explain-request.ts';
 import { translateFolder } from '../../src/switch/folder/translate-folder.ts';
 import { blocksOf, objectsOf } from '../docs/pages.ts';
+import { ownObject } from '../support/objects.ts';
 import { backendOf, ingress, ingressListeners, pathTo, ruleFor } from './ingress-objects.ts';
 
-const own = (kind: string, name: string, spec: object, namespace?: string) => ({
-  apiVersion: 'networking.lvs-operator.io/v1alpha1',
-  kind,
-  metadata: { name, ...(namespace && { namespace }) },
-  spec,
-});
+const own = (kind: string, name: string, spec: object, namespace?: string) =>
+  ownObject(kind, name, spec, namespace ? { namespace } : {});
 const ports = (http: number, https: number) => [
   { name: 'http', port: http },
   { name: 'https', port: https },

@@ -16,6 +16,8 @@ import { formatFrontend } from '../../src/switch/configuration/frontends.ts';
 import { describeListeners } from '../../src/switch/describe-listeners.ts';
 import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
 import { reweigh } from '../../src/switch/desired/reweigh.ts';
+import { addressPoolObject } from '../support/objects.ts';
+import { toParsed } from '../support/parsed.ts';
 
 const noResources = { cpuLimit: undefined, cpuRequest: undefined, memoryLimit: undefined };
 const common = { namespace: 'shop', creationTimestamp: '2026-01-01T00:00:00Z' };
@@ -216,12 +218,9 @@ describe('what a switch has in a cluster', () => {
     ['a pod of another namespace outside the podCIDRs of nodes', '10.9.0.1', 8080, false],
   ])
     it(`${isServed ? 'routes' : 'does not route'} to ${what} by a hand-written EndpointSlice`, () => {
-      const { resource: pool } = parseResource({
-        apiVersion: 'networking.lvs-operator.io/v1alpha1',
-        kind: 'AddressPool',
-        metadata: { name: 'wide' },
-        spec: { namespaces: ['*'], realServerCIDRs: ['10.0.0.0/8', '192.0.2.0/24'] },
-      });
+      const pool = toParsed(
+        addressPoolObject('wide', { namespaces: ['*'], realServerCIDRs: ['10.0.0.0/8', '192.0.2.0/24'] }),
+      );
       const desired = computeWith({
         addressPools: [pool],
         routesOf: () => [route('site', { rules: [{ backendRefs: [to('one')] }] })],
@@ -426,12 +425,13 @@ function computeWithPolicy(
   assert.ok(parsed.ok && parsed.resource.kind === 'BalancingPolicy');
   const policy = parsed.resource;
   const parametersRef = { group: 'networking.lvs-operator.io', kind: 'BalancingPolicy', name: 'own' };
-  const pool = parseResource({
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind: 'AddressPool',
-    metadata: { name: 'any' },
-    spec: { addresses: ['192.0.2.10'], namespaces: ['*'], realServerCIDRs: ['198.51.100.0/24'] },
-  });
+  const pool = parseResource(
+    addressPoolObject('any', {
+      addresses: ['192.0.2.10'],
+      namespaces: ['*'],
+      realServerCIDRs: ['198.51.100.0/24'],
+    }),
+  );
   assert.ok(pool.ok && pool.resource.kind === 'AddressPool');
   return computeWith(
     {
@@ -624,16 +624,13 @@ describe('a policy of a Gateway checks the pods behind its switches', () => {
 });
 
 it('gives an ExternalName only the addresses that a static server may have', () => {
-  const pool = parseResource({
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind: 'AddressPool',
-    metadata: { name: 'all' },
-    spec: {
+  const pool = parseResource(
+    addressPoolObject('all', {
       addresses: ['203.0.113.0/24'],
       namespaces: ['*'],
       realServerCIDRs: ['10.0.0.0/8', '192.0.2.0/24'],
-    },
-  });
+    }),
+  );
   // A metadata address, a cluster IP, a pod of another namespace, and the kubelet of a node.
   const addresses = ['10.7.0.1', '169.254.169.254', '10.96.0.1', '10.9.0.1', '192.0.2.11'];
   const { allocations } = computeWith(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultDirectorConfiguration, parseDirectorConfiguration } from '../../../src/api/index.ts';
-import { apiVersion } from '../objects.ts';
+import { apiVersion } from '../../support/objects.ts';
 
 const head = { apiVersion, kind: 'DirectorConfiguration' };
 

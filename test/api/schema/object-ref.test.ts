@@ -7,7 +7,8 @@ import {
   parseResource,
   requestedAddresses,
 } from '../../../src/api/index.ts';
-import { apiVersion, virtualService } from '../objects.ts';
+import { apiVersion } from '../../support/objects.ts';
+import { virtualService } from '../objects.ts';
 
 describe('names for people', () => {
   it('an object of a namespace', () => {

@@ -4,6 +4,7 @@ import { after, before, it } from 'node:test';
 import { readVirtualServiceStatus } from '../../../src/api/index.ts';
 import { addressPoolType, virtualAddressType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
+import { virtualServiceObject } from '../../support/objects.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
 import { ownTime, sleep, time } from '../../kube/own-time.ts';
 
@@ -16,16 +17,9 @@ onEveryServer('an address', (environment) => {
 
   /** What a tenant applies in the other namespace. */
   const applyInTeam = (name: string, spec: Raw) =>
-    rig.client.apply(
-      virtualServiceType,
-      {
-        apiVersion: 'networking.lvs-operator.io/v1alpha1',
-        kind: 'VirtualService',
-        metadata: { name, namespace: team },
-        spec,
-      },
-      { fieldManager: 'team' },
-    );
+    rig.client.apply(virtualServiceType, virtualServiceObject(name, spec, { namespace: team }), {
+      fieldManager: 'team',
+    });
   const inTeam = async (name: string) => {
     const { status } = await rig.client.get(virtualServiceType, { name, namespace: team });
     const { addresses, conditions } = readVirtualServiceStatus({ status: status as Raw });

@@ -6,6 +6,7 @@ import { virtualServiceType } from '../../../src/cluster/index.ts';
 import { isKubeError, type ResourceType } from '../../../src/kube/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { time } from '../../kube/own-time.ts';
+import { virtualServiceObject } from '../../support/objects.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 const namespaceType: ResourceType = {
@@ -23,12 +24,10 @@ onEveryServer('an address of a tenant', (environment) => {
   let teams: readonly string[];
 
   const create = (namespace: string, name: string, ip?: string) =>
-    rig.client.create(virtualServiceType, {
-      apiVersion: 'networking.lvs-operator.io/v1alpha1',
-      kind: 'VirtualService',
-      metadata: { name, namespace },
-      spec: { ports: [{ port: 80 }], ...(ip === undefined ? {} : { addresses: [{ ip }] }) },
-    });
+    rig.client.create(
+      virtualServiceType,
+      virtualServiceObject(name, ip === undefined ? {} : { addresses: [{ ip }] }, { namespace }),
+    );
   /** As `kubectl replace --force` does it. */
   const replace = async (namespace: string, name: string): Promise<void> => {
     const { metadata } = await rig.client.get(virtualServiceType, { namespace, name });

@@ -1,21 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseResource, type AddressPoolResource } from '../../../src/api/index.ts';
+import { type AddressPoolResource } from '../../../src/api/index.ts';
 import { parseCidr, parseIpAddress } from '../../../src/base/index.ts';
 import { createServerPolicy } from '../../../src/plan/index.ts';
 import { portRanges } from '../../../src/controller/endpoints/endpoint-policy.ts';
 import type { SlicePort } from '../../../src/controller/endpoints/join-slice-ports.ts';
+import { addressPoolObject } from '../../support/objects.ts';
+import { toParsed } from '../../support/parsed.ts';
 import { virtualService } from '../objects.ts';
 
 function pool(spec: object): AddressPoolResource {
-  const parsed = parseResource({
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind: 'AddressPool',
-    metadata: { name: 'public' },
-    spec,
-  });
-  assert.ok(parsed.ok && parsed.resource.kind === 'AddressPool');
-  return parsed.resource;
+  return toParsed(addressPoolObject('public', spec));
 }
 
 const policy = createServerPolicy({

@@ -2,22 +2,20 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
   matchesLabels,
-  parseResource,
   type RealServerResource,
   type VirtualServiceResource,
 } from '../../../src/api/index.ts';
 import type { EndpointSliceRecord, PodRecord, ServicePortsRecord } from '../../../src/cluster/index.ts';
 import { createServerPolicy, type ServerPolicy } from '../../../src/plan/index.ts';
 import { resolveEndpoints, type Resolution } from '../../../src/controller/endpoints/resolve-endpoints.ts';
+import { addressPoolObject } from '../../support/objects.ts';
+import { toParsed } from '../../support/parsed.ts';
 import { endpoint, endpointSlice, pod, realServer, virtualService } from '../objects.ts';
 
 const deadlineMs = Date.parse('2026-01-01T00:00:30Z');
-const { resource: pool } = parseResource({
-  apiVersion: 'networking.lvs-operator.io/v1alpha1',
-  kind: 'AddressPool',
-  metadata: { name: 'all' },
-  spec: { namespaces: ['*'], realServerCIDRs: ['192.0.2.0/24', '10.0.0.0/8'] },
-});
+const pool = toParsed(
+  addressPoolObject('all', { namespaces: ['*'], realServerCIDRs: ['192.0.2.0/24', '10.0.0.0/8'] }),
+);
 const facts = { ownAddresses: [], uplinks: [], unavailableSchedulers: [], reservedCidrs: [] };
 const realPolicy = createServerPolicy({ facts, addressPools: [pool], namespaceLabels: undefined });
 const allowAll: ServerPolicy = { refusalOf: () => undefined };

@@ -4,6 +4,7 @@ import { after, before, it } from 'node:test';
 import { serviceType, virtualServiceType } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { time } from '../../kube/own-time.ts';
+import { virtualServiceObject } from '../../support/objects.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
 
 const key = (name: string) => `networking.lvs-operator.io/${name}`;
@@ -112,12 +113,7 @@ onEveryServer('a Service that asks for', (environment) => {
     ] as const) {
       await rig.client.apply(
         virtualServiceType,
-        {
-          apiVersion: 'networking.lvs-operator.io/v1alpha1',
-          kind: 'VirtualService',
-          metadata: { name, namespace: team },
-          spec: { addresses: [{ ip }], ports: [{ port: 80 }] },
-        },
+        virtualServiceObject(name, { addresses: [{ ip }] }, { namespace: team }),
         { fieldManager: 'team' },
       );
       await time.until(`${name} has its address`, async () => (await rig.holders(ip)).length === 1);

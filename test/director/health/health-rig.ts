@@ -1,8 +1,7 @@
-import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defaultDirectorConfiguration, parseResource } from '../../../src/api/index.ts';
+import { defaultDirectorConfiguration } from '../../../src/api/index.ts';
 import type { Logger } from '../../../src/base/index.ts';
 import { DirectorAgent } from '../../../src/director/loop/agent.ts';
 import type { DesiredView } from '../../../src/director/source/desired-source.ts';
@@ -17,6 +16,8 @@ import { IpvsClient, type IpvsTable, type ObservedRealServer } from '../../../sr
 import { groupResources } from '../../../src/manifests/index.ts';
 import { TransitionLog } from '../../../src/runtime/index.ts';
 import { FakeKernel } from '../../fakes/fake-kernel.ts';
+import { ownObject } from '../../support/objects.ts';
+import { toParsed } from '../../support/parsed.ts';
 import { rememberingLink } from '../fake-link.ts';
 
 const up: CheckState = { isUp: true, isProven: true, contradictions: 0, reason: undefined, sinceMs: 0 };
@@ -147,8 +148,5 @@ export function viewOf(servers: readonly (readonly string[])[]): DesiredView {
 }
 
 function parse(kind: string, name: string, spec: unknown) {
-  const apiVersion = 'networking.lvs-operator.io/v1alpha1';
-  const parsed = parseResource({ apiVersion, kind, metadata: { name }, spec });
-  assert.ok(parsed.ok, JSON.stringify(parsed));
-  return { resource: parsed.resource };
+  return { resource: toParsed(ownObject(kind, name, spec)) };
 }

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, describe, it } from 'node:test';
-import { defaultDirectorConfiguration, parseResource, type Resource } from '../../../src/api/index.ts';
+import { defaultDirectorConfiguration, type Resource } from '../../../src/api/index.ts';
 import { LvsError, type Logger } from '../../../src/base/index.ts';
 import { DirectorAgent } from '../../../src/director/loop/agent.ts';
 import type { DesiredView } from '../../../src/director/source/desired-source.ts';
@@ -20,6 +20,8 @@ import {
 } from '../../../src/ipvs/index.ts';
 import { groupResources } from '../../../src/manifests/index.ts';
 import type { ObservedState } from '../../../src/plan/index.ts';
+import { ownObject } from '../../support/objects.ts';
+import { toParsed } from '../../support/parsed.ts';
 import { fakeLink } from '../fake-link.ts';
 
 /** The loop on a host that is all fake: a table in memory, a link that agrees to everything. */
@@ -33,14 +35,7 @@ after(async () => {
 });
 
 function object(kind: string, name: string, spec: unknown): { ref: string; resource: Resource } {
-  const parsed = parseResource({
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind,
-    metadata: { name },
-    spec,
-  });
-  assert.ok(parsed.ok, JSON.stringify(parsed));
-  return { ref: `${kind} ${name}`, resource: parsed.resource };
+  return { ref: `${kind} ${name}`, resource: toParsed(ownObject(kind, name, spec)) };
 }
 
 const pool = object('AddressPool', 'all', { addresses: ['192.0.2.0/24'], namespaces: ['*'] });

@@ -16,16 +16,12 @@ import {
   type ManifestReading,
 } from '../../../src/manifests/index.ts';
 import { FakeTime } from '../../kube/fake-time.ts';
+import { virtualServiceObject } from '../../support/objects.ts';
 
 /** A folder that answers what the test says, and what a director makes of it. */
 
 function manifest(name: string, file: string, address = '192.0.2.1'): ManifestObject {
-  const parsed = parseResource({
-    apiVersion: 'networking.lvs-operator.io/v1alpha1',
-    kind: 'VirtualService',
-    metadata: { name },
-    spec: { addresses: [{ ip: address }], ports: [{ port: 80 }] },
-  });
+  const parsed = parseResource(virtualServiceObject(name, { addresses: [{ ip: address }] }));
   assert.ok(parsed.ok);
   const ref = objectRefOf(parsed.resource);
   return { ref, resource: parsed.resource, file, locate: () => ({ file, line: 1, column: 1 }) };

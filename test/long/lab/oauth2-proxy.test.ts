@@ -6,7 +6,8 @@ import http from 'node:http';
 import net from 'node:net';
 import { pipeline } from 'node:stream';
 import { after, before, it } from 'node:test';
-import { echo, findPort, isOpen, parse, SwitchRig, serverRef } from '../../kernel/switch-rig.ts';
+import { echo, findPort, isOpen, SwitchRig, serverRef } from '../../kernel/switch-rig.ts';
+import { toParsed } from '../../support/parsed.ts';
 import { until } from '../../support/until.ts';
 import { ingress, ingressBasics, pathTo, ruleFor } from '../../switch/ingress-objects.ts';
 
@@ -93,7 +94,7 @@ before(async () => {
     Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
     { stdio: ['ignore', 'ignore', 'inherit'], env: {} },
   );
-  await rig.apply(objects.map(parse));
+  await rig.apply(objects.map(toParsed));
   await until('the port is open', () => isOpen(port));
 });
 after(() => {

@@ -16,6 +16,7 @@ import {
   type DesiredState,
   type DesiredStateInput,
 } from '../../../src/plan/index.ts';
+import { ownObject } from '../../support/objects.ts';
 import {
   allowed,
   forbiddenFacts,
@@ -28,7 +29,6 @@ import {
 } from './forbidden-addresses-table.ts';
 import { addressPool, noAllocations, podServer, virtualService } from '../world.ts';
 
-const apiVersion = 'networking.lvs-operator.io/v1alpha1';
 const since = '2026-01-01T00:00:00Z';
 const everything = { addresses: ['0.0.0.0/0', '::/0'], realServerCIDRs: ['0.0.0.0/0', '::/0'] };
 const pool = addressPool('everything', everything);
@@ -51,7 +51,7 @@ function read<Kind extends Resource['kind']>(
   kind: Kind,
   spec: object,
 ): Extract<Resource, { kind: Kind }> | undefined {
-  const parsed = parseResource({ apiVersion, kind, metadata: { name: 'tried' }, spec });
+  const parsed = parseResource(ownObject(kind, 'tried', spec));
   return parsed.ok ? (parsed.resource as Extract<Resource, { kind: Kind }>) : undefined;
 }
 

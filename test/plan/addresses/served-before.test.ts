@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { apiVersion, parseResource } from '../../../src/api/index.ts';
+import { parseResource } from '../../../src/api/index.ts';
 import { parseIpAddress } from '../../../src/base/index.ts';
 import { listReportTargets } from '../../../src/director/endpoint/report-targets.ts';
 import { listServedBefore, type DesiredState } from '../../../src/plan/index.ts';
+import { virtualServiceObject } from '../../support/objects.ts';
 import { ModelDirector, addressPool, desire, facts, realServer, virtualService } from '../world.ts';
 
 const vip = parseIpAddress('192.0.2.10');
@@ -90,16 +91,11 @@ describe('what an earlier release has accepted', () => {
   });
 
   it('a stored VirtualService with load reports at a control port is served, and that port is not asked', () => {
-    const objectOf = (port: number) => ({
-      apiVersion,
-      kind: 'VirtualService',
-      metadata: { name: 'web' },
-      spec: {
+    const objectOf = (port: number) =>
+      virtualServiceObject('web', {
         addresses: [{ ip: vip }],
-        ports: [{ port: 80 }],
         weightPolicy: { type: 'CapacityEstimate', metrics: { source: 'Endpoint', endpoint: { port } } },
-      },
-    });
+      });
     assert.equal(parseResource(objectOf(9441)).ok, false, 'a file is refused');
     assert.equal(parseResource(objectOf(10_250), { unknownFields: 'ignore' }).ok, false);
     const stored = parseResource(objectOf(9441), { unknownFields: 'ignore' });
