@@ -3,8 +3,8 @@
  * It runs natively, in a network namespace of its own. `-- traffic` has the way through a director, too.
  */
 import { execFileSync } from 'node:child_process';
-import { dirname, join } from 'node:path';
-import { findImageProgram, provideImagePrograms } from '../test/lab/image-programs.ts';
+import { join } from 'node:path';
+import { provideImagePrograms } from '../test/lab/image-programs.ts';
 import { buildProduct } from '../tools/build.ts';
 import type { SwitchBenchmarkOptions } from './switch/site.ts';
 
@@ -18,7 +18,6 @@ export async function benchmarkSwitch(size: Omit<SwitchBenchmarkOptions, 'produc
   const processes = ['--pid', '--fork', '--kill-child', '--mount-proc'];
   const program = [process.execPath, join(import.meta.dirname, 'switch/inside.ts'), JSON.stringify(options)];
   return execFileSync('unshare', [...namespaces, ...processes, ...program], {
-    env: { ...process.env, PATH: `${dirname(findImageProgram('haproxy'))}:${process.env['PATH']}` },
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
   }).trimEnd();

@@ -6,7 +6,7 @@ export type Condition<T> = () => Promise<T | false | undefined> | T | false | un
 export interface UntilOptions {
   /** Three minutes by default, which only a failing test waits. */
   readonly timeoutMs?: number;
-  /** By default it grows from 30 to 250 ms, so that a long wait does not slow a busy machine down further. */
+  /** By default it grows with the wait, and with what a poll costs: see `defaultIntervalMs`. */
   readonly intervalMs?: number;
   /** Whether an error of the condition means "not yet". By default it ends the wait. */
   readonly retriesErrors?: boolean;
@@ -30,6 +30,7 @@ export async function until<T>(
   const { timeoutMs = 180_000, intervalMs, retriesErrors, seen, pause, mayGiveUp = () => true } = options;
   const startMs = performance.now();
   for (;;) {
+    const pollStartMs = performance.now();
     let last: unknown;
     try {
       const result = await condition();
@@ -46,8 +47,13 @@ export async function until<T>(
         typeof last === 'string' || last instanceof Error ? String(last) : inspect(last, { depth: 6 });
       throw new Error(`Waited ${timeoutMs} ms in vain until ${what}. Last seen: ${text}`);
     }
-    await (pause?.() ?? sleep(intervalMs ?? Math.min(30 + waitedMs / 10, 250)));
+    await (pause?.() ?? sleep(intervalMs ?? defaultIntervalMs(waitedMs, performance.now() - pollStartMs)));
   }
+}
+
+/** In the lab, a pause is free, but a poll that starts a program is not. So polls get a fifth of a long wait. */
+function defaultIntervalMs(waitedMs: number, pollMs: number): number {
+  return Math.max(Math.min(30 + waitedMs / 10, 250), Math.min(4 * pollMs, waitedMs / 2, 2000));
 }
 
 /** Measures a wait in milliseconds. Its interval does not grow, because that would blur the result. */
