@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { release } from 'node:os';
 import path from 'node:path';
 
@@ -10,7 +10,7 @@ export interface System {
   readonly kernel: string;
   /** Undefined with another C library. */
   readonly glibc: string | undefined;
-  /** Whether the checkout's file system takes `a` and `A` for the same name. */
+  /** Whether the file system of `build` takes `a` and `A` for the same name. */
   readonly ignoresCase: boolean;
 }
 
@@ -18,12 +18,14 @@ let thisSystem: System | undefined;
 
 export function describeSystem(): System {
   type Report = { header: { glibcVersionRuntime?: string } };
+  const build = path.join(import.meta.dirname, '../../build');
+  mkdirSync(path.join(build, 'letter-case'), { recursive: true });
   return (thisSystem ??= {
     platform: process.platform,
     arch: process.arch,
     kernel: release(),
     glibc: (process.report.getReport() as Report).header.glibcVersionRuntime,
-    ignoresCase: existsSync(path.join(import.meta.dirname, '../../PACKAGE.JSON')),
+    ignoresCase: existsSync(path.join(build, 'LETTER-CASE')),
   });
 }
 

@@ -22,6 +22,8 @@ const downloadsAtOnce = 8;
 
 export interface Unpacking {
   readonly suite: string;
+  /** @default the suite's key in signature.ts */
+  readonly key?: string;
   /** They come with all that they depend on. */
   readonly packages: readonly string[];
   /** Dependencies that are left out. */
@@ -36,11 +38,11 @@ export interface Unpacking {
  */
 export async function provideUnpacked(
   folder: string,
-  { suite, packages, without, configure }: Unpacking,
+  { suite, key, packages, without, configure }: Unpacking,
   progress: (line: string) => void,
 ): Promise<void> {
   if (existsSync(folder)) return;
-  const archive = await openArchive(suite);
+  const archive = await openArchive(suite, key);
   const records = resolvePackages(archive.index, packages, without);
   const megabytes = records.reduce((sum, record) => sum + Number(readField(record, 'Size')), 0) / 1e6;
   const what = `${records.length} packages of Debian ${suite} (${Math.ceil(megabytes)} MB)`;
@@ -76,7 +78,8 @@ async function unpackAll(archive: Archive, records: readonly string[], root: str
       writeFileSync(path.join(database, 'info', `${readField(record, 'Package')}.list`), files);
     }
   };
-  await Promise.all(Array.from({ length: downloadsAtOnce }, work));
+  // After a failure, no further download starts.
+  await Promise.all(Array.from({ length: downloadsAtOnce }, work)).finally(() => queue.splice(0));
 }
 
 /** No file keeps a set-user-ID bit. @returns the paths, one on each line */
