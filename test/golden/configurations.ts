@@ -16,7 +16,7 @@ import { translateFolder } from '../../src/switch/index.ts';
 
 export const goldenFolder = 'test/golden/configurations';
 
-const settings = {
+export const haproxySettings = {
   socket: '/run/haproxy.sock',
   uid: 65_534,
   maxConnections: 1000,
@@ -57,7 +57,7 @@ export function listHaproxyFiles() {
       systemCaCertificates: `${rootCertificates[0]}\n`,
       allocations: [],
     });
-    const configuration = formatConfiguration(desired.configuration, settings, 'golden');
+    const configuration = formatConfiguration(desired.configuration, haproxySettings, 'golden');
     const certificateLists = formatCertificateLists(desired.configuration.listeners);
     return {
       name: path.basename(file, '.yaml'),
