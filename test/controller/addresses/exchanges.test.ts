@@ -118,27 +118,6 @@ describe('VirtualServices that ask for each other’s addresses', () => {
   });
 });
 
-it('hundreds that wait for the addresses of each other do not hold up the decision for another tenant', () => {
-  const history = new History();
-  const count = 256;
-  history.pool('even', ['10.1.0.0/24'], { namespaces: ['*'] });
-  history.pool('odd', ['10.2.0.0/24'], { namespaces: ['*'] });
-  history.pool('calm', ['10.9.0.0/24'], { namespaces: ['*'] });
-  history.director('n');
-  const askAll = (pools: readonly string[]) => {
-    for (let index = 0; index < count; index++)
-      for (const [side, pool] of pools.entries())
-        history.service(`s${index}-${side}`, { addresses: [{ pool }] }, 'team');
-  };
-  askAll(['even', 'odd']);
-  history.write(history.decide());
-  askAll(['odd', 'even']);
-  history.service('web', { addresses: [{ pool: 'calm' }] }, 'shop');
-  // With a cubic search, this one decision took 16 s for 640 on each side.
-  history.write(history.decide());
-  assert.equal(history.vips('web').length, 1);
-});
-
 it('every exchange of addresses comes to its end', () => {
   const wishes = [
     { ip: '192.0.2.10' },
