@@ -109,14 +109,17 @@ export class Site {
       ...realServers
         .slice(0, isDirect ? 0 : 1)
         .map(async (from) => `gateway on ${await this.ask({ vip: pairGateway, port: hostPort }, 1, from)}`),
-      ...(hasRoutes === true ? directors : []).flatMap((host) =>
+    ]);
+    // Starting a program blocks this process, which is also client and server. Open requests would time out.
+    const routes = await Promise.all(
+      (hasRoutes === true ? directors : []).flatMap((host) =>
         ['route', 'rule'].map(async (kind) => {
           const listed = await host.check(['ip', kind, 'show', 'to', '203.0.113.0/24']);
           return `${host.name} has ${listed.split('\n').filter(Boolean).length} ${kind}`;
         }),
       ),
-    ]);
-    return lines.join(', ');
+    );
+    return [...lines, ...routes].join(', ');
   }
 
   /** Opens a connection to the first server. @returns a function that tells whether it still works */
