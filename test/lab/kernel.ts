@@ -49,7 +49,7 @@ export async function bootLab(program: LabProgram, options: LabOptions = {}): Pr
     ...(options.hasOwnTime === true ? ['own-time.c'] : []),
   ]);
   const prefault = options.prefaults === true && {
-    LD_PRELOAD: compileLibrary(['prefault.c']).slice(labRoot.length),
+    LD_PRELOAD: compileLibrary(['prefault.c', 'fewer-calls.c']).slice(labRoot.length),
   };
   const labDir = makeLabFolder(
     { ...program, env: { ...prefault, ...program.env } },

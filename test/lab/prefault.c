@@ -33,7 +33,7 @@ extern unsigned long getauxval(unsigned long type);
 #define AT_PHDR 3
 #define AT_PHNUM 5
 #define PT_LOAD 1
-#define PF_X 1
+#define PF_W 2
 
 #define PAGE 4096L
 #define MIB (1L << 20)
@@ -99,8 +99,8 @@ __attribute__((constructor)) static void begin(void) {
   struct segment *segments = (struct segment *)getauxval(AT_PHDR);
   for (int index = 0; index < getauxval(AT_PHNUM); index++) {
     struct segment *each = &segments[index];
-    if (each->type == PT_LOAD && each->flags & PF_X)
-      populate(each->address, each->address + each->length, MADV_POPULATE_READ);
+    if (each->type == PT_LOAD)
+      populate(each->address, each->address + each->length, each->flags & PF_W ? MADV_POPULATE_WRITE : MADV_POPULATE_READ);
   }
   flush();
 }

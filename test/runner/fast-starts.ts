@@ -1,6 +1,6 @@
 /** Most of a lab test's time goes into starts of Node.js. What can be done for them beforehand is done once, on the host. */
 import { spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import type { BuiltProduct } from '../../tools/build.ts';
 import { buildAtomically } from './bundle.ts';
@@ -32,7 +32,12 @@ export async function prepareFastStarts(product: BuiltProduct): Promise<void> {
   const env = { NODE_COMPILE_CACHE: compileCache };
   for (const command of [
     ['director', '--manifests', '.', '--state-dir', compileCache, '--log-level', 'none'],
-    ['controller', '--help'],
+    ...['controller', 'switch', 'status', 'drain', 'cleanup', 'plan'].map((name) => [name, '--help']),
   ])
     spawnSync(process.execPath, [product.file, ...command], { env, stdio: 'ignore' });
+  // The name of a cache ends with its user, who is root in the lab.
+  for (const name of readdirSync(compileCache)) {
+    const ofRoot = path.join(compileCache, name.replace(/-\d+$/, '-0'));
+    if (!existsSync(ofRoot)) symlinkSync(name, ofRoot);
+  }
 }
