@@ -7,7 +7,8 @@ const read = (file: string): string => readFileSync(path.resolve(import.meta.dir
 
 const inChart = /(?<=^ *(?:version|appVersion): ).+/gm;
 /** In image tags and the names of packages. */
-const inCommands = /(?<=lvs-operator(?:-chart|-npm)?[-:_]|newTag: )\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
+const inCommands =
+  /(?<=lvs-operator(?:-chart|-npm)?[-:_]|newTag: |--version )\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
 
 const places: Readonly<Record<string, RegExp>> = {
   'package-lock.json': /(?<="name": "lvs-operator",\s+"version": ")[^"]+/g,
@@ -19,6 +20,7 @@ const places: Readonly<Record<string, RegExp>> = {
   'docs/tutorials/cluster.md': inCommands,
   'docs/guides/install.md': inCommands,
   'docs/guides/packages.md': inCommands,
+  'docs/upgrade.md': /(?<=status\.version\}=)\S+/g,
   'docs/tutorials/host.md': inCommands,
 };
 

@@ -1,8 +1,7 @@
 /** The built `lvs-operator ui` beside a real director in the lab. The oracle is ipvsadm. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
+import { until } from '../support/until.ts';
 import type { Browser, Page } from 'playwright-core';
 import { launchChromium, openPage } from './chromium.ts';
 import { bootPageLab, type PageLab } from './page-lab.ts';
@@ -39,26 +38,24 @@ describe('the page of a real director', () => {
 
   /** Waits until the page equals the kernel's table, and the second server of shop is as expected. */
   async function expectSecond(expected: RegExp): Promise<void> {
-    for (const untilMs = performance.now() + 120_000; ; await sleep(500)) {
+    const isShown = async () => {
       const rows = await page.evaluate<string[][]>(readRows);
       const second =
         rows
           .find(([, address]) => address === '198.51.100.12:443')
           ?.slice(2)
           .join(' ') ?? '';
-      const isLate = performance.now() > untilMs;
-      if (!expected.test(second) && !isLate) continue;
+      assert.match(second, expected);
       const kernel = parseTable(await lab.call('ipvsadm')).toSorted();
       const shown = rows
         .filter((row) => row[2] !== '–')
         .map((row) => row.slice(0, 4).join(' '))
         .toSorted();
-      if (!isDeepStrictEqual(shown, kernel) && !isLate) continue;
-      assert.match(second, expected);
       assert.deepEqual(shown, kernel);
       assert.ok(kernel.length >= 8);
-      return;
-    }
+      return true;
+    };
+    await until("the page shows the kernel's table", isShown, { intervalMs: 500, retriesErrors: true });
   }
 
   it('equals the kernel with open connections', async () => {

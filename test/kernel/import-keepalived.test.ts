@@ -3,13 +3,13 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { runCommand } from '../cli/run-command.ts';
 import { compareTables, manifestsOf, onClosedHost, readTable } from '../import/compare-tables.ts';
 import { everyKeyword } from '../import/every-keyword.ts';
 import { keepalivedSamples } from '../import/keepalived-samples.ts';
 import { compareWithKeepalived, readKeepalivedTable, startKeepalived } from '../import/run-keepalived.ts';
 import { LabDirector } from '../lab/director-process.ts';
+import { until } from '../support/until.ts';
 
 const failing = (vip: string, settings: string): string => `virtual_server ${vip} 80 {
   protocol TCP
@@ -62,8 +62,11 @@ suite('an import gives the table that keepalived makes', () => {
       read: () => Promise<readonly string[]>,
       lines: readonly string[],
     ): Promise<void> => {
-      for (let round = 0; round < 12 && (await read()).join() !== lines.join(); round++) await sleep(5000);
-      assert.deepEqual(await read(), lines);
+      await until(`the table is ${lines.join()}`, async () => (await read()).join() === lines.join(), {
+        timeoutMs: 60_000,
+        intervalMs: 5000,
+        seen: read,
+      });
     };
     await onClosedHost(async (host) => {
       await startKeepalived(host, text);

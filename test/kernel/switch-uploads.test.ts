@@ -67,7 +67,7 @@ async function isLeaking({ headers, bytes }, end, rounds = 3): Promise<boolean> 
       let isDone = false;
       const other = rig.ask({ path: '/', headers: { cookie: 'session=secret' } });
       void other.catch(() => {}).finally(() => (isDone = true));
-      while (!isDone && uploaded === '') await new Promise((resolve) => setTimeout(resolve, 5));
+      await until('the upload has ended', () => isDone || uploaded !== '', { intervalMs: 5 });
       if (isDone) assert.equal((await other).status, 200);
     }
   }

@@ -8,6 +8,7 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { LabSwitch } from '../lab/switch-process.ts';
 import { startServers, type RunningServer } from '../lab/traffic.ts';
+import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { startClients } from './keep-alive-clients.ts';
@@ -145,8 +146,8 @@ it('ends the requests of a drained server when its time is over, and no others',
       { backendRefs: [backendRef('staying')] },
     ]),
   );
-  const begin = async (path: string) => {
-    for (;;) {
+  const begin = (path: string) =>
+    until(`a response to ${path} begins`, async () => {
       const socket = sockets.connect(network.client, vip, 80);
       const heard = new Promise<string>((resolve) => {
         socket.once('data', (data) => resolve(data.toString())).on('close', () => resolve(''));
@@ -154,9 +155,8 @@ it('ends the requests of a drained server when its time is over, and no others',
       socket.write(request(path));
       if ((await heard).endsWith('begun')) return socket;
       socket.destroy();
-      await sleep(100);
-    }
-  };
+      return false;
+    });
   const [staying, going] = [await begin('/'), await begin('/going')];
   const from = lvsSwitch.log.length;
   const closed = once(going, 'close');

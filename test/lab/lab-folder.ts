@@ -10,11 +10,12 @@ import {
   readFileSync,
   realpathSync,
   renameSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { labRoot } from './root.ts';
 import { LabUnavailable } from './unavailable.ts';
 
@@ -39,15 +40,20 @@ export function environmentOf({ env }: LabProgram): Record<string, string> {
 }
 
 /** @returns what the program sees of the host under the host's own paths. Each has a mount point in the lab's root. */
-export function makeMountPoints({ cwd = repository }: LabProgram): string[] {
+export function makeMountPoints({ cwd = repository, env = {} }: LabProgram): string[] {
   // These two may be links that lead out of the repository.
-  const linked = ['node_modules', 'build'].map((name) => join(repository, name)).filter(existsSync);
-  const all = [...new Set([repository, cwd, ...linked.map((each) => realpathSync(each)), process.execPath])];
+  const linked = ['node_modules', 'build'].map((name) => realpathSync(join(repository, name)));
+  const settings = Object.entries(env).flatMap(([name, value]) =>
+    name.startsWith('LVS_') && isAbsolute(value) && existsSync(value) ? [value] : [],
+  );
+  const all = [
+    ...new Set([repository, cwd, ...linked, ...settings, process.execPath].map((each) => resolve(each))),
+  ];
   const paths = all.filter((each) => !all.some((other) => each.startsWith(`${other}/`)));
   for (const each of paths) {
-    const isFile = each === process.execPath;
-    mkdirSync(join(labRoot, isFile ? nodeFolder : each), { recursive: true });
-    if (isFile) writeFileSync(join(labRoot, each), '');
+    const isFolder = statSync(each).isDirectory();
+    mkdirSync(join(labRoot, isFolder ? each : dirname(each)), { recursive: true });
+    if (!isFolder) writeFileSync(join(labRoot, each), '', { flag: 'a' });
   }
   return paths;
 }
@@ -87,9 +93,7 @@ export function makeLabFolder(program: LabProgram, modules: string, interactive:
   const { columns, rows } = process.stdout;
   const lines = [
     ...(interactive && columns && rows ? [`stty cols ${columns} rows ${rows}`] : []),
-    ...(haproxy === undefined
-      ? []
-      : [`mount --bind /host${quote(realpathSync(haproxy))} /usr/sbin/haproxy || exit 126`]),
+    ...(haproxy === undefined ? [] : [`mount --bind ${quote(haproxy)} /usr/sbin/haproxy || exit 126`]),
     `cd ${quote(program.cwd ?? repository)} || exit 126`,
     `exec env -i ${Object.entries(environment)
       .map(([name, value]) => quote(`${name}=${value}`))

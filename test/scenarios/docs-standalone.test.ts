@@ -13,6 +13,7 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { sendRequests, startRequests, startServers } from '../lab/traffic.ts';
 import { sleep } from '../kernel/director-eyes.ts';
 import { AddressWatch } from '../kernel/director-pair.ts';
+import { until } from '../support/until.ts';
 
 const tutorial = 'docs/tutorials/host.md';
 const vip = '192.0.2.10';
@@ -40,11 +41,13 @@ function shell(host: LabHost, line: string): string[] {
 /** A reader repeats a command until the programs have started. Waiting is free in the lab, and starting programs is not. */
 async function repeatUntil(host: LabHost, line: string, expected: RegExp): Promise<void> {
   let output = '';
-  for (let attempt = 0; attempt < 20 && !expected.test(output); attempt++) {
-    await sleep(10_000);
-    output = (await host.run(shell(host, line))).stdout;
-  }
-  assert.match(output, expected, `${line}: ${output}\n${log}`);
+  const isPrinted = async () => expected.test((output = (await host.run(shell(host, line))).stdout));
+  // A reader takes a moment for each command.
+  await sleep(10_000);
+  await until(`${line} prints ${expected}`, isPrinted, {
+    intervalMs: 10_000,
+    seen: () => `${output}\n${log}`,
+  });
 }
 
 async function type(host: LabHost, line: string): Promise<void> {

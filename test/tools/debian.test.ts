@@ -27,7 +27,8 @@ async function startMirror(test, edits = {}) {
   test.mock.property(process, 'env', { ...process.env, LVS_DEBIAN_MIRROR, no_proxy: '*' });
   const folder = mkdtempSync(path.join(tmpdir(), 'unpacked-'));
   test.after(() => (server.close(), rmSync(folder, { recursive: true })));
-  const unpack = (more = {}) => provideUnpacked(`${folder}/root`, { suite: 'sample', key, packages: ['hello'], ...more }, () => {});
+  const unpack = (more = {}) =>
+    provideUnpacked(`${folder}/root`, { suite: 'sample', key, packages: ['hello'], ...more }, () => {});
   return { folder, unpack };
 }
 
@@ -55,7 +56,10 @@ describe('unpacking from a Debian mirror', () => {
   ])
     it(`refuses ${what}, and keeps nothing`, async (test) => {
       const { folder, unpack } = await startMirror(test, edits);
-      await assert.rejects(unpack(more), (error) => message.test(error.message) && !error.message.includes('secret'));
+      await assert.rejects(
+        unpack(more),
+        (error) => message.test(error.message) && !error.message.includes('secret'),
+      );
       assert.deepEqual(readdirSync(folder), []);
     });
 });
@@ -70,7 +74,10 @@ describe('the dependencies of a package', () => {
       'Package: mawk\nProvides: awk (= 1)',
     ].join('\n\n'),
   );
-  const resolve = (names, without) => resolvePackages(index, names, without).map((record) => readField(record, 'Package')).join();
+  const resolve = (names, without) =>
+    resolvePackages(index, names, without)
+      .map((record) => readField(record, 'Package'))
+      .join();
 
   it('follow circles, alternatives and virtual packages', () => assert.equal(resolve(['a']), 'a,b,c,mawk'));
   it('leave out what is present', () => assert.equal(resolve(['a', 'd'], ['mawk']), 'a,d,b'));
