@@ -53,7 +53,7 @@ describe('unpacking from a Debian mirror', () => {
     ['a changed index', { 'Packages.xz': (text) => `${text}\0\0\0\0` }, /Packages\.xz .* checksum/],
     ['a changed package', { 'hello.deb': (text) => `${text}\n` }, /hello\.deb .* checksum/],
     ['a missing package', { 'hello.deb': () => 404 }, /hello\.deb cannot be downloaded \(status 404\)/],
-  ])
+  ] as const)
     it(`refuses ${what}, and keeps nothing`, async (test) => {
       const { folder, unpack } = await startMirror(test, edits);
       await assert.rejects(
