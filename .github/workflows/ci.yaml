@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      # The tests need Debian and root. They create namespaces, mounts and tap devices.
+      # The real cluster needs Debian and root. It creates namespaces, mounts and tap devices.
       image: node:24-bookworm
       options: --privileged --init
     steps:

@@ -1,4 +1,5 @@
 /** The commands and YAML of the pages about clusters, as they are written, in the order in which a reader meets them. */
+// It takes longest in its layer, so it runs alone in its process, which starts first.
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
