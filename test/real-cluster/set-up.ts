@@ -38,5 +38,3 @@ export async function buildLatestRelease(): Promise<void> {
   const script = `(await import('./test/upgrade/releases.ts')).buildRelease('${previousRelease}')`;
   await runProgram([process.execPath, '--input-type=module', '--eval', script]);
 }
-
-if (import.meta.main) await setUpMachine(console.log);

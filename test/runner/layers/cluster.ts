@@ -1,6 +1,6 @@
 import type { Layer } from './layer.ts';
 
-/** A real control plane and real nodes. They live on the host's clock, so nothing runs beside them. */
+/** A real control plane and real nodes. They live on the host's clock, so only one cluster runs at a time. */
 function clusterLayer(name: string, files: readonly string[]): Layer {
   return {
     name,

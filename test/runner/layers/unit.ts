@@ -11,5 +11,16 @@ export const unit: Layer = {
   prepare: () => ({ PATH: hidePrograms() }),
 };
 
-/** These use netlink, /proc, inotify, abstract sockets or loopback addresses beyond 127.0.0.1. Other systems leave them out. */
-export const linuxOnly: readonly string[] = [];
+/** These need netlink, /proc, inotify, GNU programs or a loopback address beyond 127.0.0.1. Other systems leave them out. */
+export const linuxOnly: readonly string[] = [
+  'cli/{completion,connection-limit,doctor,drain-server,status}',
+  'director/{host/reserved-pages,source/manifest-source,state/ledger,state/table-store}',
+  'health/{prober/checker,probes/probes,probes/probes-datagram}',
+  'import/scripts',
+  'manifests/{read-changed,read-file,watch-folder}',
+  'peers/socket-errors',
+  'restart/lock',
+  'runtime/{script,script-exposure}',
+  'switch/taken-ports',
+  'tools/debian',
+].map((name) => `test/${name}.test.ts`);
