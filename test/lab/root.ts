@@ -4,6 +4,8 @@
  */
 import { hash } from 'node:crypto';
 import {
+  accessSync,
+  constants,
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -12,6 +14,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { commandIn, provideUnpacked } from '../../tools/debian/unpack.ts';
 import { run } from '../../tools/run.ts';
@@ -82,12 +85,25 @@ export function labCommand(name: string): string[] {
 
 /** @throws LabUnavailable that names the cause */
 export async function provideLabRoot(progress: (line: string) => void = console.error): Promise<void> {
+  requireWritable(build, 'Make it writable, or remove it.');
+  requireWritable(tmpdir(), 'Set TMPDIR to another folder.');
   const obstacle = findObstacle(describeSystem());
   if (obstacle !== undefined) throw new UnfitMachine(obstacle);
   try {
     await provideUnpacked(labRoot, { suite: labSuite, packages, without: installers, configure }, progress);
   } catch (error) {
     throw new LabUnavailable(`The lab's programs could not be unpacked. ${(error as Error).message}`);
+  }
+}
+
+function requireWritable(folder: string, remedy: string): void {
+  try {
+    if (folder === build) mkdirSync(build, { recursive: true });
+    accessSync(folder, constants.W_OK);
+  } catch (error) {
+    throw new LabUnavailable(
+      `The lab cannot write to ${folder} (${(error as NodeJS.ErrnoException).code}). ${remedy}`,
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 /** The folder mirror has one package from dpkg-deb, and an index that GnuPG has signed with two throwaway keys. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -40,6 +40,14 @@ describe('unpacking from a Debian mirror', () => {
     assert.equal(readFileSync(`${folder}/root/usr/bin/link`, 'utf8'), 'hello\n');
     assert.equal(readlinkSync(`${folder}/root/usr/bin/link`), '../../bin/hello');
     assert.equal(statSync(`${folder}/root/usr/bin/hello`).mode & 0o7777, 0o755);
+  });
+
+  it('removes what an interrupted run has left', async (test) => {
+    const { folder, unpack } = await startMirror(test);
+    for (const pid of [process.pid, 2 ** 23])
+      mkdirSync(`${folder}/root-partial-${pid}/bin`, { recursive: true });
+    await unpack();
+    assert.deepEqual(readdirSync(folder), ['root']);
   });
 
   const unsigned = /lacks a valid signature of Debian\. Set LVS_DEBIAN_MIRROR/;

@@ -20,7 +20,7 @@ export interface Archive {
 export async function openArchive(suite: string, key = releaseKeys[suite]): Promise<Archive> {
   if (key === undefined) throw new Error(`Add the key of Debian ${suite} to tools/debian/signature.ts.`);
   const problems = new Set<string>();
-  for (const mirror of listMirrors()) {
+  for (const mirror of listMirrors((problem) => problems.add(problem))) {
     try {
       return { mirror, index: await readIndex(mirror, suite, key) };
     } catch (error) {

@@ -13,35 +13,42 @@ export const mirrorAdvice =
   'Set LVS_DEBIAN_MIRROR to the URL of a Debian mirror, such as http://HOST/debian; ' +
   'https://www.debian.org/mirror/list has them.';
 
-/** Each prints debootstrap, which is a script: the installed one, or the package of this distribution. */
-const debootstraps = [
-  'cat "$(PATH=$PATH:/usr/sbin command -v debootstrap)"',
+/** By the program that it needs, each prints debootstrap, which is a script: as installed, or from this system's package. */
+const debootstraps = {
+  debootstrap: 'cat "$(command -v debootstrap)"',
   // With private lists and without the system's hooks, apt needs no root and changes nothing.
-  `mkdir partial
-  printf '#clear APT::Update;\\nDir::State::Lists "%s";\\nDir::Cache "%s";\\n' "$PWD" "$PWD" >apt.conf
-  apt-get -c apt.conf -qq update; apt-get -c apt.conf -qq download debootstrap && dpkg-deb --fsys-tarfile ./*.deb`,
-  `dnf --quiet --setopt=cachedir="$PWD" --setopt=logdir="$PWD" download debootstrap && rpm2cpio ./*.rpm`,
-];
+  'apt-get': `mkdir -p lists/partial
+    printf '#clear APT::Update;\\nDir::State::Lists "%s/lists";\\nDir::Cache "%s";\\n' "$PWD" "$PWD" >apt.conf
+    apt-get -c apt.conf -qq update; apt-get -c apt.conf -qq download debootstrap && dpkg-deb --fsys-tarfile ./*.deb`,
+  dnf: `dnf --quiet --setopt=cachedir="$PWD" --setopt=logdir="$PWD" download debootstrap && rpm2cpio ./*.rpm`,
+};
 
 /** The setting alone, or else the Debian sources of apt and then the default of debootstrap. */
-export function* listMirrors(): Generator<string> {
+export function* listMirrors(onProblem: (problem: string) => void): Generator<string> {
   const setting = process.env['LVS_DEBIAN_MIRROR'];
   if (setting) return yield setting;
   const sources = ask(
     `apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE) $(COMPONENT)'`,
   );
-  yield* new Set(sources.match(/^https?:\S+(?= (?:bookworm|trixie|forky|sid|testing|\w*stable) main$)/gm));
-  for (const script of debootstraps) {
-    const mirror = /^DEF_MIRROR="(http[^"]+)"/m.exec(ask(script))?.[1];
+  yield* new Set(
+    sources.stdout.match(/^https?:\S+(?= (?:bookworm|trixie|forky|sid|testing|\w*stable) main$)/gm),
+  );
+  for (const [program, script] of Object.entries(debootstraps)) {
+    const { stdout, stderr } = ask(`PATH=$PATH:/usr/sbin; command -v ${program} || exit; ${script}`);
+    const mirror = /^DEF_MIRROR="(http[^"]+)"/m.exec(stdout)?.[1];
     if (mirror !== undefined) return yield mirror;
+    if (stderr !== '')
+      onProblem(
+        `${program} could not provide debootstrap, which names a mirror (${hidePassword(stderr.split('\n')[0] ?? '')}).`,
+      );
   }
 }
 
-/** @returns what a script prints in an empty folder, which is nothing where its programs are missing */
-function ask(script: string): string {
+/** Runs a script in an empty folder. */
+function ask(script: string): { stdout: string; stderr: string } {
   const cwd = mkdtempSync(path.join(tmpdir(), 'lvs-mirror-'));
   try {
-    return spawnSync('/bin/sh', ['-c', script], { cwd, encoding: 'latin1', maxBuffer: Infinity }).stdout;
+    return spawnSync('/bin/sh', ['-c', script], { cwd, encoding: 'latin1', maxBuffer: Infinity });
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
@@ -51,8 +58,11 @@ let proxyEnv: NodeJS.ProcessEnv | undefined;
 
 /** The usual variables, or else the proxy of apt. */
 function findProxies(): NodeJS.ProcessEnv {
-  const proxy = /'(http.+)'/.exec(ask('apt-config shell proxy Acquire::http::Proxy'))?.[1];
-  return { HTTP_PROXY: proxy, HTTPS_PROXY: proxy, ...process.env };
+  const proxy = /'(http.+)'/.exec(ask('apt-config shell proxy Acquire::http::Proxy').stdout)?.[1];
+  const read = (name: string): string | undefined =>
+    // Like curl, this takes a proxy without a scheme.
+    (process.env[name] || process.env[name.toUpperCase()] || proxy)?.replace(/^(?!\w+:\/\/)/, 'http://');
+  return { ...process.env, http_proxy: read('http_proxy'), https_proxy: read('https_proxy') };
 }
 
 /** The server has said no, so another attempt would not help. */
@@ -66,8 +76,10 @@ export async function download(mirror: string, file: string): Promise<Buffer> {
       return await get(new URL(url));
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
+      const proxy = proxyEnv?.[`${url.split(':')[0]}_proxy`];
+      const through = proxy === undefined ? '' : ` The proxy is ${hidePassword(proxy)}.`;
       if (attempt === 3 || error instanceof Refused || error instanceof TypeError)
-        throw new Error(`${hidePassword(url)} cannot be downloaded (${message || code}).`);
+        throw new Error(`${hidePassword(url)} cannot be downloaded (${message || code}).${through}`);
       await sleep(attempt * 1000);
     }
   }

@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readlinkSync,
   renameSync,
@@ -50,7 +49,8 @@ export async function provideUnpacked(
   // Programs in the lab run as several users, and refuse scripts that a group can write.
   process.umask(0o022);
   mkdirSync(path.dirname(folder), { recursive: true });
-  const root = path.resolve(mkdtempSync(`${folder}-partial-`), 'root');
+  removeInterrupted(folder);
+  const root = path.resolve(`${folder}-partial-${process.pid}`);
   try {
     await unpackAll(archive, records, root);
     makeLinksRelative(root);
@@ -58,7 +58,17 @@ export async function provideUnpacked(
     // Another process may have been faster.
     if (!existsSync(folder)) renameSync(root, folder);
   } finally {
-    rmSync(path.dirname(root), { recursive: true, force: true });
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+/** Removes the partial folders of processes that have ended. In a container, one of them may have had our ID. */
+function removeInterrupted(folder: string): void {
+  const start = `${path.basename(folder)}-partial-`;
+  for (const name of readdirSync(path.dirname(folder)).filter((each) => each.startsWith(start))) {
+    const pid = name.slice(start.length);
+    if (pid === String(process.pid) || !existsSync(`/proc/${pid}`))
+      rmSync(`${folder}-partial-${pid}`, { recursive: true, force: true });
   }
 }
 
@@ -87,8 +97,8 @@ function extract(input: Buffer, cwd: string): string {
   const flags = ['-xvf', '-', '--keep-directory-symlink', '--no-same-owner', '--no-same-permissions'];
   const { status, stdout, stderr, error } = spawnSync('tar', flags, { input, cwd, maxBuffer: Infinity });
   if (status === 0) return String(stdout).replaceAll(/^\./gm, '');
-  const cause = status === null ? error?.message : String(stderr).split('\n')[0];
-  throw new Error(`GNU tar is needed to unpack a package, and has failed (${cause}).`);
+  if (status === null) throw new Error(`GNU tar is needed, and cannot be run (${error?.message}).`);
+  throw new Error(String(stderr).split('\n')[0]);
 }
 
 /** Seen from the host, an absolute link would lead to the host's own files. */
