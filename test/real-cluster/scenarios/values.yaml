@@ -6,6 +6,8 @@ director:
 switch:
   enabled: true
   certificateNamespaces: [default]
+  # After an uninstall, a pod may take all of this time. No scenario has a long request through a switch.
+  finishWithinSeconds: 20
 controller:
   # For the same reason.
   lease: { durationSeconds: 30, renewDeadlineSeconds: 25, retryPeriodSeconds: 5 }
