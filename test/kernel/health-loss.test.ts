@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { sharedNowMs } from '../../src/health/index.ts';
 import { RunningChecker } from '../lab/farm/running-checker.ts';
 import { TargetFarm } from '../lab/farm/target-farm.ts';
@@ -9,7 +10,7 @@ import { until } from '../support/until.ts';
 /** The gate of what `npm run bench -- health` measures at length. */
 
 // Tests run as bundles from build/kernel-tests, so the path begins at the repository.
-const program = new URL('../../test/lab/farm/checker-program.ts', import.meta.url).pathname;
+const program = fileURLToPath(new URL('../../test/lab/farm/checker-program.ts', import.meta.url));
 /** Few enough for a lab that shares its machine: what is lost must be lost on the wire. */
 const targets = 48;
 const lossSeconds = 25;

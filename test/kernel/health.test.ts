@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { parseIpAddress } from '../../src/base/index.ts';
 import type { ProbeSpec, Target } from '../../src/health/probe-spec.ts';
 import { specOf } from '../health/checks.ts';
@@ -10,7 +11,7 @@ import { LabSockets } from '../lab/sockets.ts';
 
 const port = 80;
 // Tests run as bundles from build/kernel-tests, so the path begins at the repository.
-const program = new URL('../../test/kernel/health-program.ts', import.meta.url).pathname;
+const program = fileURLToPath(new URL('../../test/kernel/health-program.ts', import.meta.url));
 const icmp = specOf({ icmp: {} });
 const tcp = specOf({ tcp: {} });
 
