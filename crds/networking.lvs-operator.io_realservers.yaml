@@ -1141,9 +1141,12 @@ spec:
                   maximum: 9007199254740991
                   format: int64
                 conditions:
-                  description: "Conditions of the object, one for each type. Ready: its endpoints are in use. Accepted: the spec
-                    is accepted. ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all
-                    endpoints pass their health checks on every director. Present only with a health check."
+                  description: "Conditions of the object, one for each type. Ready: its endpoints are in use, or it is drained,
+                    or it has no pods while other RealServers serve. Accepted: the spec is accepted.
+                    ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all endpoints pass
+                    their health checks on every director. Present only with a health check. Reconciling: the
+                    object is not ready, and may still become so by itself. Present only while true. Stalled:
+                    the object needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 16
                   items:

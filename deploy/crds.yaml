@@ -2442,9 +2442,9 @@ spec:
                     traffic or a probe through the VIP shows that they are not. AddressInUse: another host on
                     the network uses an address of the VirtualService. Present only while true.
                     WeightsFromLoad: weights are computed according to weightPolicy. Present only with a
-                    weightPolicy other than Static. Reconciling: the operator is still reconciling the object.
-                    Present only while true. Stalled: the object needs a correction by a user. Present only
-                    while true."
+                    weightPolicy other than Static. Reconciling: the object is not ready, and may still become
+                    so by itself. Present only while true. Stalled: the object needs a correction by a user.
+                    Present only while true."
                   type: array
                   maxItems: 16
                   items:
@@ -3834,9 +3834,12 @@ spec:
                   maximum: 9007199254740991
                   format: int64
                 conditions:
-                  description: "Conditions of the object, one for each type. Ready: its endpoints are in use. Accepted: the spec
-                    is accepted. ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all
-                    endpoints pass their health checks on every director. Present only with a health check."
+                  description: "Conditions of the object, one for each type. Ready: its endpoints are in use, or it is drained,
+                    or it has no pods while other RealServers serve. Accepted: the spec is accepted.
+                    ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all endpoints pass
+                    their health checks on every director. Present only with a health check. Reconciling: the
+                    object is not ready, and may still become so by itself. Present only while true. Stalled:
+                    the object needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 16
                   items:

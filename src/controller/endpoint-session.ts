@@ -39,6 +39,8 @@ interface Leader {
   isWithdrawn(): boolean;
   /** Enqueues a VirtualService because its status may have to change. */
   enqueueVirtualService(key: ObjectKey): void;
+  /** Writes the status of a RealServer if it cannot be parsed. */
+  reportUnreadable(key: ObjectKey, signal: AbortSignal): Promise<void>;
 }
 
 /** Keeps the slices and the status of each RealServer up to date, including load-based weights. */
@@ -97,8 +99,12 @@ export class EndpointSession {
         if (!isInTransit) recordTransitions(recorder, realServer, conditions);
       },
     });
-    const reconcile = (key: string, signal: AbortSignal) =>
-      this.#reconciler.reconcile(splitKey(key).name, signal);
+    const reconcile = async (key: string, signal: AbortSignal) => {
+      const { name } = splitKey(key);
+      const result = await this.#reconciler.reconcile(name, signal);
+      await leader.reportUnreadable(name, signal);
+      return result;
+    };
     this.queue = openReconcileQueue(options, { name: 'endpoints', reconcile }, leader.failures);
   }
 

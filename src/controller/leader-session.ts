@@ -83,6 +83,7 @@ export class LeaderSession {
       failures,
       decisions: this.#decisions,
       isWithdrawn: () => areWithdrawn(this.absentDirectors),
+      reportUnreadable: (key, signal) => this.#statuses.unreadable('realServers', key, signal),
       enqueueVirtualService: (key) => this.#queue.add(`VirtualService ${key}`),
     });
     this.#events = new ConditionEvents(recorder, timers);

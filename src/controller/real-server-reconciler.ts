@@ -44,6 +44,7 @@ import {
 import { endpointName, StartupHold, type RemovalCount } from './endpoints/startup-hold.ts';
 import { worldOf } from './endpoints/store-world.ts';
 import type { WeightLoop, WeightsOfRealServer } from './weights/weight-loop.ts';
+import { againAtDeadline } from './status/progress.ts';
 
 export interface RealServerReconcilerOptions {
   readonly stores: EndpointStores;
@@ -299,7 +300,8 @@ export class RealServerReconciler {
   ): Promise<WorkResult> {
     const { stores, statusWriter, clock, rejectionsOf, onStatus } = this.#options;
     const entry = stores.realServers.entry(key);
-    if (entry === undefined || entry.uid !== memory.uid) return done;
+    if (entry === undefined || entry.uid !== memory.uid || stores.realServers.malformed.has(key)) return done;
+    const now = formatTime(clock.wallMs());
     const realServer = entry.object;
     const { namespace, name } = realServer.metadata;
     const status = computeRealServerStatus({
@@ -311,7 +313,7 @@ export class RealServerReconciler {
       refusals: rejectionsOf(key),
       ...(this.#options.healthOf?.(key) ?? { health: undefined, directors: 0 }),
       lastConditions: memory.conditions,
-      now: formatTime(clock.wallMs()),
+      now,
     });
     const subject = {
       type: realServerType,
@@ -324,11 +326,12 @@ export class RealServerReconciler {
     memory.sent = status;
     const outcome = await statusWriter.write(subject, status, signal);
     if (outcome === 'unchanged') memory.sent = undefined;
-    if (outcome !== 'written') return done;
+    const result = againAtDeadline(status.conditions, now);
+    if (outcome !== 'written') return result;
     memory.statusMs = nowMs;
     if (memory.conditions !== status.conditions) onStatus?.(realServer, status.conditions);
     memory.conditions = status.conditions;
-    return done;
+    return result;
   }
 
   /** Adds the endpoints that are not found any more, but stay until a second list confirms their removal. */

@@ -118,9 +118,12 @@ export class WorkQueue {
     this.#turns = new FairTurns(options.pace?.refillMs);
   }
 
-  /** Number of waiting keys. */
+  /** Number of waiting keys. Those that have asked to run much later are no backlog. */
   get size(): number {
-    return this.#items.size;
+    return this.#items
+      .keys()
+      .filter((key) => this.#unchanged.get(key) !== 'later')
+      .toArray().length;
   }
 
   /** How many times a key was added or its time was moved forward. */

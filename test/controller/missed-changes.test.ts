@@ -92,7 +92,7 @@ it('a resync writes nothing in an idle cluster, and repairs and counts what each
   await rig.virtualService('web');
   await rig.realServer('web', 'web');
   await rig.gateway('edge', [tcp]);
-  for (const quietMs of [4000, 4000, 20_000]) {
+  for (const quietMs of [4000, 16_000, 20_000]) {
     await rig.director('a');
     await rig.settled(quietMs);
   }

@@ -35,6 +35,7 @@ onEveryServer(
         Ready: 'False NoMatchingPods',
         Accepted: 'True Accepted',
         ResolvedEndpoints: 'False NoMatchingPods',
+        Reconciling: 'True NoMatchingPods',
       });
       const uid = await shop.pod('a', '10.0.0.1', { finalizers: ['example.org/kubelet'] });
       await shop.pod('b', '10.0.0.2', { isReady: false });

@@ -1,14 +1,21 @@
 import { choice, integer, ipAddress, lenientFields, list, objectName, words } from '../schema/fields.ts';
 import type { RealServerResource } from './real-server.ts';
 import { maxAdvisedWeight } from './real-server-slice.ts';
-import { commonStatus, count, readStatus, type StatusOf } from '../schema/status-fields.ts';
+import {
+  commonStatus,
+  progressConditionTypes,
+  count,
+  readStatus,
+  type StatusOf,
+} from '../schema/status-fields.ts';
 
 /** The condition types, and what each means when it is True. */
 const conditionTypes = {
-  Ready: 'its endpoints are in use',
+  Ready: 'its endpoints are in use, or it is drained, or it has no pods while other RealServers serve',
   Accepted: 'the spec is accepted',
   ResolvedEndpoints: 'all its endpoints are resolved and usable',
   Healthy: 'all endpoints pass their health checks on every director. Present only with a health check',
+  ...progressConditionTypes,
 } as const;
 export type RealServerConditionType = keyof typeof conditionTypes;
 

@@ -91,3 +91,9 @@ function parsed(schema: z.ZodType, value: unknown): unknown[] {
   const result = compiled(schema).safeParse(value);
   return result.success ? [result.data] : [];
 }
+
+/** The conditions by which tools that wait (kstatus) tell an object in progress from a failed one. */
+export const progressConditionTypes = {
+  Reconciling: 'the object is not ready, and may still become so by itself. Present only while true',
+  Stalled: 'the object needs a correction by a user. Present only while true',
+} as const;

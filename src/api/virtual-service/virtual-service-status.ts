@@ -11,7 +11,13 @@ import {
   words,
 } from '../schema/fields.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
-import { commonStatus, count, readStatus, type StatusOf } from '../schema/status-fields.ts';
+import {
+  commonStatus,
+  progressConditionTypes,
+  count,
+  readStatus,
+  type StatusOf,
+} from '../schema/status-fields.ts';
 import { maxAddresses, type VirtualServiceResource } from './virtual-service.ts';
 
 /** A virtual port that is accepted. */
@@ -34,8 +40,7 @@ const conditionTypes = {
   AddressInUse: 'another host on the network uses an address of the VirtualService. Present only while true',
   WeightsFromLoad:
     'weights are computed according to weightPolicy. Present only with a weightPolicy other than Static',
-  Reconciling: 'the operator is still reconciling the object. Present only while true',
-  Stalled: 'the object needs a correction by a user. Present only while true',
+  ...progressConditionTypes,
 } as const;
 export type VirtualServiceConditionType = keyof typeof conditionTypes;
 

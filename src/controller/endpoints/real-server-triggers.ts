@@ -8,7 +8,7 @@ import {
 } from '../../cluster/index.ts';
 import { sidesOf } from '../../kube/index.ts';
 import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
-import { asksTheSame } from './virtual-service-needs.ts';
+import { asksTheSame, hasServers } from './virtual-service-needs.ts';
 
 /**
  * Calls `enqueue` for every RealServer now, and later for each one that a change may affect. The indexes are read for
@@ -34,8 +34,11 @@ export function watchRealServerTriggers(
     }),
     virtualServices.subscribe((change) => {
       if (change.kind === 'listed') return;
-      if (change.kind === 'changed' && asksTheSame(change.before, change.after)) return;
-      enqueueAll(keysBehind(stores, change.key));
+      const isSame =
+        change.kind === 'changed' &&
+        asksTheSame(change.before, change.after) &&
+        hasServers(change.before) === hasServers(change.after);
+      if (!isSame) enqueueAll(keysBehind(stores, change.key));
     }),
     pods.subscribe((change) => {
       if (change.kind === 'changed' && isEqualJson(change.before, change.after)) return;
@@ -55,7 +58,7 @@ export function watchRealServerTriggers(
       if (after !== undefined && !drainsAlike(before, after)) enqueueAll(keysOnNode(stores, after.name));
     }),
   ];
-  enqueueAll(realServers.keys());
+  enqueueAll([...realServers.keys(), ...realServers.malformed.keys()]);
   return () => {
     for (const unsubscribe of subscriptions) unsubscribe();
   };

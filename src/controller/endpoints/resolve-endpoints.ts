@@ -4,7 +4,7 @@ import type {
   RealServerResource,
   VirtualServiceResource,
 } from '../../api/index.ts';
-import { compareText, ipFamily, type IpAddress } from '../../base/index.ts';
+import { compareText, ipFamily, type IpAddress, type Problem } from '../../base/index.ts';
 import type {
   EndpointRecord,
   EndpointSliceRecord,
@@ -62,8 +62,8 @@ export interface Resolution {
   readonly endpoints: readonly ResolvedEndpoint[];
   /** Sorted by address. */
   readonly refused: readonly RejectedEndpoint[];
-  /** Why there is no endpoint. */
-  readonly absence: { readonly reason: string; readonly message: string } | undefined;
+  /** Why there is no endpoint. With `hasNoPods`, the cause may be a workload that is scaled to zero. */
+  readonly absence: (Problem & { readonly hasNoPods?: boolean }) | undefined;
 }
 
 /** The parts of the stores that concern one RealServer. */
@@ -155,6 +155,7 @@ function gatherPods(
   }
   gathering.absence = {
     reason: 'NoMatchingPods',
+    hasNoPods: pods.length === 0,
     message:
       pods.length === 0
         ? `No pod of namespace ${namespace} has these labels.`
@@ -190,7 +191,11 @@ function gatherService(
           reason: 'ServiceNotFound',
           message: `Namespace ${namespace} has no EndpointSlice of a Service ${serviceName}.`,
         }
-      : { reason: 'NoEndpoints', message: `Service ${serviceName} has no endpoints.` };
+      : {
+          reason: 'NoEndpoints',
+          message: `Service ${serviceName} has no endpoints.`,
+          hasNoPods: slices.every(({ endpoints }) => endpoints.length === 0),
+        };
   if (slices.some(({ addressType }) => addressType === 'FQDN')) {
     gathering.absence = {
       reason: 'HostNames',

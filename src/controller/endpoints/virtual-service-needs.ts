@@ -11,6 +11,7 @@ import type { JoinablePort } from './join-slice-ports.ts';
 interface Needs {
   readonly families: ReadonlySet<IpFamily>;
   readonly ports: readonly JoinablePort[];
+  readonly hasServers: boolean;
 }
 
 /** Resources are never changed in place, and parsing their status takes time. */
@@ -21,7 +22,7 @@ function needsOf(virtualService: VirtualServiceResource): Needs {
   if (last !== undefined) return last;
   // Directors serve the accepted ports. Before there are any, the requested ones are the best guess.
   const { conditions: _unused, ...status } = virtualService.status ?? {};
-  const { addresses, ports } = readVirtualServiceStatus({ status });
+  const { addresses, ports, counts } = readVirtualServiceStatus({ status });
   const families =
     addresses.length > 0
       ? addresses.map(({ ip }) => ipFamily(ip))
@@ -29,6 +30,7 @@ function needsOf(virtualService: VirtualServiceResource): Needs {
   const needs = {
     families: new Set(families),
     ports: ports.length > 0 ? ports : virtualService.spec.ports,
+    hasServers: (counts?.serving ?? 0) > 0,
   };
   known.set(virtualService, needs);
   return needs;
@@ -61,4 +63,9 @@ export function neededFamilies(
   virtualService: VirtualServiceResource | undefined,
 ): ReadonlySet<IpFamily> | undefined {
   return virtualService === undefined ? undefined : needsOf(virtualService).families;
+}
+
+/** Whether an endpoint of any of its RealServers gets new connections. */
+export function hasServers(virtualService: VirtualServiceResource): boolean {
+  return needsOf(virtualService).hasServers;
 }

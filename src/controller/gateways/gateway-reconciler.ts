@@ -111,6 +111,7 @@ import { SupersededServers } from './superseded-servers.ts';
 import { SwitchPorts } from './switch-ports.ts';
 import { SwitchServices } from './switch-services.ts';
 import { policyAncestors } from './tls-policy-status.ts';
+import { againAtDeadline } from '../status/progress.ts';
 
 export interface GatewayReconcilerOptions {
   readonly kinds: TrackedKinds;
@@ -311,8 +312,8 @@ export class GatewayReconciler {
       await this.#writeStatus(gatewayType, entry, status, signal);
     if (sets.length > 0) await this.#listenerSets(sets, listenerSetStatuses(input, status), signal);
     if (rejection !== undefined) throw rejection;
-    const waits = [result, this.#warn(gateway, status)].map((one) =>
-      one.kind === 'again' ? one.afterMs : Infinity,
+    const waits = [result, this.#warn(gateway, status), againAtDeadline(status.conditions, input.now)].map(
+      (one) => (one.kind === 'again' ? one.afterMs : Infinity),
     );
     const afterMs = Math.min(...waits, waitMs ?? Infinity);
     return afterMs === Infinity ? done : { kind: 'again', afterMs };

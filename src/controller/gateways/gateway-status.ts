@@ -26,6 +26,7 @@ import {
 import { isToNodes } from './gateway-objects.ts';
 import { obstacleOf, type ClusterParts } from './listener-obstacles.ts';
 import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
+import { isProgress, withProgress, type Obstacle } from '../status/progress.ts';
 
 export interface GatewayStatusInput {
   readonly gateway: GatewayRecord;
@@ -62,17 +63,19 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
     accepted,
     programmed,
     ...clients,
-    ...progressConditions(accepted, programmed),
     ...clientCertificateConditions(gateway, input.certificates),
   ];
   const serving =
     accepted.status === 'True' ? listeners.filter((one) => !isOwn(one) && !isSilent(one, input)) : [];
   const attachedListenerSets = new Set(serving.map(({ listener }) => listener.origin?.set)).size;
+  const conditions = withConditions(status.conditions, desired, { generation, now }).filter(
+    ({ type }) =>
+      !passingTypes.includes(type) || desired.some((desiredCondition) => desiredCondition.type === type),
+  );
+  const failed = [accepted, programmed].find((one) => one.status !== 'True');
+  const obstacle = failed && { ...toObstacle(failed, served), observedGeneration: generation };
   return {
-    conditions: withConditions(status.conditions, desired, { generation, now }).filter(
-      ({ type }) =>
-        !passingTypes.includes(type) || desired.some((desiredCondition) => desiredCondition.type === type),
-    ),
+    conditions: withProgress(conditions, obstacle, { stored: status.conditions, now }),
     addresses: addressesOf(status.addresses, served),
     listeners: listeners
       .filter(isOwn)
@@ -115,27 +118,19 @@ export function withoutAddresses(
   if (!status.addresses.some(({ value }) => own?.some(({ ip }) => ip === value) ?? true)) return undefined;
   const desiredCondition = fails('Programmed', 'Pending', 'lvs-operator no longer serves it.');
   const conditions = withConditions(status.conditions, [desiredCondition], { generation, now });
-  return { conditions, addresses: [], listeners: [] };
+  // The next controller would never remove Reconciling or Stalled.
+  return { conditions: conditions.filter((one) => !isProgress(one)), addresses: [], listeners: [] };
 }
 
 /** The conditions that exist only while something is unfinished or wrong, or with a setting. */
-const passingTypes: readonly string[] = [
-  'Reconciling',
-  'Stalled',
-  'ClientsServed',
-  'ResolvedRefs',
-  'InsecureFrontendValidationMode',
-];
+const passingTypes: readonly string[] = ['ClientsServed', 'ResolvedRefs', 'InsecureFrontendValidationMode'];
 
-/** Returns Reconciling or Stalled, as for VirtualServices, for generic tools that wait for readiness (kstatus). */
-function progressConditions(
-  accepted: DesiredCondition,
-  programmed: DesiredCondition,
-): readonly DesiredCondition[] {
-  const { reason, message } = accepted.status === 'False' ? accepted : programmed;
-  if (programmed.status === 'True') return [];
-  const type = reason === 'Pending' || reason === 'NoResources' ? 'Reconciling' : 'Stalled';
-  return [holds(type, reason, message)];
+/** The reasons of the Gateway API are few. Where the message is that of the VirtualService, its verdict is more exact. */
+function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus | undefined): Obstacle {
+  const cause = served?.conditions.find((one) => isProgress(one) && one.message === message);
+  const mayEnd =
+    cause === undefined ? reason === 'Pending' || reason === 'NoResources' : cause.type === 'Reconciling';
+  return { reason, message, isFinal: !mayEnd };
 }
 
 function acceptedCondition({

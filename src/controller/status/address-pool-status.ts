@@ -2,6 +2,7 @@ import type { AddressPoolConditionType, AddressPoolStatus, UndatedCondition } fr
 import type { AddressPoolDecision } from '../addresses/address-pool-decision.ts';
 import { mergeConditions } from '../conditions.ts';
 import { uninstalled } from './uninstalled.ts';
+import { findObstacle, withProgress } from './progress.ts';
 
 const mostOutside = 20;
 
@@ -21,9 +22,10 @@ export function addressPoolStatus(
     ...desiredCondition,
     ...observed,
   }));
+  const conditions = mergeConditions(stored.conditions, desired, now);
   return {
     ...observed,
-    conditions: mergeConditions(stored.conditions, desired, now),
+    conditions: withProgress(conditions, findObstacle(conditions), { stored: stored.conditions, now }),
     counts: { addresses, allocated, released, quarantined: released },
     quarantined: releasedAddresses,
   };

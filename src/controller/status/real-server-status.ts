@@ -1,6 +1,5 @@
 import {
   describeRealServerStatus,
-  mergeCondition,
   readRealServerStatus,
   type Condition,
   type UndatedCondition,
@@ -16,6 +15,9 @@ import { describeDirectors } from '../directors/live-directors.ts';
 import { uninstalled } from './uninstalled.ts';
 import type { RejectedEndpoint, Resolution, ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
 import type { EndpointWeight } from '../../weight-pools/index.ts';
+import { mergeConditions } from '../conditions.ts';
+import { hasServers } from '../endpoints/virtual-service-needs.ts';
+import { findObstacle, withProgress } from './progress.ts';
 
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;
@@ -54,19 +56,19 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
       'Ready',
       input.isWithdrawn === true
         ? { holds: false, ...uninstalled }
-        : readyCondition({ realServer, accepted, resolved, found }),
+        : readyCondition(input, { accepted, resolved, found }),
       generation,
     ),
     desiredCondition('Accepted', accepted, generation),
     desiredCondition('ResolvedEndpoints', resolved, generation),
     ...healthConditions(input).map((healthy) => desiredCondition('Healthy', healthy, generation)),
   ];
-  let conditions: readonly Condition[] = lastConditions ?? storedConditions(realServer);
-  for (const condition of desired) conditions = mergeCondition(conditions, condition, now);
+  const stored = lastConditions ?? storedConditions(realServer);
+  const conditions = mergeConditions(stored, desired, now);
   const { refused, draining, serving } = found;
   return describeRealServerStatus({
     ...(generation === undefined ? {} : { observedGeneration: generation }),
-    conditions: conditions.filter(({ type }) => desired.some((own) => own.type === type)),
+    conditions: withProgress(conditions, findObstacle(conditions), { stored, now }),
     counts: {
       endpoints: refused.length + draining.length + serving.length,
       serving: serving.length,
@@ -203,17 +205,18 @@ function healthConditions(input: RealServerStatusInput): readonly ConditionDraft
   return [{ holds: false, reason: 'Failing', message }];
 }
 
-function readyCondition({
-  realServer,
-  accepted,
-  resolved,
-  found,
-}: {
-  readonly realServer: RealServerResource;
-  readonly accepted: ConditionDraft;
-  readonly resolved: ConditionDraft;
-  readonly found: Found;
-}): ConditionDraft {
+function readyCondition(
+  { realServer, virtualService, resolution }: RealServerStatusInput,
+  {
+    accepted,
+    resolved,
+    found,
+  }: {
+    readonly accepted: ConditionDraft;
+    readonly resolved: ConditionDraft;
+    readonly found: Found;
+  },
+): ConditionDraft {
   if (!accepted.holds) return accepted;
   if (realServer.spec.state === 'Drained') {
     return {
@@ -232,6 +235,14 @@ function readyCondition({
   if (found.serving.length > 0) {
     return { holds: true, reason: 'Serving', message: 'Endpoints take new connections.' };
   }
+  // Nothing waits for a canary without replicas. A user who waits for the first servers of a service still can.
+  const isIdle = resolution.absence?.hasNoPods === true && found.refused.length === 0;
+  if (isIdle && virtualService !== undefined && hasServers(virtualService))
+    return {
+      holds: true,
+      reason: 'Idle',
+      message: `${resolved.message} Other RealServers take the clients.`,
+    };
   if (!resolved.holds) return resolved;
   return {
     holds: false,

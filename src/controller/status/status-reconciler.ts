@@ -9,7 +9,7 @@ import {
   type VirtualServiceConditionType,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import { formatTime, objectKey, type Clock, type IpAddress, type ObjectKey } from '../../base/index.ts';
+import { formatTime, type Clock, type IpAddress, type ObjectKey } from '../../base/index.ts';
 import {
   addressPoolType,
   gatewayType,
@@ -28,9 +28,10 @@ import { storedStatus } from '../addresses/stored-status.ts';
 import type { ConditionEvents } from './condition-events.ts';
 import { readStatus } from '../stores/unreadable-objects.ts';
 import { virtualServiceStatus } from './virtual-service-status.ts';
+import { againAtDeadline, findObstacle, withProgress } from './progress.ts';
 
 export interface StatusReconcilerOptions {
-  readonly kinds: Pick<ControllerKinds, 'virtualServices' | 'addressPools'>;
+  readonly kinds: Pick<ControllerKinds, keyof UnreadableKinds>;
   readonly unreadable: UnreadableKinds;
   readonly statusWriter: StatusWriter;
   readonly addressRecords: Pick<RecordWriter, 'isStored'>;
@@ -60,7 +61,6 @@ function unreadableConditions(
   return [
     { type: 'Ready', status: 'False', reason, message },
     { type: 'Accepted', status: 'False', reason, message },
-    { type: 'Stalled', status: 'True', reason, message },
   ];
 }
 
@@ -71,7 +71,6 @@ function notStoredConditions(why: string): readonly DesiredCondition<VirtualServ
   return [
     { type: 'Ready', status: 'False', reason, message },
     { type: 'AddressAssigned', status: 'False', reason, message },
-    { type: 'Reconciling', status: 'True', reason, message },
   ];
 }
 
@@ -107,7 +106,10 @@ export class StatusReconciler {
   async virtualService(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const afterMs = this.#waitForEndpointsMs(key);
     if (afterMs > 0) return { kind: 'again', afterMs };
-    await this.#writeVirtualService(key, signal);
+    const { store } = this.#options.kinds.virtualServices;
+    if (store.malformed.has(key)) await this.unreadable('virtualServices', key, signal);
+    else if (store.entry(key) === undefined) this.#forget(virtualServiceType, key);
+    else return this.#writeVirtualService(key, signal);
     return done;
   }
 
@@ -132,16 +134,11 @@ export class StatusReconciler {
     return sinceMs + endpointsWaitMs - nowMs;
   }
 
-  async #writeVirtualService(key: ObjectKey, signal: AbortSignal): Promise<void> {
-    const { kinds, unreadable } = this.#options;
-    const problem = kinds.virtualServices.store.malformed.get(key);
-    if (problem !== undefined)
-      return this.#unreadable(virtualServiceType, unreadable.virtualServices.get(problem), signal);
+  async #writeVirtualService(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const entry = this.#options.kinds.virtualServices.store.entry(key);
     const decision = this.#options.decisions.virtualServices.get(key);
-    if (entry === undefined) return this.#forget(virtualServiceType, key);
     // The object is newer than the decision, and another decision follows.
-    if (decision?.uid !== entry.uid) return;
+    if (entry === undefined || decision?.uid !== entry.uid) return done;
     const { addressRecords, recordRejection, sliceRejection } = this.#options;
     const unstored = (decision.assignment?.addresses ?? []).filter(({ ip }) => !addressRecords.isStored(ip));
     const refused = unstored.map(({ ip }) => recordRejection(ip)).find((answer) => answer !== undefined);
@@ -151,7 +148,7 @@ export class StatusReconciler {
       return this.#writeConditions(virtualServiceType, stored, notStoredConditions(refused), signal);
     }
     // Address records are written first. After the last one, this status is enqueued again.
-    if (unstored.length > 0) return;
+    if (unstored.length > 0) return done;
     const stored = storedStatus(entry.object).status;
     const conditions = this.#conditions(virtualServiceType, entry, stored.conditions);
     const weights = hasAdvisedWeights(entry.object.spec)
@@ -162,6 +159,7 @@ export class StatusReconciler {
       sliceRejection: sliceRejection(key),
     });
     await this.#write(virtualServiceType, entry, { before: conditions, status, signal });
+    return againAtDeadline(status.conditions, this.#now);
   }
 
   async addressPool(name: string, signal: AbortSignal): Promise<WorkResult> {
@@ -173,10 +171,8 @@ export class StatusReconciler {
   }
 
   async #writePool(name: string, signal: AbortSignal): Promise<void> {
-    const { kinds, unreadable } = this.#options;
-    const problem = kinds.addressPools.store.malformed.get(name);
-    if (problem !== undefined)
-      return this.#unreadable(addressPoolType, unreadable.addressPools.get(problem), signal);
+    if (this.#options.kinds.addressPools.store.malformed.has(name))
+      return this.unreadable('addressPools', name, signal);
     const entry = this.#options.kinds.addressPools.store.entry(name);
     const decision = this.#options.decisions.addressPools.get(name);
     if (entry === undefined) return this.#forget(addressPoolType, name);
@@ -191,12 +187,13 @@ export class StatusReconciler {
    * Reports that the newest version cannot be parsed. The last version that could be parsed stays in force, so the rest
    * of the status stays.
    */
-  async #unreadable(type: ResourceType, object: KubeObject | undefined, signal: AbortSignal): Promise<void> {
-    // There is a newer version, and its event will follow.
-    if (object === undefined) return;
-    const { store } = this.#options.kinds[type === virtualServiceType ? 'virtualServices' : 'addressPools'];
-    const why = store.malformed.get(objectKey(object.metadata))?.message ?? '';
-    await this.#writeConditions(type, object, unreadableConditions(why), signal);
+  async unreadable(kind: keyof UnreadableKinds, key: ObjectKey, signal: AbortSignal): Promise<void> {
+    const { type, store } = this.#options.kinds[kind];
+    const problem = store.malformed.get(key);
+    const object = problem && this.#options.unreadable[kind].get(problem);
+    // Without the object, there is a newer version, and its event will follow.
+    if (problem === undefined || object === undefined) return;
+    await this.#writeConditions(type, object, unreadableConditions(problem.message), signal);
   }
 
   /** Writes only these conditions, and preserves the rest of the status. */
@@ -205,22 +202,21 @@ export class StatusReconciler {
     object: Pick<KubeObject, 'metadata'> & { readonly status?: unknown },
     given: readonly DesiredCondition<string>[],
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<WorkResult> {
     const { name, namespace, uid, resourceVersion, generation } = object.metadata;
-    if (uid === undefined || resourceVersion === undefined) return;
+    if (uid === undefined || resourceVersion === undefined) return done;
     const { conditions: stored } = readStatus(object);
     const observed = typeof generation === 'number' ? { observedGeneration: generation } : {};
     const desired = given.map((desiredCondition) => ({ ...desiredCondition, ...observed }));
-    const others = stored.filter(
-      (condition) =>
-        !['Reconciling', 'Stalled'].includes(condition.type) &&
-        !desired.some(({ type: own }) => own === condition.type),
-    );
-    const conditions = mergeConditions(stored, [...desired, ...others], this.#now);
+    const others = stored.filter((condition) => !desired.some(({ type: own }) => own === condition.type));
+    const now = this.#now;
+    const merged = mergeConditions(stored, [...desired, ...others], now);
+    const conditions = withProgress(merged, findObstacle(merged), { stored, now });
     const metadata = { name, ...(namespace === undefined ? {} : { namespace }), uid, resourceVersion };
     const status = { ...(object['status'] as object | undefined), ...observed, conditions };
     const subject = { type, metadata, status: object['status'] };
     await this.#options.statusWriter.write(subject, status, signal);
+    return againAtDeadline(conditions, now);
   }
 
   get #now(): string {

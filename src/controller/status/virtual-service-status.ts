@@ -1,5 +1,6 @@
 import {
   describeVirtualServiceStatus,
+  noBgpSession,
   type UndatedCondition,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
@@ -16,6 +17,7 @@ import { describeUnservedClients } from '../directors/fleet-clients.ts';
 import { describeServiceHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import type { ProgrammingState } from '../directors/programming.ts';
+import { findObstacle, withProgress } from './progress.ts';
 
 type DesiredCondition = Omit<UndatedCondition<VirtualServiceConditionType>, 'observedGeneration'>;
 
@@ -40,9 +42,12 @@ export function virtualServiceStatus(
     ...addressInUse(decision),
     ...weightConditions(weights, stored.conditions),
   ].map((verdict) => ({ ...verdict, ...observed }));
+  const conditions = mergeConditions(stored.conditions, desired, now);
+  const found = findObstacle(conditions);
+  const obstacle = found && { ...found, isFinal: isRefused(decision) };
   return describeVirtualServiceStatus({
     ...observed,
-    conditions: mergeConditions(stored.conditions, desired, now),
+    conditions: withProgress(conditions, obstacle, { stored: stored.conditions, now }),
     addresses: assignment?.addresses ?? [],
     ports: assignment?.ports ?? [],
     counts: {
@@ -55,10 +60,7 @@ export function virtualServiceStatus(
   });
 }
 
-/**
- * The conditions, with `Ready` first. `Reconciling` and `Stalled` exist only while they are true, and never both. Tools
- * that wait (kstatus) continue to wait for the first, and report the second as an error.
- */
+/** The conditions, with `Ready` first. */
 export function virtualServiceConditions(
   decision: VirtualServiceDecision,
   sliceRejection?: string,
@@ -81,12 +83,7 @@ export function virtualServiceConditions(
     ];
   }
   const { reason, message } = obstacle;
-  const type = isStalled(decision) ? 'Stalled' : 'Reconciling';
-  return [
-    { type: 'Ready', status: 'False', reason, message },
-    ...all,
-    { type, status: 'True', reason, message },
-  ];
+  return [{ type: 'Ready', status: 'False', reason, message }, ...all];
 }
 
 function describeServed({ programming: { inMaintenance } }: VirtualServiceDecision): string {
@@ -96,9 +93,10 @@ function describeServed({ programming: { inMaintenance } }: VirtualServiceDecisi
 }
 
 /** Whether only a user can solve the problem. */
-function isStalled({ acceptance, assignment, programming }: VirtualServiceDecision): boolean {
+function isRefused({ acceptance, assignment, programming: { verdict } }: VirtualServiceDecision): boolean {
   if (acceptance.kind !== 'accepted') return acceptance.kind === 'refused';
-  return assignment !== undefined && programming.verdict.kind === 'refused';
+  // A new session takes some seconds.
+  return assignment !== undefined && verdict.kind === 'refused' && verdict.reason !== noBgpSession;
 }
 
 function accepted({ acceptance }: VirtualServiceDecision): DesiredCondition {

@@ -82,6 +82,7 @@ export type ControllerKinds = Readonly<ReturnType<typeof watchControllerKinds>['
 
 export interface UnreadableKinds {
   readonly virtualServices: UnreadableObjects;
+  readonly realServers: UnreadableObjects;
   readonly addressPools: UnreadableObjects;
 }
 
@@ -99,7 +100,11 @@ export function watchControllerKinds(
   logger: Logger,
   { directorNamespace, switchNamespace, hasIngresses = false }: PodNamespaces = {},
 ) {
-  const unreadable = { virtualServices: new UnreadableObjects(), addressPools: new UnreadableObjects() };
+  const unreadable = {
+    virtualServices: new UnreadableObjects(),
+    realServers: new UnreadableObjects(),
+    addressPools: new UnreadableObjects(),
+  };
   const basics = basicsOf(connection, logger);
   /** Returns the watch options for a kind that the cluster may lack. */
   const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
@@ -111,7 +116,7 @@ export function watchControllerKinds(
     }),
     realServers: watchKind({
       ...basics(realServerType),
-      parse: parserOf('RealServer'),
+      parse: unreadable.realServers.remember(parserOf('RealServer')),
       indexes: realServerIndexes,
     }),
     realServerSlices: watchKind({

@@ -8,6 +8,7 @@ import { objectKey } from '../../../src/base/index.ts';
 import * as types from '../../../src/cluster/index.ts';
 import { makeCertificate } from '../../../src/http-server/index.ts';
 import { isKubeError, type KubeObject, type ResourceType } from '../../../src/kube/index.ts';
+import { isProgress } from '../../../src/controller/status/progress.ts';
 import { Environment } from '../../apiserver/environment.ts';
 import { sleep, time } from '../../kube/own-time.ts';
 import type { Raw, StartOptions } from '../cluster-rig.ts';
@@ -108,6 +109,13 @@ export async function checkHistory(seed: number, rounds: number): Promise<void> 
   }
 }
 
+/** Reconciling turns into Stalled by time alone, which may happen during a restart. */
+function withoutDeadline(status: unknown): unknown {
+  return JSON.parse(JSON.stringify(status ?? {}), (_, value) =>
+    isProgress(value ?? {}) ? { reason: value.reason, message: value.message } : value,
+  );
+}
+
 class Cluster extends GatewayRig {
   #report: Raw = {};
 
@@ -164,7 +172,7 @@ class Cluster extends GatewayRig {
       lists.flatMap((objects, index) =>
         objects.map(({ metadata, spec, status }) => [
           `${written[index]?.kind} ${objectKey(metadata)}`,
-          { uid: metadata.uid, annotations: metadata.annotations, spec, status },
+          { uid: metadata.uid, annotations: metadata.annotations, spec, status: withoutDeadline(status) },
         ]),
       ),
     );

@@ -162,7 +162,7 @@ describe('the status of a RealServer', () => {
     });
     assert.deepEqual(
       later.conditions.map(({ type, lastTransitionTime }) => `${type} ${lastTransitionTime.slice(0, 7)}`),
-      ['Ready 2026-02', 'Accepted 2026-01', 'ResolvedEndpoints 2026-01'],
+      ['Ready 2026-02', 'Accepted 2026-01', 'ResolvedEndpoints 2026-01', 'Reconciling 2026-02'],
     );
   });
 });
