@@ -63,7 +63,7 @@ function rowsOf(map: YAMLMap, schema: Schema, prefix: string): Row[] {
     const comment = index === 0 ? (key.commentBefore ?? map.commentBefore) : key.commentBefore;
     const text = (comment ?? '').replaceAll(/\s*\n\s*/g, ' ').trim();
     const isGroup = known.properties !== undefined && !whole.has(String(key.value));
-    if (isMap(value) && isGroup) return rowsOf(value, known, `${name}.`);
+    if (isMap(value) && value.items.length > 0 && isGroup) return rowsOf(value, known, `${name}.`);
     if (text === '') throw new Error(`${name} has no comment in values.yaml`);
     const standard = `\`${JSON.stringify(toJson(value))}\``;
     return [{ name, type: typeOf(known), default: standard, text: text.replaceAll('|', '\\|') }];

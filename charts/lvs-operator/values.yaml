@@ -238,8 +238,11 @@ switch:
   # memory and needs two file descriptors, so raise its memory limit along with this.
   maxConnections: 8000
   # Maximum number of connections from one address per pod. Further ones are rejected. It applies to Gateways with DR or
-  # TUN. Other Gateways see only the addresses of directors, which may use all of maxConnections.
-  maxConnectionsPerClient: 2000
+  # TUN. Other Gateways see only the addresses of directors, which may use all of maxConnections. With 0, it is nine
+  # tenths of maxConnections, and at least 2,000.
+  maxConnectionsPerClient: 0
+  # Quotas that differ from the defaults in the reference of limits, such as { namespace: { conditions: 500 } }.
+  quotas: {}
   # How long a terminating pod keeps accepting connections, so that all directors can learn of its termination.
   finishAfterSeconds: 10
   # How long it may then take to finish its requests. Longer ones, such as WebSockets, are terminated.

@@ -178,3 +178,4 @@ export {
 } from './core/switch-service.ts';
 export { parseTlsRoute, type TlsRoute } from './gateway-api/tls-route.ts';
 export { watchKind, type WatchedKind, type WatchKindOptions } from './watch-kind.ts';
+export { defaultQuotas, makeQuotas, type Quotas } from './quotas.ts';

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { formatErrorForPeople, type Logger } from '../base/index.ts';
-import type { ClusterConnection } from '../cluster/index.ts';
+import { defaultQuotas, type ClusterConnection, type Quotas } from '../cluster/index.ts';
 import { EventRecorder, fencedTransport, KubeClient, LeaderElection, StatusWriter } from '../kube/index.ts';
 import { PrometheusClient, type PrometheusOptions } from '../load-sources/index.ts';
 import { addressOwnersOf } from './address-owners.ts';
@@ -31,6 +31,8 @@ export interface ControllerOptions {
   readonly hasSwitches?: boolean | undefined;
   /** Whether they serve Ingresses too. @default false */
   readonly hasIngresses?: boolean | undefined;
+  /** @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
   /** Whether to serve Services of type LoadBalancer without a loadBalancerClass, too. @default false */
   readonly servesWithoutClass?: boolean | undefined;
   /** The scheduler of Services that name none. @default that of a VirtualService */
@@ -94,6 +96,7 @@ export async function runController(options: ControllerOptions): Promise<Control
     directorNamespace: options.directorNamespace,
     switchNamespace: options.hasSwitches === true ? namespace : undefined,
     hasIngresses: options.hasIngresses,
+    quotas: options.quotas,
   });
   const address = await connection.serverAddress();
   const apiServerAddresses = address === undefined ? [] : [address];
@@ -194,6 +197,7 @@ function openSession(
     servesWithoutClass = false,
     defaultScheduler,
     resyncMs,
+    quotas = defaultQuotas,
   }: ControllerOptions,
   shared: Pick<LeaderSessionOptions, 'kinds' | 'unreadable' | 'client' | 'apiServerAddresses' | 'prometheus'>,
 ): {
@@ -234,7 +238,13 @@ function openSession(
     servesWithoutClass,
     defaultScheduler,
   });
-  const gateways = gatewaySession({ ...common, fieldManager: gatewayFieldManager, grants, namespace });
+  const gateways = gatewaySession({
+    ...common,
+    fieldManager: gatewayFieldManager,
+    grants,
+    namespace,
+    quotas,
+  });
   const nodes = directorNodes && nodeSession({ ...common, fieldManager, selector: directorNodes });
   return { session, services, gateways, nodes, recorder };
 }

@@ -48,6 +48,7 @@ export function attachRoutes(
     })),
     (listener, namespace) =>
       admitsNamespace(listener.allowedNamespaces, namespace, gateway.namespace, labelsOf),
+    gateway.quotas,
   );
 }
 

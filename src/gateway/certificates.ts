@@ -1,11 +1,13 @@
 import { isSameList, objectKey } from '../base/index.ts';
 import {
+  defaultQuotas,
   gatewayType,
   listenerSetType,
   mayRefer,
   secretType,
   type GatewayListener,
   type GatewayRecord,
+  type Quotas,
   type ReferenceGrantRecord,
 } from '../cluster/index.ts';
 import { compareAge } from './compare-age.ts';
@@ -22,17 +24,7 @@ export function endsTls({ protocol, tls }: Pick<GatewayListener, 'protocol' | 't
   return protocol === 'HTTPS' || (protocol === 'TLS' && tls?.mode !== 'Passthrough');
 }
 
-/**
- * Limits that keep one tenant from delaying the certificates of others, since L7 switches reread each Secret and keep
- * it in memory.
- */
-export const mostCertificates = {
-  gateway: 200,
-  /** The limit for all Gateways of a namespace together. Older Gateways come first. */
-  namespace: 1000,
-} as const;
-
-type Certified = Pick<GatewayRecord, 'namespace' | 'name' | 'createdAt' | 'listeners'>;
+type Certified = Pick<GatewayRecord, 'namespace' | 'name' | 'createdAt' | 'listeners' | 'quotas'>;
 
 export interface CertificateRights {
   readonly grantsOf: (namespace: string) => Iterable<ReferenceGrantRecord>;
@@ -64,8 +56,12 @@ export function findCertificateRefs(
   // A ListenerSet has neither the grants nor the quota of its Gateway.
   const [holder, { group, kind }] = origin ? [origin.set, listenerSetType] : [gateway, gatewayType];
   const { namespace } = holder;
-  const own = firstCertificates(holder);
-  const ofNamespace = certificatesOf([...gatewaysOf(namespace), ...(listenerSetsOf?.(namespace) ?? [])]);
+  const { quotas = defaultQuotas } = gateway;
+  const own = firstCertificates(holder, quotas);
+  const ofNamespace = certificatesOf(
+    [...gatewaysOf(namespace), ...(listenerSetsOf?.(namespace) ?? [])],
+    quotas,
+  );
   return refs.map((ref) => {
     const secret = objectKey(ref);
     if (ref.group !== secretType.group || ref.kind !== secretType.kind)
@@ -75,8 +71,8 @@ export function findCertificateRefs(
       );
     if (!isUnlimited && (!own.has(secret) || !ofNamespace.has(secret))) {
       const [most, owner] = own.has(secret)
-        ? [mostCertificates.namespace, `namespace ${namespace}`]
-        : [mostCertificates.gateway, `the ${kind}`];
+        ? [quotas.namespace.certificates, `namespace ${namespace}`]
+        : [quotas.gateway.certificates, `the ${kind}`];
       const message = `Secret ${secret} comes after the first ${most} certificates of ${owner}, and no more are served.`;
       return invalid('InvalidCertificateRef', message);
     }
@@ -94,20 +90,21 @@ const known = new WeakMap<
   { readonly gateways: readonly Certified[]; readonly secrets: ReadonlySet<string> }
 >();
 
-function certificatesOf(gateways: readonly Certified[]): ReadonlySet<string> {
+/** Older Gateways come first. */
+function certificatesOf(gateways: readonly Certified[], quotas: Quotas): ReadonlySet<string> {
   const [first] = gateways;
   if (first === undefined) return new Set();
   const last = known.get(first);
   if (last !== undefined && isSameList(last.gateways, gateways)) return last.secrets;
   const ordered = gateways.toSorted(compareAge);
-  const all = new Set(ordered.flatMap((gateway) => [...firstCertificates(gateway)]));
-  const secrets = new Set([...all].slice(0, mostCertificates.namespace));
+  const all = new Set(ordered.flatMap((gateway) => [...firstCertificates(gateway, quotas)]));
+  const secrets = new Set([...all].slice(0, quotas.namespace.certificates));
   known.set(first, { gateways, secrets });
   return secrets;
 }
 
-function firstCertificates({ listeners }: Pick<Certified, 'listeners'>): ReadonlySet<string> {
+function firstCertificates({ listeners }: Pick<Certified, 'listeners'>, quotas: Quotas): ReadonlySet<string> {
   const own = listeners.filter(({ origin }) => origin === undefined);
   const all = new Set(own.flatMap(({ tls }) => (tls?.certificateRefs ?? []).map(objectKey)));
-  return new Set([...all].slice(0, mostCertificates.gateway));
+  return new Set([...all].slice(0, quotas.gateway.certificates));
 }

@@ -43,10 +43,10 @@ export { translateIngress } from './ingress-routes.ts';
 export { countingFields, limitsOfSwitches } from './request-policy.ts';
 export { backendsReady, shadowedAdvice } from './route-conditions.ts';
 export {
+  findBorrowers,
   findExcess,
   holdsPlace,
   isEdited,
-  routeLimits,
   surelyFit,
   usageOf,
   type Excess,

@@ -1,8 +1,7 @@
 /** Which namespace owns a host, and so may serve it and present a certificate for it by an Ingress. */
 import { objectKey, type Problem } from '../base/index.ts';
-import type { GatewayListener, HttpRoute } from '../cluster/index.ts';
+import { defaultQuotas, type GatewayListener, type HttpRoute, type Quotas } from '../cluster/index.ts';
 import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
-import { mostCertificates } from './certificates.ts';
 import { compareAge } from './compare-age.ts';
 import { commonHostnames, hostsAbove } from './hostnames.ts';
 import { matchesIngressHost } from './ingress-routes.ts';
@@ -26,6 +25,7 @@ export interface IngressAdmission {
 export function admitIngresses<Listener extends ListenerRoutes>(
   listeners: readonly Listener[],
   admits: Admits,
+  quotas: Quotas = defaultQuotas,
 ): readonly (Listener & { readonly ingresses?: IngressAdmission })[] {
   if (!listeners.some(({ routes }) => routes.some(isOfIngress))) return listeners;
   const all = listeners.map((attached) => ({
@@ -57,7 +57,7 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     const { namespace, ingress } = route;
     if (ingress.secretName === undefined) continue;
     const secret = objectKey({ namespace, name: ingress.secretName });
-    const why = owners.admitCertificate(host, route, secret);
+    const why = owners.admitCertificate(host, route, secret, quotas.namespace.certificates);
     if (why === undefined) at.secrets.set(secret, [...new Set(at.secrets.get(secret)).add(host)]);
     else
       at.problems.set(route, { reason: 'CertificateUnused', message: `Secret ${secret} is not used${why}` });
@@ -121,14 +121,14 @@ class HostOwners {
   }
 
   /** Returns the end of a sentence that says why a Secret must not be presented for a host. */
-  admitCertificate(host: string, route: ServedRoute, secret: string): string | undefined {
+  admitCertificate(host: string, route: ServedRoute, secret: string, most: number): string | undefined {
     const { namespace } = route;
     const below = [...(this.#below.get(host)?.values() ?? [])];
     if (below.some((other) => other.namespace !== namespace && compareAge(other, route) < 0))
       return ` for ${host}, because it would also be presented for an older host of another namespace.`;
     const secrets = this.#secrets.get(namespace) ?? new Set<string>();
-    if (!secrets.has(secret) && secrets.size >= mostCertificates.namespace)
-      return `, because it comes after the first ${mostCertificates.namespace} certificates of its namespace.`;
+    if (!secrets.has(secret) && secrets.size >= most)
+      return `, because it comes after the first ${most} certificates of its namespace.`;
     this.#secrets.set(namespace, secrets.add(secret));
     return undefined;
   }

@@ -1,6 +1,13 @@
 import { apiGroup } from '../api/index.ts';
 import type { Problem } from '../base/index.ts';
-import { gatewayType, type GatewayListener, type GatewayRecord, type RouteKind } from '../cluster/index.ts';
+import {
+  defaultQuotas,
+  gatewayType,
+  type GatewayListener,
+  type GatewayRecord,
+  type Quotas,
+  type RouteKind,
+} from '../cluster/index.ts';
 
 /** The name of this controller in GatewayClasses and in route statuses. */
 export const gatewayController = 'networking.lvs-operator.io/gateway';
@@ -56,12 +63,12 @@ export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' 
 
 /** Validates each listener of a Gateway. An invalid one does not affect the others, unless they share its port. */
 export function validateListeners(
-  { listeners }: Pick<GatewayRecord, 'listeners'>,
+  { listeners, quotas = defaultQuotas }: Pick<GatewayRecord, 'listeners' | 'quotas'>,
   rules: ListenerRules,
 ): readonly ValidatedListener[] {
   const own = listeners.filter(({ origin }) => origin === undefined);
   const users = Map.groupBy(own, socketOf);
-  const added = own.length < listeners.length ? new AddedListeners(own, rules) : undefined;
+  const added = own.length < listeners.length ? new AddedListeners(own, rules, quotas) : undefined;
   return listeners.map((listener) => {
     const { allowedKinds } = listener;
     const served = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
@@ -131,17 +138,16 @@ function problemOfPort(
   return { reason: 'HostnameConflict', message };
 }
 
-/** The limits on what ListenerSets add to a Gateway, which keep one namespace from starving others. */
-const mostAdded = { listenersOfNamespace: 256, portsOfNamespace: 16, listeners: 1000, ports: 128 } as const;
-
 /** Admits the listeners of ListenerSets in their order. In a conflict the earlier listener wins, and is not affected. */
 class AddedListeners {
   /** The listeners of each port, by hostname. */
   readonly #ports = new Map<string, Map<string | undefined, GatewayListener>>();
   readonly #namespaces = new Map<string, { listeners: number; ports: number }>();
+  readonly #quotas: Quotas;
   #count = 0;
 
-  constructor(own: readonly GatewayListener[], rules: ListenerRules) {
+  constructor(own: readonly GatewayListener[], rules: ListenerRules, quotas: Quotas) {
+    this.#quotas = quotas;
     for (const listener of own) if (routeKindsOf(listener, rules).length > 0) this.#take(listener);
   }
 
@@ -159,12 +165,13 @@ class AddedListeners {
       return { reason: 'HostnameConflict', message: `${earlier} the same port and host name.` };
     const namespace = listener.origin?.set.namespace ?? '';
     const used = this.#namespaces.get(namespace) ?? { listeners: 0, ports: 0 };
-    const isPortRefused = used.ports >= mostAdded.portsOfNamespace || this.#ports.size >= mostAdded.ports;
-    const isFull = used.listeners >= mostAdded.listenersOfNamespace || this.#count >= mostAdded.listeners;
+    const { namespace: own, gateway: all } = this.#quotas;
+    const isPortRefused = used.ports >= own.addedPorts || this.#ports.size >= all.ports;
+    const isFull = used.listeners >= own.addedListeners || this.#count >= all.listeners;
     if (isFull || (users === undefined && isPortRefused)) {
       const message =
-        `The ListenerSets of a namespace can add ${mostAdded.listenersOfNamespace} listeners and ` +
-        `${mostAdded.portsOfNamespace} ports to a Gateway, up to ${mostAdded.listeners} and ${mostAdded.ports} in all.`;
+        `The ListenerSets of a namespace can add ${own.addedListeners} listeners and ` +
+        `${own.addedPorts} ports to a Gateway, up to ${all.listeners} and ${all.ports} in all.`;
       return { reason: 'TooManyListeners', message };
     }
     this.#namespaces.set(namespace, { listeners: used.listeners + 1, ports: used.ports + (users ? 0 : 1) });

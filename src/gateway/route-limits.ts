@@ -1,30 +1,31 @@
 import { isSameList, type Problem } from '../base/index.ts';
 import {
+  defaultQuotas,
   listenerSetType,
   type GatewayListener,
   type GatewayRecord,
   type ListenerSetRecord,
+  type Quotas,
 } from '../cluster/index.ts';
 import { isOfIngress, type ServedRoute } from './attachment.ts';
 import { compareAge } from './compare-age.ts';
 import { gatewayController } from './listeners.ts';
-import { addSizes, isWithin, measureRoutes, type Payers, type RouteSize } from './route-size.ts';
-
-/**
- * The limits on the routes of all Gateways, which keep a namespace from starving others on the shared L7 switches. An
- * entry takes memory. Many requests are tested against all conditions, at a quarter of a microsecond each. A byte takes
- * up to eight in the state directory. Steps bound the time for which one long request can occupy a thread. A backend
- * takes 65 kB with its share of the spare ones, and the two workers of a reload must fit into the chart's 1 GiB.
- */
-export const routeLimits = {
-  /** The limits for the routes of one namespace. */
-  namespace: { entries: 20_000, conditions: 250, bytes: 2_000_000, steps: 250, backends: 3500 },
-  /** The limits for all routes together. */
-  total: { entries: 100_000, conditions: 1000, bytes: 8_000_000, steps: 1000, backends: 7000 },
-} as const;
+import {
+  addSizes,
+  findExceeded,
+  isWithin,
+  measureRoutes,
+  type Payers,
+  type RouteSize,
+} from './route-size.ts';
 
 /** Each search measures the routes several times. After this many, all routes that still wait are rejected. */
 const mostSearches = 16;
+
+/** The listeners that the Gateway API allows a Gateway. */
+const mostListeners = 64;
+
+type Rejection = Problem<'LimitExceeded'>;
 
 interface ListenerRoutes {
   readonly listener: Pick<GatewayListener, 'hostname'>;
@@ -41,7 +42,7 @@ export interface GatewayRoutes {
 }
 
 /** The routes that one Gateway rejects. */
-export type Excess = ReadonlyMap<ServedRoute, Problem<'LimitExceeded'>>;
+export type Excess = ReadonlyMap<ServedRoute, Rejection>;
 
 /** What the routes of one Gateway use at most. */
 export interface GatewayUsage {
@@ -69,15 +70,25 @@ const usages = new WeakMap<GatewayRoutes, GatewayUsage>();
 const parts = new WeakMap<GatewayRoutes, Map<string, { routes: readonly ServedRoute[]; size: RouteSize }>>();
 
 /**
- * Finds the routes that exceed a limit: the newest of a namespace that is over its own limit, and then those for which
- * the L7 switches have no room. A new or edited route never displaces an accepted route of another namespace, and an
- * edited Gateway none of another Gateway.
+ * Finds the routes that exceed a limit: first at each Gateway, and then those for which the L7 switches have no room.
+ * A namespace whose Gateways together are over its quota borrows that room, and returns it when another needs it.
+ * Otherwise a new or edited route never displaces an accepted route of another namespace, and an edited Gateway none
+ * of another Gateway.
  * @param gateways all that the L7 switches may serve
  */
-export function findExcess(gateways: readonly GatewayRoutes[]): ReadonlyMap<GatewayRoutes, Excess> {
-  const used = gateways.map(usageOf);
-  if (surelyFit(used, used)) return new Map();
-  const refused = [...rejectClaims(listClaims(gateways))];
+export function findExcess(
+  gateways: readonly GatewayRoutes[],
+  quotas: Quotas = defaultQuotas,
+): ReadonlyMap<GatewayRoutes, Excess> {
+  if (allFit(gateways, quotas)) return new Map();
+  const claims = listClaims(gateways);
+  const local = new Map(
+    [...Map.groupBy(claims, ({ at }) => at)].flatMap(([at, own]) =>
+      allFit([at], quotas) ? [] : [...rejectAtGateway(own, quotas)],
+    ),
+  );
+  const rest = claims.filter((claim) => !local.has(claim));
+  const refused = [...local, ...rejectInTotal(rest, quotas)];
   return new Map(
     [...Map.groupBy(refused, ([{ at }]) => at)].map(([at, own]) => [
       at,
@@ -86,9 +97,32 @@ export function findExcess(gateways: readonly GatewayRoutes[]): ReadonlyMap<Gate
   );
 }
 
-export function usageOf(at: GatewayRoutes): GatewayUsage {
+/** Returns the namespaces that are served beyond their quota. */
+export function findBorrowers(
+  gateways: readonly GatewayRoutes[],
+  excess: ReadonlyMap<GatewayRoutes, Excess>,
+  quotas: Quotas,
+): readonly string[] {
+  if (allFit(gateways, quotas)) return [];
+  const served = listClaims(gateways).filter(({ at, route }) => excess.get(at)?.has(route) !== true);
+  return [...byNamespace(served)]
+    .filter(([namespace, own]) => !isWithin(measureClaims(own, { quotas, namespace }), quotas.namespace))
+    .map(([namespace]) => namespace);
+}
+
+function allFit(gateways: readonly GatewayRoutes[], quotas: Quotas): boolean {
+  const used = gateways.map((at) => usageOf(at, quotas));
+  return surelyFit(used, used, quotas);
+}
+
+/** No Gateway can have more, so a measurement may stop there. */
+function mostAtGateway({ gateway, total }: Quotas): Pick<RouteSize, 'entries' | 'conditions'> {
+  return { entries: total.entries, conditions: gateway.conditions };
+}
+
+export function usageOf(at: GatewayRoutes, quotas: Quotas): GatewayUsage {
   const usage = usages.get(at) ?? {
-    size: measureRoutes(at.listeners, routeLimits.total),
+    size: measureRoutes(at.listeners, mostAtGateway(quotas)),
     namespaces: new Set(routesOf(at).map(({ namespace }) => namespace)),
   };
   usages.set(at, usage);
@@ -99,7 +133,11 @@ export function usageOf(at: GatewayRoutes): GatewayUsage {
  * Proves cheaply that some Gateways reject no route and take no room from others: all routes fit, and the namespaces
  * of these Gateways would even if each paid for everything at the Gateways that it uses.
  */
-export function surelyFit(some: readonly GatewayUsage[], all: readonly GatewayUsage[]): boolean {
+export function surelyFit(
+  some: readonly GatewayUsage[],
+  all: readonly GatewayUsage[],
+  quotas: Quotas = defaultQuotas,
+): boolean {
   const bills = new Map(some.flatMap(({ namespaces }) => [...namespaces].map((name) => [name, nothing])));
   for (const { size, namespaces } of all)
     for (const namespace of namespaces) {
@@ -107,8 +145,9 @@ export function surelyFit(some: readonly GatewayUsage[], all: readonly GatewayUs
       if (bill !== undefined) bills.set(namespace, addSizes(bill, size));
     }
   return (
-    isWithin(all.map(({ size }) => size).reduce(addSizes, nothing), routeLimits.total) &&
-    [...bills.values()].every((bill) => isWithin(bill, routeLimits.namespace))
+    isWithin(all.map(({ size }) => size).reduce(addSizes, nothing), quotas.total) &&
+    some.every(({ size }) => isWithin(size, quotas.gateway)) &&
+    [...bills.values()].every((bill) => isWithin(bill, quotas.namespace))
   );
 }
 
@@ -135,39 +174,88 @@ function listClaims(gateways: readonly GatewayRoutes[]): readonly Claim[] {
     .toSorted((a, b) => compareAge(a.route, b.route));
 }
 
-function rejectClaims(all: readonly Claim[]): ReadonlyMap<Claim, Problem<'LimitExceeded'>> {
-  const refused = new Map<Claim, Problem<'LimitExceeded'>>();
-  const reject = (claims: readonly Claim[], rejection: Problem<'LimitExceeded'>): void => {
-    for (const claim of claims) refused.set(claim, rejection);
-  };
-  // Within a namespace, an edited route keeps the place of its age.
+/** Returns the claims of each namespace in the order in which it keeps them. An edited route has the place of its age. */
+function byNamespace(claims: readonly Claim[]): ReadonlyMap<string, readonly Claim[]> {
   const placeOf = ({ turn }: Claim): number =>
     turn === turns.edited ? turns.accepted : Math.min(turn, turns.new);
-  const placed = all.toSorted((a, b) => placeOf(a) - placeOf(b));
-  for (const [namespace, claims] of Map.groupBy(placed, ({ route }) => route.namespace)) {
-    const fitsAlone = (some: readonly Claim[]): boolean =>
-      isWithin(measureClaims(some, { namespace }), routeLimits.namespace);
-    reject(claims.slice(countFitting(claims, fitsAlone)), refusalOf(namespace));
-  }
+  return Map.groupBy(
+    claims.toSorted((a, b) => placeOf(a) - placeOf(b)),
+    ({ route }) => route.namespace,
+  );
+}
 
-  let queue = all.toSorted((a, b) => a.turn - b.turn);
-  // Usually all accepted routes fit, so the search begins after them.
-  let guess = all.filter((claim) => claim.turn === turns.accepted && !refused.has(claim)).length;
-  for (let searches = 1; ; searches++) {
-    queue = queue.filter((claim) => !refused.has(claim));
-    const kept = countFitting(queue, (claims) => checkTogether(claims) === undefined, guess);
-    const [first, ...later] = queue.slice(kept);
-    if (first === undefined) return refused;
-    reject(
-      [first, ...later.filter(({ route }) => route.namespace === first.route.namespace)],
-      checkTogether(queue.slice(0, kept + 1)) ?? refusalOf(undefined),
+/** The routes of one Gateway slow each other's requests, so nothing is borrowed here. Backends take only memory. */
+function rejectAtGateway(claims: readonly Claim[], quotas: Quotas): ReadonlyMap<Claim, Rejection> {
+  const refused = new Map(
+    [...byNamespace(claims)].flatMap(([namespace, own]) => [
+      ...admitInOrder(own, (some) => {
+        const size = measureClaims(some, { quotas, namespace });
+        return checkSize({ ...size, backends: 0 }, quotas, { namespace });
+      }),
+    ]),
+  );
+  const queue = claims.filter((claim) => !refused.has(claim)).toSorted((a, b) => a.turn - b.turn);
+  return new Map([...refused, ...admitInOrder(queue, (some) => checkGateway(some, quotas))]);
+}
+
+function rejectInTotal(claims: readonly Claim[], quotas: Quotas): ReadonlyMap<Claim, Rejection> {
+  const namespaces = byNamespace(claims);
+  const borrowed = new Set<Claim>();
+  const refused = new Map<Claim, Rejection>();
+  for (const [namespace, own] of namespaces) {
+    const options = { quotas, namespace };
+    const check = (some: readonly Claim[]) => checkSize(measureClaims(some, options), quotas, options);
+    const beyond = admitInOrder(own, check);
+    if (beyond.size === 0) continue;
+    const mostCopies = mostListeners * quotas.namespace.conditions;
+    const affordable = new Set(
+      own.slice(
+        0,
+        countFitting(own, (some) => countCopies(some, options) <= mostCopies),
+      ),
     );
-    if (searches === mostSearches)
-      reject(
-        later.filter((claim) => !refused.has(claim)),
-        refusalOf(undefined),
-      );
-    guess = kept;
+    for (const [claim, rejection] of beyond)
+      if (affordable.has(claim)) borrowed.add(claim);
+      else refused.set(claim, rejection);
+  }
+  const queue = claims
+    .filter((claim) => !refused.has(claim))
+    .toSorted((a, b) => Number(borrowed.has(a)) - Number(borrowed.has(b)) || a.turn - b.turn);
+  const surplus = admitInOrder(queue, (some) => checkSize(measureClaims(some, { quotas }), quotas, 'total'));
+  // The only namespace can harm no other, so it keeps what was accepted under wider limits.
+  const isKept = ({ turn, route }: Claim): boolean =>
+    namespaces.size === 1 && turn < turns.new && !isOfIngress(route);
+  return new Map([...refused, ...surplus].filter(([claim]) => !isKept(claim)));
+}
+
+/** Each listener has a copy of its conditions. A borrower gets no more of these than one Gateway could give it. */
+function countCopies(claims: readonly Claim[], options: MeasureOptions): number {
+  return [...Map.groupBy(claims, ({ at }) => at)].reduce(
+    (sum, [{ listeners }, own]) => sum + listeners.length * measureClaims(own, options).conditions,
+    0,
+  );
+}
+
+/**
+ * Rejects each claim that does not fit after those before it, and with it the later ones of its namespace.
+ * @param check returns undefined if the claims fit
+ */
+function admitInOrder(
+  claims: readonly Claim[],
+  check: (claims: readonly Claim[]) => Rejection | undefined,
+): ReadonlyMap<Claim, Rejection> {
+  const refused = new Map<Claim, Rejection>();
+  // Usually all accepted routes fit, so the search begins after them.
+  let kept = claims.filter(({ turn }) => turn === turns.accepted).length;
+  for (let searches = 1; ; searches++) {
+    const queue = claims.filter((claim) => !refused.has(claim));
+    kept = countFitting(queue, (some) => check(some) === undefined, kept);
+    const first = queue[kept];
+    const rejection = first && check(queue.slice(0, kept + 1));
+    if (rejection === undefined) return refused;
+    for (const claim of queue.slice(kept))
+      if (claim.route.namespace === first?.route.namespace) refused.set(claim, rejection);
+      else if (searches === mostSearches) refused.set(claim, crowded);
   }
 }
 
@@ -205,16 +293,19 @@ function turnOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
  * @param claims in the order of admission
  * @returns undefined if they fit
  */
-function checkTogether(claims: readonly Claim[]): Problem<'LimitExceeded'> | undefined {
+function checkGateway(claims: readonly Claim[], quotas: Quotas): Rejection | undefined {
   const asking = claims.filter(({ turn }) => turn > turns.ofEditedGateway);
   const bills = new Map(asking.map(({ route }) => [route.namespace, { entries: 0, conditions: 0 }]));
-  const size = measureClaims(claims, { bills });
-  for (const [namespace, bill] of bills)
-    if (!isWithin(bill, routeLimits.namespace)) return refusalOf(namespace);
-  return isWithin(size, routeLimits.total) ? undefined : refusalOf(undefined);
+  const size = measureClaims(claims, { quotas, bills });
+  return [
+    ...[...bills].map(([namespace, bill]) => checkSize(bill, quotas, { namespace })),
+    checkSize(size, quotas, 'gateway'),
+    checkSize({ entries: size.entries }, quotas, 'total'),
+  ].find((rejection) => rejection !== undefined);
 }
 
 interface MeasureOptions {
+  readonly quotas: Quotas;
   /** Set if all claims are of this namespace. */
   readonly namespace?: string;
   /** What these namespaces cause is added here. */
@@ -222,8 +313,8 @@ interface MeasureOptions {
 }
 
 /** Gateways are measured apart, because their policies can keep them from sharing a backend. */
-function measureClaims(claims: readonly Claim[], { namespace, bills }: MeasureOptions): RouteSize {
-  const most = namespace === undefined ? routeLimits.total : routeLimits.namespace;
+function measureClaims(claims: readonly Claim[], { quotas, namespace, bills }: MeasureOptions): RouteSize {
+  const most = namespace === undefined ? quotas.total : quotas.namespace;
   let sum = nothing;
   for (const [at, own] of Map.groupBy(claims, (claim) => claim.at)) {
     const routes = own.map(({ route }) => route);
@@ -233,7 +324,11 @@ function measureClaims(claims: readonly Claim[], { namespace, bills }: MeasureOp
     const size =
       payers === undefined && last !== undefined && isSameList(last.routes, routes)
         ? last.size
-        : measureRoutes(select(at.listeners, routes), most, payers);
+        : measureRoutes(
+            select(at.listeners, routes),
+            namespace === undefined ? mostAtGateway(quotas) : most,
+            payers,
+          );
     parts.set(at, known.set(namespace ?? '', { routes, size }));
     sum = addSizes(sum, size);
     if (!isWithin(sum, most)) break;
@@ -287,19 +382,40 @@ function countFitting(
   return kept;
 }
 
-/** @param namespace the one that is over its limit, or undefined for the total */
-function refusalOf(namespace: string | undefined): Problem<'LimitExceeded'> {
-  const [owner, limit]: [string, RouteSize] =
-    namespace === undefined
-      ? ['All namespaces together', routeLimits.total]
-      : [`Namespace ${namespace}`, routeLimits.namespace];
-  const { entries, conditions, bytes, steps, backends } = limit;
+const crowded: Rejection = {
+  reason: 'LimitExceeded',
+  message:
+    'The routes of too many namespaces wait for room in the L7 switches. An administrator can raise the quotas.',
+};
+
+const wording: Readonly<Record<keyof RouteSize, readonly [unit: string, advice: string]>> = {
+  entries: [
+    'entries',
+    'Use fewer host names and paths. A path without a host name or with a wildcard counts for each host that ' +
+      'inherits it, and a route for each Gateway and listener',
+  ],
+  conditions: ['conditions', 'Match fewer methods, headers, query parameters and regular expressions'],
+  bytes: ['bytes of text', 'Use fewer or shorter filters and conditions'],
+  steps: ['steps for each byte of a request', 'Use fewer or simpler regular expressions for one path'],
+  backends: ['backends', 'Use the same filters and timeouts in many rules'],
+};
+
+/** Returns undefined if the size is within the quota of its owner. */
+function checkSize(
+  size: Partial<RouteSize>,
+  quotas: Quotas,
+  owner: 'gateway' | 'total' | { readonly namespace: string },
+): Rejection | undefined {
+  const [scope, subject]: [keyof Quotas, string] =
+    typeof owner === 'object'
+      ? ['namespace', `Namespace ${owner.namespace}`]
+      : [owner, owner === 'total' ? 'All namespaces together' : 'The Gateway'];
+  const limit: Partial<RouteSize> = quotas[scope];
+  const dimension = findExceeded(size, limit);
+  if (dimension === undefined) return undefined;
+  const [unit, advice] = wording[dimension];
   const message =
-    `${owner} would need more than ${entries} entries, ${conditions} conditions, ${backends} backends or ` +
-    `${bytes / 1e6} MB of text in the L7 switches with this route, or its regular expressions more than ${steps} ` +
-    'steps for each byte of a request. Use fewer host names, paths, headers, query parameters and regular ' +
-    'expressions, and the same filters and timeouts in many rules. A path without a host name or with a wildcard ' +
-    'counts for each host that inherits it, and a route for each Gateway and listener: name only those that it ' +
-    'needs in parentRefs, or delete unused routes.';
+    `${subject} would need more than ${limit[dimension]} ${unit} in the L7 switches with this route. ${advice}. ` +
+    `An administrator can raise the quota ${scope}.${dimension}.`;
   return { reason: 'LimitExceeded', message };
 }

@@ -21,8 +21,16 @@ export interface RouteSize {
 
 const dimensions = ['entries', 'conditions', 'bytes', 'steps', 'backends'] as const;
 
-export function isWithin(size: Partial<RouteSize>, limit: RouteSize): boolean {
-  return dimensions.every((dimension) => (size[dimension] ?? 0) <= limit[dimension]);
+/** Returns the first dimension in which a size is over a limit. */
+export function findExceeded(
+  size: Partial<RouteSize>,
+  limit: Partial<RouteSize>,
+): keyof RouteSize | undefined {
+  return dimensions.find((dimension) => (size[dimension] ?? 0) > (limit[dimension] ?? Infinity));
+}
+
+export function isWithin(size: Partial<RouteSize>, limit: Partial<RouteSize>): boolean {
+  return findExceeded(size, limit) === undefined;
 }
 
 export function addSizes(a: RouteSize, b: RouteSize): RouteSize {
@@ -76,7 +84,7 @@ export function measureRoutes(
     /** Whether the listener has an HTTPRoute, if these are not all of its routes. */
     readonly hasHttp?: boolean;
   }[],
-  most: RouteSize,
+  most: Pick<RouteSize, 'entries' | 'conditions'>,
   payers?: Payers,
 ): RouteSize {
   const size = { entries: 0, conditions: 0, steps: 0, ...measureSections(listeners) };

@@ -7,6 +7,7 @@ import {
   type ClusterConnection,
   type GatewayRecord,
   type HttpRoute,
+  type Quotas,
   type TlsRoute,
 } from '../cluster/index.ts';
 import { listIngressRoutes, withListenerSets } from '../gateway/index.ts';
@@ -42,6 +43,8 @@ export interface ClusterStateSourceOptions {
   readonly namespace: string;
   /** Whether to serve Ingresses too. @default false */
   readonly hasIngresses?: boolean | undefined;
+  /** @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
   /** Returns the certificate of a Secret that an earlier process served. */
   readonly recall?: (secret: string) => Certificate | undefined;
 }
@@ -80,12 +83,7 @@ export class ClusterStateSource implements DesiredStateSource {
 
   constructor(options: ClusterStateSourceOptions) {
     this.#options = options;
-    this.#kinds = watchSwitchKinds(
-      options.connection,
-      options.logger,
-      options.namespace,
-      options.hasIngresses,
-    );
+    this.#kinds = watchSwitchKinds(options.connection, options.logger, options.namespace, options);
     this.#reporter = new CertificateReporter(options);
     const onChange = () => this.#onChange();
     this.#sessions = new SessionSecrets({ ...options, onChange });
@@ -199,6 +197,7 @@ export class ClusterStateSource implements DesiredStateSource {
         (name) => namespaces.store.get(name)?.labels,
       );
     return {
+      quotas: this.#options.quotas,
       cluster: computeClusterFacts({
         nodes: kinds.nodes.store.values(),
         serviceCidrs: kinds.serviceCidrs.store.values(),

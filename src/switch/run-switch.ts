@@ -8,7 +8,7 @@ import {
   type Logger,
   type Timers,
 } from '../base/index.ts';
-import type { ClusterConnection } from '../cluster/index.ts';
+import type { ClusterConnection, Quotas } from '../cluster/index.ts';
 import { DrainedServers, openManifestFolder } from '../manifests/index.ts';
 import { lockDirectory } from '../restart/index.ts';
 import { ReconcileTimer } from '../runtime/index.ts';
@@ -43,6 +43,7 @@ export interface RunSwitchOptions extends HaproxyReconcilerOptions {
         readonly connection: ClusterConnection;
         readonly namespace: string;
         readonly hasIngresses?: boolean | undefined;
+        readonly quotas?: Quotas | undefined;
       };
   readonly clock: Clock;
   readonly timers: Timers;

@@ -17,6 +17,7 @@ import {
   virtualAddressType,
   virtualServiceType,
   type ClusterConnection,
+  type Quotas,
 } from '../../src/cluster/index.ts';
 import {
   allMetrics,
@@ -107,6 +108,7 @@ export interface StartOptions {
   /** Whether switches are in the namespace of the lease. @default false */
   readonly hasSwitches?: boolean;
   readonly hasIngresses?: boolean;
+  readonly quotas?: Quotas;
   /** Where queries of weight policies go. */
   readonly prometheus?: PrometheusOptions;
   readonly metrics?: ControllerMetrics;
@@ -183,6 +185,7 @@ export class ClusterRig {
         defaultScheduler: options.defaultScheduler,
         hasSwitches: options.hasSwitches,
         hasIngresses: options.hasIngresses,
+        quotas: options.quotas,
         prometheus: options.prometheus,
         directorNamespace: options.directorNamespace,
         metrics,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { parseGateway, type GatewayRecord } from '../../src/cluster/index.ts';
+import { defaultQuotas, parseGateway, type GatewayRecord } from '../../src/cluster/index.ts';
 import { remarksOnCertificate } from '../../src/gateway/certificate-remarks.ts';
-import { findCertificateRefs, mostCertificates } from '../../src/gateway/certificates.ts';
+import { findCertificateRefs } from '../../src/gateway/certificates.ts';
 
 const listener = (name: string, secrets: readonly string[], hostname = `${name}.example.org`) => ({
   name,
@@ -31,7 +31,7 @@ const gatewayOf = (name: string, listeners: readonly object[], creationTimestamp
   });
 
 it('a Gateway has a limited number of certificates, and a listener says which it lacks', () => {
-  const names = Array.from({ length: mostCertificates.gateway + 2 }, (_, index) => `c${index}`);
+  const names = Array.from({ length: defaultQuotas.gateway.certificates + 2 }, (_, index) => `c${index}`);
   // One that is named again needs no more.
   const gateway = gatewayOf('site', [listener('a', names.slice(0, 150)), listener('b', names.slice(100))]);
   const refused = problemsOf(gateway);
@@ -47,7 +47,10 @@ it('a Gateway has a limited number of certificates, and a listener says which it
 
 it('all Gateways of a namespace have a limited number of certificates, the oldest ones first', () => {
   const gateways = Array.from({ length: 6 }, (_, nth) => {
-    const names = Array.from({ length: mostCertificates.gateway }, (_, index) => `c${nth}-${index}`);
+    const names = Array.from(
+      { length: defaultQuotas.gateway.certificates },
+      (_, index) => `c${nth}-${index}`,
+    );
     return gatewayOf(`site-${nth}`, [listener('a', names)], `2026-01-0${6 - nth}T00:00:00Z`);
   });
   const refused = gateways.map((gateway) => problemsOf(gateway, gateways).flat());

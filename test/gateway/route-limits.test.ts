@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { parseGateway, parseHttpRoute } from '../../src/cluster/index.ts';
+import { defaultQuotas, makeQuotas, parseGateway, parseHttpRoute } from '../../src/cluster/index.ts';
 import { gatewayController } from '../../src/gateway/index.ts';
-import { findExcess, routeLimits } from '../../src/gateway/route-limits.ts';
+import { findBorrowers, findExcess } from '../../src/gateway/route-limits.ts';
 import { measureRoutes } from '../../src/gateway/route-size.ts';
 
 interface Asked {
@@ -42,7 +42,7 @@ const refusedOf = (...routes: readonly Route[]) =>
     (excess) => [...excess.keys()].map(({ namespace, name }) => `${namespace}/${name}`),
   );
 const sizeOf = (...routes: readonly ReturnType<typeof route>[]) => {
-  const { entries, conditions } = measureRoutes([{ listener, routes }], routeLimits.total);
+  const { entries, conditions } = measureRoutes([{ listener, routes }], defaultQuotas.total);
   return { entries, conditions };
 };
 
@@ -207,7 +207,7 @@ it('accepted routes stay while the Gateway has room, whatever they inherit', () 
 it('counts a backend for each Service with other filters or timeouts', () => {
   const backendRefs = list(16, (index) => ({ name: `s${index}`, port: 80 }));
   const routes = (secondsOf: (index: number) => number) =>
-    list(220, (index) =>
+    list(440, (index) =>
       route(`r${100 + index}`, {
         namespace: 'loud',
         matches: [path(`/${index}`)],
@@ -217,7 +217,12 @@ it('counts a backend for each Service with other filters or timeouts', () => {
     );
   const quiet = route('quiet', { age: 40, matches: [path('/quiet')], backendRefs });
   assert.deepEqual(refusedOf(...routes(() => 60), quiet), []);
-  assert.deepEqual(refusedOf(...routes((index) => 60 + index), quiet), ['loud/r318', 'loud/r319']);
+  assert.deepEqual(refusedOf(...routes((index) => 60 + index), quiet), [
+    'loud/r536',
+    'loud/r537',
+    'loud/r538',
+    'loud/r539',
+  ]);
 });
 
 it('counts the backends that prefixes, listeners and long filters multiply', () => {
@@ -225,7 +230,7 @@ it('counts the backends that prefixes, listeners and long filters multiply', () 
     const routes = [route('r', { matches: ['/a', '/bb', '/c/c'].map((one) => path(one)), ...rule })];
     return measureRoutes(
       list(listeners, () => ({ listener, routes })),
-      routeLimits.total,
+      defaultQuotas.total,
     ).backends;
   };
   const backendRefs = [{ name: 'web', port: 80 }];
@@ -262,13 +267,55 @@ const refusedAt = (...gateways: readonly ReturnType<typeof at>[]) =>
     ),
   );
 
-it('a namespace has one quota for all Gateways, and a route counts at each of them', () => {
-  const own = list(20, (age) => at(`g${10 + age}`, [wide('b', age)]));
-  assert.deepEqual(refusedAt(...own, at('other', [wide('a', 30)])), ['g29 b/r19: Namespace b']);
-  const everywhere = [wide('b', 0)];
-  assert.deepEqual(refusedAt(...list(20, (index) => at(`g${10 + index}`, everywhere))), [
-    'g29 b/r0: Namespace b',
+/** A route with 50 conditions. */
+const picky = (namespace: string, age: number) =>
+  route(`r${age}`, {
+    namespace,
+    age,
+    matches: list(50, (index) => path(`/${namespace}${age}`, `${namespace}${age}-${index}`)),
+  });
+
+it('a namespace borrows room beyond its quota, and returns it when another needs it', () => {
+  const own = list(5, (age) => at(`g${age}`, [accepted(wide('b', age), 1, `g${age}`)], { listeners: 19 }));
+  assert.deepEqual(refusedAt(...own, at('other', [wide('a', 30)])), []);
+  assert.deepEqual(findBorrowers([...own, at('other', [wide('a', 30)])], new Map(), defaultQuotas), ['b']);
+  assert.deepEqual(refusedAt(...own, at('other', [wide('a', 30)], { listeners: 3 })), [
+    'g4 b/r4: All namespaces together',
   ]);
+});
+
+it('the conditions of one Gateway leave those of another alone, until their copies take too much memory', () => {
+  const full = (name: string, namespace: string, listeners = 1) =>
+    at(
+      name,
+      list(5, (age) => picky(namespace, age)),
+      { listeners },
+    );
+  assert.deepEqual(refusedAt(...list(8, (index) => full(`g${index}`, `n${index}`))), []);
+  assert.deepEqual(refusedAt(...list(8, (index) => full(`g${index}`, 'b'))), []);
+  assert.deepEqual(refusedAt(full('g0', 'b', 33), full('g1', 'b', 33)), ['g1 b/r4: Namespace b']);
+});
+
+it('the only namespace keeps its accepted routes beyond the total, and gets no new ones', () => {
+  const own = list(3, (age) => at(`g${age}`, [accepted(picky('b', age), age + 1, `g${age}`)]));
+  const quotas = makeQuotas((name) => (name === 'total.conditions' ? 60 : undefined));
+  const excess = findExcess([...own, at('new', [picky('b', 9)])], quotas);
+  assert.deepEqual(
+    [...excess.keys()].map(({ gateway }) => gateway.name),
+    ['new'],
+  );
+});
+
+it('a rejection names the quota that admits the route once it is raised', () => {
+  const routes = list(21, (age) => picky('b', age));
+  const raised: string[] = [];
+  for (let round = 0; round < 3; round++) {
+    const quotas = makeQuotas((name) => (raised.includes(name) ? 1050 : undefined));
+    const [excess] = findExcess([at('site', routes)], quotas).values();
+    const [rejection] = excess?.values() ?? [];
+    raised.push(rejection?.message.replace(/.* quota (.*)\.$/, '$1') ?? 'fits');
+  }
+  assert.deepEqual(raised, ['namespace.conditions', 'gateway.conditions', 'fits']);
 });
 
 it('all Gateways together have a limit, and an edited Gateway yields to the others', () => {
@@ -286,9 +333,9 @@ it('the owner of a Gateway cannot displace the routes that a guest has at other 
   const guest = wide('a', 0);
   const refused = ['b a/r0: Namespace a'];
   assert.deepEqual(
-    refusedAt(home, at('b', [accepted(guest, 1, 'b')], { listeners: 19, generation: 2 })),
+    refusedAt(home, at('b', [accepted(guest, 1, 'b')], { listeners: 20, generation: 2 })),
     refused,
   );
   // The statuses have been written.
-  assert.deepEqual(refusedAt(home, at('b', [guest], { listeners: 19 })), refused);
+  assert.deepEqual(refusedAt(home, at('b', [guest], { listeners: 20 })), refused);
 });

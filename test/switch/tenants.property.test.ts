@@ -1,17 +1,17 @@
 /**
  * Whatever namespace b adds or edits, the requests of namespace a keep their result, except where the Gateway API's
- * precedence gives them to b. All Gateways together stay within the quotas.
+ * precedence gives them to b, or a is over its quota. All Gateways together stay within the quotas.
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { parseGateway, parseHttpRoute, type HttpRoute } from '../../src/cluster/index.ts';
+import { makeQuotas, parseGateway, parseHttpRoute, type HttpRoute } from '../../src/cluster/index.ts';
 import {
   attachRoutes,
+  findBorrowers,
   findExcess,
   gatewayController,
   measureRoutes,
-  routeLimits,
   validateListeners,
   withoutExcess,
 } from '../../src/gateway/index.ts';
@@ -29,6 +29,7 @@ const gateways = ['site', 'second', 'third'].map((name) =>
     spec: { listeners },
   }),
 );
+const quotas = makeQuotas((name) => (name === 'total.conditions' ? 700 : undefined));
 const labelsOf = () => ({});
 const list = <Item>(length: number, make: (index: number) => Item) =>
   Array.from({ length }, (_, index) => make(index));
@@ -88,6 +89,7 @@ class Cluster {
   readonly routes = new Map<string, HttpRoute>();
   /** As in `site HTTPRoute a/r0`. */
   accepted: ReadonlySet<string> = new Set();
+  borrowers: readonly string[] = [];
 
   write(namespace: string, name: string, wanted: Shape): void {
     const key = `HTTPRoute ${namespace}/${name}`;
@@ -115,22 +117,17 @@ class Cluster {
       const options = { listeners: validateListeners(gateway, { hasSwitches: true }), labelsOf };
       return { gateway, listeners: attachRoutes(gateway, [...this.routes.values()], options) };
     });
-    const excess = findExcess(all);
+    const excess = findExcess(all, quotas);
     const served = all.map((one) => ({
       name: one.gateway.name,
       routes: withoutExcess(one.listeners, excess.get(one)).flatMap(({ routes }) => routes),
     }));
-    for (const [owner, limit] of [
-      ['b', routeLimits.namespace],
-      [undefined, routeLimits.total],
-    ] as const) {
-      const sizes = served.map(({ routes }) => {
-        const own = routes.filter(({ namespace }) => namespace === (owner ?? namespace));
-        return measureRoutes([{ listener: { hostname: undefined }, routes: own }], routeLimits.total);
-      });
-      for (const dimension of ['entries', 'conditions', 'backends'] as const)
-        assert.ok(sizes.reduce((sum, size) => sum + size[dimension], 0) <= limit[dimension], dimension);
-    }
+    const sizes = served.map(({ routes }) =>
+      measureRoutes([{ listener: { hostname: undefined }, routes }], quotas.total),
+    );
+    for (const dimension of ['entries', 'conditions', 'backends'] as const)
+      assert.ok(sizes.reduce((sum, size) => sum + size[dimension], 0) <= quotas.total[dimension], dimension);
+    this.borrowers = findBorrowers(all, excess, quotas);
     return new Set(
       served.flatMap(({ name, routes }) =>
         routes.map((one) => `${name} HTTPRoute ${one.namespace}/${one.name}`),
@@ -171,6 +168,7 @@ function routeRequests(routes: readonly HttpRoute[]): readonly (string | undefin
   }));
   const world = {
     ports,
+    quotas,
     labelsOf,
     routesOf: () => routes,
     grantsOf: () => [],
@@ -225,7 +223,9 @@ it('namespace b takes no request of namespace a, except by precedence', () => {
         parents,
       });
     for (const [index, one] of ofA.entries()) cluster.write('a', `r${index}`, one);
-    const others = [...cluster.accepted].filter((key) => !key.includes(' b/'));
+    const yielding = ['b', ...cluster.borrowers];
+    const isSafe = (key: string) => !yielding.some((namespace) => key.includes(` ${namespace}/`));
+    const others = [...cluster.accepted].filter(isSafe);
     const before = routeRequests([...cluster.routes.values()]);
     for (const [index, one] of editsOfB) {
       cluster.write('b', `r${index}`, one);
@@ -237,7 +237,7 @@ it('namespace b takes no request of namespace a, except by precedence', () => {
     for (const [index, request] of requests.entries()) {
       const [was = '', is = ''] = [before[index], after[index]];
       assert.ok(is === '' || served.has(`${request.gateway} ${is}`), `${is} is served, but rejected`);
-      if (!was.includes(' a/')) continue;
+      if (!was.includes(' a/') || !isSafe(was)) continue;
       seen[is === was ? 'kept' : 'taken']++;
       if (is === was) continue;
       const [old = '', now = ''] = [was, is].map((key) => {

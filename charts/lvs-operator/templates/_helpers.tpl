@@ -188,3 +188,14 @@ topologySpreadConstraints:
     labelSelector:
       {{- toYaml $pods | nindent 6 }}
 {{- end }}
+
+{{/* The value of --quotas, which the controller and the L7 switches share. */}}
+{{- define "lvs-operator.quotas" -}}
+{{- $items := list }}
+{{- range $scope, $own := .Values.switch.quotas }}
+{{- range $name, $value := $own }}
+{{- $items = append $items (printf "%s.%s=%d" $scope $name (int $value)) }}
+{{- end }}
+{{- end }}
+{{- join "," $items }}
+{{- end }}

@@ -72,6 +72,9 @@ spec:
             {{- if .Values.ingress.enabled }}
             - --ingresses
             {{- end }}
+            {{- with include "lvs-operator.quotas" . }}
+            - --quotas={{ . }}
+            {{- end }}
             - --log-level={{ .Values.controller.logLevel }}
             - --log-format={{ .Values.controller.logFormat }}
             {{- range .Values.controller.extraArgs }}

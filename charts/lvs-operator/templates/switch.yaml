@@ -61,11 +61,14 @@ spec:
             - --haproxy=wait
             - --listen=:{{ .Values.switch.port }}
             - --max-connections={{ .Values.switch.maxConnections | int }}
-            - --max-connections-per-client={{ .Values.switch.maxConnectionsPerClient | int }}
+            - --max-connections-per-client={{ .Values.switch.maxConnectionsPerClient | int | default (max 2000 (div (mul (int .Values.switch.maxConnections) 9) 10)) }}
             - --max-connections-per-director={{ max (int .Values.switch.maxConnections) (int .Values.switch.maxConnectionsPerClient) }}
             - --access-log={{ .Values.switch.accessLog }}
             {{- if .Values.ingress.enabled }}
             - --ingresses
+            {{- end }}
+            {{- with include "lvs-operator.quotas" . }}
+            - --quotas={{ . }}
             {{- end }}
             - --log-level={{ .Values.switch.logLevel }}
             - --log-format={{ .Values.switch.logFormat }}

@@ -25,6 +25,7 @@ import {
 } from '../command.ts';
 import { parseYaml } from '../flags/cluster-flags.ts';
 import { logFlags } from '../flags/log-flags.ts';
+import { quotasFlag, readQuotas } from '../flags/quotas-flag.ts';
 import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
 import { controllerPort, readListen } from '../flags/listen-flag.ts';
@@ -188,6 +189,7 @@ SIGTERM and SIGINT stop the process and release the Lease.`,
       description:
         'Directory for the control socket that "lvs-operator log-level" and "weights" use. Default: none.',
     },
+    quotasFlag,
     ...logFlags,
   ],
   takesArguments: false,
@@ -252,6 +254,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
     directorNodes,
     hasSwitches: input.booleans['switches'],
     hasIngresses: input.booleans['ingresses'],
+    quotas: readQuotas(input),
     servesWithoutClass: input.booleans['services-without-class'],
     defaultScheduler,
     prometheus,

@@ -20,6 +20,7 @@ import {
 } from '../command.ts';
 import { parseYaml } from '../flags/cluster-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';
+import { quotasFlag, readQuotas } from '../flags/quotas-flag.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { readListen, switchPort } from '../flags/listen-flag.ts';
 import { logFlags } from '../flags/log-flags.ts';
@@ -140,6 +141,7 @@ SIGTERM and SIGINT stop the process, and HAProxy keeps serving. SIGHUP reloads t
         'in the format of --log-format.',
       default: 'errors',
     },
+    quotasFlag,
     ...logFlags,
   ],
   takesArguments: false,
@@ -155,6 +157,9 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     await finishHaproxy(stateDirectory, { delayMs, timers: systemTimers });
     return 0;
   }
+  const quotas = readQuotas(input);
+  if (input.strings['quotas'] !== undefined && input.strings['manifests'] !== undefined)
+    throw new UsageError('--quotas is for a cluster; the routes of --manifests have no quotas');
   const stopped = waitForStop();
   const { logger } = openLog(input, io);
   const reportReady = takeServiceManager(logger);
@@ -190,6 +195,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
             connection,
             namespace: requireString(input, 'namespace'),
             hasIngresses: input.booleans['ingresses'],
+            quotas,
           },
     stateDirectory,
     startsHaproxy: oneOf(input, 'haproxy', ['start', 'wait']) === 'start',

@@ -9,6 +9,7 @@ import { objectKey } from '../../base/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
 import { isRestored, parseAddressHints, type AddressHints } from '../core/address-hints.ts';
 import { sourceRangesAnnotation } from '../core/service.ts';
+import type { Quotas } from '../quotas.ts';
 import { conditionsOf } from '../read-conditions.ts';
 import { fieldsOf, listOf, textMapOf, textOf, type Fields } from '../read-fields.ts';
 import type { ReferredObject } from './reference-grant.ts';
@@ -41,6 +42,8 @@ export interface ParametersRef {
 }
 
 export interface GatewayRecord extends GatewayObject {
+  /** What the administrator allows its listeners. @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
   /** Whether it is being deleted. A finalizer may keep it for a while. */
   readonly isDeleting: boolean;
   /** Whether a backup program has marked it as restored. */

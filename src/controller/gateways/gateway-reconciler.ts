@@ -6,12 +6,13 @@ import {
   parseObjectKey,
   type Clock,
   type IpAddress,
+  type Logger,
   type ObjectKey,
   type Problem,
 } from '../../base/index.ts';
 import {
-  caCertificatesName,
   backendTlsPolicyType,
+  caCertificatesName,
   gatewayClassType,
   gatewayType,
   ingressType,
@@ -25,6 +26,7 @@ import {
   type GatewayStatus,
   type ListenerSetRecord,
   type ParentRef,
+  type Quotas,
 } from '../../cluster/index.ts';
 import {
   attach,
@@ -122,6 +124,8 @@ export interface GatewayReconcilerOptions {
   readonly recorder: Pick<EventRecorder, 'record'>;
   /** The namespace of the L7 switches, if there are any. */
   readonly namespace: string;
+  readonly quotas: Quotas;
+  readonly logger: Pick<Logger, 'warn'>;
   readonly clock: Clock;
   readonly enqueue: (key: string) => void;
   readonly reads: Pick<TrackedReads, 'share'>;

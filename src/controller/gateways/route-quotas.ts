@@ -1,6 +1,7 @@
-import { isSameList, objectKey, type ObjectKey, type Problem } from '../../base/index.ts';
-import { gatewayType, type GatewayRecord } from '../../cluster/index.ts';
+import { isSameList, objectKey, type Logger, type ObjectKey, type Problem } from '../../base/index.ts';
+import { gatewayType, type GatewayRecord, type Quotas } from '../../cluster/index.ts';
 import {
+  findBorrowers,
   findExcess,
   gatewayController,
   needsSwitch,
@@ -19,6 +20,8 @@ export const quotasKind = 'RouteQuotas';
 
 interface RouteQuotasOptions {
   readonly kinds: TrackedKinds;
+  readonly quotas: Quotas;
+  readonly logger: Pick<Logger, 'warn'>;
   readonly reads: Pick<TrackedReads, 'share'>;
   readonly enqueue: (key: string) => void;
 }
@@ -44,6 +47,7 @@ export class RouteQuotas {
   #gateways: ReadonlyMap<ObjectKey, CountedGateway> = new Map();
   #excess: ReadonlyMap<GatewayRoutes, Excess> = new Map();
   #rejections: ReadonlyMap<ObjectKey, Rejections> = new Map();
+  #borrowers: readonly string[] = [];
 
   constructor(options: RouteQuotasOptions) {
     this.#options = options;
@@ -70,7 +74,8 @@ export class RouteQuotas {
   #compute(): void {
     const gateways = listCounted(this.#options.kinds);
     this.#gateways = new Map(gateways.map((gateway) => [objectKey(gateway), this.#count(gateway)]));
-    this.#excess = findExcess([...this.#gateways.values()]);
+    this.#excess = findExcess([...this.#gateways.values()], this.#options.quotas);
+    this.#warnOfBorrowers();
     const before = this.#rejections;
     this.#rejections = new Map(
       [...this.#excess].map(([{ gateway }, excess]) => [
@@ -83,6 +88,17 @@ export class RouteQuotas {
       if (changed.length === 0) continue;
       for (const key of [`${gatewayType.kind} ${gateway}`, ...changed]) this.#options.enqueue(key);
     }
+  }
+
+  #warnOfBorrowers(): void {
+    const { quotas, logger } = this.#options;
+    const borrowers = findBorrowers([...this.#gateways.values()], this.#excess, quotas);
+    for (const namespace of borrowers.filter((one) => !this.#borrowers.includes(one)))
+      logger.warn('a namespace is over its quota; its newest routes are served only while there is room', {
+        namespace,
+        hint: 'Raise the chart value switch.quotas.namespace, or delete routes.',
+      });
+    this.#borrowers = borrowers;
   }
 
   /** An unchanged Gateway keeps its object, and with it its measurements. */

@@ -9,6 +9,7 @@ import {
   switchPodLabels,
   switchServiceLabels,
   type GatewayClassRecord,
+  type Quotas,
   type SwitchPort,
   type SwitchServiceRecord,
 } from '../../cluster/index.ts';
@@ -22,6 +23,7 @@ export interface SwitchServicesOptions {
   /** A fenced client: writes fail when this process does not lead. */
   readonly client: KubeClient;
   readonly fieldManager: string;
+  readonly quotas: Quotas;
 }
 
 /** The desired state of a Gateway's Service. */
@@ -42,9 +44,6 @@ const loadBalancerClass = `${apiGroup}/gateway`;
 /** The range of target ports lies below the kernel's ephemeral ports. */
 const firstPort = 10_000;
 const portCount = 22_000;
-
-/** Each port is a frontend of HAProxy, which takes 190 kB even without routes. */
-const mostPorts = { namespace: 256, total: 1000 } as const;
 
 const byNodes = {
   type: 'LoadBalancer',
@@ -99,12 +98,13 @@ export class SwitchServices {
       used.total += ports;
       if (key.startsWith(`${namespace}/`)) used.namespace += ports;
     }
-    const scope = (['namespace', 'total'] as const).find((one) => used[one] > mostPorts[one]);
+    const { quotas } = this.#options;
+    const scope = (['namespace', 'total'] as const).find((one) => used[one] > quotas[one].ports);
     if (scope === undefined) return [];
     const message =
       `The Gateways of ${scope === 'total' ? 'all namespaces' : `namespace ${namespace}`} would have more than ` +
-      `${mostPorts[scope]} ports in the L7 switches. Let listeners with different host names share a port, or ` +
-      'delete unused Gateways.';
+      `${quotas[scope].ports} ports in the L7 switches. Let listeners with different host names share a port, or ` +
+      `delete unused Gateways. An administrator can raise the quota ${scope}.ports.`;
     return [{ reason: 'LimitExceeded', message }];
   }
 

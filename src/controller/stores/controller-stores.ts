@@ -25,12 +25,12 @@ import {
   namespaceType,
   nodeType,
   parseApiServerSlice,
+  parseBackendTlsPolicy,
   parseCertificateReport,
   parseDirectorPod,
   parseEndpointSlice,
   parseGateway,
   parseGatewayClass,
-  parseBackendTlsPolicy,
   parseGrpcRoute,
   parseHttpRoute,
   parseIngress,
@@ -39,8 +39,8 @@ import {
   parseNamespace,
   parseNode,
   parseReferenceGrant,
-  parseService,
   parserOf,
+  parseService,
   parseServiceCidr,
   parseServicePorts,
   parseSwitchService,
@@ -63,6 +63,7 @@ import {
   type BackendTlsPolicyRecord,
   type ClusterConnection,
   type GatewayRecord,
+  type Quotas,
   type SwitchServiceRecord,
   type WatchedKind,
 } from '../../cluster/index.ts';
@@ -93,12 +94,14 @@ export interface PodNamespaces {
   readonly switchNamespace?: string | undefined;
   /** Whether the L7 switches serve Ingresses. */
   readonly hasIngresses?: boolean | undefined;
+  /** @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
 }
 
 export function watchControllerKinds(
   connection: ClusterConnection,
   logger: Logger,
-  { directorNamespace, switchNamespace, hasIngresses = false }: PodNamespaces = {},
+  { directorNamespace, switchNamespace, hasIngresses = false, quotas }: PodNamespaces = {},
 ) {
   const unreadable = {
     virtualServices: new UnreadableObjects(),
@@ -167,7 +170,7 @@ export function watchControllerKinds(
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
       ...optional(gatewayType),
-      parse: parseGateway,
+      parse: (object): GatewayRecord => ({ ...parseGateway(object), quotas }),
       indexes: { namespace: ({ namespace }: GatewayRecord) => [namespace] },
     }),
     listenerSets: watchKind({

@@ -50,6 +50,7 @@ import {
   type EndpointSliceRecord,
   type GatewayRecord,
   type HttpRoute,
+  type Quotas,
   type ReferenceGrantRecord,
   type TlsRoute,
   type WatchedKind,
@@ -70,7 +71,10 @@ export function watchSwitchKinds(
   connection: ClusterConnection,
   logger: Logger,
   namespace: string,
-  hasIngresses = false,
+  {
+    hasIngresses = false,
+    quotas,
+  }: { readonly hasIngresses?: boolean | undefined; readonly quotas?: Quotas | undefined } = {},
 ) {
   const basics = (type: ResourceType) => ({ connection, type, logger });
   /** The Gateway API may be installed later, and ServiceCIDRs need Kubernetes 1.33. */
@@ -79,7 +83,7 @@ export function watchSwitchKinds(
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
       ...optional(gatewayType),
-      parse: parseGateway,
+      parse: (object): GatewayRecord => ({ ...parseGateway(object), quotas }),
       indexes: { namespace: ({ namespace }: GatewayRecord) => [namespace] },
     }),
     listenerSets: watchKind({

@@ -8,6 +8,7 @@ import {
 import type { Backend, RuleName, WeighedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { ServerQuota } from './server-quota.ts';
+import type { SwitchWorld } from './switch-world.ts';
 
 type Uses = Pick<DesiredSwitchState, 'allocations' | 'rules' | 'serving' | 'leaving' | 'limited'>;
 type Drains = Tally<readonly [server: string, drainMs: number]>;
@@ -26,8 +27,11 @@ export class BackendUses {
   #isNew = true;
 
   /** @param allocations those of the previous desired state */
-  constructor(allocations: readonly BackendAllocation[], { isUnlimited }: { readonly isUnlimited: boolean }) {
-    this.#quota = isUnlimited ? undefined : new ServerQuota();
+  constructor(
+    allocations: readonly BackendAllocation[],
+    { isUnlimited = false, quotas }: Pick<SwitchWorld, 'isUnlimited' | 'quotas'>,
+  ) {
+    this.#quota = isUnlimited ? undefined : new ServerQuota(quotas);
     this.#last = {
       allocations,
       rules: new Map(),

@@ -1,7 +1,7 @@
+import { defaultQuotas, type Quotas } from '../../cluster/index.ts';
 import {
   addSizes,
   measureRoutes,
-  routeLimits,
   usageOf,
   type AttachedListener,
   type GatewayRoutes,
@@ -16,11 +16,13 @@ import {
  */
 export class RouteBudget implements GatewayUsage {
   readonly namespaces: Set<string>;
+  readonly #most: RouteSize;
   #used: RouteSize;
   #isKnown = true;
 
-  constructor(routes: GatewayRoutes) {
-    const { size, namespaces } = usageOf(routes);
+  constructor(routes: GatewayRoutes, quotas: Quotas = defaultQuotas) {
+    const { size, namespaces } = usageOf(routes, quotas);
+    this.#most = quotas.namespace;
     this.#used = size;
     this.namespaces = new Set(namespaces);
   }
@@ -48,9 +50,9 @@ export class RouteBudget implements GatewayUsage {
     readonly hasHttp: boolean;
     readonly entries: number;
   }): void {
-    const more = measureRoutes([change], routeLimits.namespace);
+    const more = measureRoutes([change], this.#most);
     // The measurement may have stopped early.
-    if (more.entries > routeLimits.namespace.entries) this.giveUp();
+    if (more.entries > this.#most.entries) this.giveUp();
     this.#used = addSizes(this.#used, { ...more, entries: change.entries });
   }
 }

@@ -1,10 +1,8 @@
+import { defaultQuotas, type Quotas } from '../../cluster/index.ts';
 import { hashText } from '../configuration/balancing.ts';
 import { Tally, type Step } from '../routes/tally.ts';
 import { countSlots, fewestSlots } from './backend-allocations.ts';
 import type { Backend, RuleName } from './backends.ts';
-
-/** The server slots that a namespace may have beyond the first eight of each backend. Each takes 4.5 kB in HAProxy. */
-const slotsOfNamespace = 32_768;
 
 /**
  * Every backend has its own copy of the servers of its Service, so a namespace could multiply many backends by many
@@ -12,10 +10,16 @@ const slotsOfNamespace = 32_768;
  * autoscaler must not get a route rejected.
  */
 export class ServerQuota {
+  /** The server slots that a namespace may have beyond the first eight of each backend. */
+  readonly #slots: number;
   readonly #large = new Tally<{ readonly namespace: string; readonly backend: Backend }>();
   /** The most servers of the backends that cannot have all, by key. */
   #caps: ReadonlyMap<string, number> = new Map();
   #limited: ReadonlyMap<string, number> = new Map();
+
+  constructor(quotas: Quotas = defaultQuotas) {
+    this.#slots = quotas.namespace.serverSlots;
+  }
 
   /** The namespaces that are over their quota, with the most servers that each of their backends gets. */
   get limited(): ReadonlyMap<string, number> {
@@ -33,7 +37,10 @@ export class ServerQuota {
     if (this.#large.commit().touched.length === 0) return [];
     const [before, caps, limited] = [this.#caps, new Map<string, number>(), new Map<string, number>()];
     for (const [namespace, uses] of Map.groupBy(this.#large.values.values(), (use) => use.namespace)) {
-      const cap = findCap(uses.map(({ backend }) => backend));
+      const cap = findCap(
+        uses.map(({ backend }) => backend),
+        this.#slots,
+      );
       if (cap < Infinity) limited.set(namespace, cap);
       // Namespaces may share a backend, and none takes servers from another.
       for (const { backend } of uses) caps.set(backend.key, Math.max(cap, caps.get(backend.key) ?? 0));
@@ -57,12 +64,12 @@ export class ServerQuota {
 }
 
 /** Returns the most servers that each of these backends can have, or Infinity if all fit. */
-function findCap(backends: readonly Backend[]): number {
+function findCap(backends: readonly Backend[], slots: number): number {
   const fits = (cap: number): boolean =>
     backends.reduce(
       (sum, { servers, isHashed }) => sum + countSlots(Math.min(servers.length, cap), isHashed) - fewestSlots,
       0,
-    ) <= slotsOfNamespace;
+    ) <= slots;
   if (fits(Infinity)) return Infinity;
   let cap = fewestSlots;
   while (fits(2 * cap)) cap *= 2;

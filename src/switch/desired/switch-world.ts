@@ -4,6 +4,7 @@ import type {
   GatewayRecord,
   HttpRoute,
   PodResources,
+  Quotas,
   TlsRoute,
 } from '../../cluster/index.ts';
 import type {
@@ -21,6 +22,8 @@ export interface SwitchWorld extends Pick<BackendWorld, 'service' | 'tlsPolicies
   readonly hasSourceNat?: boolean;
   /** The Gateways whose routes count towards the quotas even if they have no port. */
   readonly gateways?: readonly GatewayRecord[];
+  /** @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
   gatewayClass(name: string): GatewayClassRecord | undefined;
   /** Returns at least the routes that reference the Gateway at first. Keys here and below are `namespace/name`. */
   routesOf(gateway: string): readonly (HttpRoute | TlsRoute)[];

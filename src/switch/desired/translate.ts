@@ -99,7 +99,7 @@ export class Translation {
   /** @param world must show later changes of Services and endpoints */
   constructor(world: SwitchWorld, facts: RuntimeFacts) {
     const { listeners, frontends, secrets, caCertificates } = openPorts(world, facts.rejectedCertificates);
-    const uses = new BackendUses(facts.allocations, { isUnlimited: world.isUnlimited === true });
+    const uses = new BackendUses(facts.allocations, world);
     const map = new RouteMap((outcome: Outcome) =>
       outcome
         .filter(({ weight }) => weight > 0)
@@ -176,7 +176,8 @@ export class Translation {
     this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
     const budgets = touched.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
     if (budgets.some(({ isKnown }) => !isKnown)) return false;
-    if (budgets.length > 0 && !surelyFit(budgets, [...this.#budgets.values()])) return false;
+    if (budgets.length > 0 && !surelyFit(budgets, [...this.#budgets.values()], this.#world.quotas))
+      return false;
     this.#desired = this.#commit(facts);
     return true;
   }
@@ -188,8 +189,8 @@ export class Translation {
       listeners: this.#attach(gateway, this.#world.routesOf(objectKey(gateway))),
     }));
     const limited = this.#world.isUnlimited === true ? [] : all;
-    for (const one of limited) this.#budgets.set(one.gateway, new RouteBudget(one));
-    const excess = findExcess(limited);
+    for (const one of limited) this.#budgets.set(one.gateway, new RouteBudget(one, this.#world.quotas));
+    const excess = findExcess(limited, this.#world.quotas);
     return all.flatMap((one) => this.#assign(one.gateway, withoutExcess(one.listeners, excess.get(one))));
   }
 

@@ -11,6 +11,7 @@ import { compareText, objectKey, type ListChanges } from '../../base/index.ts';
 import {
   gatewayType,
   listRefs,
+  makeQuotas,
   parseBackendRef,
   parseBackendTlsPolicy,
   parseGateway,
@@ -72,9 +73,10 @@ export class FolderRecords {
         : { ...labels.get(name), 'kubernetes.io/metadata.name': name };
     this.listenerSets = byKey(resources.listenerSets.map(asObject).map(parseListenerSet));
     const sets = Map.groupBy(this.listenerSets.values(), ({ gateway }) => gateway);
+    const quotas = makeQuotas(() => Infinity);
     this.gateways = byKey(
       byName(resources.gateways.map(asObject).map(parseGateway)).map((gateway) =>
-        withListenerSets(gateway, sets.get(objectKey(gateway)) ?? [], this.labelsOf),
+        withListenerSets({ ...gateway, quotas }, sets.get(objectKey(gateway)) ?? [], this.labelsOf),
       ),
     );
     this.grants = resources.referenceGrants

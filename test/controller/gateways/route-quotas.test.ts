@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { httpRouteType } from '../../../src/cluster/index.ts';
+import { httpRouteType, makeQuotas } from '../../../src/cluster/index.ts';
 import { onEveryServer } from '../../apiserver/environment.ts';
 import { time } from '../../kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
@@ -46,11 +46,12 @@ onEveryServer(
       await allAreAccepted();
     });
 
-    it('counts the routes of a namespace at all Gateways, and gives freed room to another Gateway', async (test) => {
+    it('counts the routes of all Gateways, and gives freed room to another Gateway', async (test) => {
       const rig = new GatewayRig(environment);
-      await rig.open({ hasSwitches: true });
+      const quotas = makeQuotas((name) => ({ 'namespace.conditions': 100, 'total.conditions': 250 })[name]);
+      await rig.open({ hasSwitches: true, quotas });
       test.after(() => rig.close());
-      // Three of these fit into the 250 conditions of a namespace, and not a fourth.
+      // Three of these fit into the total, and not a fourth.
       const add = async (name: string, wanted: string) => {
         await rig.gateway(name, [{ name: 'http', port: 80, protocol: 'HTTP' }]);
         const rules = list(2, (rule) => ({
@@ -66,7 +67,7 @@ onEveryServer(
         );
       for (const name of ['g1', 'g2', 'g3']) await add(name, 'True Accepted');
       await add('g4', 'False LimitExceeded');
-      assert.match(JSON.stringify(await rig.read(httpRouteType, 'g4')), /for each Gateway and listener/);
+      assert.match(JSON.stringify(await rig.read(httpRouteType, 'g4')), /raise the quota total\.conditions/);
       await rig.remove(httpRouteType, 'g2');
       await rig.waitForRoute('HTTP', 'g4', 'Accepted', 'True Accepted');
       await waitForAttached('g4', 1);

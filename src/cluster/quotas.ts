@@ -1,0 +1,37 @@
+/**
+ * The quotas that keep a namespace from starving others on the shared L7 switches.
+ *
+ * An entry takes memory. Many requests are tested against all conditions of their Gateway, at a quarter of a microsecond
+ * each. A byte takes up to eight in the state directory. Steps bound the time for which one long request can occupy a
+ * thread. A backend takes 65 kB with its share of the spare ones, a port 190 kB and a server slot 4.5 kB, and the two
+ * workers of a reload must fit into the chart's 1 GiB. The L7 switches reread each certificate and keep it in memory.
+ */
+export const defaultQuotas = {
+  namespace: {
+    entries: 20_000,
+    conditions: 250,
+    bytes: 2_000_000,
+    steps: 250,
+    backends: 3500,
+    serverSlots: 32_768,
+    ports: 256,
+    certificates: 1000,
+    addedListeners: 256,
+    addedPorts: 16,
+  },
+  gateway: { conditions: 1000, steps: 1000, certificates: 200, listeners: 1000, ports: 128 },
+  total: { entries: 100_000, conditions: 10_000, bytes: 8_000_000, backends: 7000, ports: 1000 },
+};
+
+export type Quotas = {
+  readonly [Scope in keyof typeof defaultQuotas]: Readonly<(typeof defaultQuotas)[Scope]>;
+};
+
+/** @param valueOf gets a name such as `total.ports`, and returns undefined for the default */
+export function makeQuotas(valueOf: (name: string) => number | undefined): Quotas {
+  const scopes = Object.entries(defaultQuotas).map(([scope, own]) => [
+    scope,
+    Object.fromEntries(Object.entries(own).map(([key, value]) => [key, valueOf(`${scope}.${key}`) ?? value])),
+  ]);
+  return Object.fromEntries(scopes) as Quotas;
+}
