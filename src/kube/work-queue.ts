@@ -120,10 +120,7 @@ export class WorkQueue {
 
   /** Number of waiting keys. Those that have asked to run much later are no backlog. */
   get size(): number {
-    return this.#items
-      .keys()
-      .filter((key) => this.#unchanged.get(key) !== 'later')
-      .toArray().length;
+    return [...this.#items.keys()].filter((key) => this.#unchanged.get(key) !== 'later').length;
   }
 
   /** How many times a key was added or its time was moved forward. */
