@@ -116,12 +116,24 @@ export {
   type HttpRouteResource,
   type HttpRouteRule,
   type RequestRoute,
+  isRoutePath,
 } from './http-route/http-route.ts';
+export {
+  parseTemplate,
+  type IngressActions,
+  type ResponseHeader,
+  type TemplateVariable,
+} from './http-route/ingress-rule.ts';
 export { parseSourceRanges, routeRangesAnnotation, type SourceRanges } from './http-route/source-ranges.ts';
 export { parseRouteRule } from './http-route/parse-route-rule.ts';
-export { listClosedMatches } from './http-route/closed-matches.ts';
+export { isGuarded, listClosedMatches } from './http-route/closed-matches.ts';
 export { makeStandIn, readStandInRef } from './stand-in.ts';
-export { compilePattern } from './http-route/pattern.ts';
+export {
+  captureGroup,
+  compilePattern,
+  findCaptureProblem,
+  findPatternProblem,
+} from './http-route/pattern.ts';
 export { toRequestRoute } from './http-route/grpc-route.ts';
 export type { TlsRouteResource } from './tls-route/tls-route.ts';
 export type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';

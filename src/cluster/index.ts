@@ -85,9 +85,11 @@ export {
   listRefs,
   parseGrpcRoute,
   parseHttpRoute,
+  ruleOf,
   type HttpRoute,
   type HttpRouteRuleRecord,
   type IngressOrigin,
+  type WrittenPath,
 } from './gateway-api/http-route.ts';
 export {
   parseIngress,
@@ -96,6 +98,7 @@ export {
   type IngressBackend,
   type IngressClassRecord,
   type IngressPath,
+  type IngressPermissions,
   type IngressRule,
 } from './ingress/ingress.ts';
 export { readNetworks } from './core/networks.ts';

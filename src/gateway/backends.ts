@@ -75,10 +75,12 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
   if (ref.group !== serviceType.group || ref.kind !== serviceType.kind)
     return invalid('InvalidKind', `${ref.kind} ${name} cannot be a backend; only a Service can.`);
   const from = { group: gatewayType.group, kind, namespace };
-  if (!mayRefer(from, ref, world.grantsOf(ref.namespace)))
+  if (ref.isShared !== true && !mayRefer(from, ref, world.grantsOf(ref.namespace)))
     return invalid(
       'RefNotPermitted',
-      `No ReferenceGrant of namespace ${ref.namespace} lets a ${kind} of namespace ${namespace} use Service ${ref.name}.`,
+      ref.isShared === false
+        ? `The annotation auth-url names Service ${name} of another namespace. List it in the chart value ingress.loginServices, or add a ReferenceGrant for kind ${kind} of namespace ${namespace}.`
+        : `No ReferenceGrant of namespace ${ref.namespace} lets a ${kind} of namespace ${namespace} use Service ${ref.name}.`,
     );
   const service = world.service(ref.namespace, ref.name);
   if (service === undefined) return invalid('BackendNotFound', `There is no Service ${name}.`);
@@ -95,7 +97,7 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
   if (port !== undefined && hasRequests(kind) && lacksTls(ref, port, world))
     return invalid(
       'UnsupportedProtocol',
-      `Port ${wanted} of Service ${name} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy.`,
+      `Port ${wanted} of Service ${name} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy${ref.mayBeUnverified === false ? ', or the chart value ingress.allowUnverifiedBackends' : ''}.`,
     );
   if (port !== undefined)
     return { kind: 'found', ref, port, ...(externalName !== undefined && { externalName }) };
@@ -117,6 +119,7 @@ function hasRequests(kind: Referring['kind']): boolean {
 
 /** Only a policy says how to verify the servers, and a port that expects TLS must not get cleartext. */
 function lacksTls(ref: BackendRef, port: ServicePort, world: BackendWorld): boolean {
+  if (ref.mayBeUnverified === true) return false;
   if (port.appProtocol !== 'kubernetes.io/wss' && ref.needsTls !== true) return false;
   return findTlsPolicy(world.tlsPoliciesOf(objectKey(ref)), { ...ref, port }) === undefined;
 }

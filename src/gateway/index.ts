@@ -12,6 +12,7 @@ export {
   refersTo,
   writtenKindOf,
   type Attachment,
+  type IngressRoute,
   type ServedRoute,
 } from './attachment.ts';
 export { attachRoutes, withoutExcess, type AttachedListener } from './attached-listeners.ts';
@@ -57,4 +58,5 @@ export { addSizes, measureRoutes, takesAllPaths, type RouteSize } from './route-
 export { findWinner } from './tls-targets.ts';
 export { findClientCaRefs, findOwnCertificateRef, validationOf } from './client-certificates.ts';
 export { listenerSetOutline, withListenerSets } from './listener-sets.ts';
-export { measurePattern } from './ingress-paths.ts';
+export { joinIngresses } from './ingress-ranks.ts';
+export { withExcessClosed } from './closed-routes.ts';

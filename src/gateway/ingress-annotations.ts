@@ -1,26 +1,37 @@
-/** The annotations of ingress-nginx, as the filters and timeouts of an HTTPRoute rule. */
-import { parseSourceRanges, routeRangesAnnotation, type SourceRanges } from '../api/index.ts';
+/** The annotations of ingress-nginx, as settings for the rules of an Ingress. */
+import {
+  parseSourceRanges,
+  routeRangesAnnotation,
+  type HttpRouteFilter,
+  type ResponseHeader,
+  type SourceRanges,
+} from '../api/index.ts';
 import { formatCidr, type Problem } from '../base/index.ts';
-import { readNetworks, type Fields } from '../cluster/index.ts';
+import { readNetworks, type IngressOrigin } from '../cluster/index.ts';
 import { readAuthUrl, type IngressAuth } from './ingress-auth.ts';
+import { findGuardedStarts, readSnippet } from './ingress-snippets.ts';
+import { isUrl, type RedirectStatus } from './ingress-targets.ts';
 
-/** What the annotations of an Ingress ask for. Filters are in the syntax of an HTTPRoute, and not yet validated. */
+/** What the annotations of an Ingress ask for. */
 export interface IngressSettings {
   /** Which hosts redirect HTTP to HTTPS. */
   redirectsToHttps: 'Never' | 'WithTls' | 'Always';
   usesRegex: boolean;
   rewriteTarget?: string;
-  upstreamHost?: string;
   appRoot?: string;
   /** It replaces the backends. */
-  redirect?: Fields;
+  redirect?: { readonly annotation: string; readonly url: string; readonly status: RedirectStatus };
   timeoutSeconds?: number;
   sourceRanges?: SourceRanges;
   auth?: IngressAuth;
   isGrpc: boolean;
   needsTls: boolean;
+  /** Whether TLS to its servers needs more than encryption. */
+  verifiesServers: boolean;
   isCanary: boolean;
-  readonly filters: Fields[];
+  hostClosure?: IngressOrigin['hostClosure'];
+  readonly filters: HttpRouteFilter[];
+  readonly responseHeaders: ResponseHeader[];
 }
 
 export interface ReadAnnotations {
@@ -40,7 +51,9 @@ type Reader = (
   other: (name: string) => string | undefined,
 ) => Effect;
 
-const prefix = 'nginx.ingress.kubernetes.io/';
+export const nginxPrefix = 'nginx.ingress.kubernetes.io/';
+/** The L7 switch reserves this many bytes for added headers in each request and response. */
+const mostAddedBytes = 8000;
 
 /** For an annotation that the row of another one reads. */
 const companion: Reader = () => {};
@@ -63,24 +76,29 @@ const readers: Readonly<Record<string, Reader>> = {
     settings.usesRegex ||= isTrue(value);
   },
   'rewrite-target': (value, settings) => {
-    settings.usesRegex = true;
     settings.rewriteTarget = value;
   },
   'app-root': (value, settings) => {
     if (value !== '/') settings.appRoot = value;
   },
-  'upstream-vhost': (value, settings) => {
-    settings.upstreamHost = value;
+  'upstream-vhost': (hostname, { filters }) => {
+    if (/^\$(?:(?:best_)?http_)?host$/.test(hostname)) return undefined;
+    if (!/^\w[-\w.]{0,252}(?::\d{1,5})?$/.test(hostname))
+      return { closes: 'must be a host name, with or without a port' };
+    filters.push({ type: 'URLRewrite', urlRewrite: { hostname } });
+    return undefined;
   },
   'x-forwarded-prefix': (value, { filters }) => {
-    const set = [{ name: 'X-Forwarded-Prefix', value }];
-    filters.push({ type: 'RequestHeaderModifier', requestHeaderModifier: { set } });
+    if (/\p{Cc}/u.test(value) || Buffer.byteLength(value) > 4096)
+      return { closes: 'must be one line of up to 4096 bytes' };
+    filters.push(changeHeaders([{ name: 'X-Forwarded-Prefix', value }]));
+    return value.includes('$')
+      ? { warns: 'is sent as it is written: its variables have no effect' }
+      : undefined;
   },
-  'permanent-redirect': (value, settings, other) =>
-    readRedirect(value, other('permanent-redirect-code') ?? '301', settings),
+  'permanent-redirect': redirectReader('permanent-redirect', 301),
   'permanent-redirect-code': companion,
-  'temporal-redirect': (value, settings, other) =>
-    readRedirect(value, other('temporal-redirect-code') ?? '302', settings),
+  'temporal-redirect': redirectReader('temporal-redirect', 302),
   'temporal-redirect-code': companion,
   'backend-protocol': readProtocol,
   'proxy-read-timeout': readTimeout,
@@ -98,6 +116,7 @@ const readers: Readonly<Record<string, Reader>> = {
   'auth-url': (value, settings, other) => {
     const auth = readAuthUrl(value, {
       signIn: other('auth-signin'),
+      returnParameter: other('auth-signin-redirect-param'),
       responseHeaders: splitList(other('auth-response-headers') ?? ''),
     });
     if (typeof auth === 'string') return { closes: auth };
@@ -105,6 +124,20 @@ const readers: Readonly<Record<string, Reader>> = {
     return undefined;
   },
   'auth-signin': companion,
+  'auth-signin-redirect-param': companion,
+  'auth-snippet': snippetReader('Login'),
+  'configuration-snippet': snippetReader('Server'),
+  'server-snippet': (value, settings, other) => {
+    const starts = findGuardedStarts(value);
+    if (starts.length > 0) settings.hostClosure ??= { annotation: 'server-snippet', starts };
+    return snippetReader('Server')(value, settings, other);
+  },
+  'auth-tls-secret': (_value, settings, other) => {
+    const isOptional = /^(?:off|optional)/.test(other('auth-tls-verify-client') ?? 'on');
+    if (!isOptional || other('auth-tls-match-cn') !== undefined)
+      settings.hostClosure = { annotation: 'auth-tls-secret', starts: ['/'] };
+    return { closes: 'asks for client certificates, which only a Gateway can do, for a whole port' };
+  },
   'auth-response-headers': companion,
   'auth-method': (value) => (value === 'GET' ? undefined : { closes: 'must be GET' }),
   satisfy: (value) =>
@@ -138,8 +171,10 @@ const families: readonly (readonly [RegExp, Reader])[] = [
   ],
   [
     /^proxy-ssl-/,
-    (_value, settings) => {
+    (_value, settings, other) => {
       settings.needsTls = true;
+      settings.verifiesServers =
+        other('proxy-ssl-secret') !== undefined || other('proxy-ssl-verify') === 'on';
       return { warns: 'has no effect: a BackendTLSPolicy says how to verify the servers' };
     },
   ],
@@ -152,11 +187,13 @@ export function readAnnotations(annotations: Readonly<Record<string, string>>): 
     isGrpc: false,
     needsTls: false,
     isCanary: false,
+    verifiesServers: false,
     filters: [],
+    responseHeaders: [],
   };
   const closures: string[] = [];
   const warnings: Problem[] = [];
-  const other = (name: string) => annotations[prefix + name]?.trim() || undefined;
+  const other = (name: string) => annotations[nginxPrefix + name]?.trim() || undefined;
   for (const key of Object.keys(annotations).toSorted()) {
     const value = annotations[key]?.trim() ?? '';
     // Charts often render an annotation without a value, and ingress-nginx skips it.
@@ -164,14 +201,22 @@ export function readAnnotations(annotations: Readonly<Record<string, string>>): 
     const name = key.slice(key.indexOf('/') + 1);
     const read =
       (key === routeRangesAnnotation ? readSourceRanges : undefined) ??
-      (key.startsWith(prefix) && Object.hasOwn(readers, name) ? readers[name] : undefined) ??
+      (key.startsWith(nginxPrefix) && Object.hasOwn(readers, name) ? readers[name] : undefined) ??
       families.find(([pattern]) => pattern.test(name))?.[1];
     const effect = read ? read(value, settings, other) : { warns: 'has no effect' };
     if (!effect) continue;
     if ('closes' in effect) closures.push(`The annotation ${key} ${effect.closes}.`);
     else warnings.push({ reason: 'AnnotationIgnored', message: `The annotation ${key} ${effect.warns}.` });
   }
+  if (countAddedBytes(settings) > mostAddedBytes)
+    closures.push(`Its annotations add more than ${mostAddedBytes} bytes of headers.`);
   return { settings, closures, warnings };
+}
+
+function countAddedBytes({ filters, responseHeaders }: IngressSettings): number {
+  const headers = [...filters.flatMap((one) => one.requestHeaderModifier?.set ?? []), ...responseHeaders];
+  const lists = filters.flatMap(({ cors }) => (cors ? [...cors.allowHeaders, ...cors.exposeHeaders] : []));
+  return Buffer.byteLength([...headers.map(({ name, value }) => `${name}: ${value}`), ...lists].join(', '));
 }
 
 /** The spellings that Go accepts. */
@@ -187,20 +232,37 @@ function splitList(value: string): readonly string[] {
   return value.split(',').flatMap((item) => item.trim() || []);
 }
 
-function readRedirect(value: string, code: string, settings: IngressSettings): Effect {
-  const base = value.replace(/\/?\$request_uri$/, '');
-  const url = /[$?#]/.test(base) ? null : URL.parse(base);
-  const keepsPath = base !== value;
-  if (url === null || (keepsPath && url.pathname !== '/'))
-    return { closes: 'must be a URL without a query and variables, or an origin followed by $request_uri' };
-  settings.redirect = {
-    scheme: url.protocol.slice(0, -1),
-    hostname: url.hostname,
-    ...(url.port !== '' && { port: Number(url.port) }),
-    ...(!keepsPath && { path: { type: 'ReplaceFullPath', replaceFullPath: url.pathname } }),
-    statusCode: Number(code),
+/** An empty value removes its header. */
+function changeHeaders(headers: readonly Omit<ResponseHeader, 'action'>[]): HttpRouteFilter {
+  const set = headers.filter(({ value }) => value !== '');
+  const remove = headers.flatMap(({ name, value }) => (value === '' ? name : []));
+  return { type: 'RequestHeaderModifier', requestHeaderModifier: { set, add: [], remove } };
+}
+
+function snippetReader(receiver: 'Server' | 'Login'): Reader {
+  return (value, settings) => {
+    const snippet = readSnippet(value, receiver);
+    if (typeof snippet === 'string') return { closes: snippet };
+    const { requestHeaders, responseHeaders, ignored: names } = snippet;
+    if (requestHeaders.length > 0) settings.filters.push(changeHeaders(requestHeaders));
+    settings.responseHeaders.push(...responseHeaders);
+    const rest =
+      names.size === 0 ? '' : `, and these directives have no effect: ${[...names].slice(0, 20).join(', ')}`;
+    if (receiver === 'Login' && rest === '') return undefined;
+    return { warns: `is not run: the L7 switch only applies its headers to this Ingress${rest}` };
   };
-  return undefined;
+}
+
+function redirectReader(annotation: string, usual: RedirectStatus): Reader {
+  return (url, settings, other) => {
+    if (!isUrl(url)) return { closes: 'must be an http or https URL' };
+    const code = Number(other(`${annotation}-code`) ?? usual);
+    const status = ([301, 302, 303, 307, 308] as const).find((one) => one === code);
+    settings.redirect = { annotation, url, status: status ?? usual };
+    return status
+      ? undefined
+      : { warns: `responds with ${usual}, because its code is not 301, 302, 303, 307 or 308` };
+  };
 }
 
 function readProtocol(value: string, settings: IngressSettings): Effect {
@@ -212,31 +274,49 @@ function readProtocol(value: string, settings: IngressSettings): Effect {
 }
 
 /** HAProxy has one timeout for both directions, so the longer one applies. */
-function readTimeout(value: string, settings: IngressSettings): Effect {
+function readTimeout(...[value, settings, other]: Parameters<Reader>): Effect {
+  if (/^grpc/i.test(other('backend-protocol') ?? ''))
+    return { warns: 'has no effect: a gRPC stream may be idle for an hour' };
   if (!/^[1-9]\d*s?$/.test(value)) return { warns: 'has no effect: it must be a number of seconds' };
   settings.timeoutSeconds = Math.min(Math.max(Number.parseInt(value), settings.timeoutSeconds ?? 0), 99_999);
   return undefined;
 }
 
-/** The defaults are those of ingress-nginx. */
+const usualCorsHeaders =
+  'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization';
+const corsOrigin = /^(?:\*|null|[a-z][-a-z]{0,30}:\/\/(?:\*\.)?[-A-Za-z0-9.]{1,253}(?::\d{1,5})?)$/;
+
+/** As in ingress-nginx, a malformed origin is skipped, and another malformed value gets its default. */
 function readCors(...[value, { filters }, other]: Parameters<Reader>): Effect {
-  if (!isTrue(value)) return;
-  const allowOrigins = splitList(other('cors-allow-origin') ?? '*');
-  const isForAll = allowOrigins.includes('*');
-  const usualHeaders =
-    'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization';
+  if (!isTrue(value)) return undefined;
+  const origins = splitList(other('cors-allow-origin') ?? '*');
+  const skipped = origins
+    .filter((one) => !corsOrigin.test(one))
+    .map((one) => `the origin ${one.slice(0, 60)}`);
+  const read = (name: string, valid: RegExp, usual: string): readonly string[] => {
+    const items = splitList(other(name) ?? usual);
+    if (items.every((item) => valid.test(item)) && items.join(', ').length <= 4096) return items;
+    skipped.push(name);
+    return splitList(usual);
+  };
+  const isForAll = origins.includes('*');
+  const token = /^[-\w!#$%&'*+.^`|~]+$/;
   const cors = {
-    allowOrigins: isForAll ? ['*'] : allowOrigins,
+    allowOrigins: isForAll ? ['*'] : origins.filter((one) => corsOrigin.test(one)),
     // nginx responds with "*", for which browsers reject credentials. The filter would name the origin and admit them.
     allowCredentials: !isForAll && !isFalse(other('cors-allow-credentials') ?? ''),
-    allowMethods: splitList(
-      other('cors-allow-methods')?.toUpperCase() ?? 'GET,PUT,POST,DELETE,PATCH,OPTIONS',
+    allowMethods: read('cors-allow-methods', /^(?:[a-z]+|\*)$/i, 'GET,PUT,POST,DELETE,PATCH,OPTIONS').map(
+      (one) => one.toUpperCase(),
     ),
-    allowHeaders: splitList(other('cors-allow-headers') ?? usualHeaders),
-    exposeHeaders: splitList(other('cors-expose-headers') ?? ''),
-    maxAge: Math.max(1, Number(other('cors-max-age') ?? 1_728_000)),
+    allowHeaders: read('cors-allow-headers', token, usualCorsHeaders),
+    exposeHeaders: read('cors-expose-headers', token, ''),
+    maxAge: Math.max(1, Number(read('cors-max-age', /^-?\d{1,10}$/, '1728000')[0] ?? 1)),
+    isWildcardOneLabel: true,
   };
   filters.push({ type: 'CORS', cors });
+  return skipped.length === 0
+    ? undefined
+    : { warns: `skips what is malformed: ${skipped.slice(0, 5).join(', ')}` };
 }
 
 function readSourceRanges(value: string, settings: IngressSettings): Effect {

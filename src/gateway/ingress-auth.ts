@@ -1,13 +1,19 @@
 /** The annotation `auth-url`, as an ExternalAuth filter. */
-import type { AuthSubrequest } from '../api/index.ts';
+import type { HttpRouteFilter } from '../api/index.ts';
 import type { BackendRef } from '../cluster/index.ts';
+import { isChangeable } from './ingress-snippets.ts';
 
 export interface IngressAuth {
   /** Without a namespace, it is in that of the Ingress. */
   readonly server: Pick<BackendRef, 'name' | 'port' | 'isHost' | 'needsTls'> & {
     readonly namespace?: string;
   };
-  readonly subrequest: AuthSubrequest;
+  readonly filter: HttpRouteFilter;
+}
+
+interface Companions {
+  readonly signIn: string | undefined;
+  readonly returnParameter: string | undefined;
   readonly responseHeaders: readonly string[];
 }
 
@@ -17,10 +23,7 @@ const variables =
 /** Returns the rest of a sentence about the annotation if it cannot be honoured. */
 export function readAuthUrl(
   url: string,
-  {
-    signIn,
-    responseHeaders,
-  }: { readonly signIn: string | undefined; readonly responseHeaders: readonly string[] },
+  { signIn, returnParameter, responseHeaders }: Companions,
 ): IngressAuth | string {
   const [, scheme, name = '', port, rest = ''] =
     /^(https?):\/\/([a-z0-9][-a-z0-9.]{0,252}?)\.?(?::([1-9]\d{0,4}))?([/?].*)?$/i.exec(url) ?? [];
@@ -32,6 +35,10 @@ export function readAuthUrl(
   );
   if (unsupported !== undefined)
     return `cannot be used, because ${unsupported.slice(0, 100)} is too long or has a space or an unknown variable`;
+  if (!/^[-\w.]{1,64}$/.test(returnParameter ?? 'rd'))
+    return 'cannot be used, because auth-signin-redirect-param is not the name of a parameter';
+  if (responseHeaders.length > 64 || !responseHeaders.every(isChangeable))
+    return 'cannot be used, because auth-response-headers must list up to 64 headers, without Content-Length and Transfer-Encoding';
   const host = name.toLowerCase();
   const needsTls = scheme.toLowerCase() === 'https';
   const [, service, namespace] =
@@ -45,11 +52,19 @@ export function readAuthUrl(
       port: Number(port ?? (needsTls ? 443 : 80)),
       needsTls,
     },
-    subrequest: {
-      host: port === undefined ? host : `${host}:${port}`,
-      uri: rest.replace(/^(?!\/)/, '/'),
-      signIn,
+    filter: {
+      type: 'ExternalAuth',
+      externalAuth: {
+        protocol: 'HTTP',
+        backendRef: { group: '', kind: 'Service', name: host },
+        http: { path: '', allowedHeaders: [], allowedResponseHeaders: responseHeaders },
+        subrequest: {
+          host: port === undefined ? host : `${host}:${port}`,
+          uri: rest.replace(/^(?!\/)/, '/'),
+          signIn,
+          returnParameter,
+        },
+      },
     },
-    responseHeaders,
   };
 }

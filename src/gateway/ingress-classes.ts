@@ -1,6 +1,7 @@
 import { compareText, objectKey } from '../base/index.ts';
 import type { HttpRoute, Ingress, IngressClassRecord } from '../cluster/index.ts';
 import { readAnnotations } from './ingress-annotations.ts';
+import { joinIngresses } from './ingress-ranks.ts';
 import { translateIngress } from './ingress-routes.ts';
 
 /** The name of this controller in IngressClasses. */
@@ -36,11 +37,12 @@ export function findIngressClass(
 /** Returns the routes of the Ingresses that a Gateway serves. @param gateway `namespace/name` */
 export function listIngressRoutes(gateway: string, world: IngressWorld): readonly HttpRoute[] {
   const { classes } = world;
-  return ['', ...classes.map(({ name }) => name)]
-    .filter((className) => {
-      const found = findIngressClass(className, classes);
-      return found?.controller === ingressController && found.gateway === gateway;
-    })
-    .flatMap((className) => world.ingressesOf(className))
-    .flatMap((ingress) => translateIngress(ingress, gateway).routes);
+  const routes = ['', ...classes.map(({ name }) => name)].flatMap((className) => {
+    const found = findIngressClass(className, classes);
+    if (found?.controller !== ingressController || found.gateway !== gateway) return [];
+    return world
+      .ingressesOf(className)
+      .flatMap((one) => translateIngress(one, gateway, found.permissions).routes);
+  });
+  return joinIngresses(routes);
 }

@@ -2,6 +2,7 @@ import { objectKey, type Problem } from '../base/index.ts';
 import type { HttpRoute } from '../cluster/index.ts';
 import type { AttachedListener } from './attached-listeners.ts';
 import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { matchesIngressHost } from './ingress-routes.ts';
 import type { Excess } from './route-limits.ts';
 
 /** What has become of an Ingress at its Gateway. */
@@ -41,6 +42,13 @@ export function reportIngresses(
       const message = `Secret ${secret} is not used, because no HTTPS listener of its host has the option for the certificates of Ingresses.`;
       problems.push({ reason: 'CertificateUnused', message });
     }
+    if (serving.length > 0) problems.push(...(ingress.problems ?? []));
+    if (
+      ingress.hasTls === true &&
+      ingress.secretName === undefined &&
+      serving.some((at) => lacksCertificate(at, route))
+    )
+      problems.push(noCertificate(route));
     const rejection = excess?.get(route);
     return {
       isServed: serving.length > 0 && rejection === undefined,
@@ -59,6 +67,21 @@ export function reportIngresses(
       ];
     }),
   );
+}
+
+function lacksCertificate(
+  { listener, ingresses }: AttachedListener,
+  { hostnames: [host = ''] }: IngressRoute,
+): boolean {
+  if (listener.tls?.certificateRefs.length !== 0) return false;
+  return ![...(ingresses?.secrets.values() ?? [])].flat().some((name) => matchesIngressHost(name, host));
+}
+
+function noCertificate({ hostnames }: IngressRoute): Problem {
+  const message =
+    `HTTPS fails for ${hostnames.join()}, because tls has no secretName and the Gateway has no default certificate. ` +
+    'Name a Secret, or set the chart value ingress.defaultCertificate or the certificateRefs of the listener.';
+  return { reason: 'NoDefaultCertificate', message };
 }
 
 function noListener({ namespace, hostnames, parentRefs, ingress }: HttpRoute): Problem {

@@ -1,46 +1,55 @@
-/** Translates an Ingress into the records of routes. All later steps treat them like those of HTTPRoutes. */
-import { listClosedMatches, routeRangesAnnotation } from '../api/index.ts';
-import { formatCidr, parseObjectKey, type Problem } from '../base/index.ts';
+/** Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks those of each host. */
+import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '../api/index.ts';
+import { parseObjectKey, type Problem } from '../base/index.ts';
 import {
+  gatewayType,
   listRefs,
-  parseHttpRoute,
   type BackendRef,
-  type Fields,
-  type HttpRoute,
   type HttpRouteRuleRecord,
   type Ingress,
   type IngressBackend,
   type IngressOrigin,
   type IngressPath,
+  type IngressPermissions,
   type IngressRule,
+  type WrittenPath,
 } from '../cluster/index.ts';
-import { readAnnotations, type IngressSettings } from './ingress-annotations.ts';
-import type { IngressAuth } from './ingress-auth.ts';
-import { isAcmeChallenge, translatePath } from './ingress-paths.ts';
+import type { IngressRoute } from './attachment.ts';
+import { nginxPrefix, readAnnotations, type IngressSettings } from './ingress-annotations.ts';
+import { isAcmeChallenge, matchStart, startOfPattern, translatePath } from './ingress-paths.ts';
+import { translateRedirect, translateRewrite, type Target } from './ingress-targets.ts';
 
 export interface TranslatedIngress {
   /** Each has at most one hostname. */
-  readonly routes: readonly HttpRoute[];
+  readonly routes: readonly IngressRoute[];
   /** The problems that do not depend on other objects. */
   readonly problems: readonly Problem[];
 }
 
-/** A rule in the syntax of an HTTPRoute. Its backend stays apart, because only an Ingress can name a port. */
-interface Draft {
-  readonly matches: readonly Fields[];
-  readonly filters?: readonly Fields[];
-  readonly timeouts?: Fields;
-  readonly backend?: IngressBackend;
-}
+type Rule = Extract<HttpRouteRuleRecord, { kind: 'supported' }>;
+/** What a rule does with its requests. Without any part, they fail. */
+type Treatment = Partial<
+  Pick<Rule, 'backendRefs' | 'authRefs'> & Pick<HttpRouteRule, 'filters' | 'timeouts' | 'actions'>
+>;
+type Path = Omit<IngressPath, 'backend'> & { readonly backend?: IngressBackend | undefined };
+type Headers = HttpRouteMatch['headers'];
 
 /** Unchanged routes must keep their identity, because quotas and translations are cached by it. */
-const known = new WeakMap<Ingress, TranslatedIngress & { readonly gateway: string }>();
+const known = new WeakMap<Ingress, TranslatedIngress & { readonly context: string }>();
 
-/** @param gateway `namespace/name` */
-export function translateIngress(ingress: Ingress, gateway: string): TranslatedIngress {
+/**
+ * @param gateway `namespace/name`
+ * @param permissions those of its IngressClass
+ */
+export function translateIngress(
+  ingress: Ingress,
+  gateway: string,
+  permissions: IngressPermissions = {},
+): TranslatedIngress {
+  const context = gateway + JSON.stringify(permissions);
   const last = known.get(ingress);
-  if (last?.gateway === gateway) return last;
-  const translated = { ...new IngressTranslator(ingress, gateway).translate(), gateway };
+  if (last?.context === context) return last;
+  const translated = { ...new IngressTranslator(ingress, gateway, permissions).translate(), context };
   known.set(ingress, translated);
   return translated;
 }
@@ -50,21 +59,36 @@ export function matchesIngressHost(pattern: string, host: string): boolean {
   return pattern === host || pattern === host.replace(/^[^.]+/, '*');
 }
 
+/** Limits a wildcard to one label. Wildcards of the same depth share the condition. */
+export function hostConditions(host: string | undefined): Headers {
+  if (host?.startsWith('*.') !== true) return [];
+  const value = `[^.:]+(?:\\.[^.:]+){${host.split('.').length - 1}}\\.?(?::[0-9]*)?`;
+  return [{ type: 'RegularExpression', name: 'Host', value }];
+}
+
+export function differs(message: string): Problem {
+  return { reason: 'DiffersFromNginx', message };
+}
+
 class IngressTranslator {
   readonly #ingress: Ingress;
   readonly #gateway: string;
+  readonly #permissions: IngressPermissions;
   readonly #settings: Readonly<IngressSettings>;
   readonly #isClosed: boolean;
+  readonly #isProtected: boolean;
   /** By message. */
   readonly #problems = new Map<string, Problem>();
 
-  constructor(ingress: Ingress, gateway: string) {
+  constructor(ingress: Ingress, gateway: string, permissions: IngressPermissions) {
     const { settings, closures, warnings } = readAnnotations(ingress.annotations);
     const causes = [...(ingress.mistakes ?? []), ...closures];
     this.#ingress = ingress;
     this.#gateway = gateway;
+    this.#permissions = permissions;
     this.#settings = settings;
     this.#isClosed = causes.length > 0;
+    this.#isProtected = this.#isClosed || (settings.auth ?? settings.sourceRanges) !== undefined;
     if (this.#isClosed)
       this.#report('IngressClosed', `All requests of this Ingress fail. ${causes.join(' ')}`);
     for (const { reason, message } of warnings) this.#report(reason, message);
@@ -72,19 +96,18 @@ class IngressTranslator {
 
   translate(): TranslatedIngress {
     const { rules, defaultBackend: backend, tls } = this.#ingress;
-    const fallback = backend && [{ path: '/', pathType: 'Prefix', backend }];
     // As in ingress-nginx, a default backend beside rules is only for their hosts.
-    const hosts = rules.length === 0 ? [undefined] : [...new Set(rules.map(({ host }) => host))];
+    const hostsOf = (some: readonly IngressRule[]) => [...new Set(some.map(({ host }) => host))];
+    const redirected = rules.filter(({ paths }) => paths.length === 0 && this.#settings.redirect);
+    const hosts = backend && rules.length === 0 ? [undefined] : hostsOf(backend ? rules : redirected);
+    const fallback = [{ path: '/', pathType: 'Default', backend }];
     const routes = [
-      ...rules.flatMap((rule, index) => this.#routesOf(rule, { rule: index })),
-      ...(fallback === undefined
-        ? []
-        : hosts.flatMap((host) =>
-            this.#routesOf({ host, paths: fallback }, { rule: rules.length, isFallback: true }),
-          )),
+      ...rules.flatMap(({ host, paths }, rule) => this.#routesOf(host, paths, { rule })),
+      ...hosts.flatMap((host) => this.#routesOf(host, fallback, { rule: rules.length, isFallback: true })),
     ];
+    if (this.#settings.redirect && !backend) this.#reportPartialRedirects();
     for (const { secretName } of tls)
-      if (secretName !== undefined && !routes.some(({ ingress }) => ingress?.secretName === secretName))
+      if (secretName !== undefined && !routes.some(({ ingress }) => ingress.secretName === secretName))
         this.#report(
           'CertificateUnused',
           `Secret ${secretName} is not used, because no rule has one of its hosts.`,
@@ -96,31 +119,36 @@ class IngressTranslator {
     this.#problems.set(message, { reason, message });
   }
 
-  #routesOf({ host, paths }: IngressRule, place: IngressOrigin): readonly HttpRoute[] {
-    const { redirectsToHttps, appRoot } = this.#settings;
+  #reportPartialRedirects(): void {
+    const takesAll = ({ path, pathType }: Path) =>
+      pathType !== 'Exact' && /^\/\??(?:\(?\.\*\)?)?$/.test(path);
+    if (this.#ingress.rules.every(({ paths }) => paths.length === 0 || paths.some(takesAll))) return;
+    const { reason, message } = differs(
+      'It redirects only its own paths. ingress-nginx would add the path / unless another Ingress has it.',
+    );
+    this.#report(reason, message);
+  }
+
+  #routesOf(host: string | undefined, paths: readonly Path[], place: IngressOrigin): readonly IngressRoute[] {
+    const { redirectsToHttps, hostClosure } = this.#settings;
     const tls = this.#tlsOf(host);
-    const origin = { ...place, secretName: tls?.secretName };
-    const headers = host?.startsWith('*.') === true ? [countLabels(host)] : [];
-    const drafts = paths.map((path) => ({ path, draft: this.#draftOf(path, headers) }));
-    const served = drafts.map(({ draft }) => draft);
-    if (appRoot !== undefined && !this.#isClosed) {
-      const path = { type: 'ReplaceFullPath', replaceFullPath: appRoot };
-      served.push(redirect([{ path: { type: 'Exact', value: '/' }, headers }], { path }));
+    const origin = { ...place, secretName: tls?.secretName, hasTls: tls !== undefined, hostClosure };
+    const headers = hostConditions(host);
+    const own = paths.map((path) => this.#ruleOf(path, headers));
+    const served = [...own, ...this.#appRoot(headers)];
+    if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && tls === undefined)) {
+      const lacksRedirect = redirectsToHttps === 'WithTls' && !paths.every(isAcmeChallenge);
+      return [this.#route(host, served, { ...origin, lacksRedirect })];
     }
-    const isRedirected =
-      redirectsToHttps === 'Always' || (redirectsToHttps === 'WithTls' && tls !== undefined);
-    if (!isRedirected) return [this.#parse(host, served, origin)];
-    const toHttps = { scheme: 'https', statusCode: 308 };
-    const plain = drafts.flatMap(({ path, draft }) => {
-      if (isAcmeChallenge(path)) return [draft];
+    const plain = served.flatMap((record) => {
+      if (record.written && isAcmeChallenge(record.written)) return [record];
       // Without a certificate, a trusted proxy in front may end TLS, and a redirect would be a loop.
-      const behindProxy =
-        tls === undefined ? [{ ...draft, matches: draft.matches.map(withHttpsHeader) }] : [];
-      return [...behindProxy, redirect(draft.matches, toHttps)];
+      const behindProxy = tls === undefined ? [withHttpsHeader(record)] : [];
+      return [...behindProxy, { ...record, ...makeRule(record.rule.matches, { filters: [toHttps] }) }];
     });
     return [
-      this.#parse(host, served, { ...origin, protocol: 'HTTPS' }),
-      this.#parse(host, plain, { ...origin, protocol: 'HTTP' }),
+      this.#route(host, served, { ...origin, protocol: 'HTTPS' }),
+      this.#route(host, plain, { ...origin, protocol: 'HTTP' }),
     ];
   }
 
@@ -134,111 +162,149 @@ class IngressTranslator {
     );
   }
 
-  #draftOf(written: IngressPath, headers: readonly Fields[]): Draft {
-    const { redirect: target, upstreamHost: hostname, timeoutSeconds, filters, auth } = this.#settings;
-    const { match, rewrite: path, closure } = translatePath(written, this.#settings);
-    const matches = [{ path: match, headers }];
-    if (closure !== undefined) this.#report('PathClosed', `Requests for ${written.path} fail. ${closure}`);
+  #appRoot(headers: Headers): readonly Rule[] {
+    const { appRoot } = this.#settings;
+    if (appRoot === undefined || this.#isClosed) return [];
+    const treatment = this.#follow('app-root', '/', translateRedirect(appRoot, 302));
+    return [makeRule([{ path: { type: 'Exact', value: '/' }, headers, queryParams: [] }], treatment ?? {})];
+  }
+
+  #ruleOf({ backend, ...whole }: Path, headers: Headers): Rule {
+    const { usesRegex, rewriteTarget } = this.#settings;
+    const isProtected = this.#isProtected;
+    const own = translatePath(whole, usesRegex || rewriteTarget !== undefined);
+    const [path, { pathType }] = [whole.path.slice(0, 1024), whole];
+    const isSupported = typeof own !== 'string';
+    const start = startOfPattern(path);
+    if (!isSupported) {
+      const effect = isProtected ? `Requests that begin with ${start} fail` : 'It gets no requests';
+      this.#report('PathClosed', `The path ${path} ${own}. ${effect}.`);
+    }
     // A rule without a backend keeps its requests from a wider one, which may lack the protection.
-    if (this.#isClosed || closure !== undefined)
-      return { matches: listClosedMatches('HTTPRoute', { matches }, true) as readonly Fields[] };
-    const { backend } = written;
-    if (isAcmeChallenge(written)) return { matches, backend };
-    if (target !== undefined) return redirect(matches, target);
-    const rewrites = (path ?? hostname) ? [{ type: 'URLRewrite', urlRewrite: { path, hostname } }] : [];
+    const match = isSupported
+      ? own
+      : isProtected
+        ? { ...matchStart(start), prefixLength: path.length }
+        : undefined;
+    const isPattern = usesRegex || (rewriteTarget ?? path) !== path;
+    const written = { path, pathType, isPattern, isProtected, match };
+    const treatment = isSupported && !this.#isClosed ? this.#treat(written, backend) : {};
     return {
-      matches,
-      // The authorization server must see the path that the client has asked for.
-      filters: [...(auth ? [authFilter(auth)] : []), ...filters, ...rewrites],
-      ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
-      backend,
+      ...makeRule(match ? [{ ...match, headers, queryParams: [] }] : [], treatment),
+      written,
+      isProtected,
     };
   }
 
-  #parse(host: string | undefined, drafts: readonly Draft[], origin: IngressOrigin): HttpRoute {
-    const { namespace, name, uid, generation, createdAt } = this.#ingress;
-    const { isGrpc, needsTls, auth, sourceRanges } = this.#settings;
-    const spec = {
-      parentRefs: [parseObjectKey(this.#gateway)],
-      hostnames: host === undefined ? [] : [host],
-      rules: drafts.map(({ backend, ...rule }) => ({ ...rule, backendRefs: backend ? [{}] : [] })),
+  #treat(written: WrittenPath, backend: IngressBackend | undefined): Treatment {
+    const {
+      redirect,
+      rewriteTarget = written.path,
+      timeoutSeconds,
+      filters,
+      auth,
+      responseHeaders,
+    } = this.#settings;
+    const { path, isPattern } = written;
+    const backendRefs = backend ? [this.#refTo(backend)] : [];
+    if (isAcmeChallenge(written)) return { backendRefs };
+    const target = redirect
+      ? this.#follow(
+          redirect.annotation,
+          path,
+          translateRedirect(redirect.url, redirect.status, isPattern ? path : '/'),
+        )
+      : this.#follow('rewrite-target', path, translateRewrite(rewriteTarget, written));
+    if (target === undefined) return {};
+    const actions = { ...target.actions, ...(responseHeaders.length > 0 && { responseHeaders }) };
+    if (redirect ?? actions.redirect) return { ...target, actions };
+    return {
+      // The authorization server must see the path that the client has asked for.
+      filters: [...(auth ? [auth.filter] : []), ...filters, ...(target.filters ?? [])],
+      ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
+      actions,
+      backendRefs,
+      authRefs: this.#authRefs(),
     };
-    const annotations = sourceRanges && {
-      [routeRangesAnnotation]: sourceRanges.cidrs.map(formatCidr).join(),
-    };
-    const route = parseHttpRoute({
-      apiVersion: '',
-      kind: '',
-      metadata: { namespace, name, uid, annotations },
-      spec,
-    });
-    const rules = route.rules.map((record, index) => {
-      const { backend } = drafts[index] ?? {};
-      if (record.kind === 'supported')
-        return {
-          ...withAuth(record, auth),
-          backendRefs: backend ? [toBackendRef(backend, namespace, needsTls)] : [],
-        };
-      const why = record.message.replaceAll(/spec\.rules\[\d+]\.?/g, '');
+  }
+
+  #follow(annotation: string, path: string, target: Target | string): Treatment | undefined {
+    if (typeof target === 'string') {
       this.#report(
         'PathClosed',
-        `A path of ${host ?? 'all hosts'} is not served. As a rule of an HTTPRoute, ${why}.`,
+        `Requests for ${path} fail. The annotation ${nginxPrefix}${annotation} ${target}.`,
       );
-      return record;
-    });
+      return undefined;
+    }
+    const { filter, ...actions } = target;
+    return { filters: filter ? [filter] : [], actions };
+  }
+
+  #refTo({ port, ...target }: IngressBackend): BackendRef {
+    const { needsTls, verifiesServers } = this.#settings;
     return {
-      ...route,
+      ...target,
+      namespace: this.#ingress.namespace,
+      weight: 1,
+      ...(typeof port === 'string' ? { port: undefined, portName: port } : { port }),
+      ...(needsTls && { needsTls }),
+      ...(needsTls && !verifiesServers && { mayBeUnverified: this.#permissions.allowsUnverified === true }),
+    };
+  }
+
+  #authRefs(): readonly BackendRef[] {
+    const { auth } = this.#settings;
+    if (auth === undefined) return [];
+    const { namespace = this.#ingress.namespace, name } = auth.server;
+    const isShared = this.#permissions.loginServices?.includes(`${namespace}/${name}`) === true;
+    return [{ ...auth.server, group: '', kind: 'Service', namespace, weight: 1, isShared }];
+  }
+
+  #route(host: string | undefined, rules: readonly Rule[], ingress: IngressOrigin): IngressRoute {
+    const { namespace, name, uid, generation, createdAt } = this.#ingress;
+    const { isGrpc, sourceRanges } = this.#settings;
+    const { group, kind } = gatewayType;
+    const key = parseObjectKey(this.#gateway);
+    const parent = { namespace: key.namespace ?? namespace, name: key.name };
+    return {
       kind: isGrpc ? 'GRPCRoute' : 'HTTPRoute',
+      namespace,
+      name,
+      uid,
       generation,
       createdAt,
+      parentRefs: [{ group, kind, ...parent, sectionName: undefined, port: undefined, written: parent }],
+      parents: [],
+      hostnames: host === undefined ? [] : [host],
+      ...(sourceRanges && { sourceRanges }),
       rules,
       backendRefs: rules.flatMap(listRefs),
-      ingress: origin,
+      ingress,
     };
   }
 }
 
-function authFilter({ responseHeaders: allowedResponseHeaders }: IngressAuth): Fields {
-  const externalAuth = { protocol: 'HTTP', backendRef: { name: 'auth' }, http: { allowedResponseHeaders } };
-  return { type: 'ExternalAuth', externalAuth };
-}
+const toHttps: HttpRouteFilter = {
+  type: 'RequestRedirect',
+  requestRedirect: { scheme: 'https', statusCode: 308 },
+};
 
-/** Adds what the filter of an HTTPRoute cannot say. */
-function withAuth<Record extends Extract<HttpRouteRuleRecord, { kind: 'supported' }>>(
-  record: Record,
-  auth: IngressAuth | undefined,
-): Record {
-  if (auth === undefined) return record;
-  const { rule, authRefs = [] } = record;
-  const { server, subrequest } = auth;
-  const filters = rule.filters.map(({ externalAuth, ...filter }) =>
-    externalAuth ? { ...filter, externalAuth: { ...externalAuth, subrequest } } : filter,
-  );
-  return { ...record, rule: { ...rule, filters }, authRefs: authRefs.map((ref) => ({ ...ref, ...server })) };
-}
-
-function redirect(matches: Draft['matches'], requestRedirect: Fields): Draft {
-  return { matches, filters: [{ type: 'RequestRedirect', requestRedirect }] };
+function makeRule(
+  matches: readonly HttpRouteMatch[],
+  { backendRefs = [], authRefs = [], ...rest }: Treatment,
+): Rule {
+  const shares = backendRefs.map(({ weight }) => ({ weight, filters: [] }));
+  return {
+    kind: 'supported',
+    rule: { matches, filters: [], actions: {}, ...rest, backendRefs: shares },
+    backendRefs,
+    authRefs,
+  };
 }
 
 /** The L7 switch keeps this header only from a trusted proxy. */
-function withHttpsHeader(match: Fields): Fields {
-  const headers = [match['headers'] ?? []].flat();
-  return { ...match, headers: [...headers, { name: 'X-Forwarded-Proto', value: 'https' }] };
-}
-
-/** Limits a wildcard to one label. Wildcards of the same depth share the condition. */
-function countLabels(wildcard: string): Fields {
-  const value = `[^.:]+${String.raw`\.[^.:]+`.repeat(wildcard.split('.').length - 1)}\\.?(?::[0-9]*)?`;
-  return { type: 'RegularExpression', name: 'Host', value };
-}
-
-function toBackendRef({ port, ...target }: IngressBackend, namespace: string, needsTls: boolean): BackendRef {
-  return {
-    ...target,
-    namespace,
-    weight: 1,
-    ...(typeof port === 'string' ? { port: undefined, portName: port } : { port }),
-    ...(needsTls && { needsTls }),
-  };
+function withHttpsHeader(record: Rule): Rule {
+  const header = { type: 'Exact', name: 'X-Forwarded-Proto', value: 'https' } as const;
+  const matches = record.rule.matches.map((match) => ({ ...match, headers: [...match.headers, header] }));
+  return { ...record, rule: { ...record.rule, matches } };
 }

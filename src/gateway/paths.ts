@@ -12,7 +12,7 @@ export function normalizePath(path: string): string {
  * Returns the path segments with which every request of a match begins. A prefix matches whole segments, so `/a` and
  * `/a/` are the same. The root is the empty string.
  */
-export function prefixOf({ path: { type, value } }: HttpRouteMatch): string {
+export function prefixOf({ path: { type, value } }: Pick<HttpRouteMatch, 'path'>): string {
   return type === 'RegularExpression'
     ? compilePattern(value).pathPrefix
     : normalizePath(value).replace(/\/$/, '');

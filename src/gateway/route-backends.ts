@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { HttpRouteFilter, HttpRouteRule } from '../api/index.ts';
+import type { HttpRouteFilter, HttpRouteRule, IngressActions } from '../api/index.ts';
 import { formatCidr, objectKey } from '../base/index.ts';
 import type { BackendRef, HttpRoute, TlsRoute } from '../cluster/index.ts';
 import { countSegments, prefixOf } from './paths.ts';
@@ -62,22 +62,42 @@ function withRanges({ sourceRanges }: HttpRoute | TlsRoute, plain: RouteBackends
 }
 
 function measureRule(kind: string, rule: HttpRouteRule, refs: readonly BackendRef[]): RouteBackends {
-  const { filters, timeouts, retry, matches, backendRefs } = rule;
+  const { filters, timeouts, retry, matches, backendRefs, actions } = rule;
+  const ofActions = measureActions(actions);
   const lengths = new Set(matches.map((match) => countSegments(prefixOf(match))));
   const sections: Section[] = [];
   let bytes = 0;
   for (const index of refs.length === 0 ? [0] : refs.keys()) {
     const own = backendRefs[index]?.filters ?? [];
     const all = [...filters, ...own];
-    const text = JSON.stringify([kind, timeouts, retry, all]);
+    const text = JSON.stringify([kind, timeouts, retry, all, actions]);
     const settings = all.length === 0 ? text : hash('sha256', text, 'base64');
     // The rewrite contains the number of segments of the matched prefix.
     for (const length of all.some(replacesPrefix) ? lengths : [0]) {
-      sections.push(sectionOf(`${settings} ${length}`, refs[index], all));
-      bytes += sizeOf(filters) + sizeOf(own);
+      const section = sectionOf(`${settings} ${length}`, refs[index], all);
+      sections.push({ ...section, cost: section.cost + ofActions.cost });
+      bytes += sizeOf(filters) + sizeOf(own) + ofActions.bytes;
     }
   }
   return { sections, bytes };
+}
+
+/** Each group of a rewrite has its own copy of the pattern. */
+function measureActions({ pattern, rewrite, redirect, responseHeaders = [] }: IngressActions = {}): Record<
+  'cost' | 'bytes',
+  number
+> {
+  const template = redirect?.location ?? rewrite ?? '';
+  const groups = template.match(/\$\d/g)?.length ?? 0;
+  const texts = [
+    template,
+    pattern?.repeat(groups),
+    ...responseHeaders.map(({ name, value }) => name + value),
+  ];
+  return {
+    cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5),
+    bytes: texts.join('').length,
+  };
 }
 
 function sectionOf(

@@ -13,17 +13,11 @@ import { findPort, isOpen } from './switch-rig.ts';
 export async function startNginx(
   serverPorts: Readonly<Record<Protocol, number>>,
 ): Promise<{ readonly port: number; readonly stop: () => Promise<void> }> {
-  const folder = mkdtempSync(join(tmpdir(), 'nginx-'));
   const port = await findPort();
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    (name) => `${name}_temp_path ${folder}/${name};`,
-  );
-  writeFileSync(
-    join(folder, 'nginx.conf'),
-    `daemon off; master_process off; user root; pid ${folder}/pid; events {}
-    http {
-      ${temporary.join(' ')}
-      access_log off; http2 on; client_max_body_size 0;
+  return runNginx(
+    port,
+    () => `
+      http2 on; client_max_body_size 0;
       proxy_http_version 1.1; proxy_buffering off; proxy_request_buffering off;
       ignore_invalid_headers off; large_client_header_buffers 4 32k; proxy_redirect off;
       proxy_buffer_size 32k; proxy_buffers 4 32k; grpc_buffer_size 32k;
@@ -37,7 +31,23 @@ export async function startNginx(
         listen 127.0.0.1:${port}; server_name http2.test;
         location / { grpc_pass 127.0.0.1:${serverPorts['HTTP/2']}; }
       }
-    }`,
+    `,
+  );
+}
+
+/** @param format returns the content of the block `http`, and may write files into the folder */
+export async function runNginx(
+  port: number,
+  format: (folder: string) => string,
+): ReturnType<typeof startNginx> {
+  const folder = mkdtempSync(join(tmpdir(), 'nginx-'));
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (name) => `${name}_temp_path ${folder}/${name};`,
+  );
+  writeFileSync(
+    join(folder, 'nginx.conf'),
+    `daemon off; master_process off; user root; pid ${folder}/pid; events {}
+    http { ${temporary.join(' ')} access_log off; ${format(folder)} }`,
   );
   const args = ['-e', join(folder, 'log'), '-c', join(folder, 'nginx.conf')];
   const child = spawn(findImageProgram('nginx'), args, { stdio: ['ignore', 'ignore', 'inherit'] });

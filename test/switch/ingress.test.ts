@@ -220,14 +220,14 @@ describe('annotations beside an open Ingress of the same host', () => {
     { 'auth-url': 'http://auth/?token=$cookie_token' },
     { 'auth-url': 'http://auth/', 'auth-snippet': 'x' },
     { 'whitelist-source-range': '192.0.2.0/33' },
-    { 'auth-tls-secret': 'default/ca' },
+    { 'auth-tls-secret': 'default/ca', 'auth-tls-verify-client': 'optional' },
     { 'denylist-source-range': '203.0.113.0/24' },
     { 'configuration-snippet': 'deny all;' },
-    { 'server-snippet': 'deny all;' },
+    { 'server-snippet': 'set $a b;' },
     { 'ssl-passthrough': 'true' },
     { 'enable-modsecurity': 'true' },
     { 'backend-protocol': 'FCGI' },
-    { 'permanent-redirect': 'https://$host/x' },
+    { 'permanent-redirect': 'ftp://example.org/x' },
   ])
     it(`${JSON.stringify(nginx)} closes it`, () => {
       const { ask, problems } = beside(nginx);
@@ -248,7 +248,10 @@ describe('annotations beside an open Ingress of the same host', () => {
   });
 
   it('a rewrite that is not supported, and TLS without a policy, reach no server', () => {
-    assert.equal(beside({ 'rewrite-target': '/$2/$1' }, '/admin/(a)/(b)').ask(shop, '/admin/a/b'), closed);
+    assert.equal(
+      beside({ 'rewrite-target': '/$2/$arg_a' }, '/admin/(a)/(b)').ask(shop, '/admin/a/b'),
+      closed,
+    );
     const { ask, problems } = beside({ 'backend-protocol': 'HTTPS' });
     assert.deepEqual([ask(shop, '/admin'), problems], [closed, ['admin UnsupportedProtocol']]);
   });

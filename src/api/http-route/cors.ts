@@ -44,3 +44,9 @@ export const corsSchema = fields({
   exposeHeaders: list(headerName, 0, maxEntries).refine(fitsHeader, tooLong).default([]),
   maxAge: integer(1, 2 ** 31 - 1).default(5),
 });
+
+/** An Ingress may name any method, and its wildcard origins are narrower. */
+export type CorsSettings = Omit<z.output<typeof corsSchema>, 'allowMethods'> & {
+  allowMethods: string[];
+  isWildcardOneLabel?: boolean;
+};

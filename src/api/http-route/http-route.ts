@@ -1,10 +1,11 @@
 import * as z from 'zod';
 import { gatewayApiGroup, type gatewayApiVersion } from '../gateway/gateway.ts';
 import { anyHostName, preciseHostName } from '../gateway/host-names.ts';
+import type { IngressActions, MatchPlacement } from './ingress-rule.ts';
 import { choice, fields, integer, label, list, objectName, text, words } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { apiGroup, type NamespacedMetadata } from '../schema/metadata.ts';
-import { corsSchema, methods } from './cors.ts';
+import { corsSchema, methods, type CorsSettings } from './cors.ts';
 import { findPatternProblem } from './pattern.ts';
 
 /** The length limit of most lists. */
@@ -25,6 +26,10 @@ function path() {
     (written) => !forbiddenInPaths.test(written),
     'must be a path without "//", "/./", "/../", "%2F" and "%00"',
   );
+}
+
+export function isRoutePath(written: string): boolean {
+  return written.length <= 1024 && pathCharacters.test(written) && !forbiddenInPaths.test(written);
 }
 
 export const matchType = () => choice(['Exact', 'RegularExpression']).default('Exact');
@@ -171,8 +176,10 @@ export interface AuthSubrequest {
   readonly host: string;
   /** The path with its query. It may contain `$host`, `$scheme`, `$request_uri`, `$escaped_request_uri` and `$request_method`. */
   readonly uri: string;
-  /** Where a client is redirected after a 401, with the same variables. `rd` is added unless the query has it. */
+  /** Where a client is redirected after a 401, with the same variables. */
   readonly signIn?: string | undefined;
+  /** The parameter of `signIn` for the way back. It is added unless the query has it. @default rd */
+  readonly returnParameter?: string | undefined;
 }
 
 /** The filter types that the L7 switch supports, each with the field for its settings. */
@@ -209,7 +216,7 @@ const filterSchema = fields(
       hostname: preciseHostName().optional(),
       path: pathChangeSchema.optional(),
     }).optional(),
-    cors: corsSchema.optional(),
+    cors: (corsSchema as z.ZodType<CorsSettings>).optional(),
     // A transform would hide the defaults of the enclosing lists from the JSON schema.
     externalAuth: (
       externalAuthSchema as z.ZodType<z.output<typeof externalAuthSchema> & { subrequest?: AuthSubrequest }>
@@ -295,11 +302,14 @@ export const httpRouteSpecSchema = fields({
 export type HttpRouteSpec = Immutable<z.output<typeof httpRouteSpecSchema>>;
 export type HttpRouteRule = Omit<Immutable<z.output<typeof httpRuleSchema>>, 'matches'> & {
   readonly matches: readonly HttpRouteMatch[];
+  /** Set for each rule of an Ingress. */
+  readonly actions?: IngressActions;
 };
-export type HttpRouteMatch = Immutable<z.output<typeof matchSchema>> & {
-  /** Regular expressions for the service and method of a gRPC call, where the path cannot express them. */
-  readonly call?: { readonly service?: string | undefined; readonly method?: string | undefined };
-};
+export type HttpRouteMatch = Immutable<z.output<typeof matchSchema>> &
+  MatchPlacement & {
+    /** Regular expressions for the service and method of a gRPC call, where the path cannot express them. */
+    readonly call?: { readonly service?: string | undefined; readonly method?: string | undefined };
+  };
 export type HttpRouteFilter = HttpRouteRule['filters'][number];
 export type HttpPathChange = Immutable<z.output<typeof pathChangeSchema>>;
 

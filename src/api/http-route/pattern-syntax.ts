@@ -6,8 +6,19 @@ export type ByteSet = bigint;
 export type PatternNode =
   | { readonly kind: 'byte'; readonly set: ByteSet }
   | { readonly kind: 'start' | 'end' }
-  | { readonly kind: 'group'; readonly alternatives: readonly (readonly PatternNode[])[] }
-  | { readonly kind: 'repeat'; readonly item: PatternNode; readonly min: number; readonly max: number };
+  | {
+      readonly kind: 'group';
+      readonly alternatives: readonly (readonly PatternNode[])[];
+      /** Set if it captures. The first such group has 1. */
+      readonly number?: number;
+    }
+  | {
+      readonly kind: 'repeat';
+      readonly item: PatternNode;
+      readonly min: number;
+      readonly max: number;
+      readonly isLazy: boolean;
+    };
 
 /** Its message continues a sentence about the pattern, such as "has no closing ")"". */
 export class PatternError extends Error {}
@@ -35,6 +46,7 @@ export function parsePattern(pattern: string): PatternNode {
 
 class PatternParser {
   #rest: string;
+  #groups = 0;
   readonly #ignoresCase: boolean;
 
   constructor(pattern: string) {
@@ -48,7 +60,7 @@ class PatternParser {
     return whole;
   }
 
-  #alternatives(depth: number): PatternNode {
+  #alternatives(depth: number): PatternNode & { kind: 'group' } {
     if (depth > maxDepth) throw new PatternError(`nests more than ${maxDepth} groups`);
     const alternatives: PatternNode[][] = [];
     do {
@@ -60,10 +72,12 @@ class PatternParser {
   }
 
   #atom(depth: number): PatternNode {
-    if (this.#take(/^\((?:\?:|\?P?<\w+>|(?!\?))/)) {
+    const [opening] = this.#take(/^\((?:\?:|\?P?<\w+>|(?!\?))/) ?? [];
+    if (opening !== undefined) {
+      const capture = opening !== '(?:' && { number: ++this.#groups };
       const group = this.#alternatives(depth + 1);
       if (!this.#take(/^\)/)) throw new PatternError('has a "(" without ")"');
-      return group;
+      return { ...group, ...capture };
     }
     if (this.#rest.startsWith('('))
       throw new PatternError(
@@ -82,10 +96,10 @@ class PatternParser {
 
   #repeat(item: PatternNode): PatternNode {
     if (item.kind === 'start' || item.kind === 'end') return item;
-    // A pattern must match the whole value, so a lazy quantifier means the same as a greedy one.
-    const found = this.#take(/^(?:([*+?])|\{(\d+)(,(\d*))?\})\??/);
+    // A pattern must match the whole value, so a lazy quantifier changes only what groups capture.
+    const found = this.#take(/^(?:([*+?])|\{(\d+)(,(\d*))?\})(\?)?/);
     if (found === undefined) return item;
-    const [, sign, first, comma, last] = found;
+    const [, sign, first, comma, last, lazy] = found;
     const min = Number(first ?? sign === '+');
     const max =
       sign === '?' ? 1 : sign !== undefined || last === '' ? Infinity : Number(comma ? last : first);
@@ -98,7 +112,7 @@ class PatternParser {
       throw new PatternError(
         'repeats a group without a limit; write a count such as {0,8}, or repeat a class',
       );
-    return { kind: 'repeat', item, min, max };
+    return { kind: 'repeat', item, min, max, isLazy: lazy !== undefined };
   }
 
   #class(): ByteSet {

@@ -29,6 +29,18 @@ export function compilePattern(pattern: string): RoutePattern {
   return result;
 }
 
+/** Like `findPatternProblem`, for `captureGroup`. HAProxy limits the arguments of a converter. */
+export function findCaptureProblem(pattern: string): string | undefined {
+  return (
+    findPatternProblem(pattern) ?? (compilePattern(pattern).source.length > 8000 ? 'is too long' : undefined)
+  );
+}
+
+/** Returns a source that matches any value. Its first group has the text of the given group, or else nothing. */
+export function captureGroup(pattern: string, group: number): string {
+  return String.raw`^(?:${format(parsePattern(pattern), group)}|[\s\S]*)()${end}`;
+}
+
 function tryCompile(pattern: string): RoutePattern | PatternError {
   if (pattern.length > maxLength) return new PatternError(`has more than ${maxLength} characters`);
   const known = compiled.get(pattern);
@@ -49,7 +61,7 @@ function tryCompile(pattern: string): RoutePattern | PatternError {
 /** In PCRE2, `$` would also match before a final line feed, which a decoded query value can have. */
 const end = String.raw`(?![\s\S])`;
 
-function format(node: PatternNode): string {
+function format(node: PatternNode, captured = 0): string {
   switch (node.kind) {
     case 'byte':
       return formatSet(node.set);
@@ -58,9 +70,9 @@ function format(node: PatternNode): string {
     case 'end':
       return end;
     case 'group':
-      return `(?:${node.alternatives.map((nodes) => nodes.map(format).join('')).join('|')})`;
+      return `(${node.number === captured ? '' : '?:'}${node.alternatives.map((nodes) => nodes.map((one) => format(one, captured)).join('')).join('|')})`;
     case 'repeat':
-      return `${format(node.item)}{${node.min},${node.max === Infinity ? '' : node.max}}`;
+      return `${format(node.item, captured)}{${node.min},${node.max === Infinity ? '' : node.max}}${node.isLazy && captured > 0 ? '?' : ''}`;
   }
 }
 

@@ -56,6 +56,10 @@ export interface BackendRef {
   readonly portName?: string;
   /** Whether an Ingress says that the servers expect TLS. */
   readonly needsTls?: boolean;
+  /** Whether its IngressClass lets that TLS go without a policy. Undefined if the class has no say. */
+  readonly mayBeUnverified?: boolean;
+  /** For the Service of an `auth-url`: whether its IngressClass shares it with all namespaces. */
+  readonly isShared?: boolean;
   /** Whether `name` is the host of an Ingress's `auth-url`, and no Service. */
   readonly isHost?: boolean;
   /** The weight relative to the other backends, from 0 to 1,000,000. */

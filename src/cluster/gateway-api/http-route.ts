@@ -1,4 +1,12 @@
-import { listClosedMatches, listExternalAuth, parseRouteRule, type HttpRouteRule } from '../../api/index.ts';
+import {
+  isGuarded,
+  listClosedMatches,
+  listExternalAuth,
+  parseRouteRule,
+  type HttpRouteMatch,
+  type HttpRouteRule,
+} from '../../api/index.ts';
+import type { Problem } from '../../base/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
 import { parseBackendRef, parseGatewayRoute, type BackendRef, type GatewayRoute } from './gateway-route.ts';
 import { fieldsOf, listOf, textsOf, type Fields } from '../read-fields.ts';
@@ -24,9 +32,33 @@ export interface IngressOrigin {
   readonly protocol?: 'HTTP' | 'HTTPS';
   /** The Secret with the certificate of its host. */
   readonly secretName?: string | undefined;
+  /** Whether `spec.tls` lists its host. */
+  readonly hasTls?: boolean;
+  /** Whether it serves HTTP only because it has no `tls` of its own. */
+  readonly lacksRedirect?: boolean;
+  /** The beginnings of the paths that an annotation closes for all Ingresses of the host. */
+  readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
+  /** Those that depend on the other Ingresses of its host. */
+  readonly problems?: readonly Problem[];
 }
 
-export type HttpRouteRuleRecord =
+/** A path of an Ingress. Its rules for HTTP and HTTPS share this object. */
+export interface WrittenPath {
+  readonly path: string;
+  /** `Default` for a default backend. */
+  readonly pathType: string;
+  /** Whether its annotations make it a regular expression in ingress-nginx. */
+  readonly isPattern: boolean;
+  readonly isProtected: boolean;
+  /** What it matches by itself, or undefined if it gets no requests. */
+  readonly match: Omit<HttpRouteMatch, 'headers' | 'queryParams'> | undefined;
+}
+
+export type HttpRouteRuleRecord = {
+  /** Whether its author wants some clients turned away, so that no wider rule may get its requests. */
+  readonly isProtected?: boolean;
+  readonly written?: WrittenPath;
+} & (
   | {
       readonly kind: 'supported';
       /** Its `backendRefs` have weights and filters. What they refer to is in the list below, in the same order. */
@@ -40,7 +72,13 @@ export type HttpRouteRuleRecord =
       readonly message: string;
       /** Its matches without a backend, so that their requests fail. Undefined if no match is supported. */
       readonly closed: HttpRouteRule | undefined;
-    };
+    }
+);
+
+/** Returns the rule that gets the requests of a record. */
+export function ruleOf(record: HttpRouteRuleRecord): HttpRouteRule | undefined {
+  return record.kind === 'supported' ? record.rule : record.closed;
+}
 
 export function parseHttpRoute(object: KubeObject): HttpRoute {
   return parseRoute('HTTPRoute', object);
@@ -75,8 +113,10 @@ function parseRule(
 ): HttpRouteRuleRecord {
   const backends = listOf(rule['backendRefs']).map(fieldsOf);
   const parsed = parseRouteRule(route.kind, rule);
+  const protection = (route.sourceRanges !== undefined || isGuarded(rule)) && { isProtected: true };
   if (parsed.ok)
     return {
+      ...protection,
       kind: 'supported',
       rule: parsed.value,
       backendRefs: backends.map((backend) => parseBackendRef(backend, route)),
@@ -86,6 +126,7 @@ function parseRule(
   const bare = matches.length === 0 ? undefined : parseRouteRule(route.kind, { matches });
   const messages = parsed.problems.map(({ message }) => message);
   return {
+    ...protection,
     kind: 'unsupported',
     closed: bare?.ok === true ? bare.value : undefined,
     message: messages.join(' ').replaceAll('spec.rules[0]', `spec.rules[${index}]`),

@@ -1,4 +1,4 @@
-import { routeRangesAnnotation } from '../../api/index.ts';
+import { apiGroup as ownGroup, routeRangesAnnotation } from '../../api/index.ts';
 import { objectKey } from '../../base/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
 import { gatewayObject, type GatewayObject } from '../gateway-api/gateway.ts';
@@ -12,6 +12,15 @@ export interface IngressClassRecord {
   readonly isDefault: boolean;
   /** The Gateway in its parameters, as `namespace/name`. */
   readonly gateway: string | undefined;
+  readonly permissions: IngressPermissions;
+}
+
+/** What an administrator allows all Ingresses of a class. */
+export interface IngressPermissions {
+  /** The Services that `auth-url` may name from any namespace, as `namespace/name`. */
+  readonly loginServices?: readonly string[];
+  /** Whether servers without a BackendTLSPolicy may get TLS without verification. */
+  readonly allowsUnverified?: boolean;
 }
 
 export interface Ingress extends GatewayObject {
@@ -53,12 +62,17 @@ const ofControllers =
 export function parseIngressClass({ metadata, spec }: KubeObject): IngressClassRecord {
   const { controller, parameters } = fieldsOf(spec);
   const { apiGroup, kind, namespace, name } = textMapOf(parameters);
+  const annotations = textMapOf(metadata['annotations']);
   const isGateway = apiGroup === gatewayType.group && kind === gatewayType.kind;
   return {
     name: metadata.name,
     controller: textOf(controller) ?? '',
-    isDefault: fieldsOf(metadata['annotations'])['ingressclass.kubernetes.io/is-default-class'] === 'true',
+    isDefault: annotations['ingressclass.kubernetes.io/is-default-class'] === 'true',
     gateway: isGateway && namespace && name ? objectKey({ namespace, name }) : undefined,
+    permissions: {
+      loginServices: annotations[`${ownGroup}/login-services`]?.split(/[\s,]+/) ?? [],
+      allowsUnverified: annotations[`${ownGroup}/allow-unverified-backends`] === 'true',
+    },
   };
 }
 

@@ -124,7 +124,7 @@ export class IngressReconciler {
     const gateway = kinds.gateways.isAbsent ? undefined : kinds.gateways.store.part(addressOutline).get(key);
     if (gateway === undefined || !this.#isOurs(gateway))
       return { addresses: [], warnings: [noGateway(ingressClass)] };
-    const { routes, problems } = translateIngress(ingress, key);
+    const { routes, problems } = translateIngress(ingress, key, ingressClass.permissions);
     if (routes.length === 0) return { addresses: [], warnings: problems };
     const report = this.#reports.get(key)?.get(objectKey(ingress));
     if (report === undefined) return undefined;

@@ -98,9 +98,11 @@ function ingressRoutesTo(
   service: ObjectKey,
 ): readonly ServedRoute[] {
   return (ingresses?.store.part(ingressOutline).byIndex('service', service) ?? []).flatMap((ingress) => {
-    const { controller, gateway } =
+    const { controller, gateway, permissions } =
       findIngressClass(ingress.className, [...(ingressClasses?.store.values() ?? [])]) ?? {};
-    return controller === ingressController && gateway ? translateIngress(ingress, gateway).routes : [];
+    return controller === ingressController && gateway
+      ? translateIngress(ingress, gateway, permissions).routes
+      : [];
   });
 }
 

@@ -122,11 +122,8 @@ local function refuse(txn, status, headers, body)
 end
 
 local function redirect(txn, template, request, response)
+  request.escaped_url = escape(expand('$scheme://$http_host$request_uri', request))
   local location = expand(template, request)
-  if not template:find('[?&]rd=') then
-    local back = escape(expand('$scheme://$http_host$request_uri', request))
-    location = location .. (template:find('?', 1, true) and '&rd=' or '?rd=') .. back
-  end
   refuse(txn, 302, { location = { location }, ['set-cookie'] = response.headers['set-cookie'] })
 end
 
@@ -161,6 +158,8 @@ core.register_action('authorize', { 'http-req' }, function(txn, id, path, asked,
   if is_subrequest then
     method, target = 'GET', expand(path, request)
     put('x-original-url', expand('$scheme://$http_host$request_uri', request))
+    put('x-original-uri', request.request_uri)
+    put('x-sent-from', 'nginx-ingress-controller')
     put('x-original-method', request.request_method)
     put('x-auth-request-redirect', request.request_uri)
     put('x-forwarded-host', request.http_host)

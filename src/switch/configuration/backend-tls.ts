@@ -41,3 +41,6 @@ export function formatBackendTls(
   const own = ownFile === undefined ? '' : ` crt "\${.FILE}${ownFile.slice(configurationFile.length)}"`;
   return `default-server ssl verify required ca-file ${file}${own} sni str(${hostname}) verifyhost ${hostname}`;
 }
+
+/** The same line for servers that an administrator has exempted from verification. */
+export const unverifiedTls = 'default-server ssl verify none';

@@ -23,11 +23,14 @@ export function formatCondition(condition: Condition): readonly string[] {
   ];
 }
 
-/** Returns the same ACLs for the path with its `.` segments, or undefined if none of them reads the path. */
-export function withDotSegments(tests: readonly string[]): readonly string[] | undefined {
+/** Returns the same ACLs for another reading of the path, or undefined if none of them reads the path. */
+export function withPath(
+  variable: 'dotted' | 'lax',
+  tests: readonly string[],
+): readonly string[] | undefined {
   const readsPath = /^\{ path\b/;
   return tests.some((test) => readsPath.test(test))
-    ? tests.map((test) => test.replace(readsPath, '{ var(txn.dotted)'))
+    ? tests.map((test) => test.replace(readsPath, `{ var(txn.${variable})`))
     : undefined;
 }
 

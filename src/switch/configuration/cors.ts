@@ -23,7 +23,7 @@ export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly strin
   return [
     ...allowOrigins.map(
       (origin) =>
-        `http-request set-var(txn.origin) req.fhdr(origin) if { req.fhdr(origin,-1) -i -m reg '^${patternOf(origin)}$' }`,
+        `http-request set-var(txn.origin) req.fhdr(origin) if { req.fhdr(origin,-1) -i -m reg '^${patternOf(origin, settings)}$' }`,
     ),
     'http-request set-var(txn.preflight) req.fhdr(access-control-request-method) if { method OPTIONS } { req.fhdr(origin) -m found }',
     `http-request set-var(txn.preflight_headers) req.fhdr(access-control-request-headers) if ${isPreflight}`,
@@ -43,12 +43,15 @@ export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly strin
   ];
 }
 
-/** The schema admits only letters, digits and `-.:/*` in an origin. */
-function patternOf(origin: string): string {
+/** An origin has only letters, digits and `-.:/*`. */
+function patternOf(origin: string, { isWildcardOneLabel = false }: HttpFilterSettings<'CORS'>): string {
+  if (origin === 'null') return origin;
   if (origin === '*') return '[!-~]{1,300}';
   const [scheme = '', host = '', written] = origin.split(/:\/\/|:/);
   const standard = scheme === 'https' ? 443 : 80;
   const port = Number(written ?? standard);
-  const hosts = host.replaceAll('.', '[.]').replace('*', '[a-z0-9_.-]{1,253}');
+  const hosts = host
+    .replaceAll('.', '[.]')
+    .replace('*', isWildcardOneLabel ? '[a-z0-9-]{1,63}' : '[a-z0-9_.-]{1,253}');
   return `${scheme}://${hosts}(:${port})${port === standard ? '?' : ''}`;
 }

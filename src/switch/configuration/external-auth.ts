@@ -4,7 +4,7 @@
  * connections like any other.
  */
 import { hash } from 'node:crypto';
-import type { HttpFilterSettings } from '../../api/index.ts';
+import type { AuthSubrequest, HttpFilterSettings } from '../../api/index.ts';
 import { authScriptEnding } from './auth-script.ts';
 import { socketFolderVariable, type ProcessSettings } from './listener.ts';
 import { relaxParser } from './request-rules.ts';
@@ -42,7 +42,7 @@ export function formatExternalAuth(
     ['authorization', ...http.allowedHeaders].join().toLowerCase(),
     http.allowedResponseHeaders.join().toLowerCase(),
     subrequest?.host ?? '',
-    subrequest?.signIn ?? '',
+    subrequest ? formatSignIn(subrequest) : '',
   ].map((word) => `x${Buffer.from(word).toString('hex')}`);
   const refuse = 'http-request return status 503 content-type text/plain string';
   return [
@@ -56,6 +56,12 @@ export function formatExternalAuth(
     String.raw`${refuse} "ExternalAuth needs an HAProxy with Lua.\n" if TRUE`,
     '.endif',
   ];
+}
+
+function formatSignIn({ signIn, returnParameter = 'rd' }: AuthSubrequest): string {
+  if (signIn === undefined) return '';
+  if (['?', '&'].some((start) => signIn.includes(`${start}${returnParameter}=`))) return signIn;
+  return `${signIn}${signIn.includes('?') ? '&' : '?'}${returnParameter}=$escaped_url`;
 }
 
 type Sections = readonly { readonly lines: readonly string[] }[];

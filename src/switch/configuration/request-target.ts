@@ -4,12 +4,14 @@ import { normalizePath } from '../../gateway/pure.ts';
 const badEscape = /%(?![0-9A-Fa-f]{2})/;
 const separator = String.raw`(?:[/\x5c]|%2F|%5C)`;
 /** For a normalized path. HAProxy's decoder cannot help, because in 3.4 it fails at `%00`. */
-const parentOrNul = `(?:^|${separator})[.][.](?:${separator}|;|%3B|$)|%00`;
+export const parentOrNul = `(?:^|${separator})[.][.](?:${separator}|;|%3B|$)|%00`;
 /** Whatever some server would resolve as `/./` in a normalized path. */
 const dotSegments = `${separator}(?:[.](?:(?:;|%3B)[^/]*)?(?:${separator}|$))+`;
 /** Many servers ignore the parameters of a segment, and read any series of separators as one slash. */
 const parameters = '(?:;|%3B)[^/]*';
 const hasLaxReading = String.raw`//|[;\x5c]|%(?:2F|3B|5C)`;
+const slashes = '(?:/|%2F)+';
+const keptByNginx = String.raw`[;\x5c]|%3B|%5C`;
 
 /** An escape that normalization keeps, and that hides neither NUL, a separator nor parameters. */
 const normalEscape = '%(?:0[1-9A-F]|[189A-F][0-9A-F]|2[0-9A-C]|3[AC-F]|40|5[BDE]|60|7[BCDF])';
@@ -22,6 +24,9 @@ export const hadDotSegments = '{ var(txn.dotted) -m found }';
 
 /** The test for a path that some servers read as another one, which `txn.lax` holds. */
 export const hasLaxPath = '{ var(txn.lax) -m found }';
+
+/** The test for a path that nginx reads in a third way, which `txn.merged` holds: it only merges slashes. */
+export const hasMergedPath = '{ var(txn.merged) -m found }';
 
 /** @param reject returns a rule that rejects an unusual request if all tests match */
 export function normalizeTarget(reject: (...tests: readonly string[]) => string): readonly string[] {
@@ -43,6 +48,7 @@ export function normalizeTarget(reject: (...tests: readonly string[]) => string)
     `http-request set-var(txn.resolved) 'path,regsub("${dotSegments}",/,g)' if ${hadDotSegments}`,
     `http-request set-path %[var(txn.resolved)] if ${hadDotSegments}`,
     `http-request set-var(txn.lax) 'path,regsub("${parameters}",,g),regsub("${separator}+",/,g)' if !ordinary { path -m reg '${hasLaxReading}' }`,
+    `http-request set-var(txn.merged) 'path,regsub("${slashes}",/,g)' if ${hasLaxPath} { path -m reg '//|%2F' } { path -m reg '${keptByNginx}' }`,
   ];
 }
 
@@ -60,6 +66,13 @@ export function readLaxly(path: string): string {
   return normalizePath(path)
     .replaceAll(new RegExp(parameters, 'g'), '')
     .replaceAll(new RegExp(`${separator}+`, 'g'), '/');
+}
+
+/** Returns what `txn.merged` would hold. */
+export function mergeSlashes(path: string): string | undefined {
+  const normal = normalizePath(path);
+  const merged = normal.replaceAll(new RegExp(slashes, 'g'), '/');
+  return merged !== normal && new RegExp(keptByNginx).test(normal) ? merged : undefined;
 }
 
 /** Returns the path that routes see, or undefined if it has no `.` segment. */

@@ -25,6 +25,8 @@ export interface ConditionList {
   readonly conditions: readonly (readonly string[])[];
   /** The listeners that have a path with this list. Requests to other listeners do not evaluate it. */
   readonly listeners: ReadonlySet<number>;
+  /** Whether a decision with this list has a rule that turns clients away. */
+  readonly hasGuard?: boolean;
 }
 
 /** Keys and values. They can change without a reload, but condition lists cannot. */
@@ -62,24 +64,30 @@ export const outcomesInEntry = 16;
  *     l/LISTENER/HOST          the host name of its listener, if there are several on the port
  *     p/LISTENER/HOST/PATH/?   the decision for exactly this path
  *     p/LISTENER/HOST/PATH/    the decision for all paths below
+ *     p/LISTENER/HOST/TEXT     the decision for all paths that begin with this text
  *     m/HASH/NUMBER            the rest of a decision that is too long for one entry, and so ends with `m/HASH`
  *     w/PARTS/NUMBER           which of several backends a random number selects
  *
  * A decision is `b7`, a backend; or `s70-30:b7:b9`, shares of two; or `c2|b7|b9`, a list of conditions with what applies if
  * none of them holds, and then what applies for each. A backend may have the tag and tenant of its rule, as in
- * `b7@TAG@TENANT`. It begins with `ub` if the rule lifts the client's timeouts.
+ * `b7@TAG@TENANT`. It begins with `ub` if the rule lifts the client's timeouts. An `i` precedes a decision that ignores
+ * case.
  */
 export class RouteMap<Outcome> {
   readonly #sharesOf: (outcome: Outcome) => Shares;
   readonly #rows = new Map<string, MapRow<Outcome>>();
   /** The decisions that `commit` has to write, by key. */
   readonly #pending = new Map<string, Required<Pick<MapRow<Outcome>, 'place' | 'decision'>>>();
-  readonly #lists = new Tally<{ readonly listener: number; readonly conditions: Conditions }>();
+  readonly #lists = new Tally<{
+    readonly listener: number;
+    readonly conditions: Conditions;
+    readonly hasGuard: boolean;
+  }>();
   readonly #divisions = new Tally<readonly number[]>();
   #numbers: ReadonlyMap<string, number> = new Map();
   #conditionLists: readonly ConditionList[] = [];
 
-  /** @param sharesOf is called by `commit` */
+  /** @param sharesOf need not know the numbers of backends before `commit` */
   constructor(sharesOf: (outcome: Outcome) => Shares) {
     this.#sharesOf = sharesOf;
   }
@@ -136,7 +144,17 @@ export class RouteMap<Outcome> {
   #countList({ place, decision }: Omit<MapRow<Outcome>, 'entries'> = {}, step: Step): void {
     if (place === undefined || decision === undefined || decision.conditional.length === 0) return;
     const [{ listener }, conditions] = [place, listOf(decision)];
-    this.#lists.count(JSON.stringify([listener, conditions]), { listener, conditions }, step);
+    const hasGuard =
+      decision.conditional.some(({ condition }) => condition.path !== undefined) &&
+      [...decision.conditional.map(({ outcome }) => outcome), decision.otherwise].some(
+        (outcome) =>
+          outcome !== undefined && this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(guardMark)),
+      );
+    this.#lists.count(
+      JSON.stringify([listener, conditions, hasGuard]),
+      { listener, conditions, hasGuard },
+      step,
+    );
   }
 
   #countDivisions(row: MapRow<Outcome> | undefined, step: Step): void {
@@ -151,6 +169,7 @@ export class RouteMap<Outcome> {
     this.#conditionLists = lists.map(([, uses]) => ({
       conditions: uses[0]?.conditions ?? [],
       listeners: new Set(uses.map(({ listener }) => listener)),
+      ...(uses.some(({ hasGuard }) => hasGuard) && { hasGuard: true }),
     }));
   }
 
@@ -166,11 +185,12 @@ export class RouteMap<Outcome> {
       divisions.push(parts);
       return [`s${parts.join('-')}`, ...names].join(':');
     };
+    const mark = decision.ignoresCase ? 'i' : '';
     const otherwise = formatShares(decision.otherwise);
-    if (decision.conditional.length === 0) return { entries: [[key, otherwise]], divisions };
+    if (decision.conditional.length === 0) return { entries: [[key, mark + otherwise]], divisions };
     const number = this.#numbers.get(JSON.stringify(listOf(decision)));
     const outcomes = decision.conditional.map(({ outcome }) => formatShares(outcome));
-    return { entries: splitDecision(key, `c${number}|${otherwise}`, outcomes), divisions };
+    return { entries: splitDecision(key, `${mark}c${number}|${otherwise}`, outcomes), divisions };
   }
 }
 

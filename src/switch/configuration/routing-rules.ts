@@ -1,8 +1,8 @@
 import { inParts } from '../../base/index.ts';
 import { exactEnding } from '../routes/route-table.ts';
 import { shareParts } from '../routes/share.ts';
-import { withDotSegments } from './conditions.ts';
-import { hadDotSegments, hasLaxPath, restoreTarget } from './request-target.ts';
+import { withPath } from './conditions.ts';
+import { hadDotSegments, hasLaxPath, hasMergedPath, restoreTarget } from './request-target.ts';
 import { guardMark, outcomesInEntry, type ConditionList } from './route-map.ts';
 import { besideStreams, liftClientTimeouts } from './timeouts.ts';
 
@@ -32,8 +32,12 @@ interface RoutingInput {
 const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
 
-const findDecision = (listener: number, host: 'asked' | 'host', path: 'path' | 'dotted' | 'lax' = 'path') =>
-  lookUp(`str(p/${listener}/),concat(,txn.${host}),concat(,txn.${path},${exactEnding})`, 'map_beg');
+type Reading = 'path' | 'dotted' | 'lax' | 'merged';
+
+const keyOf = (listener: number, host: 'asked' | 'host', path: Reading = 'path') =>
+  `str(p/${listener}/),concat(,txn.${host}),concat(,txn.${path},${exactEnding})`;
+const findDecision = (...place: Parameters<typeof keyOf>) => lookUp(keyOf(...place), 'map_beg');
+const findInLowerCase = (...place: Parameters<typeof keyOf>) => lookUp(`${keyOf(...place)},lower`, 'map_beg');
 
 /** Must precede all other rules for requests. */
 export const noteHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
@@ -62,13 +66,32 @@ export function earlyRules(input: RoutingInput): readonly string[] {
     `http-request allow if { var(txn.first) -m found } { rand(${shareParts}),sub(txn.first) lt 0 } ${take(1)}`,
     `http-request allow if { var(txn.first) -m found } ${take(2)}`,
   ];
-  return [allowSingle('asked'), ...allowPair, ...findHost(input, 'http-request', 'txn'), allowSingle('host')];
+  const allowCaseless = (host: 'asked' | 'host') =>
+    [
+      'http-request allow if { var(txn.to) -m beg ib }',
+      ...usualTimeout,
+      `{ ${findInLowerCase(listener, host)},set-var(txn.lower) -m beg ib }`,
+      '{ var(txn.lower),bytes(1),set-var(txn.to) -m found }',
+    ].join(' ');
+  return [
+    allowSingle('asked'),
+    ...allowPair,
+    allowCaseless('asked'),
+    ...findHost(input, 'http-request', 'txn'),
+    allowSingle('host'),
+    allowCaseless('host'),
+  ];
 }
 
 /** Finds the backend of a request in the map that `RouteMap` describes. */
 export function routingRules(input: RoutingInput): readonly string[] {
   const { listener, conditionLists, isShared, hasStreams } = input;
   const isDone = hasStreams ? `${hasBackend} !${besideStreams}` : hasBackend;
+  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments}`;
+  const allowPlain = [`${restoreTarget} ${isPlain}`, `http-request allow if ${isPlain}`];
+  const lists = conditionLists
+    .map((list, index) => ({ ...list, number: index + 1 }))
+    .filter(({ listeners }) => listeners.has(listener));
   return [
     ...(isShared ? rejectMisdirected(input) : []),
     ...(isShared
@@ -77,20 +100,22 @@ export function routingRules(input: RoutingInput): readonly string[] {
           `http-request deny status 421 content-type text/plain string "This host needs a connection of its own.\\n" if { var(txn.listener) -m found } !{ var(txn.listener),strcmp(sess.listener) 0 }`,
         ]
       : []),
-    `http-request set-var(txn.to) ${findDecision(listener, 'host')}`,
-    // Some servers resolve `.` segments and others do not, so the same rules must apply to both readings.
-    `http-request deny deny_status 400 if ${hadDotSegments} !{ ${findDecision(listener, 'host', 'dotted')},strcmp(txn.to) 0 }`,
-    // `//admin` must not reach by a wider rule what the rule for `/admin` protects.
-    `http-request deny deny_status 400 if ${hasLaxPath} { ${findDecision(listener, 'host', 'lax')},set-var(txn.other) -m sub @${guardMark} } !{ var(txn.other),strcmp(txn.to) 0 }`,
+    ...noteDecision(listener, 'path', 'to'),
     // Most requests have their backend by now, and can skip the conditions and shares of other routes.
-    `${restoreTarget} ${isDone}`,
-    `http-request allow if ${isDone}`,
-    ...conditionLists.flatMap(({ conditions, listeners }, index) =>
-      (listeners.has(listener) ? conditions : []).flatMap((tests, nth) =>
-        conditionRules(tests, index + 1, nth),
-      ),
+    ...allowPlain,
+    ...compareReadings(listener),
+    ...lists.flatMap(({ conditions, number, hasGuard = false }) =>
+      conditions.flatMap((tests, nth) => conditionRules(tests, { list: number, nth, hasGuard })),
     ),
     'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
+    ...allowPlain,
+    ...lists
+      .filter(({ hasGuard }) => hasGuard)
+      .map(
+        ({ number }) =>
+          `http-request set-var(txn.other) var(txn.other),field(2,|) if { var(txn.other) -m beg c${number}| }`,
+      ),
+    `http-request deny deny_status 400 if ${losesGuard('other')} !{ var(txn.other) -m beg c }`,
     ...chooseShare('http-request'),
     restoreTarget,
     ...liftClientTimeouts(input),
@@ -98,30 +123,69 @@ export function routingRules(input: RoutingInput): readonly string[] {
   ];
 }
 
-/** Conditions see the path without `.` segments. One that matches only with them must not lose to a wider rule. */
-function conditionRules(tests: readonly string[], list: number, nth: number): readonly string[] {
-  const dotted = withDotSegments(tests);
+/** Sets a variable to the decision for one reading of the path, as `findDecision` of `routes` finds it. */
+function noteDecision(listener: number, path: Reading, variable: string): readonly string[] {
+  const set = `http-request set-var(txn.${variable})`;
+  const exists = `if { var(txn.${path}) -m found }`;
+  const isInLowerCase = `{ ${findInLowerCase(listener, 'host', path)},set-var(txn.lower) -m beg i }`;
+  const isFinal = `{ ${findDecision(listener, 'host', path)},set-var(txn.${variable}) -m beg b c s u n }`;
   return [
-    ...chainTests(tests, list, `${list}.${nth}`, `set-var(txn.to) ${outcomeOf(nth)}`),
-    ...(dotted === undefined
-      ? []
-      : chainTests(dotted, list, `${list}.${nth}.dotted`, 'deny deny_status 400')),
+    `${set} var(txn.lower) ${exists} !${isFinal} ${isInLowerCase}`,
+    `${set} var(txn.${variable}),bytes(1) if { var(txn.${variable}) -m beg i }`,
+  ];
+}
+
+const hasGuardIn = (variable: string) => `{ var(txn.${variable}) -m sub @${guardMark} }`;
+const losesGuard = (variable: string) => `${hasGuardIn(variable)} !{ var(txn.${variable}),strcmp(txn.to) 0 }`;
+
+/** Leaves the decision for the lax reading in `txn.other`. */
+function compareReadings(listener: number): readonly string[] {
+  const reject = 'http-request deny deny_status 400 if';
+  return [
+    // Some servers resolve `.` segments and others do not, so the same rules must apply to both readings.
+    ...noteDecision(listener, 'dotted', 'literal'),
+    `${reject} ${hadDotSegments} !{ var(txn.literal),strcmp(txn.to) 0 }`,
+    // `//admin` must not reach by a wider rule what the rule for `/admin` protects.
+    ...noteDecision(listener, 'lax', 'other'),
+    `${reject} ${losesGuard('other')}`,
+    // The third reading is too rare to run the patterns of Ingresses for it.
+    ...noteDecision(listener, 'merged', 'third'),
+    `${reject} ${losesGuard('third')} || ${hasMergedPath} ${hasGuardIn('third')} { ${findInLowerCase(listener, 'host', 'merged')} -m beg ic }`,
+  ];
+}
+
+/**
+ * Conditions see the path without `.` segments. One that matches only with them must not lose to a wider rule. Beside a
+ * guard, they also decide for the lax reading.
+ */
+function conditionRules(
+  tests: readonly string[],
+  { list, nth, hasGuard }: { readonly list: number; readonly nth: number; readonly hasGuard: boolean },
+): readonly string[] {
+  const dotted = withPath('dotted', tests);
+  const isOpen = (variable: string) => `var(txn.${variable}) -m beg c${list}|`;
+  const decide = (variable: string, some: readonly string[], chain: string) =>
+    chainTests(some, isOpen(variable), chain, `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`);
+  return [
+    ...decide('to', tests, `${list}.${nth}`),
+    ...(dotted ? chainTests(dotted, isOpen('to'), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
+    ...(hasGuard ? decide('other', withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
   ];
 }
 
 /** Returns one rule, or a chain of rules if there are many tests. Each records for the next that its tests matched. */
-function chainTests(tests: readonly string[], list: number, chain: string, last: string): readonly string[] {
+function chainTests(tests: readonly string[], first: string, chain: string, last: string): readonly string[] {
   return (tests.length === 0 ? [[]] : inParts(tests, mostTests)).map((part, step, { length }) => {
-    const soFar = step === 0 ? `var(txn.to) -m beg c${list}|` : `var(txn.held) -m str ${chain}.${step}`;
+    const soFar = step === 0 ? first : `var(txn.held) -m str ${chain}.${step}`;
     const action = step === length - 1 ? last : `set-var(txn.held) str(${chain}.${step + 1})`;
     return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;
   });
 }
 
 /** Returns the expression that reads the outcome of the nth condition from a decision. */
-function outcomeOf(nth: number): string {
-  if (nth < outcomesInEntry) return `var(txn.to),field(${nth + 3},|)`;
-  const more = `var(txn.to),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
+function outcomeOf(variable: string, nth: number): string {
+  if (nth < outcomesInEntry) return `var(txn.${variable}),field(${nth + 3},|)`;
+  const more = `var(txn.${variable}),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
   return `${lookUp(more)},field(${(nth % outcomesInEntry) + 1},|)`;
 }
 

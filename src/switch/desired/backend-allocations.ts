@@ -1,6 +1,7 @@
 import { compareText, isSameList } from '../../base/index.ts';
 import { hashText } from '../configuration/balancing.ts';
 import { leftOut, type BackendSection } from '../configuration/configuration.ts';
+import { formatIngressHeaders } from '../configuration/ingress-actions.ts';
 import type { Backend } from './backends.ts';
 
 /**
@@ -61,7 +62,10 @@ export function allocateBackends(
   const unused = new Set(free);
   const allocations: BackendAllocation[] = kept.map((allocation, index) =>
     unused.has(index)
-      ? (occupy(homeless.shift()) ?? (isLeftOut(allocation) ? allocation : spare))
+      ? (occupy(homeless.shift()) ??
+        (isLeftOut(allocation) || ofIngresses.some((lines) => isSameList(lines, allocation.lines))
+          ? allocation
+          : spare))
       : allocation,
   );
   allocations.push(...homeless.flatMap((backend) => occupy(backend) ?? []));
@@ -76,12 +80,21 @@ export function releaseSections(allocations: readonly BackendAllocation[]): read
   return withSpares(allocations.map((one) => (one.key === undefined ? gap : one)));
 }
 
+/** The backends of Ingresses set headers, so they have spare sections of their own. */
 function withSpares(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
-  const present = allocations.filter(({ key, lines }) => key === undefined && lines.length === 0).length;
-  let missing = countSpares(allocations) - present;
-  const filled = allocations.map((one) => (isLeftOut(one) && missing-- > 0 ? spare : one));
-  return [...filled, ...Array.from({ length: Math.max(0, missing) }, () => spare)];
+  const used = allocations.filter(({ key }) => key !== undefined);
+  const groups = Map.groupBy(
+    used,
+    ({ lines }) => ofIngresses.find((start) => start.every((line, at) => line === lines[at])) ?? spare.lines,
+  );
+  const missing = [...new Map([[spare.lines, []], ...groups])].flatMap(([lines, own]) => {
+    const present = allocations.filter((one) => one.key === undefined && isSameList(one.lines, lines));
+    return Array.from({ length: countSpares(own) - present.length }, () => ({ ...spare, lines }));
+  });
+  return [...allocations.map((one) => (isLeftOut(one) ? (missing.shift() ?? one) : one)), ...missing];
 }
+
+const ofIngresses = [false, true].map(formatIngressHeaders);
 
 function countSpares(allocations: readonly BackendAllocation[]): number {
   const used = allocations.filter(({ key }) => key !== undefined).length;

@@ -13,6 +13,7 @@ import {
 import { forConnections, type BackendSection } from '../configuration/configuration.ts';
 import { formatAuthorizer } from '../configuration/external-auth.ts';
 import { formatFilters, type FilterContext } from '../configuration/filters.ts';
+import { formatActions, formatIngressHeaders } from '../configuration/ingress-actions.ts';
 import { guardMark } from '../configuration/route-map.ts';
 import { forHttp2 } from '../configuration/server-connections.ts';
 import { forStreams, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
@@ -161,17 +162,35 @@ function formatProtocol({ tls }: FoundServers, isHttp2: boolean): readonly strin
   return [...(isHttp2 ? [forHttp2] : []), ...(tls === undefined ? [] : [isHttp2 ? `${tls} alpn h2` : tls])];
 }
 
+export function isRedirect({ filters, actions }: HttpRouteRule): boolean {
+  return actions?.redirect !== undefined || filters.some(({ type }) => type === 'RequestRedirect');
+}
+
+/** Returns the directives that all backends of a rule share. */
+function formatRule(rule: HttpRouteRule, context: RuleContext): readonly string[] {
+  const { filters, actions } = rule;
+  const { allowList, policy } = context;
+  const trustsProxies = (policy?.spec.requests?.trustedProxies ?? []).length > 0;
+  return [
+    ...(actions && !isRedirect(rule) ? formatIngressHeaders(trustsProxies) : []),
+    ...(allowList ? formatAllowedRequests(allowList) : []),
+    ...formatFilters(filters, context),
+    ...(actions ? formatActions(actions) : []),
+  ];
+}
+
 function shareRequests(
-  { filters, backendRefs, timeouts, retry }: HttpRouteRule,
+  rule: HttpRouteRule,
   context: RuleContext,
   serversOf: (index: number) => FoundServers | UnusableBackend,
 ): readonly WeighedBackend[] {
-  const { isGrpc, allowList } = context;
+  const { filters, backendRefs, timeouts, retry, actions } = rule;
+  const { isGrpc } = context;
   // gRPC clients map 503 to UNAVAILABLE, while 500 maps to no status that they know.
   const missing = isGrpc ? 503 : 500;
-  const own = [...(allowList ? formatAllowedRequests(allowList) : []), ...formatFilters(filters, context)];
-  if (filters.some(({ type }) => type === 'RequestRedirect')) {
-    const changes = findTargetChanges(filters, context.prefix);
+  const own = formatRule(rule, context);
+  if (isRedirect(rule)) {
+    const changes = findTargetChanges(filters, context.prefix, actions);
     return [
       { backend: { key: own.join('\n'), name: 'a redirect', lines: own, servers: [], changes }, weight: 1 },
     ];
@@ -211,7 +230,7 @@ function shareRequests(
     const { cookie, isHashed = false } = balancing ?? {};
     // A backend without new requests is kept for its in-flight ones, unless its servers are leaving.
     const isKept = cookie !== undefined || servers.leaving.length === 0;
-    const changes = findTargetChanges([...filters, ...ref.filters], context.prefix);
+    const changes = findTargetChanges([...filters, ...ref.filters], context.prefix, actions);
     return {
       backend: { ...ownServers(servers), key, lines, cookie, isHashed, hasStreams: isGrpc, changes },
       weight,

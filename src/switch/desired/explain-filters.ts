@@ -1,5 +1,11 @@
 /** Computes what the directives of `configuration/filters.ts` make of the target of one request. */
-import type { HttpPathChange, HttpRouteFilter } from '../../api/index.ts';
+import {
+  captureGroup,
+  parseTemplate,
+  type HttpPathChange,
+  type HttpRouteFilter,
+  type IngressActions,
+} from '../../api/index.ts';
 import { countSegments, normalizePath } from '../../gateway/pure.ts';
 
 /** The rewrites and redirects of a backend. */
@@ -7,6 +13,7 @@ export interface TargetChanges {
   readonly filters: readonly HttpRouteFilter[];
   /** How many segments of the path a `ReplacePrefixMatch` replaces. */
   readonly segments: number;
+  readonly actions?: IngressActions;
 }
 
 interface Target {
@@ -28,17 +35,22 @@ export interface ExplainedTarget {
 export function findTargetChanges(
   all: readonly HttpRouteFilter[],
   prefix: string,
+  actions: IngressActions = {},
 ): TargetChanges | undefined {
   const filters = all.filter(({ urlRewrite, requestRedirect }) => urlRewrite ?? requestRedirect);
   const isOfPrefix = filters.some(
     ({ urlRewrite, requestRedirect }) => (urlRewrite ?? requestRedirect)?.path?.type === 'ReplacePrefixMatch',
   );
+  if (actions.rewrite ?? actions.redirect) return { filters, segments: 0, actions };
   return filters.length === 0 ? undefined : { filters, segments: isOfPrefix ? countSegments(prefix) : 0 };
 }
 
 const standardPort = { http: 80, https: 443 } as const;
 
-export function explainTarget({ filters, segments }: TargetChanges, target: Target): ExplainedTarget {
+export function explainTarget(
+  { filters, segments, actions = {} }: TargetChanges,
+  target: Target,
+): ExplainedTarget {
   let { host, path } = target;
   const query = target.query === '' ? '' : `?${target.query}`;
   for (const { urlRewrite, requestRedirect } of filters) {
@@ -52,7 +64,33 @@ export function explainTarget({ filters, segments }: TargetChanges, target: Targ
     const suffix = port === standardPort[scheme] ? '' : `:${port}`;
     return { redirect: `${statusCode} ${scheme}://${host}${suffix}${path}${query}` };
   }
-  return { rewrite: `${host}${path}${query}` };
+  const { pattern = '', rewrite, redirect } = actions;
+  if (redirect) return { redirect: `${redirect.status} ${expand({ ...redirect, pattern }, target)}` };
+  if (rewrite === undefined) return { rewrite: `${host}${path}${query}` };
+  const template = { location: rewrite.replace(/\?$/, ''), keepsQuery: !rewrite.endsWith('?'), pattern };
+  return { rewrite: host + expand(template, target).replace(/^\/?/, '/') };
+}
+
+function expand(
+  {
+    location,
+    keepsQuery,
+    pattern,
+  }: { readonly location: string; readonly keepsQuery: boolean; readonly pattern: string },
+  { scheme, host, port, path, query }: Target,
+): string {
+  const values = {
+    scheme,
+    host,
+    http_host: port === standardPort[scheme] ? host : `${host}:${port}`,
+    request_uri: query === '' ? path : `${path}?${query}`,
+    uri: normalizePath(path),
+  };
+  const parts = (parseTemplate(location) ?? []).map((part) => {
+    if ('group' in part) return new RegExp(captureGroup(pattern, part.group)).exec(values.uri)?.[1];
+    return 'text' in part ? part.text : values[part.variable];
+  });
+  return parts.join('') + (keepsQuery && query !== '' ? (location.includes('?') ? '&' : '?') + query : '');
 }
 
 function changePath(path: string, change: HttpPathChange, segments: number): string {

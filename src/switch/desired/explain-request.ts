@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { headersForRoutes } from '../configuration/request-rules.ts';
-import { readLaxly, rejectPath, resolveDotSegments } from '../configuration/request-target.ts';
+import { mergeSlashes, readLaxly, rejectPath, resolveDotSegments } from '../configuration/request-target.ts';
 import { guardMark, listTables } from '../configuration/route-map.ts';
 import { findDecision, findTable, findUnmet, type SampleRequest } from '../routes/find-rule.ts';
 import { isAlwaysTrue, type Condition } from '../routes/route-match.ts';
@@ -74,9 +74,9 @@ function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplana
   )
     return { skipped: [], refusal: '400: no rule has this path both with and without its "." segments' };
   if (table === undefined) return { skipped: [], refusal: '404: no route has this host' };
-  const lax = findDecision(table, readLaxly(request.path));
-  if (lax !== undefined && hasGuard(lax.decision) && !isDeepStrictEqual(lax.decision, found?.decision))
-    return { skipped: [], refusal: `400: a server may read this path as ${lax.path}, which is protected` };
+  const guarded = findGuardedReading(table, request, found?.decision);
+  if (guarded !== undefined)
+    return { skipped: [], refusal: `400: a server may read this path as ${guarded}, which is protected` };
   if (found === undefined) return { skipped: [], refusal: '404: no rule of this host has this path' };
   const { path, decision } = found;
   const skipped: ExplainedRule[] = [];
@@ -99,6 +99,28 @@ function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplana
         skipped,
         match: { ...describeMatch(decision.otherwise), ...describeTarget(decision.otherwise, sent) },
       };
+}
+
+/** Returns another reading of the path that belongs to a guard which the request would miss. */
+function findGuardedReading(
+  table: Table,
+  request: RouteQuestion,
+  own: Decision<readonly NamedShare[]> | undefined,
+): string | undefined {
+  const [lax, merged] = [readLaxly(request.path), mergeSlashes(request.path)];
+  for (const path of merged === undefined ? [lax] : [lax, merged]) {
+    const other = findDecision(table, path);
+    if (other === undefined || !hasGuard(other.decision)) continue;
+    const { conditional, otherwise, ignoresCase } = other.decision;
+    if (!isDeepStrictEqual([conditional, otherwise], [own?.conditional, own?.otherwise])) return other.path;
+    if (path === merged) return ignoresCase && conditional.length > 0 ? path : undefined;
+    const [sent, read] = [request, { ...request, path }].map(
+      (one) =>
+        conditional.find(({ condition }) => isAlwaysTrue(findUnmet(condition, one)))?.outcome ?? otherwise,
+    );
+    if (hasGuard({ conditional: [], otherwise: read }) && !isDeepStrictEqual(sent, read)) return path;
+  }
+  return undefined;
 }
 
 function hasGuard({ conditional, otherwise = [] }: Decision<readonly NamedShare[]>): boolean {

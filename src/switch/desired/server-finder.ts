@@ -2,7 +2,12 @@ import { objectKey, type IpAddress } from '../../base/index.ts';
 import { applicationOf } from '../../cluster/index.ts';
 import { findTlsPolicy, validateTlsPolicy } from '../../gateway/index.ts';
 import type { Rejection } from '../../plan/index.ts';
-import { caCertificatesFile, formatBackendTls, ownCertificateFile } from '../configuration/backend-tls.ts';
+import {
+  caCertificatesFile,
+  formatBackendTls,
+  ownCertificateFile,
+  unverifiedTls,
+} from '../configuration/backend-tls.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import type { FoundServers, UnusableBackend } from './backends.ts';
 import { findNamedServers, type NameUse } from './named-servers.ts';
@@ -181,6 +186,8 @@ class ServerFinder {
     const world = this.#world;
     const policy = findTlsPolicy(world.tlsPoliciesOf(objectKey(ref)), { ...ref, port });
     if (policy === undefined && ref.needsTls !== true) return undefined;
+    if (policy === undefined && ref.mayBeUnverified === true)
+      return { isRefused: false, line: unverifiedTls };
     // An https URL is verified as a browser would.
     const ofUrl =
       ref.isHost === true ? ({ hostname: ref.name, caCertificates: 'System' } as const) : undefined;

@@ -5,7 +5,6 @@ import {
   endsTls,
   findBackends,
   isOfIngress,
-  measurePattern,
   takesAllPaths,
   writtenKindOf,
   type Backend,
@@ -15,6 +14,7 @@ import { prefixOf } from '../../gateway/pure.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import { isUntimed } from '../configuration/timeouts.ts';
 import {
+  isRedirect,
   weighBackends,
   weighConnections,
   withRule,
@@ -81,10 +81,11 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
     const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, world).map((backend) =>
       serversOf(backend, true),
     );
-    const isClosed = backendRefs.length === 0 && !rule.filters.some(({ type }) => type === 'RequestRedirect');
-    const isGuard = isClosed || allowList !== undefined || authRefs.length > 0;
+    const isGuard = record.isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
     return rule.matches.flatMap((match, matchIndex) => {
-      const prefix = match.path.type === 'PathPrefix' ? prefixOf(match) : '';
+      // The further matches of an Ingress's rule are other spellings of the first.
+      const [written = match] = ingress ? rule.matches : [];
+      const prefix = written.path.type === 'PathPrefix' ? prefixOf(written) : '';
       const isGrpc = kind === 'GRPCRoute';
       const ofRule = { prefix, port, scheme, policy, isGrpc, allowList, authServers } as const;
       const shares = weighBackends(rule, ofRule, (index) => serversOf(backends[index]));
@@ -94,7 +95,7 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
         : named;
       const order = ruleIndex * maxMatches + matchIndex;
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
-      const own = ingress ? { prefixLength: measurePattern(match.path) } : { isGrpc };
+      const own = ingress ? {} : { isGrpc };
       return hosts.map((host) => ({ ...ofRoute, ...own, host, match, order, outcome }));
     });
   });

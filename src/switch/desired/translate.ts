@@ -7,7 +7,7 @@ import {
   isOfIngress,
   surelyFit,
   validateListeners,
-  withoutExcess,
+  withExcessClosed,
   type AttachedListener,
   type ServedRoute,
 } from '../../gateway/index.ts';
@@ -191,7 +191,9 @@ export class Translation {
     const limited = this.#world.isUnlimited === true ? [] : all;
     for (const one of limited) this.#budgets.set(one.gateway, new RouteBudget(one, this.#world.quotas));
     const excess = findExcess(limited, this.#world.quotas);
-    return all.flatMap((one) => this.#assign(one.gateway, withoutExcess(one.listeners, excess.get(one))));
+    return all.flatMap((one) =>
+      this.#assign(one.gateway, withExcessClosed(one.listeners, excess.get(one), this.#world.quotas)),
+    );
   }
 
   #attach(gateway: GatewayRecord, routes: readonly ServedRoute[]): readonly AttachedListener[] {
@@ -276,7 +278,7 @@ export class Translation {
         isBehindNat: this.#world.hasSourceNat === true && !keepsClientAddresses(open.gateway),
         serversOf: (backend, isAuth = false) => {
           if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
-          const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth}`;
+          const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${backend.ref.needsTls}`;
           const caller = isAuth ? { ...open, policy: undefined } : open;
           const lookup = known.get(key) ?? findServers(backend, caller, sources);
           known.set(key, lookup);

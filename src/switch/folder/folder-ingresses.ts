@@ -1,17 +1,28 @@
 /** Gives the Ingresses of a folder their routes. */
 import { objectRefOf, validateIngress, type IngressResource } from '../../api/index.ts';
 import { objectKey, type Problem } from '../../base/index.ts';
-import { parseIngress, parseIngressClass, type HttpRoute, type Ingress } from '../../cluster/index.ts';
-import { findIngressClass, ingressController, translateIngress } from '../../gateway/index.ts';
+import { parseIngress, parseIngressClass, type Ingress } from '../../cluster/index.ts';
+import {
+  findIngressClass,
+  ingressController,
+  translateIngress,
+  type IngressRoute,
+} from '../../gateway/index.ts';
 import type { GroupedResources } from '../../manifests/index.ts';
 import type { Rejection } from '../../plan/index.ts';
 
 export interface FolderIngress {
   readonly resource: IngressResource;
-  readonly routes: readonly HttpRoute[];
+  readonly routes: readonly IngressRoute[];
   readonly problems: readonly Rejection[];
 }
 
+const ofServed: ReadonlySet<string> = new Set([
+  'AnnotationIgnored',
+  'CertificateUnused',
+  'DiffersFromNginx',
+  'NoDefaultCertificate',
+]);
 const known = new WeakMap<IngressResource, Ingress>();
 
 /** Leaves out the Ingresses of other controllers. */
@@ -39,7 +50,7 @@ export function listIngresses({
         'error',
         `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
       );
-    const { routes, problems } = translateIngress(ingress, found.gateway);
+    const { routes, problems } = translateIngress(ingress, found.gateway, found.permissions);
     return { resource, routes, problems: problems.map((problem) => ingressProblem(resource, problem)) };
   });
 }
@@ -49,8 +60,7 @@ export function ingressProblem(
   resource: IngressResource,
   { reason, message, severity: given }: Problem & { readonly severity?: Rejection['severity'] },
 ): Rejection {
-  const severity =
-    given ?? (['AnnotationIgnored', 'CertificateUnused'].includes(reason) ? 'warning' : 'error');
+  const severity = given ?? (ofServed.has(reason) ? 'warning' : 'error');
   const path = message.includes('The annotation ') ? ['metadata', 'annotations'] : ['spec'];
   return { object: objectRefOf(resource), path, severity, reason, message };
 }

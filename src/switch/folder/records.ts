@@ -32,7 +32,7 @@ import {
   type ServicePortsRecord,
   type TlsRoute,
 } from '../../cluster/index.ts';
-import { isListenerSet, withListenerSets } from '../../gateway/index.ts';
+import { isListenerSet, withListenerSets, joinIngresses } from '../../gateway/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
 import type { GroupedResources } from '../../manifests/index.ts';
 import { listIngresses, type FolderIngress } from './folder-ingresses.ts';
@@ -112,7 +112,7 @@ export class FolderRecords {
   }
 
   listIngressRoutes(): readonly HttpRoute[] {
-    return this.ingresses.flatMap(({ routes }) => routes);
+    return joinIngresses(this.ingresses.flatMap(({ routes }) => routes));
   }
 
   get realServers(): ReadonlyMap<string, RealServerResource> {
@@ -237,6 +237,7 @@ function routeRecord(resource: RouteResource, realServers: FolderRecords['realSe
   const rules = resource.spec.rules.map((rule) => ({
     kind: 'supported' as const,
     rule,
+    isProtected: route.sourceRanges !== undefined || listExternalAuth(rule).length > 0,
     backendRefs: rule.backendRefs.map(refOf),
     authRefs: listExternalAuth(rule).map(({ backendRef }) => refOf(backendRef)),
   }));

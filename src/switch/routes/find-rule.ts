@@ -27,10 +27,15 @@ export function findDecision<Outcome>(
   { paths }: HostTable<Outcome>,
   written: string,
 ): { readonly path: string; readonly decision: Decision<Outcome> } | undefined {
-  return keysAbove(exactKeyOf(normalizePath(written))).flatMap((key) => {
-    const decision = paths.get(key);
-    return decision === undefined ? [] : [{ path: describePathKey(key), decision }];
-  })[0];
+  const normal = normalizePath(written);
+  const [own, lower] = [normal, normal.toLowerCase()].map(
+    (path) =>
+      keysAbove(exactKeyOf(path)).flatMap((key) => {
+        const decision = paths.get(key);
+        return decision === undefined ? [] : [{ path: describePathKey(key), decision }];
+      })[0],
+  );
+  return (own === undefined || own.decision.ignoresCase) && lower?.decision.ignoresCase ? lower : own;
 }
 
 /** Returns the tests of a condition that a request fails. The compiler asks for each new kind of test here. */

@@ -19,8 +19,6 @@ export interface RouteMatch<Outcome> {
   readonly hidesWider?: boolean;
   /** Whether narrower hostnames do not inherit it. Those of Ingresses would serve the hosts of other namespaces. */
   readonly isForOwnHost?: boolean;
-  /** Set if its regular expression ranks like a prefix of this length, so that `/.+` does not win against `/admin`. */
-  readonly prefixLength?: number | undefined;
   /** The position of the match in its route. */
   readonly order: number;
   readonly outcome: Outcome;
@@ -68,6 +66,29 @@ function firstOfEach(list: readonly ValueMatch[]): readonly ValueMatch[] {
   return list.filter(({ name }, index) => list.findIndex((other) => other.name === name) === index);
 }
 
+/** Puts the winner first. The matches of Ingresses keep the order of their ranks, and are merged with the others. */
+export function orderMatches<Match extends RouteMatch<unknown>>(matches: readonly Match[]): readonly Match[] {
+  const sorted = matches.toSorted(compareMatches);
+  const ranked = sorted
+    .filter(({ match }) => match.rank !== undefined)
+    .toSorted((a, b) => (b.match.rank ?? 0) - (a.match.rank ?? 0));
+  if (ranked.length < 2) return sorted;
+  const merged = sorted
+    .filter(({ match }) => match.rank === undefined)
+    .flatMap((other) => {
+      const firstLoser = ranked.findIndex((one) => compareMatches(one, other) > 0);
+      // A literal path that wins leaves the other nothing, so all that outrank it come first, too.
+      const lastWinner = ranked.findLastIndex(
+        (one) => one.match.path.type !== 'RegularExpression' && compareMatches(one, other) < 0,
+      );
+      return [
+        ...ranked.splice(0, firstLoser < 0 ? ranked.length : Math.max(firstLoser, lastWinner + 1)),
+        other,
+      ];
+    });
+  return [...merged, ...ranked];
+}
+
 /** Orders matches by the precedence of the Gateway API, so the first one wins. Both must match the request's host. */
 export function compareMatches(a: RouteMatch<unknown>, b: RouteMatch<unknown>): number {
   return (
@@ -90,13 +111,15 @@ export function compareMatches(a: RouteMatch<unknown>, b: RouteMatch<unknown>): 
 /** The Gateway API leaves the rank of a regular expression open. Below prefixes, it would lose to every `/`. */
 const pathRanks = { Exact: 2, RegularExpression: 1, PathPrefix: 0 } as const;
 
-function pathRank({ match, prefixLength }: RouteMatch<unknown>): number {
-  return pathRanks[prefixLength === undefined ? match.path.type : 'PathPrefix'];
+function pathRank({ match: { path, prefixLength } }: RouteMatch<unknown>): number {
+  if (prefixLength === Infinity) return pathRanks.Exact + 1;
+  return pathRanks[prefixLength === undefined ? path.type : 'PathPrefix'];
 }
 
-function pathLength({ match, prefixLength }: RouteMatch<unknown>): number {
+function pathLength({ match }: RouteMatch<unknown>): number {
   return (
-    prefixLength ?? (match.path.type === 'RegularExpression' ? match.path.value : prefixOf(match)).length
+    match.prefixLength ??
+    (match.path.type === 'RegularExpression' ? match.path.value : prefixOf(match)).length
   );
 }
 

@@ -1,5 +1,5 @@
 import { hostsAbove, normalizePath, prefixOf } from '../../gateway/pure.ts';
-import { compareMatches, conditionOf, isAlwaysTrue, type Condition, type RouteMatch } from './route-match.ts';
+import { conditionOf, isAlwaysTrue, orderMatches, type Condition, type RouteMatch } from './route-match.ts';
 
 /** How the requests for one host and path are routed. */
 export interface Decision<Outcome> {
@@ -7,6 +7,8 @@ export interface Decision<Outcome> {
   readonly conditional: readonly { readonly condition: Condition; readonly outcome: Outcome }[];
   /** The outcome if no condition matches, or undefined if no route matches then. */
   readonly otherwise: Outcome | undefined;
+  /** Such a decision yields to that for the path in lower case, if that one ignores case too. */
+  readonly ignoresCase?: true;
 }
 
 /** The decisions of one host name, by `pathKeyOf`. */
@@ -25,11 +27,15 @@ export interface TableEdit<Outcome> {
 }
 
 /**
- * Returns `/a/?` for exactly the path `/a`, and `/a/` for all paths below it. So a request belongs to the longest key
- * with which its own exact key begins.
+ * Returns `/a/?` for exactly the path `/a`, `/a/` for all paths below it, and `/a` for all that begin with this text.
+ * So a request belongs to the longest key with which its own exact key begins.
  */
 function pathKeyOf({ match }: RouteMatch<unknown>): string {
-  return match.path.type === 'Exact' ? exactKeyOf(normalizePath(match.path.value)) : `${prefixOf(match)}/`;
+  const { path, start, ignoresCase = false } = match;
+  const key =
+    start ?? (path.type === 'Exact' ? exactKeyOf(normalizePath(path.value)) : `${prefixOf(match)}/`);
+  // The lookup in lower case also lowers the digits of escapes.
+  return ignoresCase && !/[A-Z]/.test(start ?? path.value) ? key.toLowerCase() : key;
 }
 
 /** No path contains a question mark. */
@@ -44,10 +50,11 @@ export function describePathKey(key: string): string {
   return key.endsWith(exactEnding) ? key.slice(0, -exactEnding.length) : `${key}…`;
 }
 
-/** `/a/b/?` → `/a/b/?`, `/a/b/`, `/a/` and `/`. */
-export function keysAbove(key: string): readonly string[] {
+/** `/a/b/?` → `/a/b/?`, `/a/b/`, `/a/` and `/`. @param hasStarts whether keys may end within a segment */
+export function keysAbove(key: string, hasStarts = true): readonly string[] {
   const found = [key];
-  for (let end = key.length - 1; end > 0; end--) if (key[end - 1] === '/') found.push(key.slice(0, end));
+  for (let end = key.length - 1; end > 0; end--)
+    if (hasStarts || key[end - 1] === '/') found.push(key.slice(0, end));
   return found;
 }
 
@@ -63,12 +70,14 @@ export class RouteTable<Outcome> {
   readonly #hosts = new Map<string, Map<string, readonly RouteMatch<Outcome>[]>>();
   /** By host, how many of its matches leave requests to wider hosts. A host without any inherits no paths. */
   readonly #inheriting = new Map<string, number>();
+  #hasStarts = false;
 
   /** @returns all hosts and paths that the change can affect */
   update(
     removed: readonly RouteMatch<Outcome>[],
     added: readonly RouteMatch<Outcome>[],
   ): readonly TableEdit<Outcome>[] {
+    this.#hasStarts ||= added.some(({ match }) => match.start !== undefined);
     const gone = new Set(removed);
     const fresh = new Set<string>();
     const changed = new Map<string, readonly string[]>();
@@ -118,7 +127,7 @@ export class RouteTable<Outcome> {
         if (isWhole || keys.some((key) => path.startsWith(key))) paths.add(path);
     const edits = [...paths].map((path): TableEdit<Outcome> => {
       if (isGone || !levels.some((level) => level.has(path))) return { host, path, matches: undefined };
-      const matches = keysAbove(path)
+      const matches = keysAbove(path, this.#hasStarts)
         .flatMap((key) => levels.flatMap((level) => level.get(key) ?? []))
         .filter((match) => match.isForOwnHost !== true || match.host === host);
       return { host, path, matches };
@@ -132,10 +141,20 @@ export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decisi
   const conditional: { condition: Condition; outcome: Outcome }[] = [];
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
   const hasHttp = matches.some(({ isGrpc }) => isGrpc !== true);
-  for (const { match, cookie, isGrpc = false, outcome } of matches.toSorted(compareMatches)) {
+  const ordered = orderMatches(matches);
+  for (const [index, { match, cookie, isGrpc = false, outcome }] of ordered.entries()) {
     const condition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
-    if (isAlwaysTrue(condition)) return { conditional, otherwise: outcome };
+    if (isAlwaysTrue(condition))
+      return { conditional, otherwise: outcome, ...caseOf(ordered.slice(0, index + 1)) };
     conditional.push({ condition, outcome });
   }
-  return { conditional, otherwise: undefined };
+  return { conditional, otherwise: undefined, ...caseOf(ordered) };
+}
+
+/** The lookup in lower case would miss the `/Admin` of an HTTPRoute. */
+function caseOf(matches: readonly RouteMatch<unknown>[]): Pick<Decision<unknown>, 'ignoresCase'> {
+  const isCaseless = ({ match }: RouteMatch<unknown>): boolean => match.ignoresCase === true;
+  return matches.some(isCaseless) && matches.every((one) => isCaseless(one) || !/[A-Z]/.test(pathKeyOf(one)))
+    ? { ignoresCase: true }
+    : {};
 }

@@ -82,6 +82,7 @@ const tooLongForCi = [
   'switch-fuzz',
   'switch-large',
   'switch-listeners',
+  'switch-nginx-seeds',
   'switch-old-workers',
   'switch-quiet',
   'switch-recovery',
@@ -111,6 +112,8 @@ const onLoopback = [
   'switch-http',
   'switch-ingress',
   'switch-logins',
+  'switch-nginx',
+  'switch-nginx-seeds',
   'switch-patterns',
   'switch-reference',
   'switch-security',
@@ -130,7 +133,7 @@ function partsOf(names: readonly string[]): Part[] {
 }
 
 async function prepare({ files, progress }: Preparation): Promise<void> {
-  if (files.some((file) => /\/switch-(http|reference|upgrades)\./.test(file)))
+  if (files.some((file) => /\/switch-(http|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
     await provideImagePrograms(progress);
   if (files.includes('test/long/lab/debian-package.test.ts')) {
     provideSystemdRoot(progress);
@@ -181,6 +184,7 @@ export const haproxy: Layer = {
     'switch-client-certificates',
     'switch-guards',
     'switch-http',
+    'switch-ingress',
     'switch-logins',
     'switch-patterns',
     'switch-quiet',

@@ -1,0 +1,45 @@
+/** What the internal rules of the L7 switch can say beyond an HTTPRoute. No user writes these fields. */
+
+export interface MatchPlacement {
+  /** The matches of the Ingresses of one host are tried by descending rank, whatever their types. */
+  readonly rank?: number;
+  /** Against other matches, it counts as a prefix of this length. Infinity also outranks exact paths. */
+  readonly prefixLength?: number;
+  /** The text with which all its paths begin. Unlike a prefix, it may end within a segment. */
+  readonly start?: string;
+  /** Whether a request may also match with its path in lower case. */
+  readonly ignoresCase?: boolean;
+}
+
+/** A template is text with the `templateVariables`, and with `$1` to `$9` for the groups of `pattern`. */
+export interface IngressActions {
+  readonly pattern?: string;
+  /** A template for the path and, after a `?`, for parameters that precede the client's. */
+  readonly rewrite?: string;
+  /** Its location is a template. */
+  readonly redirect?: { readonly status: number; readonly location: string; readonly keepsQuery: boolean };
+  readonly responseHeaders?: readonly ResponseHeader[];
+}
+
+export interface ResponseHeader {
+  /** `AddToSuccess` leaves out responses with an error status. */
+  readonly action: 'Set' | 'Add' | 'AddToSuccess' | 'Remove';
+  readonly name: string;
+  readonly value: string;
+}
+
+const templateVariables = ['scheme', 'host', 'http_host', 'request_uri', 'uri'] as const;
+export type TemplateVariable = (typeof templateVariables)[number];
+export type TemplatePart =
+  { readonly text: string } | { readonly group: number } | { readonly variable: TemplateVariable };
+
+/** Returns undefined if the text has an unknown variable, or does not fit into a URL. */
+export function parseTemplate(template: string): readonly TemplatePart[] | undefined {
+  const parts = (template.match(/\$\d|\$\w*|[^$]+/g) ?? []).map((text): TemplatePart | undefined => {
+    if (!text.startsWith('$')) return { text };
+    const variable = templateVariables.find((name) => text === `$${name}`);
+    return /^\$[1-9]$/.test(text) ? { group: Number(text[1]) } : variable && { variable };
+  });
+  const isValid = /^[!#-[\]-~]{1,1024}$/.test(template) && parts.length <= 20;
+  return isValid && parts.every((part) => part !== undefined) ? parts : undefined;
+}
