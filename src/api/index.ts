@@ -187,6 +187,7 @@ export {
 } from './director/director-status.ts';
 export {
   directorConditionOf,
+  isSplitBrain,
   isTrouble,
   type DirectorConditionType,
 } from './director/director-conditions.ts';

@@ -1,4 +1,4 @@
-import { findUnannouncedVip, isTrouble, formatObjectRef } from '../api/index.ts';
+import { findUnannouncedVip, isSplitBrain, isTrouble, formatObjectRef } from '../api/index.ts';
 import { clientsFailing } from '../director/index.ts';
 import type {
   DirectorOverview,
@@ -57,7 +57,8 @@ export function problemsOfDirector({
   const isReported = ready?.reason === 'Incomplete' && troubles.length > 0;
   const own = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];
   return [...own, ...troubles].map((condition) => {
-    const isError = ready?.status !== 'True' && condition.reason !== 'Maintenance';
+    const isError =
+      (ready?.status !== 'True' && condition.reason !== 'Maintenance') || isSplitBrain(condition);
     return {
       ...problemOf(isError ? 'error' : 'warning', { kind: 'Director', name }, condition),
       directors: [name],

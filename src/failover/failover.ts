@@ -5,6 +5,7 @@ import type { Peers } from '../peers/index.ts';
 import type { VrrpRole } from '../plan/index.ts';
 import type { SharedGroup } from './address-groups.ts';
 import { AddressLifetimes } from './address-lifetimes.ts';
+import { AdvertEntries } from './advert-entries.ts';
 import { attempt } from './attempt.ts';
 import { ConnectionPassing } from './connection-passing.ts';
 import { ConnectionSync, syncId, type SyncDaemons } from './connection-sync.ts';
@@ -77,6 +78,7 @@ export class Failover {
   readonly #election: Election;
   readonly #routed: RoutedElection;
   readonly #lifetimes: AddressLifetimes;
+  readonly #adverts: AdvertEntries;
   readonly #sync: ConnectionSync;
   readonly #peerSync: PeerSync;
   readonly #syncFilter: SyncFilter;
@@ -113,6 +115,7 @@ export class Failover {
     this.#syncFilter = new SyncFilter(link);
     this.packetRules = new ConnectionPassing(link, this.#syncFilter);
     this.#lifetimes = new AddressLifetimes(router, link);
+    this.#adverts = new AdvertEntries(router, link);
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory);
     this.#peerSync = new PeerSync(options);
   }
@@ -209,6 +212,7 @@ export class Failover {
     const unweighed = this.sharesAddresses ? attempt(() => election.writeWeights(ability)) : undefined;
     const problem = failure ?? unweighed ?? this.#findProblem();
     const nowMs = this.#options.clock.monotonicMs();
+    this.#adverts.keep(this.packetRules.rules, nowMs);
     // Without a working election, no other director is known to serve the routed VIPs.
     const routedMaster = problem === undefined ? this.#routed.findMaster(this.vips.lastObserved) : undefined;
     this.#routed.reconcile(ability.routedVips ?? [], routedMaster, nowMs);

@@ -24,6 +24,8 @@ export interface GatewayFacts {
   /** The addresses of this host. */
   readonly addresses: readonly ObservedAddress[];
   readonly addressPools: readonly AddressPoolResource[];
+  /** The addresses that keepalived has been given so far, also by an earlier process. @default none */
+  readonly assigned?: readonly AddressOnDevice[];
 }
 
 type Settings = Pick<
@@ -91,12 +93,13 @@ function describeUnmovable(
 
 /**
  * Every interface is in fe80::/64, so a link-local address goes where the first other gateway address is, or else where
- * the real servers are. On another interface, it could take the address of the provider's router.
+ * the real servers are. On another interface, it could take the address of the provider's router. If that leaves
+ * a doubt, it stays where it is, because real servers may use it there.
  */
 function placeLinkLocal(
   { ip }: GatewayPlace,
   all: readonly GatewayPlace[],
-  { addresses, addressPools }: GatewayFacts,
+  { addresses, addressPools, assigned = [] }: GatewayFacts,
 ): GatewayPlace {
   const first = all.find((other) => other.device !== undefined && !isInCidr(other.ip, linkLocal));
   if (first !== undefined) return { ip, device: first.device };
@@ -112,9 +115,10 @@ function placeLinkLocal(
   if (device !== undefined && more.length === 0) return { ip, device };
   return {
     ip,
-    device: undefined,
+    device: [...assigned, ...addresses].find((one) => one.ip === ip && possible.includes(one.device))?.device,
     flaw:
-      'is link-local and fits several interfaces, so it is not added. Narrow the realServerCIDRs of the pools to ' +
-      "the IPv6 subnet of one interface, or list an unused address of the real servers' subnet first",
+      'is link-local and fits several interfaces, so it is not added unless this director already had it on one. ' +
+      'Narrow the realServerCIDRs of the pools to the IPv6 subnet of one interface, or list an unused address of ' +
+      "the real servers' subnet first",
   };
 }

@@ -10,7 +10,7 @@ import { SyncSession } from './sync-session.ts';
 
 interface PeerSyncOptions {
   readonly configuration: Pick<FailoverConfiguration, 'synchronizeSourceNAT'>;
-  readonly link: Pick<Link, 'observeAddresses' | 'sourceNat'>;
+  readonly link: Pick<Link, 'observeAddresses' | 'conntrack'>;
   readonly syncDaemons: Pick<SyncDaemons, 'getTimeouts'>;
   readonly peers?: Peers | undefined;
   readonly clock: Clock;
@@ -31,7 +31,7 @@ export class PeerSync {
     const { configuration, link, clock } = options;
     this.#options = options;
     this.#sourceNat = configuration.synchronizeSourceNAT
-      ? new SourceNatSync(link.sourceNat, clock)
+      ? new SourceNatSync(link.conntrack, clock)
       : undefined;
   }
 

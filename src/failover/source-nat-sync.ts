@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLvsError, type Clock, type IpAddress, type LvsError } from '../base/index.ts';
-import type { SourceNatEntry, SourceNatTable } from '../host-network/index.ts';
+import type { SourceNatEntry, ConntrackTable } from '../host-network/index.ts';
 import { readConntrack } from '../runtime/index.ts';
 
 /** The shortest time between two reads of the conntrack table. It is below a second, so that no tick is missed. */
@@ -38,7 +38,7 @@ export interface SourceNatNews {
  * The table is polled, because events would cost time for every connection, and most end within a second.
  */
 export class SourceNatSync {
-  readonly #table: Pick<SourceNatTable, 'list' | 'replicate'>;
+  readonly #table: Pick<ConntrackTable, 'list' | 'replicate'>;
   readonly #clock: Clock;
   readonly #countAll: () => number;
   /** The entries that this host had created at the last read. */
@@ -54,7 +54,7 @@ export class SourceNatSync {
   #problem: LvsError | undefined;
 
   constructor(
-    table: Pick<SourceNatTable, 'list' | 'replicate'>,
+    table: Pick<ConntrackTable, 'list' | 'replicate'>,
     clock: Clock,
     countAll = (): number => readConntrack()?.entries ?? 0,
   ) {

@@ -117,7 +117,11 @@ export class VrrpRouter {
     // Only shared VIPs need one network. Routed VIPs can reach directors in any network.
     const hasVips = vips.length > 0;
     if (policy.source?.directors === undefined && hasVips) rejectStrangers(directors, vrrpInterface);
-    const facts = { addresses: host, addressPools: policy.addressPools };
+    const facts = {
+      addresses: host,
+      addressPools: policy.addressPools,
+      assigned: listAddresses(this.instances),
+    };
     const desired =
       hasVips || vrrpInterface.others.length > 0
         ? computeInstances(policy, vrrpInterface, vips, assignGatewayDevices(configuration, facts, hasVips))

@@ -1,19 +1,4 @@
-import type { IpFamily } from '../base/index.ts';
-
-/** The chains of netfilter through which every packet of a service may pass. */
-export const hostChainNames = ['PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT'] as const;
-export type HostChainName = (typeof hostChainNames)[number];
-
-/** A built-in chain of one family: PREROUTING in the table `nat`, the others in `filter`. */
-export type HostChain = `${IpFamily} ${HostChainName}`;
-
-/** Targets that keep a packet from a service. */
-const denials: Readonly<Record<string, ReadonlySet<string>>> = {
-  filter: new Set(['DROP', 'REJECT']),
-  nat: new Set(['DNAT', 'REDIRECT', 'NETMAP']),
-};
-
-const tableOf = (name: HostChainName): string => (name === 'PREROUTING' ? 'nat' : 'filter');
+import { hostChainNames, syncGroup, type HostChainName } from './types.ts';
 
 /**
  * Finds the chains in which foreign rules deny or redirect packets: by their policy, by a rule, or by a rule in a chain
@@ -24,10 +9,12 @@ const tableOf = (name: HostChainName): string => (name === 'PREROUTING' ? 'nat' 
  * @param isOwn whether a chain is ours
  */
 export function findDenyingChains(text: string, isOwn: (chain: string) => boolean): readonly HostChainName[] {
-  const { policies, targets } = readForeignRules(text, isOwn);
-  return hostChainNames.filter(
-    (name) =>
-      policies.get(`${tableOf(name)} ${name}`) === 'DROP' || leadsToDenial(tableOf(name), name, targets),
+  const [nat, filter] = [readChains(text, 'nat', isOwn), readChains(text, 'filter', isOwn)];
+  return hostChainNames.filter((name) =>
+    name === 'PREROUTING'
+      ? follow(nat.get(name) ?? [], nat).some(isTranslation)
+      : cutTable(text, 'filter').includes(`\n:${name} DROP`) ||
+        follow(filter.get(name) ?? [], filter).some(isDenial),
   );
 }
 
@@ -36,94 +23,128 @@ export function findDenyingChains(text: string, isOwn: (chain: string) => boolea
  * @param text output of `iptables-save`
  */
 export function isTranslatedFirst(text: string, isOwn: (chain: string) => boolean): boolean {
-  const start = text.indexOf('*nat\n');
-  const nat = start < 0 ? '' : text.slice(start, text.indexOf('\nCOMMIT', start));
-  const inOrder = [...withoutTexts(nat).matchAll(/^(?:\[\d+:\d+\] )?-A PREROUTING (?:.* )?-[jg] (\S+)/gm)];
-  const targets = inOrder.map(([, target = '']) => target);
-  const ours = targets.findIndex(isOwn);
-  if (ours <= 0) return false;
-  const foreign = readForeignRules(nat, isOwn).targets;
-  return targets
-    .slice(0, ours)
-    .some((target) => denials['nat']?.has(target) === true || leadsToDenial('nat', target, foreign));
+  const rules = [...cutTable(text, 'nat').matchAll(/^(?:\[\d+:\d+\] )?-A PREROUTING (.*)/gm)].flatMap(
+    ([, rule = '']) => parseRule(rule),
+  );
+  const ours = rules.findIndex(({ target }) => isOwn(target));
+  return ours > 0 && follow(rules.slice(0, ours), readChains(text, 'nat', isOwn)).some(isTranslation);
 }
 
-/** Matches that select no more than an interface, UDP or VRRP. */
-const broadMatches = /(?:! )?-[io] \S+ |-p (?:udp|vrrp|112) |-m (?:udp|comment) |--comment \S+ /g;
+/** Matches that select packets by no more than their interface, protocol or state. */
+const broadMatches =
+  /(?:! )?(?:-[iop]|--(?:ct)?state|--comment) \S+ |-m (?:tcp|udp|comment|conntrack|state) /g;
+
+/** Whether a rule is one of those with which a firewall denies whatever it has not accepted. */
+export function isCatchAll(rule: string): boolean {
+  const bare = withoutTexts(rule);
+  return (
+    /^-j (?:DROP|REJECT)\b/.test(bare.replaceAll(broadMatches, '')) && !/state INVALID |icmp -j/.test(bare)
+  );
+}
 
 /**
- * Whether a foreign firewall would reject VRRP or sync without conntrack: it accepts them as NEW, and denies the rest
- * before our rules are reached. Those precede only a policy, or a plain DROP or REJECT in the built-in chain.
+ * Whether one of these rules of the table `filter`, or of a chain behind them, denies some packets and not all.
+ * @param text output of `iptables-save`
+ */
+export function deniesSome(
+  rules: readonly string[],
+  text: string,
+  isOwn: (chain: string) => boolean,
+): boolean {
+  const foreign = rules.flatMap(parseRule).filter(({ target }) => !isOwn(target));
+  if (foreign.length === 0) return false;
+  const chains = readChains(text, 'filter', isOwn);
+  const isSelective = ({ matches }: ForeignRule): boolean => matches.replaceAll(broadMatches, '') !== '';
+  return follow(foreign, chains).some((rule) => isSelective(rule) && follow([rule], chains).some(isDenial));
+}
+
+/**
+ * Whether a foreign firewall might reject connection sync only because it is untracked: one rule treats NEW packets
+ * better, and one denies untracked packets before our rules are reached. Those precede only a policy, or a plain DROP
+ * or REJECT in the built-in chain. A match that is not understood is taken to apply.
  * @param text output of `iptables-save`
  */
 export function needsTrackedPeers(text: string, isOwn: (chain: string) => boolean): boolean {
-  const start = text.indexOf('*filter\n');
-  const filter = start < 0 ? '' : withoutTexts(text.slice(start, text.indexOf('\nCOMMIT', start)));
-  const rules = Map.groupBy(
-    filter.matchAll(/^(?:\[\d+:\d+\] )?-A (\S+) (.*?)-[jg] (\S+)/gm),
-    ([, chain]) => chain,
-  );
-  const accepts = (target: string): boolean =>
-    target === 'ACCEPT' || rules.get(target)?.some((rule) => rule[3] === 'ACCEPT') === true;
-  return ['INPUT', 'OUTPUT'].some((root) => {
-    let acceptsNew = false;
-    let deniesRest = false;
-    const reached = new Set([root]);
-    for (const chain of reached) {
-      for (const [, , matches = '', target = ''] of rules.get(chain) ?? []) {
-        const states = /(?<!! )--(?:ct)?state (\S+)/.exec(matches)?.[1] ?? '';
-        const isOtherProtocol = /(?<!! )-p (?!udp |vrrp |112 )/.test(matches);
-        if (states.includes('NEW') && !states.includes('UNTRACKED') && !isOtherProtocol)
-          acceptsNew ||= accepts(target);
-        if (isOwn(target) || matches.replaceAll(broadMatches, '') !== '') continue;
-        if (denials['filter']?.has(target) === true) deniesRest ||= chain !== root || matches !== '';
-        else reached.add(target);
-      }
-    }
-    return acceptsNew && deniesRest;
+  return ['filter', 'mangle'].some((table) => {
+    const chains = readChains(text, table, isOwn, mayMatchSync);
+    const prefersNew = (rule: ForeignRule): boolean =>
+      matchesState(rule, 'UNTRACKED')
+        ? !matchesState(rule, 'NEW') && rule.target !== 'ACCEPT'
+        : matchesState(rule, 'NEW') &&
+          (rule.target === 'RETURN' ||
+            follow([rule], chains).some(({ target }) => /^(?:ACCEPT|MARK)$/.test(target)));
+    return ['PREROUTING', 'INPUT', 'OUTPUT', 'POSTROUTING'].some((root) => {
+      const early = (chains.get(root) ?? []).filter(
+        (rule) => table !== 'filter' || rule.matches !== '' || !isDenial(rule),
+      );
+      const reached = follow(early, chains);
+      return (
+        reached.some(prefersNew) && reached.some((rule) => isDenial(rule) && matchesState(rule, 'UNTRACKED'))
+      );
+    });
   });
 }
 
-/** The rules of other programs, reduced to the policy and the targets of each chain. */
-interface ForeignRules {
-  /** Both maps are keyed by table and chain. */
-  readonly policies: ReadonlyMap<string, string>;
-  readonly targets: ReadonlyMap<string, ReadonlySet<string>>;
+interface ForeignRule {
+  /** Empty, or with a space at its end. */
+  readonly matches: string;
+  readonly target: string;
 }
 
-function readForeignRules(text: string, isOwn: (chain: string) => boolean): ForeignRules {
-  const policies = new Map<string, string>();
-  const targets = new Map<string, Set<string>>();
-  let table = '';
-  for (const line of text.split('\n')) {
-    if (line.startsWith('*')) table = line.slice(1).trim();
-    if (denials[table] === undefined) continue;
-    const [, chain, policy] = /^:(\S+) (\S+)/.exec(line) ?? [];
-    if (chain !== undefined && policy !== undefined) policies.set(`${table} ${chain}`, policy);
-    const [, from, target] = /^(?:\[\d+:\d+\] )?-A (\S+) (?:.* )?-[jg] (\S+)/.exec(withoutTexts(line)) ?? [];
-    if (from === undefined || target === undefined || isOwn(from) || isOwn(target)) continue;
-    const key = `${table} ${from}`;
-    targets.set(key, (targets.get(key) ?? new Set()).add(target));
-  }
-  return { policies, targets };
+type ForeignChains = ReadonlyMap<string, readonly ForeignRule[]>;
+
+const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
+const isTranslation = ({ target }: ForeignRule): boolean => /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
+
+function parseRule(rule: string): ForeignRule[] {
+  const [, matches = '', target] = /^(.* )?-[jg] (\S+)/.exec(withoutTexts(rule)) ?? [];
+  return target === undefined ? [] : [{ matches, target }];
+}
+
+function cutTable(text: string, table: string): string {
+  const start = text.indexOf(`*${table}\n`);
+  return start < 0 ? '' : text.slice(start, text.indexOf('\nCOMMIT', start));
+}
+
+function readChains(
+  text: string,
+  table: string,
+  isOwn: (chain: string) => boolean,
+  isWanted: (rule: ForeignRule) => boolean = () => true,
+): ForeignChains {
+  const lines = cutTable(text, table);
+  const byChain = Map.groupBy(lines.matchAll(/^(?:\[\d+:\d+\] )?-A (\S+) (.*)/gm), ([, chain = '']) => chain);
+  return new Map(
+    [...byChain]
+      .filter(([chain]) => !isOwn(chain))
+      .map(([chain, rules]) => [chain, rules.flatMap((line) => parseRule(line[2] ?? '')).filter(isWanted)]),
+  );
+}
+
+/** Returns these rules, and those of all chains that they lead to. */
+function follow(rules: readonly ForeignRule[], chains: ForeignChains): readonly ForeignRule[] {
+  const names = new Set(rules.map(({ target }) => target));
+  for (const name of names) for (const { target } of chains.get(name) ?? []) names.add(target);
+  return [...rules, ...[...names].flatMap((name) => chains.get(name) ?? [])];
+}
+
+function mayMatchSync({ matches }: ForeignRule): boolean {
+  if (/(?<!! )-p (?!udp |17 )/.test(matches)) return false;
+  const ports = /(?<!! )--dports? (\S+)/.exec(matches)?.[1] ?? '0:65535';
+  return ports.split(',').some((range) => {
+    const [first = 0, last = first] = range.split(':').map(Number);
+    return first <= syncGroup.kernelPort && last >= syncGroup.directorPort;
+  });
+}
+
+function matchesState({ matches }: ForeignRule, state: 'NEW' | 'UNTRACKED'): boolean {
+  const [, not, states] = /(! )?--(?:ct)?state (\S+)/.exec(matches) ?? [];
+  // Other properties of a connection, such as its mark, match no untracked packet.
+  if (states === undefined) return state === 'NEW' || !matches.includes('-m conn');
+  return states.includes(state) === (not === undefined);
 }
 
 /** Empties quoted strings, because comments and log prefixes may contain anything. */
-function withoutTexts(line: string): string {
+export function withoutTexts(line: string): string {
   return line.includes('"') ? line.replaceAll(/"(?:[^"\\]|\\.)*"/g, '""') : line;
-}
-
-function leadsToDenial(
-  table: string,
-  root: string,
-  targets: ReadonlyMap<string, ReadonlySet<string>>,
-): boolean {
-  const seen = new Set([root]);
-  for (const chain of seen) {
-    for (const target of targets.get(`${table} ${chain}`) ?? []) {
-      if (denials[table]?.has(target) === true) return true;
-      seen.add(target);
-    }
-  }
-  return false;
 }

@@ -12,7 +12,7 @@ export { openNodeTunnel, type NodeTunnel, type NodeTunnelOptions } from './node-
 export { inspectIptables } from './netfilter/inspect-iptables.ts';
 export type { NetfilterBackend } from './netfilter/rule-change-probe.ts';
 export { runCommand, type CommandResult, type RunCommand } from './netfilter/run-command.ts';
-export type { SourceNatTable } from './netfilter/source-nat-table.ts';
+export type { ConntrackTable } from './netfilter/conntrack-table.ts';
 export type { SysctlOutcome } from './sysctl.ts';
 export { SysctlFolder } from './sysctl.ts';
 export * from './pure.ts';

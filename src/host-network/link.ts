@@ -3,7 +3,6 @@ import { loadLibc, type Libc, type NetlinkDebug } from '../netlink/index.ts';
 import { Announcer, type StartTimer } from './announcement/announcer.ts';
 import { AnswerQueue } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
-import type { HostChain } from './host-firewall.ts';
 import { NatBypass } from './netfilter/nat-bypass.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
 import { Netfilter } from './netfilter/netfilter.ts';
@@ -15,9 +14,10 @@ import {
   type RuleChangeProbe,
 } from './netfilter/rule-change-probe.ts';
 import { runCommand, startCommand, type RunCommand } from './netfilter/run-command.ts';
-import { SourceNatTable } from './netfilter/source-nat-table.ts';
+import { ConntrackTable } from './netfilter/conntrack-table.ts';
 import { SysctlFolder, type SysctlOutcome } from './sysctl.ts';
 import type {
+  HostChain,
   NodePaths,
   ObservedAddress,
   ObservedLink,
@@ -96,7 +96,7 @@ export interface Link {
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined;
   /** The chains in which foreign rules denied packets when our rules were last read. */
   readonly denyingChains: readonly HostChain[];
-  /** Whether those rules would reject VRRP or sync without conntrack. */
+  /** Whether those rules might reject connection sync without conntrack. */
   needsTrackedPeers(): boolean;
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
   listFirewalls(): readonly string[];
@@ -127,8 +127,8 @@ export interface Link {
    * @throws LvsError LVS_KERNEL_REFUSED
    */
   keepPassingRoutes(route: PassingRoute | undefined): void;
-  /** The conntrack entries of `PacketRules.sourceVips`. */
-  readonly sourceNat: SourceNatTable;
+  /** The conntrack entries of `PacketRules.sourceVips` and of VRRP. */
+  readonly conntrack: ConntrackTable;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
   /** Current values; a sysctl that does not exist is absent. */
@@ -166,7 +166,7 @@ export function openLink(options: LinkOptions = {}): Link {
   });
   const claims = new ClaimListener(libc);
   const sysctls = new SysctlFolder(options.sysctlRoot);
-  const sourceNat = new SourceNatTable(socket);
+  const conntrack = new ConntrackTable(socket);
   let isFirstPoll = true;
 
   const announceVips = (bindings: readonly VipBinding[], mayMove = false) => {
@@ -211,7 +211,7 @@ export function openLink(options: LinkOptions = {}): Link {
     observeNodePaths: () => routes.listNodePaths(),
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
-    sourceNat,
+    conntrack,
     removeEverything: () => {
       bypass.remove();
       netfilter.remove();
@@ -244,7 +244,7 @@ export function openLink(options: LinkOptions = {}): Link {
       claims.close();
       routes.close();
       probe.close();
-      sourceNat.close();
+      conntrack.close();
     },
   };
 }

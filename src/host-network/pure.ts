@@ -10,15 +10,19 @@ export {
   encodeQuestion,
   type AnnouncementFrame,
 } from './announcement/announcement-frames.ts';
-export type { HostChain } from './host-firewall.ts';
-export { emptyPacketRules, isSamePacketRules, normalizePacketRules } from './rules/packet-rules.ts';
+export {
+  emptyPacketRules,
+  isSamePacketRules,
+  isTracking,
+  normalizePacketRules,
+} from './rules/packet-rules.ts';
 export { passedPorts } from './rules/passing-rules.ts';
 export { clipToSpans, subtractPorts } from './rules/port-spans.ts';
 export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
 export { renderRuleTables, serverNetworkBits, type RuleTables, type TableName } from './rules/rule-tables.ts';
 export type { Jump, RuleTable } from './rules/chain-parts.ts';
-export { formatRestore, isSameRuleTables, parseSavedRules } from './rules/saved-rules.ts';
+export { fitToHost, formatRestore, isSameRuleTables, parseSavedRules } from './rules/saved-rules.ts';
 export {
   computeSysctlProfile,
   expireNodestConnPath,
@@ -35,6 +39,7 @@ export {
   vipAddressProtocol,
   withdrawnVipDevice,
   type DefaultRoute,
+  type HostChain,
   type MssClamp,
   type NatAnswer,
   type NodePath,

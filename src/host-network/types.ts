@@ -1,5 +1,4 @@
 import type { Cidr, IpAddress, IpFamily, LvsError } from '../base/index.ts';
-import type { HostChain } from './host-firewall.ts';
 
 /**
  * The desired state of a host besides the IPVS table: addresses, iptables rules and sysctls. It is plain data that
@@ -68,6 +67,13 @@ export interface NatAnswer {
   readonly endPort: number;
 }
 
+/** The chains of netfilter through which every packet of a service may pass. */
+export const hostChainNames = ['PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT'] as const;
+export type HostChainName = (typeof hostChainNames)[number];
+
+/** A built-in chain of one family: PREROUTING in the table `nat`, the others in `filter`. */
+export type HostChain = `${IpFamily} ${HostChainName}`;
+
 /** All our iptables rules, for both families. Order does not matter. */
 export interface PacketRules {
   /** Every VIP that the default reject rule protects, claimed or not. */
@@ -86,8 +92,8 @@ export interface PacketRules {
   /** Those of `vips` that leave their unclaimed ports to the host. Their claimed ports are guarded like any others. */
   readonly openVips?: readonly IpAddress[];
   /**
-   * Ports whose clients are accepted before the foreign rules of INPUT, if the source ranges admit them. With
-   * `ipMode: VIP`, kube-proxy drops every new connection to such a Service that it has not translated. @default none
+   * Ports whose clients bypass kube-proxy's firewall, and no other rule. With `ipMode: VIP`, it drops every new
+   * connection to a Service with source ranges that it has not translated. @default none
    */
   readonly acceptedFirst?: readonly PortSpan[];
   /** Ports with SNAT for which this host is a real server too, and may be a backup director. @default none */
@@ -108,7 +114,7 @@ export interface PacketRules {
   readonly passing?: Passing;
   /** The other directors, whose VRRP and sync traffic has to pass a firewall on this host. @default none */
   readonly peers?: readonly IpAddress[];
-  /** The other directors. Where conntrack is in use, messages to and from them bypass it. @default none */
+  /** The other directors. Where conntrack is in use, UDP messages to and from them bypass it. @default none */
   readonly untrackedPeers?: readonly IpAddress[];
   /** The only IPv4 addresses from which the kernel's sync daemon receives. @default any */
   readonly syncSources?: readonly IpAddress[];

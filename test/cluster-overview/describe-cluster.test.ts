@@ -122,9 +122,9 @@ describe('the overview of a cluster', () => {
       'well; Ready;',
     ],
     [
-      'a split brain is one',
+      'a split brain is an error',
       { directors: listing([director('a', 'Ready True Serving', 'Owner True TwoOwners')]) },
-      'well; Ready; warning TwoOwners',
+      'unwell; Ready; error TwoOwners',
     ],
     [
       'a director is drained',

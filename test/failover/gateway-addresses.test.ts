@@ -74,6 +74,24 @@ describe('a gateway address', () => {
     );
   });
 
+  it('that is link-local stays on its interface until the settings name another', () => {
+    const ip = parseIpAddress('fe80::1');
+    const deviceFor = (facts: object, ...realServerCIDRs: string[]) =>
+      placeGateways(settings(ip), {
+        addresses,
+        addressPools: [addressPool('pool', { realServerCIDRs })],
+        ...facts,
+      })[0]?.device;
+    const ofBackup = { assigned: [{ ip, device: 'eth1' }] };
+    const ofMaster = { addresses: [...addresses, { ...addresses.at(-1), ip, prefixLength: 128 }] };
+    for (const facts of [ofBackup, ofMaster]) {
+      assert.equal(deviceFor(facts, '2001:db8::/32'), 'eth1');
+      assert.equal(deviceFor(facts, '2001:db8:9::/64'), 'eth1');
+      assert.equal(deviceFor(facts, '2001:db8:c::/64'), 'eth0');
+    }
+    assert.equal(deviceFor({ assigned: [{ ip, device: 'gone0' }] }, '2001:db8::/32'), undefined);
+  });
+
   it('outside all subnets keeps a host from taking VIPs, but not from electing a routed master', () => {
     assert.throws(() => assignGatewayDevices(settings('203.0.113.1'), host, true), /203\.0\.113\.1/);
     assert.deepEqual(assignGatewayDevices(settings('203.0.113.1'), host, false), []);

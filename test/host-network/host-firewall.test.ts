@@ -44,18 +44,18 @@ for (const { scenario, filter, denying } of scenarios) {
 }
 
 const isNew = '-m conntrack --ctstate NEW';
-const vrrp = `-p vrrp ${isNew} -j ACCEPT`;
+const peer = `-s 192.0.2.2/32 ${isNew} -j ACCEPT`;
 
 for (const [scenario, isNeeded, filter] of [
   [
     'a last rule with a comment',
     true,
-    `-A INPUT ${vrrp}\n-A INPUT -m comment --comment "999 drop all" -j DROP`,
+    `-A INPUT ${peer}\n-A INPUT -m comment --comment "999 drop all" -j DROP`,
   ],
   [
     'a chain that logs and drops',
     true,
-    `-A INPUT ${vrrp}\n-A INPUT ! -i lo -j END\n-A END -j LOG\n-A END -j DROP`,
+    `-A INPUT ${peer}\n-A INPUT ! -i lo -j END\n-A END -j LOG\n-A END -j DROP`,
   ],
   [
     'a chain with all rules',
@@ -67,21 +67,37 @@ for (const [scenario, isNeeded, filter] of [
     true,
     `-A INPUT -p udp ${isNew} -j UDP\n-A INPUT -p udp -j REJECT\n-A UDP -p udp -m udp --dport 8847:8848 -j ACCEPT`,
   ],
-  ['a policy', false, `:INPUT DROP [0:0]\n-A INPUT ${vrrp}`],
-  ['a plain last rule', false, `-A INPUT ${vrrp}\n-A INPUT -j REJECT --reject-with icmp-host-prohibited`],
+  ["a denial of the host's address", true, `-A INPUT ${peer}\n-A INPUT -d 192.0.2.1/32 -j DROP`],
+  ['a denial of UNTRACKED', true, '-A INPUT -m conntrack --ctstate INVALID,UNTRACKED -j DROP'],
+  ['a denial of all other states', true, '-A OUTPUT -m state ! --state NEW,ESTABLISHED -j REJECT'],
+  ['a chain that NEW packets leave', true, `-A INPUT -j FW\n-A FW ${isNew} -j RETURN\n-A FW -j DROP`],
+  [
+    'a match of the connection',
+    true,
+    '-A INPUT -m conntrack --ctorigsrc 192.0.2.2 -j ACCEPT\n-A INPUT -i eth0 -j DROP',
+  ],
+  ['a denial in mangle', true, 'COMMIT\n*mangle\n-A PREROUTING -m conntrack --ctstate UNTRACKED -j DROP'],
+  ['a denial of NEW', false, `-A INPUT ${peer}\n-A INPUT ${isNew} -j DROP`],
+  [
+    'a state for DNS only',
+    false,
+    `-A INPUT -p udp -m udp --dport 53 ${isNew} -j ACCEPT\n-A INPUT -i eth0 -j DROP`,
+  ],
+  ['a policy', false, `:INPUT DROP [0:0]\n-A INPUT ${peer}`],
+  ['a plain last rule', false, `-A INPUT ${peer}\n-A INPUT -j REJECT --reject-with icmp-host-prohibited`],
   [
     'a rule that accepts UNTRACKED too',
     false,
     `-A INPUT ${isNew},UNTRACKED -j ACCEPT\n-A INPUT -i eth0 -j DROP`,
   ],
   ['a state for TCP only', false, `-A INPUT -p tcp ${isNew} -j ACCEPT\n-A INPUT -i eth0 -j DROP`],
-  ['our own denial', false, `-A INPUT -j LVS-GUARD\n-A INPUT ${vrrp}\n-A LVS-GUARD -j DROP`],
+  ['our own denial', false, `-A INPUT -j LVS-GUARD\n-A INPUT ${peer}\n-A LVS-GUARD -j DROP`],
   [
     'kube-proxy and Calico',
     false,
     `-A INPUT ${isNew} -j KUBE-EXTERNAL-SERVICES\n-A INPUT -i cali+ -g cali\n-A cali -j DROP`,
   ],
 ] as const)
-  test(`VRRP and sync ${isNeeded ? 'need' : 'do not need'} conntrack with ${scenario}`, () => {
+  test(`sync ${isNeeded ? 'needs' : 'does not need'} conntrack with ${scenario}`, () => {
     assert.equal(needsTrackedPeers(`*filter\n${filter}\nCOMMIT\n`, isOwn), isNeeded);
   });

@@ -8,7 +8,6 @@ import {
   parseSavedRules,
   renderRuleTables,
 } from '../../src/host-network/pure.ts';
-import { parseCidr, parseIpAddress } from '../../src/base/index.ts';
 import { FakeIptables } from '../fakes/fake-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 
@@ -186,43 +185,4 @@ test('saved rules: the next address of a pool rewrites only the chains that lead
   assert.ok(input.length < whole.length / 50, input);
   assert.equal(fake.restore(input), undefined);
   assert.ok(isSameRuleTables(parseSavedRules(fake.save()), render(1001)));
-});
-
-test("jumps move before kube-proxy's firewall only if clients must be accepted first", () => {
-  const span = { vip: parseIpAddress('192.0.2.10'), protocol: 'TCP', port: 80, endPort: 80 } as const;
-  const claims = [{ ...span, sourceRanges: [parseCidr('203.0.113.0/24')], mark: undefined }];
-  const rules = { vips: [], claims, sourceNat: [], mssClamps: [], acceptIn: ['IPv4 INPUT', 'IPv4 FORWARD'] };
-  const moved = [
-    'INPUT 1 -j LVS-GUARD',
-    'FORWARD 1 -j LVS-ANSWER',
-    'INPUT 1 -i lvs-in -j LVS-STRAY',
-    'FORWARD 1 -i lvs-in -j LVS-STRAY',
-  ];
-  for (const [acceptedFirst, expected] of [
-    [[], []],
-    [[span], moved],
-  ] as const) {
-    const desired = renderRuleTables({ ...rules, acceptedFirst, hasNodePaths: true }, 'IPv4');
-    const fake = new FakeIptables();
-    fake.restore(formatRestore(desired, new Map()) ?? '');
-    for (const chain of ['INPUT', 'FORWARD'])
-      fake.chain('filter', chain).unshift('-m conntrack --ctstate NEW -j KUBE-PROXY-FIREWALL');
-    fake.chain('filter', 'KUBE-PROXY-FIREWALL');
-    const repair = formatRestore(desired, parseSavedRules(fake.save()));
-    assert.deepEqual(repair?.match(/(?<=^-I ).*/gm) ?? [], expected);
-    if (repair !== undefined) fake.restore(repair);
-    assert.ok(isSameRuleTables(desired, parseSavedRules(fake.save())));
-  }
-});
-
-test('clients are accepted first only on ports that conntrack tracks', () => {
-  const span = { vip: parseIpAddress('192.0.2.10'), protocol: 'TCP', port: 80, endPort: 80 } as const;
-  const claims = [{ ...span, sourceRanges: [parseCidr('203.0.113.0/24')], mark: undefined }];
-  const acceptIn = ['IPv4 PREROUTING', 'IPv4 INPUT'];
-  const rules = { vips: [], claims, sourceNat: [], mssClamps: [], acceptIn, acceptedFirst: [span] };
-  const render = (tracked: readonly object[]): string =>
-    formatRestore(renderRuleTables({ ...rules, tracked }, 'IPv4'), new Map()) ?? '';
-  const accept = / -s 203\.0\.113\.0\/24 .* --dports 80 -j LVS-OPEN$/m;
-  assert.match(render([span]), accept);
-  assert.doesNotMatch(render([]), accept);
 });

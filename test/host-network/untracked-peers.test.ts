@@ -9,14 +9,21 @@ import {
   renderRuleTables,
 } from '../../src/host-network/pure.ts';
 
-it('rules for untracked peers are read back where iptables calls protocol 112 by its name', () => {
+it('rules for peers are read back where iptables calls protocol 112 by its name', () => {
   const untrackedPeers = [parseIpAddress('192.0.2.2')];
   const vips = [parseIpAddress('192.0.2.150')];
-  const rules = { ...emptyPacketRules, vips, acceptIn: ['IPv4 OUTPUT'], untrackedPeers };
+  const rules = {
+    ...emptyPacketRules,
+    vips,
+    acceptIn: ['IPv4 OUTPUT'],
+    peers: untrackedPeers,
+    untrackedPeers,
+  };
   const saved = (formatRestore(renderRuleTables(rules, 'IPv4'), new Map()) ?? '')
     .replaceAll(/^-I (\w+)(?: \d+)?/gm, '-A $1')
     .replaceAll('-p 112', '-p vrrp');
-  assert.match(saved, /^-A OUTPUT -p vrrp -j LVS-PEERS-2$/m);
+  assert.match(saved, / -p vrrp -j ACCEPT$/m);
+  assert.doesNotMatch(saved, /vrrp.*notrack/);
   assert.deepEqual(
     readRuleTables({ IPv4: parseSavedRules(saved), IPv6: new Map() })?.untrackedPeers,
     untrackedPeers,

@@ -10,7 +10,6 @@ import { until } from '../support/until.ts';
 import { conditionOf, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch } from './director-pair.ts';
-import { iptables } from './planned-move.ts';
 import { echoPort, SyncRig, syncWarning } from './sync-rig.ts';
 
 /** A pair with stateful firewalls and too small kernel tables. The tests build on each other. */
@@ -136,11 +135,30 @@ suite('kernel tables', () => {
     [master, backup] = await rig.roles();
   });
 
-  test('tracked adverts do not pass a full table: the control', async () => {
-    // The stopped process cannot repair the rule, and keepalived tolerates its silence for 15 s.
+  test('a reload of the firewall gives no second master, even before the directors notice it', async () => {
+    const strict = firewall.replace(
+      '-A INPUT',
+      '-A INPUT -m conntrack --ctstate INVALID,UNTRACKED -j DROP\n$&',
+    );
+    const signal = (name: string) => [master, backup].map(({ pid }) => process.kill(pid ?? Number.NaN, name));
+    // keepalived tolerates a silent director for 15 s.
+    signal('SIGSTOP');
+    for (const { host } of [master, backup])
+      await host.check(['iptables-legacy-restore', '--wait'], { input: strict });
+    const holders = await holdersUnderPressure(5);
+    signal('SIGCONT');
+    assert.deepEqual([holders, await holdersUnderPressure(15)], [[master.host.name], [master.host.name]]);
+    assert.equal(syncWarning(backup), undefined);
+  });
+
+  test('adverts without their entry do not pass a full table: the control', async () => {
+    // The entry expires, and the stopped process cannot create it again.
     process.kill(master.pid ?? Number.NaN, 'SIGSTOP');
+    for (const seconds of [0, 600]) {
+      await master.host.sysctl({ 'net/netfilter/nf_conntrack_generic_timeout': seconds });
+      await sleep(1500);
+    }
     writeFileSync(limitFile, '50');
-    await iptables(master.host, '-t raw -I OUTPUT -p 112 -j ACCEPT');
     assert.notDeepEqual(await holdersUnderPressure(8), [master.host.name]);
   });
 });

@@ -87,7 +87,7 @@ suite('two directors', () => {
     assert.equal(conditionOf(backup, 'Ready'), 'True Serving');
   });
 
-  test('both report a split brain, and so does doctor', async () => {
+  test('both report a split brain, and so do doctor and status', async () => {
     const backup = directors[1];
     const rule = ['INPUT', '-t', 'mangle', '-p', '112', '-j', 'DROP'];
     for (const { host } of directors) await host.check(['iptables-legacy', '-I', ...rule]);
@@ -100,6 +100,9 @@ suite('two directors', () => {
     const { code, stdout } = await backup.command(['doctor', '--state-dir', backup.stateDirectory]);
     assert.equal(code, 1);
     assert.match(stdout, /TwoOwners: Another director/);
+    const status = await backup.status();
+    assert.equal(status.code, 1);
+    assert.match(status.stdout, /error.*TwoOwners/i);
     for (const { host } of directors) await host.check(['iptables-legacy', '-D', ...rule]);
     await until('neither says so', () =>
       directors.every((one) => !conditionOf(one, 'Owner').includes('TwoOwners')),

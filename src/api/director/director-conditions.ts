@@ -69,6 +69,11 @@ export function directorConditionOf(type: string): Omit<ConditionRow, 'meaning'>
   return rows.get(type) ?? { health: 'True' };
 }
 
+/** Two masters are an error although each is ready, because they take each other's clients. */
+export function isSplitBrain({ type, reason }: Pick<Condition, 'type' | 'reason'>): boolean {
+  return type === 'Owner' && reason === 'TwoOwners';
+}
+
 /** Whether a condition of a director reports a problem. Deprecated ones never do, because they repeat another. */
 export function isTrouble({ type, status, reason }: Pick<Condition, 'type' | 'status' | 'reason'>): boolean {
   const { health, aliasOf } = directorConditionOf(type);

@@ -24,7 +24,7 @@ follow, and the listeners, backends and certificates of an L7 switch (HAProxy). 
 
 Exit status in a cluster: 0 if there is no error; warnings and missing permissions do not count. 1 if there is one, or
 if the API server or a director does not respond. On a host: 0 if every virtual service is serving clients. Otherwise
-1, including when the director or L7 switch is not running or its status is stale.`,
+1, including with two masters, or when the director or L7 switch is not running or its status is stale.`,
   flags: [
     {
       name: 'output',

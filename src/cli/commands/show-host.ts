@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isSplitBrain } from '../../api/index.ts';
 import { statusFormat, type DirectorStatus } from '../../director/index.ts';
 import { formatPrintableJson, isMeantToServe, type Overview } from '../../overview/index.ts';
 import { readStoredFile } from '../../runtime/index.ts';
@@ -75,6 +76,7 @@ function isServing({ conditions, virtualServices }: DirectorStatus, overview: Ov
   const services = overview?.services.filter(isMeantToServe) ?? [];
   return (
     conditions.some(({ type, status }) => type === 'Ready' && status === 'True') &&
+    !conditions.some(isSplitBrain) &&
     virtualServices.every(({ ready }) => ready) &&
     services.every(({ state }) => state === 'Ready' || state === 'Degraded')
   );

@@ -20,7 +20,7 @@ export class HostTraffic {
     this.#options = options;
     this.#table = table;
     this.#passed = new PassedConnections(
-      () => options.link.sourceNat.listServed(),
+      () => options.link.conntrack.listServed(),
       () => performance.now(),
     );
   }

@@ -1,5 +1,5 @@
 import type { IpAddress } from '../../base/index.ts';
-import type { SourceNatTable } from '../../host-network/index.ts';
+import type { ConntrackTable } from '../../host-network/index.ts';
 
 /** While connections are left, the scans take at most a fifth of a core. */
 const pausePerScan = 4;
@@ -16,12 +16,12 @@ export interface MovedPort {
  * Linux 6.1. So they are counted in the conntrack table, which has only this host's.
  */
 export class PassedConnections {
-  readonly #read: SourceNatTable['listServed'];
+  readonly #read: ConntrackTable['listServed'];
   readonly #nowMs: () => number;
   #counting: Counting | undefined;
 
   /** @param nowMs monotonic */
-  constructor(read: SourceNatTable['listServed'], nowMs: () => number) {
+  constructor(read: ConntrackTable['listServed'], nowMs: () => number) {
     this.#read = read;
     this.#nowMs = nowMs;
   }

@@ -1,4 +1,4 @@
-import { isTrouble, formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
+import { isSplitBrain, isTrouble, formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
 import { objectKey } from '../../base/index.ts';
 import { failureReasons } from '../../health/pure.ts';
 import { parseAddressKey } from '../../ipvs/index.ts';
@@ -198,7 +198,10 @@ function listDirectorProblems({ conditions }: DirectorStatus, name: string): rea
     .filter(({ reason }) => reason !== clientsFailing)
     .filter((one) => (isTrouble(one) && one.reason !== 'Incomplete') || one.reason === otherFirewall)
     .map(({ type, reason, message, lastTransitionTime }) => ({
-      severity: type === 'Ready' && reason !== 'Maintenance' ? 'error' : 'warning',
+      severity:
+        (type === 'Ready' && reason !== 'Maintenance') || isSplitBrain({ type, reason })
+          ? 'error'
+          : 'warning',
       object: { kind: 'Director', name },
       reason,
       message,

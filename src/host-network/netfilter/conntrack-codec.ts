@@ -36,6 +36,9 @@ const families = {
   IPv6: { number: 10, source: 3, destination: 4, nat: 4 },
 } as const;
 const IPPROTO_TCP = 6;
+const IPPROTO_VRRP = 112;
+/** The default of `nf_conntrack_generic_timeout`. */
+const advertSeconds = 600;
 /** IPS_SEEN_REPLY, IPS_ASSURED and IPS_CONFIRMED. */
 const establishedStatus = 0b1110;
 const IPS_DST_NAT = 0b100000;
@@ -110,6 +113,23 @@ export function createRequest(entry: SourceNatEntry, seconds: number): NetlinkRe
     nest(writer, CTA.PROTOINFO, () => nest(writer, CTA_PROTOINFO_TCP, () => writeEstablished(writer)));
   });
   return { ...create, flags: NLM_F_CREATE | NLM_F_EXCL };
+}
+
+/** If an advert in either direction has already created the entry, the kernel changes that one. */
+export function assureAdvertsRequest(own: IpAddress, peer: IpAddress): NetlinkRequest {
+  const assure = request('IPCTNL_MSG_CT_NEW', own, (writer) => {
+    for (const [type, source, destination] of [
+      [CTA.TUPLE_ORIG, own, peer],
+      [CTA.TUPLE_REPLY, peer, own],
+    ] as const)
+      nest(writer, type, () => {
+        writeAddresses(writer, source, destination);
+        nest(writer, CTA_TUPLE.PROTO, () => writer.attributeU8(CTA_PROTO.NUM, IPPROTO_VRRP));
+      });
+    writer.attributeU32be(CTA.STATUS, establishedStatus);
+    writer.attributeU32be(CTA.TIMEOUT, advertSeconds);
+  });
+  return { ...assure, flags: NLM_F_CREATE };
 }
 
 /** Lists all entries of both families. */
@@ -193,13 +213,17 @@ function nest(writer: MessageWriter, type: number, write: () => void): void {
   writer.endNested(start);
 }
 
+function writeAddresses(writer: MessageWriter, source: IpAddress, destination: IpAddress): void {
+  const family = families[ipFamily(source)];
+  nest(writer, CTA_TUPLE.IP, () => {
+    writer.attributeBytes(family.source, ipToBytes(source));
+    writer.attributeBytes(family.destination, ipToBytes(destination));
+  });
+}
+
 function writeTuple(writer: MessageWriter, type: number, tuple: Tuple): void {
-  const family = families[ipFamily(tuple.source)];
   nest(writer, type, () => {
-    nest(writer, CTA_TUPLE.IP, () => {
-      writer.attributeBytes(family.source, ipToBytes(tuple.source));
-      writer.attributeBytes(family.destination, ipToBytes(tuple.destination));
-    });
+    writeAddresses(writer, tuple.source, tuple.destination);
     nest(writer, CTA_TUPLE.PROTO, () => {
       writer.attributeU8(CTA_PROTO.NUM, IPPROTO_TCP);
       writer.attributeU16be(CTA_PROTO.SRC_PORT, tuple.sourcePort);

@@ -1,7 +1,8 @@
 import { LvsError, type IpFamily } from '../../base/index.ts';
 import type { CommandResult, RunCommand, StartCommand } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { findDenyingChains, needsTrackedPeers, type HostChain } from '../host-firewall.ts';
+import { findDenyingChains, needsTrackedPeers } from '../host-firewall.ts';
+import type { HostChain } from '../types.ts';
 import { ownChainPattern, type RuleTables, type TableName } from '../rules/rule-tables.ts';
 import { formatRestore, parseSavedRules } from '../rules/saved-rules.ts';
 

@@ -2,12 +2,11 @@ import { compareText, isLvsError } from '../../base/index.ts';
 import { IptablesCommands, ipFamilies, noTables, type FamilyTables } from './iptables-commands.ts';
 import { emptyPacketRules, isSamePacketRules, normalizePacketRules } from '../rules/packet-rules.ts';
 import { readRuleTables } from '../rules/read-rules.ts';
-import type { HostChain } from '../host-firewall.ts';
 import type { RunCommand, StartCommand } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { renderRuleTables, type RuleTables } from '../rules/rule-tables.ts';
-import { isSameRuleTables } from '../rules/saved-rules.ts';
-import type { PacketRules } from '../types.ts';
+import { fitToHost, isSameRuleTables, predictTables } from '../rules/saved-rules.ts';
+import type { HostChain, PacketRules } from '../types.ts';
 
 /** A chain that is created and deleted within one commit, to test a backend. */
 const probeChain = 'LVS-PROBE';
@@ -43,8 +42,8 @@ export interface NetfilterOptions {
  * Manages our iptables rules through the host's own commands. Our rules coexist with the ones that these commands
  * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart.
  *
- * Guarantees: each table changes in one commit, and only when it differs. Foreign chains and rules are never named,
- * so never changed. A table that we do not need is not loaded. Our rules are in one backend only.
+ * Guarantees: each table changes in one commit, and only when it differs. Foreign chains and rules are never changed, and
+ * only one jump of kube-proxy is moved. A table that we do not need is not loaded. Our rules are in one backend only.
  */
 export class Netfilter {
   readonly #commands: IptablesCommands;
@@ -82,7 +81,7 @@ export class Netfilter {
     return this.#denyingChains;
   }
 
-  /** Whether foreign rules would have rejected VRRP or sync without conntrack at the last read. */
+  /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
   get needsTrackedPeers(): boolean {
     return this.#needsTrackedPeers;
   }
@@ -154,7 +153,6 @@ export class Netfilter {
   }
 
   #write(normal: PacketRules): void {
-    let desired = this.#render(normal);
     let before = this.#read(false);
     let retriesLeft = 3;
     /** The error of the host's own backend. It is the one to report, because that of the fallback would mislead. */
@@ -166,11 +164,12 @@ export class Netfilter {
           before = this.#read(true);
           continue;
         }
+        const desired = this.#render(normal, tables);
         this.#commands.replace(this.#chooseBackend(), desired, tables);
         const isKnownSpelling = before.rules !== undefined && this.#written?.spelling === 'ours';
         this.#isQueueProven ||= this.#holdsAnswers === true && normal.claims.length > 0;
         this.#written = { rules: normal, desired, spelling: isKnownSpelling ? 'ours' : 'unseen' };
-        this.#seen = isKnownSpelling ? this.#trustWrite(desired, normal) : undefined;
+        this.#seen = isKnownSpelling ? this.#trustWrite(desired, tables, normal) : undefined;
         return;
       } catch (error) {
         this.#seen = undefined;
@@ -187,7 +186,6 @@ export class Netfilter {
         else if (this.#holdsAnswers === true && !this.#isQueueProven) {
           // The kernel may lack only xt_NFQUEUE. Retry without the queue, because the other rules matter more.
           this.#holdsAnswers = false;
-          desired = this.#render(normal);
         } else {
           this.#seen = undefined;
           first = { backend: this.#chooseBackend(), error };
@@ -198,10 +196,10 @@ export class Netfilter {
     }
   }
 
-  #render(rules: PacketRules): FamilyTables {
+  #render(rules: PacketRules, observed: FamilyTables): FamilyTables {
     return {
-      IPv4: renderRuleTables(rules, 'IPv4', this.#holdsAnswers),
-      IPv6: renderRuleTables(rules, 'IPv6', this.#holdsAnswers),
+      IPv4: fitToHost(renderRuleTables(rules, 'IPv4', this.#holdsAnswers), observed.IPv4),
+      IPv6: fitToHost(renderRuleTables(rules, 'IPv6', this.#holdsAnswers), observed.IPv6),
     };
   }
 
@@ -210,7 +208,10 @@ export class Netfilter {
    * not read back until the next full read. A foreign change just before the fingerprint is taken goes unnoticed until
    * then, too. The first commit is read back, so that a foreign edit is not mistaken for a different spelling.
    */
-  #trustWrite(tables: FamilyTables, rules: PacketRules): Seen | undefined {
+  #trustWrite(desired: FamilyTables, before: FamilyTables, rules: PacketRules): Seen | undefined {
+    const [IPv4, IPv6] = ipFamilies.map((family) => predictTables(desired[family], before[family]));
+    if (IPv4 === undefined || IPv6 === undefined) return undefined;
+    const tables = { IPv4, IPv6 };
     const fingerprint = this.#probe.fingerprint(this.#chooseBackend());
     return fingerprint === undefined ? undefined : { fingerprint, exact: undefined, tables, rules };
   }

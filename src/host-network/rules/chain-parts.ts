@@ -12,8 +12,10 @@ export interface Jump {
   readonly rule: string;
   /** Places the jump after foreign rules, but before a deny-all rule. @default false: it comes first */
   readonly isLast?: true;
-  /** Set only on jumps that were read: a foreign rule takes its packets first, so the jump counts as missing. */
+  /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
   readonly isHidden?: true;
+  /** Set only on jumps that were read: it is hidden as soon as a Service must bypass kube-proxy's firewall. */
+  readonly isBehindProxy?: true;
 }
 
 /** Our part of one table, without foreign chains and rules. */
@@ -23,6 +25,8 @@ export interface RuleTable {
   readonly jumps: readonly Jump[];
   /** The position of the first foreign deny-all rule, by chain. */
   readonly ends?: ReadonlyMap<string, number>;
+  /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
+  readonly proxyJumps?: readonly string[];
 }
 
 /** A match of multiport holds 15 ports, a range counting as two (xt_multiport.h, XT_MULTI_PORTS). */

@@ -10,10 +10,17 @@ import {
   type IpAddress,
   type IpFamily,
 } from '../../base/index.ts';
-import { hostChainNames } from '../host-firewall.ts';
 import { passedPorts } from './passing-rules.ts';
 import { clipToSpans } from './port-spans.ts';
-import type { MssClamp, NatAnswer, PacketRules, Passing, PortSpan, VipClaim } from '../types.ts';
+import {
+  hostChainNames,
+  type MssClamp,
+  type NatAnswer,
+  type PacketRules,
+  type Passing,
+  type PortSpan,
+  type VipClaim,
+} from '../types.ts';
 
 /**
  * The normal form of our iptables rules. In this form, two sets of rules that treat every packet alike are equal as

@@ -8,11 +8,9 @@ import {
   type IpFamily,
 } from '../../base/index.ts';
 import type { RuleTable } from './chain-parts.ts';
-import { hostChainNames, type HostChain, type HostChainName } from '../host-firewall.ts';
 import { translateLegacyRules } from './legacy-rules.ts';
 import { normalizePacketRules } from './packet-rules.ts';
 import {
-  acceptsFirst,
   answersChain,
   heldAnswersChain,
   leaveToHostRule,
@@ -22,10 +20,20 @@ import {
 } from './rule-tables.ts';
 import { ownClientsChain } from './own-client-rules.ts';
 import { peersChain, syncSourcesChain } from './peer-rules.ts';
-import { isSameRuleTables } from './saved-rules.ts';
+import { fitToHost, isSameRuleTables } from './saved-rules.ts';
 import { enterChain, classifyChain } from './passing-rules.ts';
 import { readUntrackedPeers } from './untracked-peers.ts';
-import type { MssClamp, NatAnswer, PacketRules, Passing, PortSpan, VipClaim } from '../types.ts';
+import {
+  hostChainNames,
+  type HostChain,
+  type HostChainName,
+  type MssClamp,
+  type NatAnswer,
+  type PacketRules,
+  type Passing,
+  type PortSpan,
+  type VipClaim,
+} from '../types.ts';
 
 /**
  * Parses our chains back into `PacketRules`. Parsing is lenient, and the result is then verified: it is rendered again
@@ -96,8 +104,7 @@ function readCurrentTables(
       vips.push(vip);
       const ports = rules.flatMap((rule) => readClaims(vip, rule));
       claims.push(...ports);
-      for (const rule of rules.filter(acceptsFirst))
-        acceptedFirst.push(...readClaims(vip, rule.replace(/LVS-OPEN$/, 'RETURN')));
+      for (const rule of rules) acceptedFirst.push(...readProxyBypass(vip, rule));
       if (rules.at(-1) === leaveToHostRule) openVips.push(vip);
       else if (ports.length > 0 && !rules.some((rule) => rule.includes('-j REJECT'))) sharedVips.push(vip);
     }
@@ -141,7 +148,7 @@ function readCurrentTables(
   const isProven = (['IPv4', 'IPv6'] as const).every((family) => {
     const there = tables[family];
     const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
-    return isSameRuleTables(renderRuleTables(rules, family, hasQueue), there);
+    return isSameRuleTables(fitToHost(renderRuleTables(rules, family, hasQueue), there), there);
   });
   return isProven ? rules : undefined;
 }
@@ -201,6 +208,11 @@ function readClaims(vip: IpAddress, rule: string): VipClaim[] {
     sourceRanges: range === undefined ? [] : [range],
     mark: mark === undefined ? undefined : Number.parseInt(mark, 16),
   }));
+}
+
+function readProxyBypass(vip: IpAddress, rule: string): PortSpan[] {
+  const [, ports] = / (-p .*) -g LVS-GUARD$/.exec(rule) ?? [];
+  return ports === undefined ? [] : readClaims(vip, `${ports} -j RETURN`);
 }
 
 function readAnswers(rule: string): NatAnswer[] {

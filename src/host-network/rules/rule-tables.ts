@@ -10,15 +10,22 @@ import {
 import { renderEvasion, renderKept, type EvadingVips } from './evasion-rules.ts';
 import { admitRelatedRule, renderFtpHelper } from './ftp-rules.ts';
 import { isTracking, normalizePacketRules } from './packet-rules.ts';
-import type { HostChainName } from '../host-firewall.ts';
 import { acceptPassedRule, renderAway, renderPassing, resetLostRules } from './passing-rules.ts';
 import { marksChain, renderMarks } from './mark-rules.ts';
 import { ownClientsChain, renderOwnClients, renderOwnRanges } from './own-client-rules.ts';
 import { renderSyncSources, renderPeers } from './peer-rules.ts';
 import { clipToSpans } from './port-spans.ts';
+import { renderProxyBypass } from './proxy-firewall.ts';
 import { renderMutedResets, renderSourceNat, unclaimedPorts } from './source-nat-rules.ts';
 import { renderUntrackedPeers } from './untracked-peers.ts';
-import { nodePathDevices, type MssClamp, type NatAnswer, type PacketRules, type VipClaim } from '../types.ts';
+import {
+  nodePathDevices,
+  type HostChainName,
+  type MssClamp,
+  type NatAnswer,
+  type PacketRules,
+  type VipClaim,
+} from '../types.ts';
 
 /** The queue of netfilter that `AnswerQueue` reads: "LV" in ASCII. */
 export const answerQueueNumber = 0x4c56;
@@ -32,6 +39,7 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-GUARD  | filter | INPUT              | rejects what no virtual service of a VIP claims              |
  * | LVS-HOLD   | filter | OUTPUT             | queues the host's own resets for a VIP, see answer-queue.ts  |
  * | LVS-OPEN   | filter | INPUT, LVS-GUARD   | accepts packets for VIPs on a default-deny host              |
+ * | LVS-KEEP   | filter | INPUT              | leads a Service's clients past kube-proxy's firewall         |
  * | LVS-REPLY  | filter | INPUT              | accepts replies to the host's own connections on such a host |
  * | LVS-ANSWER | filter | FORWARD            | accepts responses of NAT real servers on such a host         |
  * | LVS-SENT   | filter | OUTPUT             | accepts what IPVS sends to real servers on such a host       |
@@ -90,18 +98,19 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
   const guarded: GuardedVips = {
     vips,
     claimsByVip,
-    acceptedFirst: Map.groupBy(clipToSpans(claims, normal.acceptedFirst), ({ vip }) => vip),
     sharedVips: new Set(normal.sharedVips),
     openVips: new Set(normal.openVips),
     ftpVips: new Set(ftpVips),
   };
+  const ranged = Map.groupBy(clipToSpans(claims, normal.acceptedFirst), ({ vip }) => vip);
   const marked = claims.filter((claim) => claim.mark !== undefined);
   const passing = renderPassing(normal, family, marked.length === 0 ? undefined : marksChain);
   const filter = [
     acceptsIn('INPUT') ? renderOpenInput(guarded, family) : undefined,
+    renderProxyBypass(ranged),
     acceptsIn('INPUT') ? renderReplies() : undefined,
     acceptsIn('FORWARD') ? renderOpenForward(answers, family, passing !== undefined) : undefined,
-    acceptsIn('OUTPUT') ? renderOpenOutput(renderOwnRanges(guarded.acceptedFirst)) : undefined,
+    acceptsIn('OUTPUT') ? renderOpenOutput(renderOwnRanges(ranged)) : undefined,
     renderPeers((normal.peers ?? []).filter((ip) => ipFamily(ip) === family)),
     family === 'IPv4' ? renderSyncSources(normal.syncSources) : undefined,
     holdsAnswers ? renderHeldAnswers(claims, family, isTracking(normal, family)) : undefined,
@@ -128,7 +137,7 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
   };
   const nat = mergeTables(
     renderSourceNat(normal.sourceNat.filter(isOfFamily), normal.mixed?.filter(isOfFamily) ?? [], sourceVips),
-    renderKept(exempt, uplinks, passing !== undefined && guarded.acceptedFirst.size > 0),
+    renderKept(exempt, uplinks, passing !== undefined && ranged.size > 0),
   );
   if (filter !== undefined) tables.set('filter', filter);
   if (mangle !== undefined) tables.set('mangle', mangle);
@@ -150,7 +159,6 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
 interface GuardedVips {
   readonly vips: readonly IpAddress[];
   readonly claimsByVip: ReadonlyMap<IpAddress, readonly VipClaim[]>;
-  readonly acceptedFirst: ReadonlyMap<IpAddress, readonly VipClaim[]>;
   readonly sharedVips: ReadonlySet<IpAddress>;
   readonly openVips: ReadonlySet<IpAddress>;
   readonly ftpVips: ReadonlySet<IpAddress>;
@@ -163,11 +171,6 @@ function listEvading({ vips, claimsByVip, sharedVips, openVips }: GuardedVips): 
       .filter((vip) => (openVips.has(vip) ? claimsByVip.has(vip) : !sharedVips.has(vip)))
       .map((vip) => [vip, openVips.has(vip) ? claimsByVip.get(vip) : undefined]),
   );
-}
-
-/** Whether a rule of LVS-GUARD is one for `acceptedFirst`. */
-export function acceptsFirst(rule: string): boolean {
-  return / --dports \S+ -j LVS-OPEN$/.test(rule);
 }
 
 /** It ends the rules of an open VIP, which tells it from a shared one when they are read back. */
@@ -187,7 +190,7 @@ export const leaveToHostRule = '-j RETURN';
  * open VIP, only the clients that source ranges exclude are rejected.
  */
 function renderGuard(
-  { vips, claimsByVip, acceptedFirst, sharedVips, openVips, ftpVips }: GuardedVips,
+  { vips, claimsByVip, sharedVips, openVips, ftpVips }: GuardedVips,
   family: IpFamily,
   isInputDenied: boolean,
   isPassing: boolean,
@@ -223,7 +226,6 @@ function renderGuard(
     ],
     matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
     leaf: (vip) => [
-      ...renderPortRules(acceptedFirst.get(vip) ?? [], '--dports', () => '-j LVS-OPEN'),
       ...renderPortRules(claimsByVip.get(vip) ?? [], '--dports', () => '-j RETURN'),
       ...(sharedVips.has(vip) ? [] : openVips.has(vip) ? leaveOthers(vip) : refuseOthers(vip)),
     ],

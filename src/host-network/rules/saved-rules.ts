@@ -1,8 +1,8 @@
 import { isSameList } from '../../base/index.ts';
-import { isTranslatedFirst } from '../host-firewall.ts';
+import { deniesSome, isCatchAll, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
 import type { Jump, RuleTable } from './chain-parts.ts';
+import { callProxyFirewall, moveProxyJumps, proxyBypassChain, proxyFirewallChain } from './proxy-firewall.ts';
 import {
-  acceptsFirst,
   answersChain,
   ownChainPattern,
   strayChain,
@@ -13,7 +13,7 @@ import {
 
 /**
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
- * rules in the same tables are skipped when reading and never named when writing.
+ * rules only decide where our jumps go. None is named when writing, except the jump of proxy-firewall.ts.
  */
 
 const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
@@ -31,7 +31,14 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
       table =
         name === undefined
           ? undefined
-          : { chains: new Map(), jumps: [], ends: new Map(), lengths: new Map(), proxyFirewalls: new Map() };
+          : {
+              chains: new Map(),
+              jumps: [],
+              ends: new Map(),
+              lengths: new Map(),
+              proxyFirewalls: new Map(),
+              input: [],
+            };
       if (name !== undefined && table !== undefined) tables.set(name, table);
     } else if (table !== undefined && line.startsWith(':')) {
       const chain = line.slice(1, line.indexOf(' '));
@@ -45,11 +52,21 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
     for (const [index, jump] of nat.jumps.entries())
       if (jump.chain === 'PREROUTING') nat.jumps[index] = { ...jump, isHidden: true };
   }
-  hideBehindProxy(tables.get('filter'));
+  const filter = tables.get('filter');
+  if (filter !== undefined) {
+    hideBehindProxy(filter);
+    hideMisplacedOpen(filter, (rules) => deniesSome(rules, text, (chain) => own.test(chain)));
+  }
   const ours = new Map<TableName, RuleTable>();
-  for (const [name, { chains, jumps, ends }] of tables) {
-    if (chains.size + jumps.length + ends.size > 0)
-      ours.set(name, { chains, jumps, ...(ends.size === 0 ? {} : { ends }) });
+  for (const [name, { chains, jumps, ends, input }] of tables) {
+    const proxyJumps = input.filter(isProxyJump);
+    if (chains.size + jumps.length + ends.size + proxyJumps.length > 0)
+      ours.set(name, {
+        chains,
+        jumps,
+        ...(ends.size > 0 && { ends }),
+        ...(proxyJumps.length > 0 && { proxyJumps }),
+      });
   }
   return ours;
 }
@@ -62,14 +79,56 @@ interface TableDraft {
   readonly lengths: Map<string, number>;
   /** For each chain that jumps to kube-proxy's firewall, the number of our jumps that the table had before. */
   readonly proxyFirewalls: Map<string, number>;
+  /** All rules of INPUT. */
+  readonly input: string[];
+}
+
+/** In `ipvs` mode, kube-proxy's jump has no state, and its firewall lets the admitted clients pass. */
+function isProxyJump(rule: string): boolean {
+  return rule.startsWith('-m conntrack --ctstate NEW ') && rule.endsWith(`-j ${proxyFirewallChain}`);
+}
+
+/** Marks the jump to LVS-OPEN if it accepts clients that a later rule bans, or if kube-proxy drops them before it. */
+function hideMisplacedOpen(
+  { chains, jumps, ends, input }: TableDraft,
+  hasBan: (rules: readonly string[]) => boolean,
+): void {
+  const position = input.indexOf('-j LVS-OPEN');
+  if (position < 0) return;
+  const isBypassing = chains.has(proxyBypassChain);
+  const end = input.findIndex((rule, index) => index > position && isCatchAll(rule));
+  const later = input.slice(position + 1, end < 0 ? undefined : end).filter((rule) => !isProxyJump(rule));
+  const isUnreachable = (ends.get('INPUT') ?? Number.POSITIVE_INFINITY) <= position;
+  if (isUnreachable || !((isBypassing && input.slice(0, position).some(isProxyJump)) || hasBan(later)))
+    return;
+  // Behind such a rule, no client would be served any more.
+  if (end >= 0) ends.set('INPUT', end + 1);
+  for (const [index, jump] of jumps.entries())
+    if (jump.rule === input[position]) jumps[index] = { ...jump, isHidden: true };
+}
+
+/** Completes rendered tables with what depends on the foreign rules of the `observed` ones. */
+export function fitToHost(rendered: RuleTables, observed: RuleTables): RuleTables {
+  const filter = rendered.get('filter');
+  if (filter === undefined) return rendered;
+  return new Map(rendered).set('filter', callProxyFirewall(filter, observed.get('filter') ?? emptyTable));
+}
+
+/** Returns the tables as they would be read after `formatRestore`, or undefined if it shifts foreign rules. */
+export function predictTables(desired: RuleTables, observed: RuleTables): RuleTables | undefined {
+  const tables = new Map(observed);
+  for (const name of tableNames) {
+    const [want, have] = [desired.get(name) ?? emptyTable, observed.get(name) ?? emptyTable];
+    if (!hasSameJumps(want, have)) return undefined;
+    tables.set(name, { ...have, chains: want.chains });
+  }
+  return tables;
 }
 
 /** Marks the jumps that must come before kube-proxy's firewall and do not. See `PacketRules.acceptedFirst`. */
-function hideBehindProxy(filter: TableDraft | undefined): void {
-  if (filter === undefined || filter.proxyFirewalls.size === 0) return;
-  if (![...filter.chains.values()].some((rules) => rules.some(acceptsFirst))) return;
+function hideBehindProxy(filter: TableDraft): void {
+  const mark = filter.chains.has(proxyBypassChain) ? 'isHidden' : 'isBehindProxy';
   for (const [chain, target] of [
-    ['INPUT', 'LVS-GUARD'],
     ['FORWARD', answersChain],
     ['OUTPUT', 'LVS-SENT'],
   ] as const) {
@@ -80,7 +139,7 @@ function hideBehindProxy(filter: TableDraft | undefined): void {
     // LVS-STRAY moves too, because it must drop its packets before the other chain accepts them.
     for (const [index, jump] of filter.jumps.entries())
       if (index === position || (jump.chain === chain && jump.rule.endsWith(`-j ${strayChain}`)))
-        filter.jumps[index] = { ...jump, isHidden: true };
+        filter.jumps[index] = { ...jump, [mark]: true };
   }
 }
 
@@ -96,12 +155,12 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
     own.push(rule.replace(/ --mac-source \S+/, (mac) => mac.toLowerCase()));
     return;
   }
+  if (chain === 'INPUT') table.input.push(rule);
   const position = (table.lengths.get(chain) ?? 0) + 1;
   table.lengths.set(chain, position);
   if (/^-j (?:DROP|REJECT)\b/.test(rule) && !table.ends.has(chain)) table.ends.set(chain, position);
-  // Quoted strings are emptied, because a comment may contain the name of one of our chains.
-  const target = /(?:^| )-[jg] (\S+)/.exec(rule.replaceAll(/"(?:[^"\\]|\\.)*"/g, '""'))?.[1];
-  if (target === 'KUBE-PROXY-FIREWALL') table.proxyFirewalls.set(chain, table.jumps.length);
+  const target = /(?:^| )-[jg] (\S+)/.exec(withoutTexts(rule))?.[1];
+  if (target === proxyFirewallChain) table.proxyFirewalls.set(chain, table.jumps.length);
   if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
 }
 
@@ -110,7 +169,7 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
  * equal. Each table is committed as a whole. Chains that differ are rewritten, obsolete ones are deleted, and every
  * jump into our chains exists exactly once. A missing jump is inserted first, unless it has `isLast`. A jump that other
  * programs pushed down stays there, because competing for the first position never ends. It moves only if their rules
- * make it ineffective: kube-proxy puts its own jump first when it starts, and never again.
+ * make it ineffective, or it theirs: kube-proxy puts its own jump first when it starts, and never again.
  */
 export function formatRestore(desired: RuleTables, observed: RuleTables): string | undefined {
   const parts = tableNames.flatMap((name) => {
@@ -132,7 +191,7 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
   const surplus: Jump[] = [];
   for (const jump of have.jumps) {
     const index = missing.findIndex((candidate) => isSameJump(candidate, jump));
-    if (index < 0) surplus.push(jump);
+    if (index < 0 || (jump.isBehindProxy && want.chains.has(proxyBypassChain))) surplus.push(jump);
     else missing.splice(index, 1);
   }
   const first = missing.filter(({ isLast }) => isLast !== true);
@@ -147,6 +206,7 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
     }),
     ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
     ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+    ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),
     ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
     ...stale.map((chain) => `-X ${chain}`),
   ];
@@ -154,12 +214,14 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
 
 function isSameTable(a: RuleTable, b: RuleTable): boolean {
   if (a === b) return true;
-  if (a.chains.size !== b.chains.size || a.jumps.length !== b.jumps.length) return false;
+  if (a.chains.size !== b.chains.size) return false;
   for (const [chain, rules] of a.chains) if (!hasChain(b, chain, rules)) return false;
-  // Sorted lists are compared, because a duplicate jump would hide a missing one in a one-way inclusion test.
-  const left = a.jumps.map(formatJump).toSorted();
-  const right = b.jumps.map(formatJump).toSorted();
-  return left.every((jump, index) => jump === right[index]);
+  return hasSameJumps(a, b);
+}
+
+/** Sorted lists are compared, because a duplicate jump would hide a missing one in a one-way inclusion test. */
+function hasSameJumps(a: RuleTable, b: RuleTable): boolean {
+  return isSameList(a.jumps.map(formatJump).toSorted(), b.jumps.map(formatJump).toSorted());
 }
 
 function hasChain({ chains }: RuleTable, chain: string, rules: readonly string[]): boolean {

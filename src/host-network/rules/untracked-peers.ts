@@ -6,9 +6,9 @@ import { syncGroup } from '../types.ts';
 const chain = 'LVS-PEERS-2';
 
 /**
- * Renders rules for the table `raw` that exempt VRRP, sync and the other messages of directors from conntrack. Their
+ * Renders rules for the table `raw` that exempt sync and the other UDP messages of directors from conntrack. Their
  * entries are never assured, so a full table evicts them first, and then has no room for new ones. LVS-PEERS and
- * LVS-TELL accept these packets without a state.
+ * LVS-TELL accept these packets without a state. VRRP stays tracked; see `AdvertEntries`.
  * @param peers the other directors' addresses of one family
  */
 export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | undefined {
@@ -17,21 +17,17 @@ export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | u
   const host = (address: IpAddress): string =>
     formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
   // The source port keeps SNAT responses of a real server on another director tracked.
-  const protocols = ['-p 112', `-p udp -m udp --sport ${directorPort}`];
+  const ofDirector = `-p udp -m udp --sport ${directorPort}`;
   const matches = [
-    ...peers.flatMap((ip) =>
-      protocols.flatMap((match) => [`-s ${host(ip)} ${match}`, `-d ${host(ip)} ${match}`]),
-    ),
+    ...peers.flatMap((ip) => [`-s ${host(ip)} ${ofDirector}`, `-d ${host(ip)} ${ofDirector}`]),
     ...(peers.some((ip) => ipFamily(ip) === ipFamily(group)) ? [`-d ${host(group)}`] : []),
   ];
   return {
     chains: new Map([[chain, matches.map((match) => `${match} -j CT --notrack`)]]),
-    jumps: ['PREROUTING', 'OUTPUT'].flatMap((from) =>
-      ['-p 112', `-p udp -m udp --dport ${directorPort}:${kernelPort}`].map((match) => ({
-        chain: from,
-        rule: `${match} -j ${chain}`,
-      })),
-    ),
+    jumps: ['PREROUTING', 'OUTPUT'].map((from) => ({
+      chain: from,
+      rule: `-p udp -m udp --dport ${directorPort}:${kernelPort} -j ${chain}`,
+    })),
   };
 }
 

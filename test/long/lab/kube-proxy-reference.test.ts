@@ -112,6 +112,16 @@ it("clients from outside still pass through IPVS, and past kube-proxy's firewall
   socket.destroy();
 });
 
+it("the director's firewall bans a client, before and behind kube-proxy's rules", async () => {
+  const { client, director } = rig.operator.network;
+  for (const command of ['-I', '-A']) {
+    await iptables(director, `${command} INPUT -s ${client.ip4} -m conntrack --ctstate NEW -j DROP`);
+    await untilServed(['node', 'director'], `a ban by ${command}`);
+    await iptables(director, `-D INPUT -s ${client.ip4} -m conntrack --ctstate NEW -j DROP`);
+    await untilServed(['outside', 'node', 'director'], 'the end of the ban');
+  }
+});
+
 it('with ipMode: Proxy, a range for the nodes admits their pods: the control', async () => {
   await rig.annotate({ 'networking.lvs-operator.io/ip-mode': 'Proxy' });
   await until('the pod is served', async () => (await listServed()).includes('pod'));

@@ -1,4 +1,4 @@
-import { isLvsError } from '../../base/index.ts';
+import { isLvsError, type IpAddress } from '../../base/index.ts';
 import {
   dumpInBackground,
   errno,
@@ -7,6 +7,7 @@ import {
   type NetlinkRequest,
 } from '../../netlink/index.ts';
 import {
+  assureAdvertsRequest,
   createRequest,
   decodeServedConnection,
   decodeSourceNat,
@@ -26,8 +27,8 @@ const NETLINK_NETFILTER = 12;
 /** Errors that mean that a packet or a timer has changed the entry meanwhile. */
 const raceErrors: readonly unknown[] = [errno.ENOENT, errno.EEXIST];
 
-/** Reads and writes the conntrack entries of SNAT connections. */
-export class SourceNatTable {
+/** Reads and writes the conntrack entries of SNAT connections and of VRRP. */
+export class ConntrackTable {
   readonly #options: NetlinkConnectionOptions;
   /** Opened at first use, because the first request loads a kernel module. */
   #connection: NetlinkConnection | undefined;
@@ -66,6 +67,11 @@ export class SourceNatTable {
     if (request !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
     if (response !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
     this.#send(createRequest(entry, seconds));
+  }
+
+  /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */
+  assureAdverts(own: IpAddress, peer: IpAddress): void {
+    this.#send(assureAdvertsRequest(own, peer));
   }
 
   close(): void {
