@@ -91,10 +91,7 @@ export interface PacketRules {
   readonly sharedVips?: readonly IpAddress[];
   /** Those of `vips` that leave their unclaimed ports to the host. Their claimed ports are guarded like any others. */
   readonly openVips?: readonly IpAddress[];
-  /**
-   * Ports whose clients bypass kube-proxy's firewall, and no other rule. With `ipMode: VIP`, it drops every new
-   * connection to a Service with source ranges that it has not translated. @default none
-   */
+  /** Ports whose clients bypass kube-proxy's firewall, and no other rule; see proxy-firewall.ts. @default none */
   readonly acceptedFirst?: readonly PortSpan[];
   /** Ports with SNAT for which this host is a real server too, and may be a backup director. @default none */
   readonly servedHere?: readonly PortSpan[];

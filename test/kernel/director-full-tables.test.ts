@@ -91,6 +91,8 @@ suite('kernel tables', () => {
     const from = master.log.length;
     writeFileSync(limitFile, '50');
     assert.deepEqual(await holdersUnderPressure(30), [master.host.name]);
+    for (const { host } of [master, backup])
+      assert.match(await host.check(['cat', '/proc/net/nf_conntrack']), /unknown +112 .*\[ASSURED\]/);
     assert.equal(conditionOf(master, 'ClientsServed'), 'False ConntrackFull');
     assert.equal(syncWarning(backup), undefined);
     assert.doesNotMatch(master.log.slice(from), /ConnectTimeout/);
@@ -154,11 +156,11 @@ suite('kernel tables', () => {
   test('adverts without their entry do not pass a full table: the control', async () => {
     // The entry expires, and the stopped process cannot create it again.
     process.kill(master.pid ?? Number.NaN, 'SIGSTOP');
+    writeFileSync(limitFile, '50');
     for (const seconds of [0, 600]) {
       await master.host.sysctl({ 'net/netfilter/nf_conntrack_generic_timeout': seconds });
       await sleep(1500);
     }
-    writeFileSync(limitFile, '50');
     assert.notDeepEqual(await holdersUnderPressure(8), [master.host.name]);
   });
 });

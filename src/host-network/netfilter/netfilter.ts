@@ -43,7 +43,7 @@ export interface NetfilterOptions {
  * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart.
  *
  * Guarantees: each table changes in one commit, and only when it differs. Foreign chains and rules are never changed, and
- * only one jump of kube-proxy is moved. A table that we do not need is not loaded. Our rules are in one backend only.
+ * only two jumps of kube-proxy are moved. A table that we do not need is not loaded. Our rules are in one backend only.
  */
 export class Netfilter {
   readonly #commands: IptablesCommands;

@@ -3,13 +3,18 @@ import { nodePathDevices, type PortSpan } from '../types.ts';
 import { matchPorts, renderDispatched, type RuleTable } from './chain-parts.ts';
 
 /**
- * For a Service with source ranges and `ipMode: VIP`, kube-proxy drops each new connection that it has not translated.
- * Our clients must skip that rule and no other, or they would escape the host's ban lists. iptables cannot skip a rule,
- * and kube-proxy rewrites its own chain. So its jump moves to the end of INPUT, where kube-proxy still finds it, and
- * LVS-KEEP takes its place and calls that chain for all other packets.
+ * With `ipMode: VIP`, kube-proxy drops a new connection that it has not translated if the Service has source ranges, or
+ * is `Local` without a pod on this node. Our clients must skip those rules and no others, or they would escape the
+ * host's ban lists. iptables cannot skip a rule, and kube-proxy rewrites its own chains. So its jumps move to the end of
+ * INPUT, where kube-proxy still finds them, and LVS-KEEP takes their place and calls its chains for all other packets.
  */
 
-export const proxyFirewallChain = 'KUBE-PROXY-FIREWALL';
+const proxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
+
+/** In `ipvs` mode, kube-proxy's jump has no state, and its firewall lets the admitted clients pass. */
+export function isProxyJump(rule: string): boolean {
+  return rule.startsWith('-m conntrack --ctstate NEW ') && proxyCalls.some((call) => rule.endsWith(call));
+}
 
 /** Earlier releases take this name for one of their own chains, so a rollback removes it. */
 export const proxyBypassChain = 'LVS-KEEP';
@@ -27,22 +32,23 @@ export function renderProxyBypass(ports: ReadonlyMap<IpAddress, readonly PortSpa
   });
 }
 
-/** Adds the calls of kube-proxy's chain if the host has it. After a reboot, our rules are restored before it exists. */
+/** Adds the calls of kube-proxy's chains if the host has them. After a reboot, our rules are restored first. */
 export function callProxyFirewall(filter: RuleTable, { proxyJumps }: RuleTable): RuleTable {
   if (proxyJumps === undefined || !filter.chains.has(proxyBypassChain)) return filter;
+  const calls = proxyCalls.filter((call) => proxyJumps.some((rule) => rule.endsWith(call)));
   const chains = new Map(filter.chains);
   for (const [name, rules] of filter.chains)
-    if (name.startsWith(proxyBypassChain)) chains.set(name, [...rules, `-j ${proxyFirewallChain}`]);
+    if (name.startsWith(proxyBypassChain)) chains.set(name, [...rules, ...calls]);
   return { ...filter, chains };
 }
 
-/** Returns the commands that move kube-proxy's jump to the end of INPUT, or back when the bypass goes. */
+/** Returns the commands that move kube-proxy's jumps to the end of INPUT, or back when the bypass goes. */
 export function moveProxyJumps(want: RuleTable, have: RuleTable): readonly string[] {
   const isWanted = want.chains.has(proxyBypassChain);
   if (!isWanted && !have.chains.has(proxyBypassChain)) return [];
   const jumps = have.proxyJumps ?? [];
   return [
     ...jumps.map((rule) => `-D INPUT ${rule}`),
-    ...jumps.map((rule) => (isWanted ? `-A INPUT ${rule}` : `-I INPUT 1 ${rule}`)),
+    ...jumps.map((rule, index) => (isWanted ? `-A INPUT ${rule}` : `-I INPUT ${index + 1} ${rule}`)),
   ];
 }

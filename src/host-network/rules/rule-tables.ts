@@ -102,15 +102,15 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
     openVips: new Set(normal.openVips),
     ftpVips: new Set(ftpVips),
   };
-  const ranged = Map.groupBy(clipToSpans(claims, normal.acceptedFirst), ({ vip }) => vip);
+  const bypassing = Map.groupBy(clipToSpans(claims, normal.acceptedFirst), ({ vip }) => vip);
   const marked = claims.filter((claim) => claim.mark !== undefined);
   const passing = renderPassing(normal, family, marked.length === 0 ? undefined : marksChain);
   const filter = [
     acceptsIn('INPUT') ? renderOpenInput(guarded, family) : undefined,
-    renderProxyBypass(ranged),
+    renderProxyBypass(bypassing),
     acceptsIn('INPUT') ? renderReplies() : undefined,
     acceptsIn('FORWARD') ? renderOpenForward(answers, family, passing !== undefined) : undefined,
-    acceptsIn('OUTPUT') ? renderOpenOutput(renderOwnRanges(ranged)) : undefined,
+    acceptsIn('OUTPUT') ? renderOpenOutput(renderOwnRanges(bypassing)) : undefined,
     renderPeers((normal.peers ?? []).filter((ip) => ipFamily(ip) === family)),
     family === 'IPv4' ? renderSyncSources(normal.syncSources) : undefined,
     holdsAnswers ? renderHeldAnswers(claims, family, isTracking(normal, family)) : undefined,
@@ -137,7 +137,7 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnsw
   };
   const nat = mergeTables(
     renderSourceNat(normal.sourceNat.filter(isOfFamily), normal.mixed?.filter(isOfFamily) ?? [], sourceVips),
-    renderKept(exempt, uplinks, passing !== undefined && ranged.size > 0),
+    renderKept(exempt, uplinks, passing !== undefined && bypassing.size > 0),
   );
   if (filter !== undefined) tables.set('filter', filter);
   if (mangle !== undefined) tables.set('mangle', mangle);

@@ -1,7 +1,7 @@
 import { isSameList } from '../../base/index.ts';
 import { deniesSome, isCatchAll, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
 import type { Jump, RuleTable } from './chain-parts.ts';
-import { callProxyFirewall, moveProxyJumps, proxyBypassChain, proxyFirewallChain } from './proxy-firewall.ts';
+import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
 import {
   answersChain,
   ownChainPattern,
@@ -13,7 +13,7 @@ import {
 
 /**
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
- * rules only decide where our jumps go. None is named when writing, except the jump of proxy-firewall.ts.
+ * rules only decide where our jumps go. None is named when writing, except the jumps of proxy-firewall.ts.
  */
 
 const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
@@ -81,11 +81,6 @@ interface TableDraft {
   readonly proxyFirewalls: Map<string, number>;
   /** All rules of INPUT. */
   readonly input: string[];
-}
-
-/** In `ipvs` mode, kube-proxy's jump has no state, and its firewall lets the admitted clients pass. */
-function isProxyJump(rule: string): boolean {
-  return rule.startsWith('-m conntrack --ctstate NEW ') && rule.endsWith(`-j ${proxyFirewallChain}`);
 }
 
 /** Marks the jump to LVS-OPEN if it accepts clients that a later rule bans, or if kube-proxy drops them before it. */
@@ -160,7 +155,8 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
   table.lengths.set(chain, position);
   if (/^-j (?:DROP|REJECT)\b/.test(rule) && !table.ends.has(chain)) table.ends.set(chain, position);
   const target = /(?:^| )-[jg] (\S+)/.exec(withoutTexts(rule))?.[1];
-  if (target === proxyFirewallChain) table.proxyFirewalls.set(chain, table.jumps.length);
+  if (isProxyJump(rule) && !table.proxyFirewalls.has(chain))
+    table.proxyFirewalls.set(chain, table.jumps.length);
   if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
 }
 

@@ -75,8 +75,10 @@ export function computePacketRulesPart(
     }
   }
   const { metadata, spec } = filled.resource;
-  const hasRangesOnNodes =
-    metadata.annotations?.[ownerKindAnnotation] === 'Service' && spec.sourceRanges.length > 0;
+  // A Service has DR or TUN only with `externalTrafficPolicy: Local`.
+  const isFilteredByProxy =
+    metadata.annotations?.[ownerKindAnnotation] === 'Service' &&
+    (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
   return {
     vips,
     claims,
@@ -85,7 +87,7 @@ export function computePacketRulesPart(
     mssClamps,
     tracked,
     servedHere,
-    acceptedFirst: hasRangesOnNodes ? claims.map(spanOf) : [],
+    acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
 }
 

@@ -93,6 +93,8 @@ it('a director serves the same clients', async () => {
   const spec = { ...ipv4, externalTrafficPolicy: 'Cluster' };
   await rig.createService(spec, { 'networking.lvs-operator.io/addresses': rig.vip });
   for (const [index, [policy, range]] of variants.entries()) {
+    // An open connection keeps the NAT server draining, and so the port tracked, after the change to Local.
+    if (policy === 'Local' && range === undefined) await rig.sockets.hold(clients['outside'], rig.vip, 80);
     await setVariant(policy, range);
     await untilServed(reference[index], `the clients of ${policy} ${range}`);
   }
