@@ -8,6 +8,8 @@ const lease = { duration: '4', 'renew-deadline': '3', 'retry-period': '0.5' };
 
 /** The controller of the bundled product, beside the API server of a test. */
 export class LabController {
+  /** The bundle that the next start runs. Upgrade tests set that of a release. */
+  program = productFile;
   readonly #argv: readonly string[];
   readonly #host: LabHost | undefined;
   #child: ChildProcess | undefined;
@@ -48,7 +50,7 @@ export class LabController {
 
   /** Starts the process and returns at once. */
   start(): void {
-    const argv = [productFile, ...this.#argv];
+    const argv = [this.program, ...this.#argv];
     const child =
       this.#host?.spawn([process.execPath, ...argv]) ??
       spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'pipe'] });

@@ -13,15 +13,17 @@ export class LabSwitch {
   readonly stateDirectory = mkdtempSync(join(tmpdir(), 'switch-'));
   /** The bundle that the next start runs. Upgrade tests set that of a release. */
   program = productFile;
-  readonly #manifests: string;
-  readonly #flags: readonly string[];
+  /** Those of the next start. */
+  flags: readonly string[];
+  readonly #manifests: string | undefined;
   #child: ChildProcess | undefined;
   #log = '';
 
-  constructor(host: LabHost, manifests: string, flags: readonly string[] = []) {
+  /** @param manifests undefined if the flags name a cluster */
+  constructor(host: LabHost, manifests: string | undefined, flags: readonly string[] = []) {
     this.host = host;
     this.#manifests = manifests;
-    this.#flags = flags;
+    this.flags = flags;
   }
 
   /** Everything it logged since the first start. */
@@ -36,13 +38,12 @@ export class LabSwitch {
       process.execPath,
       this.program,
       'switch',
-      '--manifests',
-      this.#manifests,
+      ...(this.#manifests === undefined ? [] : ['--manifests', this.#manifests]),
       '--state-dir',
       this.stateDirectory,
       '--log-format',
       'text',
-      ...this.#flags,
+      ...this.flags,
     ]);
     this.#child = child;
     for (const stream of [child.stdout, child.stderr])

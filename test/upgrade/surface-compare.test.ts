@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 import { previousRelease } from './releases.ts';
-import { findBreaks, readExceptions } from './surface/compare.ts';
+import { covers, findBreaks } from './surface/compare.ts';
 import { readMetrics, readSourceFiles } from './surface/read-sources.ts';
 import { schemaEntries, type Schema } from './surface/schema-entries.ts';
 import { readRecordedSurface, type Surface } from './surface/surface.ts';
@@ -103,21 +103,8 @@ describe('a metric in a source file of any name', () => {
     it(scenario, async () => assert.deepEqual(await breaks(row), expected));
 });
 
-describe('an exception', () => {
-  const covers = (page: string, id: string) =>
-    readExceptions(page, 'abc').some((exception) => exception.covers({ id, detail: '' }));
-  const line = 'Ports are atomic. <!-- abc: crd A.ports[]: list-*; word Old -->';
-
-  it('covers the entries and facts that it names, and no others', () => {
-    assert.ok(covers(line, 'crd A.ports[]: list-type') && covers(line, 'word Old'));
-    for (const id of ['crd A.ports[]', 'crd A.ports[]: maxItems', 'word Older'])
-      assert.ok(!covers(line, id), id);
-  });
-
-  it('holds only for the releases that it names', () => {
-    assert.ok(!covers(line.replace('abc', 'def'), 'word Old'));
-    assert.ok(covers(line.replace('abc', 'def abc'), 'word Old'));
-  });
-
-  it('needs an explanation on its line', () => assert.ok(!covers('| <!-- abc: word Old --> |', 'word Old')));
+it('an exception covers the entries and facts that it names, and no others', () => {
+  const isCovered = (id: string) => ['crd A.ports[]: list-*', 'word Old'].some((one) => covers(one, { id }));
+  assert.ok(isCovered('crd A.ports[]: list-type') && isCovered('word Old'));
+  for (const id of ['crd A.ports[]', 'crd A.ports[]: maxItems', 'word Older']) assert.ok(!isCovered(id), id);
 });

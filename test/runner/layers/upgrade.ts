@@ -1,7 +1,19 @@
+import { dirname } from 'node:path';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
+import { provideImagePrograms } from '../../lab/image-programs.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
-import { testedReleases, type UpgradeFrom } from '../../upgrade/tested-releases.ts';
-import type { Layer } from './layer.ts';
+import { comparedReleases, testedReleases, type UpgradeFrom } from '../../upgrade/tested-releases.ts';
+import { distribution } from './distribution.ts';
+import type { Layer, Part } from './layer.ts';
+
+const inQemu = 'test/upgrade/outcomes/nftables.test.ts';
+const outcomes: Readonly<Record<UpgradeFrom, readonly Part[]>> = {
+  latest: [{ files: ['test/upgrade/outcomes/*.test.ts'], containing: /isInCi/, place: 'lab' }],
+  older: [
+    { files: [inQemu], place: 'virtual machine' },
+    { files: ['test/upgrade/outcomes/*.test.ts'], place: 'lab' },
+  ],
+};
 
 function upgradeLayer(name: string, from: UpgradeFrom): Layer {
   // Only version 0.1.0 had other packet marks.
@@ -9,17 +21,32 @@ function upgradeLayer(name: string, from: UpgradeFrom): Layer {
   return {
     name,
     parts: [
+      ...outcomes[from],
       { files: [`test/upgrade/lab/${labTests}.test.ts`], place: 'lab' },
       { files: ['test/upgrade/apiserver/*.test.ts'], place: 'own process' },
     ],
-    prepare: ({ files, progress }) => {
-      for (const release of testedReleases(undefined, from)) {
+    prepare: async ({ files, progress }) => {
+      const isOnlyOutcomes = files.every((file) => file.includes('/outcomes/'));
+      for (const release of new Set([
+        ...comparedReleases(true, from),
+        ...(isOnlyOutcomes ? [] : testedReleases(undefined, from)),
+      ])) {
         progress(`building release ${release}`);
         buildRelease(release);
       }
       if (files.some((file) => file.includes('/apiserver/')))
         for (const program of ['helm', 'kube-apiserver'] as const) findKubernetesProgram(program);
-      return { LVS_UPGRADE_FROM: from };
+      if (files.includes(inQemu)) await distribution.prepare?.({ files, progress });
+      if (files.includes('test/upgrade/outcomes/routes.test.ts')) await provideImagePrograms(progress);
+      return {
+        LVS_UPGRADE_FROM: from,
+        ...(files.includes('test/upgrade/outcomes/quotas.test.ts') && {
+          LVS_HELM: findKubernetesProgram('helm'),
+        }),
+        ...(files.includes('test/upgrade/outcomes/cluster.test.ts') && {
+          LVS_KUBERNETES_PROGRAMS: dirname(findKubernetesProgram('kube-apiserver')),
+        }),
+      };
     },
   };
 }

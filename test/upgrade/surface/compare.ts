@@ -1,4 +1,4 @@
-/** Which promises of a release a later surface breaks, and which of these breaks the upgrade page explains. */
+/** Which promises of a release a later surface breaks. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Facts, Surface } from './surface.ts';
 
@@ -96,25 +96,8 @@ function withoutRulesOfNewFields(name: string, facts: Facts, release: Surface, t
   return { ...facts, rules: listOf(facts['rules']).filter((rule) => !isAboutNewField(rule)) };
 }
 
-export interface Exception {
-  readonly text: string;
-  covers(one: Break): boolean;
-}
-
-/**
- * An exception is a comment `<!-- d7cb47d: ID; ID -->` at the end of the line that explains the change. It holds for the
- * release that it names, so the entry stays guarded for later ones. `*` stands for any text.
- */
-export function readExceptions(page: string, release: string): Exception[] {
-  return page.split('\n').flatMap((line) => {
-    if (!/\w/.test(line.replaceAll(/<!--.*?-->/g, ''))) return [];
-    return [...line.matchAll(/<!-- ([\w. ]+): (.+?) -->/g)]
-      .filter(([, releases = '']) => releases.split(' ').includes(release))
-      .flatMap(([, , ids = '']) => ids.split('; '))
-      .map((text) => {
-        const parts = text.split('*').map((part) => part.replaceAll(/[^\w ]/g, '\\$&'));
-        const pattern = new RegExp(`^${parts.join('[^:]*')}$`);
-        return { text, covers: ({ id }: Break) => pattern.test(id) };
-      });
-  });
+/** Whether an ID of exceptions.ts names this break. */
+export function covers(exception: string, { id }: Pick<Break, 'id'>): boolean {
+  const parts = exception.split('*').map((part) => part.replaceAll(/[^\w ]/g, '\\$&'));
+  return new RegExp(`^${parts.join('[^:]*')}$`).test(id);
 }

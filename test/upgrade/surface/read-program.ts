@@ -113,9 +113,9 @@ export function readNames(program: string): Entry[] {
     /\[[^[\]]*"address-pool"[^[\]]*\]/.exec(code)?.[0].match(/[\w-]+/g);
   const annotations = (names ?? []).map((name) => `"${group}/${name}"`).join();
   return [
-    ...find('code', /(?<=")LVS_[A-Z_]+(?=")/g),
+    ...find('code', /(?<=")LVS_[A-Z_]+(?=")|(?<= )LVS_[A-Z_]+(?=: )/g),
     ...find('route', /(?<=")(?:\/v\d+\/[\w/-]+|\/[a-z]+z|\/metrics)(?=")/g),
-    ...find('key', /(?<=["`])networking\.lvs-operator\.io\/[\w.-]+(?=["`])/g, code + annotations),
+    ...find('key', /(?<=["`])(?:networking\.)?lvs-operator\.io\/[\w.-]+(?=["`])/g, code + annotations),
     ...find('word', new RegExp(`(?<=")${word}(?=")|(?<=^ +|[{,] )${word}(?=: )`, 'gm')),
   ];
 }
@@ -127,14 +127,23 @@ export function readNames(program: string): Entry[] {
 export function listPublicWords({ folder, program }: BuiltRelease): Set<string> {
   const code = readOwnCode(program);
   const docs = globSync(path.join(folder, 'docs/**/*.md')).map((file) => readFileSync(file, 'utf8'));
-  const documented = new Set(docs.join('\n').match(/(?<=`)\w+(?=`)/g));
+  const documented = new Set(docs.join('\n').match(/(?<=`)\w+(?=[`=])/g));
   const written = code.split('\n').flatMap((line, index, lines) => {
-    const isOfCondition = /reason|condition|"True"|"False"/i.test(`${lines[index - 1]} ${line}`);
+    const isOfCondition = /reason|condition|meaning:|\b(?:no|yes)\(|"True"|"False"/i.test(
+      `${lines[index - 1]} ${line}`,
+    );
     // A word that the program only compares belongs to another program.
-    const words = line.match(new RegExp(`(?<=(?<![=!]== )")${word}(?<!Error)(?=")`, 'g')) ?? [];
-    return words.filter((one) => isOfCondition || documented.has(one) || /[a-z][A-Z]/.test(one));
+    const words = line.match(new RegExp(`(?<=(?<![=!]== )")${word}(?=")|(?<=^ +)${word}(?=: )`, 'g')) ?? [];
+    return words.filter(
+      (one) =>
+        documented.has(one) ||
+        (!one.endsWith('Error') && (isOfCondition || (line.includes(`"${one}"`) && /[a-z][A-Z]/.test(one)))),
+    );
   });
-  return new Set(written);
+  // Some reasons are single words in a list, or values that the program compares too.
+  const listed =
+    code.match(/(?<=reasons\w* = (?:\/\*.*\*\/ )?(?:new Set\()?\[)[^\]]*|(?<=reason [=!]== )"\w+"/gi) ?? [];
+  return new Set([...written, ...(listed.join().match(new RegExp(word, 'g')) ?? [])]);
 }
 
 /** The bundle without dependencies and comments. esbuild names each source above its code, and has dropped unused code. */

@@ -77,9 +77,11 @@ const outputs: Readonly<Record<string, readonly string[]>> = {
   switchStatus: ['pid', 'isServing', 'listeners', 'backends'],
   weights: ['version', 'virtualService', 'policy', 'directors', 'servers'],
   counters: ['version', 'takenAtMs', 'bootId', 'services'],
+  overview: ['schemaVersion', 'source', 'problems', 'gaps', 'directors'],
+  routes: ['listener', 'skipped', 'match', 'refusal'],
 };
 
-/** `status --json`, `weights explain --json` and `/v1/counters`, from their types: no sample has every optional field. */
+/** The JSON of commands and of `/v1/counters`, from its types: no sample has every optional field. */
 export function readOutputs(folder: string, sources: readonly Source[]): Entry[] {
   const candidates = sources.filter(({ text }) =>
     Object.values(outputs).some((fields) => fields.every((field) => text.includes(field))),

@@ -1,0 +1,188 @@
+/** Where today's build differs from a release. Any other difference fails a test. */
+import type { Outcome } from './outcomes/compare-outcomes.ts';
+import type { Release } from './releases.ts';
+
+/** There is no third ground. Only a security fix may refuse what a release served. */
+export const grounds = ['corrected result', 'security fix'] as const;
+
+interface Exception {
+  readonly releases: readonly Release[];
+  readonly ground: (typeof grounds)[number];
+  readonly why: string;
+}
+
+const [v020, v030] = ['ca8c528', '084eba8'] as const;
+
+/** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
+export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
+  {
+    setUp: 'bans',
+    releases: [v020, v030],
+    was: { bannedLater: 'plain ranged open' },
+    ground: 'security fix',
+    why: "A ban had no effect if it was appended behind the director's rules.",
+  },
+  {
+    setUp: 'bans',
+    releases: [v030],
+    was: { bannedBefore: 'ranged open' },
+    ground: 'security fix',
+    why: "Source ranges turned the host's firewall off.",
+  },
+  {
+    setUp: 'a Service with source ranges',
+    releases: [v030],
+    was: { bannedClient: true },
+    ground: 'security fix',
+    why: "Source ranges turned the host's firewall off.",
+  },
+  {
+    setUp: 'a Service with source ranges',
+    releases: [v020],
+    was: { pod: true, director: true },
+    ground: 'security fix',
+    why: 'Clients outside the ranges were served.',
+  },
+  {
+    setUp: 'a Service with source ranges',
+    releases: [v020],
+    was: { idleSeconds: 900 },
+    ground: 'corrected result',
+    why: 'Idle connections ended before their first keep-alive.',
+  },
+  ...['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'].map((setUp) => ({
+    setUp,
+    releases: [v030],
+    was: { masters: 2, hasSync: false },
+    ground: 'corrected result' as const,
+    why: 'The firewall dropped untracked adverts.',
+  })),
+  {
+    setUp: 'adverts that have passed a router',
+    releases: [v020],
+    was: { masters: 1 },
+    ground: 'security fix',
+    why: 'A forged advert from any network could take the VIPs down.',
+  },
+  {
+    setUp: "a container's published port",
+    releases: [v020],
+    was: { atVip: 'server2' },
+    ground: 'security fix',
+    why: "Any container could take a VIP's clients.",
+  },
+  {
+    setUp: 'a link-local gateway on the second interface',
+    releases: [v020],
+    was: { isServed: false },
+    ground: 'corrected result',
+    why: 'The address was on the uplink.',
+  },
+  {
+    setUp: 'an L2 VIP outside the subnets',
+    releases: [v020],
+    was: { byArp: false },
+    ground: 'corrected result',
+    why: 'The pool asked for an announcement, and got none.',
+  },
+  {
+    setUp: 'directors that are DR servers',
+    releases: [v020],
+    was: { servers: 1 },
+    ground: 'corrected result',
+    why: 'A healthy real server got no clients.',
+  },
+  {
+    setUp: 'routes of two Gateways',
+    releases: [v030],
+    was: { served: 31 },
+    ground: 'corrected result',
+    why: 'A quota refused routes that harmed no other namespace.',
+  },
+  {
+    setUp: 'many connections of one client',
+    releases: [v020],
+    was: { accepted: 2300 },
+    ground: 'security fix',
+    why: 'One client could take all connections of a switch.',
+  },
+  {
+    setUp: 'many connections of one client',
+    releases: [v030],
+    was: { accepted: 2000 },
+    ground: 'corrected result',
+    why: 'An idle switch refused a CDN or a large NAT.',
+  },
+  {
+    setUp: 'raw UTF-8 over HTTP/2',
+    releases: [v020],
+    was: { inPath: 200 },
+    ground: 'security fix',
+    why: 'Such a path missed its rule, and reached a wider one.',
+  },
+  {
+    setUp: "a paused upload beside another namespace's GRPCRoute",
+    releases: [v020],
+    was: { isServed: true },
+    ground: 'security fix',
+    why: "One tenant could remove all others' protection from slow clients.",
+  },
+];
+
+/** An ID is `ENTRY` or `ENTRY: FACT` of the recorded surface, as the failing test prints it. `*` stands for any text. */
+export const surfaceExceptions: readonly (Exception & { readonly ids: readonly string[] })[] = [
+  {
+    releases: ['0579a42', v020],
+    ids: ['helm values.switch.maxConnectionsPerClient: default'],
+    ground: 'security fix',
+    why: 'One client could take all connections of a switch.',
+  },
+  {
+    releases: [v030],
+    ids: ['helm values.switch.maxConnectionsPerClient: default'],
+    ground: 'corrected result',
+    why: 'An idle switch refused a CDN or a large NAT.',
+  },
+];
+
+/** What 0.2.0 already lacked of the two builds of 0.1.0. Going back would break the later releases. */
+export const releasedChanges: Partial<Record<Release, readonly string[]>> = {
+  d7cb47d: [
+    'helm values.controller.resources.requests: default',
+    'helm values.director.resources.requests: default',
+    'crd RealServer.spec.ports: rules',
+    'crd RealServerSlice.spec.ports: rules',
+    'crd VirtualService.spec.ports: rules',
+    'helm values.monitoring.prometheusRule.disabled[]: pattern',
+    'crd VirtualService.spec.ports: list-*',
+    'crd VirtualService.spec.ports[].protocol: default',
+    'crd VirtualService.spec.weightPolicy.metrics.endpoint: rules',
+    'crd *.healthCheck: rules',
+    'crd RealServer.spec: rules',
+    'crd VirtualService.spec: rules',
+    'word PoolShrunk',
+    'word AddressQuarantined',
+    'word Base',
+    'word FadingToBase',
+    'output weights.verdict.reason: enum',
+    'word CordonedButReady',
+    'word TerminatingButReady',
+    'word DeadlineMismatch',
+    'word HealthCheckPortNotServed',
+  ],
+  '0579a42': [
+    'helm values.controller.resources.requests: default',
+    'helm values.director.resources.requests: default',
+    'helm values.director.keepalived.resources.requests: default',
+    'helm values.switch.resources.requests: default',
+    'manifest GRPCRoute.spec.rules[].matches[].method.*: x-lvs-form',
+    'manifest HTTPRoute.spec.rules[].matches[].path.value: x-lvs-form',
+    'crd RealServer.spec.ports: rules',
+    'crd RealServerSlice.spec.ports: rules',
+    'crd VirtualService.spec.ports: rules',
+    'helm values.switch.maxConnections: default',
+    'word HTTPRouteRequestTimeout',
+    'word HTTPRouteBackendTimeout',
+    'helm values.monitoring.prometheusRule.disabled[]: pattern',
+  ],
+};

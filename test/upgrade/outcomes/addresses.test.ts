@@ -1,0 +1,112 @@
+import { clusterPool, file, objectText, realServer, virtualService } from '../../kernel/director-objects.ts';
+import { startPair } from '../../kernel/director-pair.ts';
+import { countByServer } from '../../lab/sockets.ts';
+import { compareOutcomes } from './compare-outcomes.ts';
+import { layOutHosts } from './hosts.ts';
+
+const manifests = (pool: object, vip: string, spec: Record<string, unknown>, ...rips: readonly string[]) => ({
+  'all.yaml': file(
+    objectText('AddressPool', 'lab', { ...clusterPool, ...pool }),
+    virtualService('web', vip, spec),
+    realServer('web', rips),
+  ),
+});
+
+compareOutcomes('an ambiguous link-local gateway', {
+  // Later releases never added it.
+  releases: ['ca8c528'],
+  right: { isServed: true, isServedAfterFailover: true },
+  setUp: async (program, context) => {
+    const { network, sockets, watch, isServed } = await layOutHosts(context, 2);
+    // The hosts swap their roles, so that the real server is on the directors' first interface.
+    const [server, client, vip] = [network.client, network.realServers[0], '2001:db8:5::1000'];
+    await sockets.serve(server, 'TCP', 80);
+    await server.ip(['route replace default via fe80::1 dev eth0'], '-6');
+    const files = manifests({ addresses: [vip], realServerCIDRs: ['2001:db8::/32'] }, vip, {}, server.ip6);
+    const processes = await startPair(network, files, { gatewayAddresses: ['fe80::1'] }, program);
+    const ask = async () => {
+      await server.ip(['neigh flush dev eth0'], '-6');
+      return isServed(vip, { timeoutMs: 8000 }, client);
+    };
+    const observe = async () => {
+      const host = await watch.untilOwned(vip);
+      const [master, backup] = processes[0].host === host ? processes : processes.toReversed();
+      const before = await ask();
+      await master.command(['drain', 'director', '--state-dir', master.stateDirectory]);
+      await watch.untilOwned(vip, backup.host);
+      await master.command(['undrain', 'director', '--state-dir', master.stateDirectory]);
+      return { isServed: before, isServedAfterFailover: await ask() };
+    };
+    return { processes, observe };
+  },
+});
+
+compareOutcomes('a link-local gateway on the second interface', {
+  right: { isServed: true },
+  setUp: async (program, context) => {
+    const { network, isServed } = await layOutHosts(context, 2);
+    const [server, vip] = [network.realServers[0], network.vip6(0)];
+    await server.ip(['route replace default via fe80::1 dev eth0'], '-6');
+    const processes = await startPair(
+      network,
+      manifests({}, vip, {}, server.rip6),
+      { gatewayAddresses: ['fe80::1'] },
+      program,
+    );
+    return { processes, observe: async () => ({ isServed: await isServed(vip) }) };
+  },
+});
+
+compareOutcomes('an L2 VIP outside the subnets', {
+  right: { byArp: true, byFirstDirector: true, bySecondDirector: true },
+  setUp: async (program, context) => {
+    const { network, isServed } = await layOutHosts(context, 2);
+    const vip = network.routedVip4(0);
+    for (const host of network.directors) await host.ip([`route add default via ${network.client.ip4}`]);
+    const files = manifests(
+      { announce: { l2: {} } },
+      vip,
+      { forwarding: { sourceNAT: true } },
+      '198.51.100.11',
+    );
+    const askBy = async (route: string) => {
+      await network.client.ip([`route replace ${vip} ${route}`]);
+      return isServed(vip);
+    };
+    const observe = async () => ({
+      byArp: await askBy('dev eth0'),
+      byFirstDirector: await askBy('via 192.0.2.1'),
+      bySecondDirector: await askBy('via 192.0.2.2'),
+    });
+    return { processes: await startPair(network, files, {}, program), observe };
+  },
+});
+
+compareOutcomes('directors that are DR servers', {
+  right: { failed: 0, servers: 2 },
+  setUp: async (program, context) => {
+    const { network, sockets } = await layOutHosts(context, 2);
+    const vip = network.vip4(0);
+    for (const host of network.directors) {
+      await host.sysctl({ 'net/ipv4/conf/all/arp_ignore': 1, 'net/ipv4/conf/all/arp_announce': 2 });
+      await host.ip([`addr add ${vip}/32 dev lo`]);
+      await sockets.serve(host, 'TCP', 80);
+    }
+    const files = manifests(
+      { realServerCIDRs: ['192.0.2.0/29'] },
+      vip,
+      { forwarding: { method: 'DR' } },
+      '192.0.2.1',
+      '192.0.2.2',
+    );
+    const observe = async () => {
+      const answers = await sockets.askMany(
+        network.client,
+        Array.from({ length: 8 }, () => ({ vip, port: 80 })),
+      );
+      const { '(none)': failed = 0, ...served } = countByServer(answers);
+      return { failed, servers: Object.keys(served).length };
+    };
+    return { processes: await startPair(network, files, {}, program), observe };
+  },
+});

@@ -1,0 +1,108 @@
+import { ownerKindAnnotation } from '../../../src/plan/index.ts';
+import { sleep } from '../../kernel/director-eyes.ts';
+import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
+import { startPair } from '../../kernel/director-pair.ts';
+import { iptables } from '../../kernel/planned-move.ts';
+import { syncWarning } from '../../kernel/sync-rig.ts';
+import { LabDirector } from '../../lab/director-process.ts';
+import { compareOutcomes } from './compare-outcomes.ts';
+import { layOutHosts, startAll } from './hosts.ts';
+
+const vips = { plain: '192.0.2.150', ranged: '192.0.2.151', open: '192.0.2.152' };
+
+function service(name: keyof typeof vips, ...sourceRanges: readonly string[]): string {
+  const text = virtualService(name, vips[name], { sourceRanges, forwarding: { sourceNAT: true } });
+  return file(
+    text.replace(`name: ${name}`, `$&, annotations: { ${ownerKindAnnotation}: Service }`),
+    realServer(name, '198.51.100.11'),
+  );
+}
+
+compareOutcomes('bans', {
+  isInCi: true,
+  right: { admitted: 'plain ranged open', outsideRanges: 'plain open', bannedBefore: '', bannedLater: '' },
+  setUp: async (program, context) => {
+    const { network, isServed } = await layOutHosts(context);
+    const clients = {
+      admitted: '192.0.2.201',
+      bannedBefore: '192.0.2.202',
+      bannedLater: '192.0.2.203',
+      outsideRanges: '192.0.2.220',
+    };
+    await network.client.ip(Object.values(clients).map((ip) => `addr add ${ip}/24 dev eth0`));
+    await iptables(network.director, `-A INPUT -s ${clients.bannedBefore} -j DROP`);
+    const manifests = file(
+      labPool,
+      service('plain'),
+      service('ranged', '192.0.2.200/29'),
+      service('open', '0.0.0.0/0'),
+    );
+    const processes = await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests }));
+    await sleep(3000);
+    await iptables(network.director, `-A INPUT -s ${clients.bannedLater} -j DROP`);
+    const listServing = async (from: string) => {
+      const served = await Promise.all(Object.values(vips).map((vip) => isServed(vip, { from })));
+      return Object.keys(vips)
+        .filter((_, index) => served[index])
+        .join(' ');
+    };
+    const observe = async () =>
+      Object.fromEntries(
+        await Promise.all(Object.entries(clients).map(async ([name, ip]) => [name, await listServing(ip)])),
+      );
+    return { processes, observe };
+  },
+});
+
+const state = '-m conntrack --ctstate';
+const oneMaster = { masters: 1, hasSync: true };
+
+for (const [name, right, rules] of [
+  [
+    'a firewall that accepts NEW',
+    oneMaster,
+    [
+      `-A INPUT ${state} ESTABLISHED,RELATED -j ACCEPT`,
+      `-A INPUT -s PEER ${state} NEW -j ACCEPT`,
+      '-A INPUT -d SELF -j DROP',
+    ],
+  ],
+  [
+    'a firewall that drops UNTRACKED',
+    oneMaster,
+    [`-A INPUT ${state} INVALID,UNTRACKED -j DROP`, '-A INPUT -s PEER -j ACCEPT'],
+  ],
+  ['a firewall that drops NEW', oneMaster, [`-A INPUT -d SELF ${state} NEW -j DROP`]],
+  [
+    'a firewall that names no director',
+    oneMaster,
+    ['-P INPUT DROP', `-A INPUT ${state} ESTABLISHED -j ACCEPT`],
+  ],
+  ['adverts that have passed a router', { masters: 2 }, ['-t mangle -A OUTPUT -p 112 -j TTL --ttl-dec 1']],
+] as const)
+  compareOutcomes(name, {
+    right,
+    ...(name === 'a firewall that drops UNTRACKED' && { isInCi: true }),
+    // 0.2.0 passed it only by chance, when both directors had sent adverts.
+    ...(name === 'a firewall that drops NEW' && { releases: ['084eba8'] }),
+    setUp: async (program, context) => {
+      const { network, watch } = await layOutHosts(context, 2);
+      for (const [index, host] of network.directors.entries())
+        for (const rule of rules)
+          await iptables(host, rule.replace('SELF', host.uplink.ip4).replace('PEER', `192.0.2.${2 - index}`));
+      const processes = await startPair(
+        network,
+        { 'all.yaml': file(labPool, service('plain')) },
+        {},
+        program,
+      );
+      const observe = async () => {
+        const masters = watch.owners(vips.plain).length;
+        return {
+          masters,
+          ...('hasSync' in right && { hasSync: masters === 1 && !processes.some(syncWarning) }),
+        };
+      };
+      return { processes, observe };
+    },
+  });
