@@ -55,6 +55,7 @@ export {
   type GatewayUsage,
 } from './route-limits.ts';
 export { addSizes, measureRoutes, takesAllPaths, type RouteSize } from './route-size.ts';
+export { findShadowed } from './shadowed-routes.ts';
 export { findWinner } from './tls-targets.ts';
 export { findClientCaRefs, findOwnCertificateRef, validationOf } from './client-certificates.ts';
 export { listenerSetOutline, withListenerSets } from './listener-sets.ts';

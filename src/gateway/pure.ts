@@ -12,3 +12,4 @@ export {
   requestSchedulers,
 } from './request-policy.ts';
 export { isSwitchServer } from './switch-servers.ts';
+export { shadowedAdvice } from './route-conditions.ts';

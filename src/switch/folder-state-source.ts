@@ -97,7 +97,7 @@ export class FolderStateSource implements DesiredStateSource {
       ...(heldRemovals === 0
         ? []
         : [`The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`]),
-      ...refusals.map((rejection) => {
+      ...[...refusals, ...(this.#translation?.shadowed ?? [])].map((rejection) => {
         const { where, message } = describeRejection(rejection, objects);
         return `${where}: ${message}`;
       }),

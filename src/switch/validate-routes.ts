@@ -13,6 +13,7 @@ import {
 import type { Rejection } from '../plan/index.ts';
 import { findDaemonProgram } from '../runtime/index.ts';
 import type { RejectedCertificate } from './desired/open-ports.ts';
+import { findShadowProblems } from './folder/shadow-problems.ts';
 import { findRejectedCertificates } from './haproxy/certificates.ts';
 import { translateFolder } from './folder/translate-folder.ts';
 import { FolderRecords } from './folder/records.ts';
@@ -52,6 +53,7 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
   );
   return [
     ...refusals,
+    ...findShadowProblems(records),
     ...unused.map(warnOfUnused('It has no virtualServiceRef, and no route names it, so it is unused.')),
     ...unusedPolicies.map(
       warnOfUnused(

@@ -1,4 +1,5 @@
 import { formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
+import { shadowedAdvice } from '../../gateway/pure.ts';
 import {
   compareStates,
   withResponses,
@@ -163,5 +164,6 @@ function parseProblem(text: string, services: readonly ServiceOverview[]): Repor
       formatObjectRef(object) === name || routes.some((route) => formatObjectRef(route.object) === name),
   );
   const object = parseObjectRef(name);
-  return { severity: 'warning', object, service: owner?.object, location, reason: 'SwitchProblem', message };
+  const reason = message.endsWith(shadowedAdvice) ? 'Shadowed' : 'SwitchProblem';
+  return { severity: 'warning', object, service: owner?.object, location, reason, message };
 }

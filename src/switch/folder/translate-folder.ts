@@ -18,6 +18,7 @@ import {
   findRangeProblems,
   RouteParents,
 } from './route-problems.ts';
+import { findShadowProblems } from './shadow-problems.ts';
 import { isBoundByName, VirtualPorts, type HostPorts } from './virtual-ports.ts';
 
 /** Without the facts of a running L7 switch, all servers are up and HAProxy accepts all certificates. */
@@ -55,6 +56,7 @@ export class FolderTranslation {
   /** Only routes that have some. */
   readonly #routeProblems = new Map<Route, RouteProblems>();
   #input: FolderInput;
+  #shadowed: readonly Rejection[] | undefined;
 
   constructor(input: FolderInput) {
     const records = new FolderRecords(input);
@@ -100,6 +102,11 @@ export class FolderTranslation {
     return { ...desired, refusals: [...new Map(refusals.map((one) => [JSON.stringify(one), one])).values()] };
   }
 
+  /** These warnings are no part of `desired`, so that a change does not wait for them. */
+  get shadowed(): readonly Rejection[] {
+    return (this.#shadowed ??= findShadowProblems(this.#world.records));
+  }
+
   /** @returns false if a new translation is needed, and this one must no longer be used */
   update(input: FolderInput): boolean {
     const last = this.#input;
@@ -112,7 +119,9 @@ export class FolderTranslation {
     if (edited.some(({ metadata }) => this.#world.records.ingressBackends.has(objectKey(metadata))))
       return false;
     const routesOf = ({ httpRoutes, tlsRoutes }: FolderInput) => [...httpRoutes, ...tlsRoutes];
-    const changes = this.#world.records.update(diffLists(routesOf(last), routesOf(input)), realServers);
+    const routes = diffLists(routesOf(last), routesOf(input));
+    if (routes.removed.length + routes.added.length > 0) this.#shadowed = undefined;
+    const changes = this.#world.records.update(routes, realServers);
     for (const route of changes.removed) {
       this.#parents.count(route, -1);
       this.#routeProblems.delete(route);

@@ -1,4 +1,6 @@
-import { commonHostnames, type AttachedListener, type ServedRoute } from '../../gateway/index.ts';
+import type { AttachedListener } from './attached-listeners.ts';
+import type { ServedRoute } from './attachment.ts';
+import { commonHostnames } from './hostnames.ts';
 
 /**
  * Finds the routes of a listener that get no clients, because older routes have everything that they match.
