@@ -16,6 +16,7 @@ import { AccessLog } from './access-log/access-log.ts';
 import { CertificateKeeper, recallCertificate } from './certificate-keeper.ts';
 import { ClusterStateSource } from './cluster-state-source.ts';
 import { addResponses, describeListeners, type ListenerStats } from './describe-listeners.ts';
+import { backendNameOf } from './desired/named-servers.ts';
 import { FolderStateSource } from './folder-state-source.ts';
 import type { DesiredStateSource } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
@@ -32,6 +33,7 @@ import { ServerDrains } from './server-drains.ts';
 import { ServerHealth } from './server-health.ts';
 import { ServerLoads } from './server-loads.ts';
 import { ServerNames } from './server-names.ts';
+import { ServerProtocols } from './server-protocols.ts';
 import { SwitchReporter, unlessSilent } from './switch-reporter.ts';
 import type { SwitchReport } from './switch-report.ts';
 
@@ -89,6 +91,8 @@ const checkMs = 1000;
  * commands.
  */
 const compareMs = 30_000;
+/** How long changes wait for new DNS names. A series of dead names must not hold up other namespaces. */
+const lookupMs = 4000;
 
 /**
  * Keeps HAProxy reconciled with the routes of a folder or a cluster, and returns after the first reconcile.
@@ -125,6 +129,9 @@ class SwitchAgent implements RunningSwitch {
   readonly #source: DesiredStateSource;
   readonly #health: ServerHealth;
   readonly #names: ServerNames;
+  /** Since when changes wait for DNS. */
+  #waitingSinceMs: number | undefined;
+  readonly #protocols: ServerProtocols;
   readonly #loads: ServerLoads;
   readonly #drains: ServerDrains;
   readonly #unlock: () => void;
@@ -157,7 +164,12 @@ class SwitchAgent implements RunningSwitch {
     this.#reconciler = new HaproxyReconciler(options);
     this.#certificates = new CertificateKeeper(options.stateDirectory);
     this.#health = new ServerHealth({ ...options, onChange: () => this.#timer.wake() });
-    this.#names = new ServerNames({ ...options, onChange: () => this.#timer.wake() });
+    this.#names = new ServerNames({
+      ...options,
+      file: join(folderOf(options.stateDirectory), 'names.json'),
+      onChange: () => this.#timer.wake(),
+    });
+    this.#protocols = new ServerProtocols({ ...options, onChange: () => this.#timer.wake() });
     this.#loads = new ServerLoads(this.#reconciler.allocations);
     this.#drains = new ServerDrains({ ...options, deadlineOf: (server) => source.deadlineOf(server) });
     this.#watchdog = new Watchdog({
@@ -182,6 +194,7 @@ class SwitchAgent implements RunningSwitch {
     } catch (error) {
       this.#watchdog.stop();
       this.#names.close();
+      this.#protocols.close();
       throw error;
     }
     this.#options.logger.info('switch serves', { pid: process.pid });
@@ -227,6 +240,7 @@ class SwitchAgent implements RunningSwitch {
     await this.#reconciler.save();
     this.#watchdog.stop();
     this.#names.close();
+    this.#protocols.close();
     await this.#health.close();
     if (withHaproxy) this.#reconciler.stop();
     this.#accessLog?.close();
@@ -259,6 +273,7 @@ class SwitchAgent implements RunningSwitch {
       this.#health.version,
       this.#drains.version,
       this.#names.version,
+      this.#protocols.version,
     ];
     const { version: weights } = this.#loads;
     const { isRunning } = this.#reconciler;
@@ -280,12 +295,10 @@ class SwitchAgent implements RunningSwitch {
     try {
       // With thousands of servers, the weight of one changes nearly every second.
       desired = last === undefined ? compute() : reweigh(last.desired, this.#weightOf);
-      const resolved = this.#names.follow(desired.names.map(({ name }) => name));
-      // A new process must not take away the servers that HAProxy has from the last one.
-      if (this.#applied === undefined && desired.names.some(({ addresses }) => addresses === undefined)) {
-        await resolved;
-        desired = this.#compute(ownAddresses);
-      }
+      if (this.#applied === undefined) desired = await this.#learnServers(desired, ownAddresses);
+      void this.#names.follow(desired.names.map(({ name }) => name));
+      void this.#protocols.follow(desired.http2Backends);
+      this.#names.save();
       const isDone = await this.#apply(desired, isDue).finally(() => {
         // Clients do not wait for this, which takes milliseconds with thousands of servers.
         if (last === undefined && desired !== undefined) this.#follow(desired);
@@ -301,12 +314,37 @@ class SwitchAgent implements RunningSwitch {
     }
   }
 
+  /** A new process must not undo what the last one has learned about the servers that HAProxy has. */
+  async #learnServers(
+    desired: DesiredSwitchState,
+    ownAddresses: readonly string[],
+  ): Promise<DesiredSwitchState> {
+    await this.#names.follow(desired.names.map(({ name }) => name));
+    const resolved = desired.names.length === 0 ? desired : this.#compute(ownAddresses);
+    await this.#protocols.follow(resolved.http2Backends);
+    return resolved.http2Backends.length === 0 ? resolved : this.#compute(ownAddresses);
+  }
+
+  /** HAProxy keeps its routes until their new names are resolved. The servers of other backends change meanwhile. */
+  async #waitsForNames({ names, allocations }: DesiredSwitchState): Promise<boolean> {
+    const unknown = new Set(names.filter(({ addresses }) => addresses === undefined).map(backendNameOf));
+    if (unknown.size === 0 || !this.#reconciler.isRunning) return false;
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#waitingSinceMs ??= nowMs;
+    if (nowMs - this.#waitingSinceMs >= lookupMs) return false;
+    await this.#reconciler.ensureServers({
+      allocations: allocations.filter(({ name = '' }) => !unknown.has(name)),
+    });
+    return true;
+  }
+
   #compute(ownAddresses: readonly string[]): DesiredSwitchState {
     const facts = {
       ownAddresses,
       isUp: (check: string) => this.#health.isUp(check),
       weightOf: this.#weightOf,
       hasLeft: (server: string) => this.#drains.hasLeft(server),
+      hasHttp2WebSockets: this.#protocols.hasHttp2WebSockets,
       addressesOf: this.#names.addressesOf,
       allocations: this.#reconciler.allocations,
       takenPorts: new Set<string>(),
@@ -369,7 +407,10 @@ class SwitchAgent implements RunningSwitch {
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
   async #apply(desired: DesiredSwitchState, isThorough: boolean): Promise<boolean> {
-    const change = await this.#reconciler.ensure(desired, !isThorough);
+    const change = (await this.#waitsForNames(desired))
+      ? 'Later'
+      : await this.#reconciler.ensure(desired, !isThorough);
+    if (change !== 'Later') this.#waitingSinceMs = undefined;
     this.#reporter.noteChange(change);
     if (change === 'Nothing' || change === 'Later') return change === 'Nothing';
     this.#options.logger.info('HAProxy has the routes', {

@@ -1,14 +1,29 @@
 import { Resolver } from 'node:dns/promises';
 import {
   compareIpAddresses,
+  ipFamily,
   isSameList,
   tryParseIpAddress,
   type IpAddress,
+  type IpFamily,
   type Logger,
   type Timers,
 } from '../base/index.ts';
+import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '../runtime/index.ts';
+
+export const namesFormat: StoredFormat<{
+  readonly names: readonly { readonly name: string; readonly addresses: readonly string[] }[];
+}> = {
+  version: 1,
+  schema: stored.object({
+    names: stored.list(stored.object({ name: stored.text, addresses: stored.list(stored.text) })),
+  }),
+  fallback: 'A backend by DNS name has no servers until a name server responds.',
+};
 
 export interface ServerNamesOptions {
+  /** Where the last addresses are kept for the next process. */
+  readonly file: string;
   readonly timers: Timers;
   readonly logger: Pick<Logger, 'warn'>;
   /** Such as `192.0.2.53:53`. @default those of /etc/resolv.conf */
@@ -19,7 +34,7 @@ export interface ServerNamesOptions {
 
 interface Followed {
   /** By family. One that fails keeps its last answer, so that an outage of DNS takes no server away. */
-  readonly answers: Record<4 | 6, readonly IpAddress[]>;
+  readonly answers: Record<IpFamily, readonly IpAddress[]>;
   addresses: readonly IpAddress[] | undefined;
   isFailing: boolean;
   cancel: () => void;
@@ -35,10 +50,19 @@ const mostAddresses = 64;
 export class ServerNames {
   readonly #options: ServerNamesOptions;
   readonly #names = new Map<string, Followed>();
+  /** The addresses of the last process, until it is known which names are in use. */
+  readonly #recalled = new Map<string, readonly IpAddress[]>();
   #version = 0;
+  #savedVersion = 0;
 
   constructor(options: ServerNamesOptions) {
     this.#options = options;
+    const saved = loadStoredFile(options.file, namesFormat, { logger: options.logger, keepAside: true });
+    for (const { name, addresses } of saved?.names ?? [])
+      this.#recalled.set(
+        name,
+        addresses.flatMap((text) => tryParseIpAddress(text) ?? []),
+      );
   }
 
   /** Increases when the addresses of a name change. */
@@ -61,7 +85,7 @@ export class ServerNames {
       .filter((name) => !this.#names.has(name))
       .map((name) => {
         const followed: Followed = {
-          answers: { 4: [], 6: [] },
+          answers: { IPv4: [], IPv6: [], ...Object.groupBy(this.#recalled.get(name) ?? [], ipFamily) },
           addresses: undefined,
           isFailing: false,
           cancel: () => {},
@@ -69,7 +93,24 @@ export class ServerNames {
         this.#names.set(name, followed);
         return this.#refresh(name, followed);
       });
+    this.#recalled.clear();
     await Promise.all(lookups);
+  }
+
+  /** Stores the addresses if they have changed. */
+  save(): void {
+    if (this.#savedVersion === this.#version) return;
+    const names = [...this.#names].map(([name, { answers }]) => ({
+      name,
+      addresses: [...answers.IPv4, ...answers.IPv6],
+    }));
+    try {
+      const text = JSON.stringify({ schemaVersion: namesFormat.version, names });
+      writeFileAtomically(this.#options.file, text, { sync: false });
+      this.#savedVersion = this.#version;
+    } catch {
+      // A full disk is reported for HAProxy's files, and the next call tries again.
+    }
   }
 
   close(): void {
@@ -91,8 +132,8 @@ export class ServerNames {
     ]);
     if (this.#names.get(name) !== followed) return;
     const { answers } = followed;
-    answers[4] = four.addresses ?? answers[4];
-    answers[6] = six.addresses ?? answers[6];
+    answers.IPv4 = four.addresses ?? answers.IPv4;
+    answers.IPv6 = six.addresses ?? answers.IPv6;
     const error = four.error ?? six.error;
     if (error !== undefined && !followed.isFailing)
       logger.warn('the DNS name of a backend cannot be resolved; its last addresses stay in use', {
@@ -104,7 +145,7 @@ export class ServerNames {
     const delayMs = followed.isFailing || ttls.length === 0 ? 0 : Math.min(...ttls, ttlMs.most);
     const pauseMs = Math.max(delayMs, ttlMs.least, this.#names.size * paceMs);
     followed.cancel = timers.after(pauseMs, () => void this.#refresh(name, followed));
-    this.#publish(followed, [...answers[4], ...answers[6]]);
+    this.#publish(followed, [...answers.IPv4, ...answers.IPv6]);
   }
 
   #publish(followed: Followed, addresses: readonly IpAddress[]): void {

@@ -24,11 +24,14 @@ it('gives HAProxy the allowed addresses of an ExternalName, from its start and w
   dns.state.records.set('nas.example.org', ['198.51.100.1', ...forbidden]);
   const pool = { addresses: ['192.0.2.0/24'], namespaces: ['*'], realServerCIDRs: ['198.51.100.0/24'] };
   loopback.write('pool.yaml', objectText('AddressPool', 'all', pool));
-  const spec = { type: 'ExternalName', externalName: 'NAS.example.org.' };
-  loopback.write(
-    'nas.yaml',
-    `${JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'nas' }, spec })}\n`,
-  );
+  const pointTo = (externalName: string) => {
+    const spec = { type: 'ExternalName', externalName };
+    loopback.write(
+      'nas.yaml',
+      `${JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'nas' }, spec })}\n`,
+    );
+  };
+  pointTo('NAS.example.org.');
   loopback.write('route.yaml', httpRoute('site', 'web', [{ backendRefs: [{ name: 'nas', port: 5000 }] }]));
   await loopback.start({ nameServers: dns.nameServers });
   /** The addresses of the servers that are neither in maintenance nor draining. */
@@ -49,6 +52,22 @@ it('gives HAProxy the allowed addresses of an ExternalName, from its start and w
 
   dns.state.records.set('nas.example.org', ['198.51.100.2']);
   await until('it has the server', async () => (await servers()) === '198.51.100.2');
-  dns.state.records.set('nas.example.org', forbidden);
+
+  await loopback.running.stop(false);
+  dns.state.isFailing = true;
+  // With a clock that stands still, a change waits for DNS on any machine.
+  await loopback.start({ nameServers: dns.nameServers, clock: { wallMs: Date.now, monotonicMs: () => 0 } });
+  assert.equal(await servers(), '198.51.100.2', 'a new process keeps the addresses while DNS fails');
+
+  dns.state.isFailing = false;
+  dns.state.records.set('new.example.org', ['198.51.100.3']);
+  const countChanges = () => loopback.lines.filter(({ change }) => change !== undefined).length;
+  const before = countChanges();
+  pointTo('new.example.org');
+  loopback.running.reload();
+  await until('it has the new server', async () => (await servers()) === '198.51.100.3');
+  assert.ok(countChanges() <= before + 1, 'no change has left the backend without servers');
+
+  dns.state.records.set('new.example.org', forbidden);
   await until('it has no server', async () => (await servers()) === '');
 });

@@ -1,11 +1,16 @@
 /** Listeners come and go, and the clients of the others notice nothing. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
+import net from 'node:net';
+import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { it } from 'node:test';
+import { connect } from 'node:tls';
 import { makeCertificate } from '../../src/http-server/index.ts';
 import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
@@ -78,7 +83,6 @@ it('new, idle and busy connections of a listener survive the others', async (tes
     repeat(() => get(http, { port: rig.port })),
   ];
   const { port: plain, host, passthrough } = others;
-  // The limits list the step that is missing here: the last listener of another protocol leaves the port.
   for (const listeners of [
     [plain],
     [plain, host],
@@ -86,6 +90,7 @@ it('new, idle and busy connections of a listener survive the others', async (tes
     [passthrough],
     [plain, passthrough, host],
     [passthrough],
+    [],
   ]) {
     assert.equal(await rig.apply(objectsWith(listeners)), 'Reload');
     assert.equal(await get(https, { port }), 'ok');
@@ -99,4 +104,28 @@ it('new, idle and busy connections of a listener survive the others', async (tes
     /ECONNREFUSED/,
     'negative control: the clients of a listener that goes notice it',
   );
+});
+
+it('an old worker can hand a connection over after the last passthrough listener has gone', async (test) => {
+  const rig = await SwitchRig.start(1);
+  test.after(() => rig.stop());
+  await rig.apply(objectsWith([others.passthrough]));
+  const folder = dirname(rig.socket);
+  const configuration = readFileSync(join(folder, 'current/haproxy.cfg'), 'utf8');
+  const [, name] = /server own \S+\/(\w+\.sock)/.exec(configuration);
+  const [, secret] = /unique-id-format (\S+)/.exec(configuration);
+  // A real client must send its ClientHello within 5 s, so the test takes the part of the old worker.
+  const handOver = async (id: string) => {
+    const socket = net.connect(join(folder, name));
+    await once(socket, 'connect');
+    const body = [127, 0, 0, 1, 127, 0, 0, 1, 4, 0, 1, 187, 5, 0, id.length, ...Buffer.from(id)];
+    socket.write(Buffer.from([...Buffer.from('\r\n\r\n\0\r\nQUIT\n'), 0x21, 0x11, 0, body.length, ...body]));
+    const client = connect({ socket, servername: stays.hostname, ca: cert });
+    client.write(`GET / HTTP/1.1\r\nHost: ${stays.hostname}\r\nConnection: close\r\n\r\n`);
+    return text(client).catch(() => '');
+  };
+  await rig.apply(objectsWith([]));
+  await until('the old worker has ended', async () => (await rig.countOldWorkers()) === 0);
+  assert.match(await handOver(secret), /^HTTP\/1.1 200/);
+  assert.equal(await handOver('wrong'), '');
 });

@@ -5,7 +5,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { after, it } from 'node:test';
-import { forHttp2 } from '../../src/switch/configuration/server-connections.ts';
+import { forHttp1WebSockets, forHttp2 } from '../../src/switch/configuration/server-connections.ts';
 import { protocols, type Protocol } from './http-exchanges.ts';
 import { startNginx } from './reference-proxy.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
@@ -93,6 +93,13 @@ after(() => Promise.all(protocols.map((protocol) => rigs[protocol].stop())));
 for (const from of protocols)
   for (const to of protocols)
     it(`from an ${from} client to an ${to} server`, () => talk(from, rigs[to].port));
+
+it('to an h2c server that takes them only by HTTP/1.1', async (test) => {
+  const rig = await SwitchRig.start(1, servers['HTTP/1.1']);
+  test.after(() => rig.stop());
+  await rig.apply([route('r', [{ backendRefs: [serverRef(1)] }])], { lines: [forHttp2, forHttp1WebSockets] });
+  for (const from of protocols) await talk(from, rig.port);
+});
 
 it('through nginx', async (test) => {
   const port = rigs['HTTP/1.1'].serverPort(1);

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { it } from 'node:test';
 import { ServerNames } from '../../src/switch/server-names.ts';
 import { startNameServer } from './name-server.ts';
@@ -13,7 +16,9 @@ it('resolves a name again after its TTL, and keeps its addresses while DNS fails
     },
   };
   const warnings: string[] = [];
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'names-'));
   const names = new ServerNames({
+    file: join(folder.path, 'names.json'),
     timers,
     nameServers,
     logger: { warn: (text) => warnings.push(text) },

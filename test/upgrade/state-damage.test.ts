@@ -15,6 +15,7 @@ import { readAllocations } from '../../src/switch/haproxy/files.ts';
 import { previewSwitch } from '../../src/switch/preview-switch.ts';
 import { SavedRoutes } from '../../src/switch/saved-routes.ts';
 import { ServerDrains } from '../../src/switch/server-drains.ts';
+import { ServerNames } from '../../src/switch/server-names.ts';
 import { SwitchReporter } from '../../src/switch/switch-reporter.ts';
 import { runCommand } from '../cli/run-command.ts';
 import { releases } from './releases.ts';
@@ -44,6 +45,15 @@ const files: Readonly<Record<string, { readonly owner: Open; readonly reader?: O
   'switch/drains.json': {
     owner: (stateDirectory, logger) =>
       new ServerDrains({ stateDirectory, logger, clock, deadlineOf: () => undefined }),
+  },
+  'switch/names.json': {
+    owner: (state, logger) =>
+      new ServerNames({
+        file: path.join(state, 'switch/names.json'),
+        logger,
+        timers: systemTimers,
+        onChange: () => {},
+      }),
   },
   'switch/status.json': {
     owner: (stateDirectory, logger) =>

@@ -14,6 +14,7 @@ import { sessionSecretsFormat } from '../../src/switch/cluster/session-secrets.t
 import { allocationsFormat } from '../../src/switch/haproxy/files.ts';
 import { savedRoutesFormat } from '../../src/switch/saved-routes.ts';
 import { drainsFormat } from '../../src/switch/server-drains.ts';
+import { namesFormat } from '../../src/switch/server-names.ts';
 import { reportFormat } from '../../src/switch/switch-report.ts';
 
 export const storedFormats: Readonly<Record<string, StoredFormat<unknown>>> = {
@@ -27,6 +28,7 @@ export const storedFormats: Readonly<Record<string, StoredFormat<unknown>>> = {
   },
   'switch/last-good.json': savedRoutesFormat,
   'switch/drains.json': drainsFormat,
+  'switch/names.json': namesFormat,
   'switch/status.json': reportFormat,
   'switch/current/places.json': allocationsFormat,
   'Secret secrets.json': sessionSecretsFormat,

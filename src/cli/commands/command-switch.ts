@@ -25,7 +25,7 @@ import { listHostAddresses } from '../process/host-addresses.ts';
 import { readListen, switchPort } from '../flags/listen-flag.ts';
 import { logFlags } from '../flags/log-flags.ts';
 import { openAccessLog, openLog } from '../process/logger.ts';
-import { findLowFileLimit, fitConnections } from '../process/connection-limit.ts';
+import { divideFiles, findLowFileLimit, fitConnections } from '../process/connection-limit.ts';
 import { openControlSocket } from '../process/control-socket.ts';
 import { takeServiceManager } from '../process/service-manager.ts';
 import { waitForStop } from '../process/stop-signal.ts';
@@ -162,6 +162,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     throw new UsageError('--quotas is for a cluster; the routes of --manifests have no quotas');
   const stopped = waitForStop();
   const { logger } = openLog(input, io);
+  const maxConnections = readMaxConnections(input, logger);
   const reportReady = takeServiceManager(logger);
   const { manifests: manifestFolder } = input.strings;
   const connection = manifestFolder === undefined ? connect(input, io) : undefined;
@@ -202,7 +203,8 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     settings: {
       // HAProxy drops to the unprivileged uid 65534, since it needs no privileges once it has bound its ports.
       uid: process.getuid?.() === 0 ? 65_534 : undefined,
-      maxConnections: readMaxConnections(input, logger),
+      maxConnections,
+      ...divideFiles(maxConnections),
       maxConnectionsOfClient: readNumber(input, 'max-connections-per-client'),
       maxConnectionsOfDirector:
         input.strings['max-connections-per-director'] === undefined

@@ -25,6 +25,27 @@ export function findLowFileLimit(
   connections: number,
   limits = readText('/proc/self/limits'),
 ): number | undefined {
-  const limit = Number(/^Max open files +\S+ +(\d+)/m.exec(limits ?? '')?.[1]);
+  const limit = parseFileLimit(limits);
   return limit < 2 * connections + otherFiles ? limit : undefined;
+}
+
+/**
+ * Divides the hard open file limit. Half of what the connections leave stays free, for the sockets of many listeners.
+ * @param maxConnections undefined if HAProxy takes as many as the limit allows
+ */
+export function divideFiles(
+  maxConnections: number | undefined,
+  limits = readText('/proc/self/limits'),
+): { readonly expectedConnections: number; readonly spareFiles: number } {
+  const limit = parseFileLimit(limits);
+  if (maxConnections === undefined) return { expectedConnections: Math.floor(limit * 0.45), spareFiles: 0 };
+  const left = Math.max(0, limit - 2 * maxConnections - otherFiles);
+  return {
+    expectedConnections: maxConnections,
+    spareFiles: Math.min(3 * maxConnections, Math.floor(left / 2)),
+  };
+}
+
+function parseFileLimit(limits = ''): number {
+  return Number(/^Max open files +\S+ +(\d+)/m.exec(limits)?.[1] ?? Infinity);
 }

@@ -10,6 +10,7 @@ export type Reason =
   | 'ClientNotAllowed'
   | 'AuthorizationFailed'
   | 'NoReadyServer'
+  | 'TooManyOpenRequests'
   | 'ServerTLSFailed'
   | 'ClientTLSFailed'
   | 'ServerError'
@@ -84,6 +85,7 @@ function describeTlsError(ofHaproxy: string, ofOpenSsl: string | undefined): str
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';
+  if (status === '503') return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';
   return target?.startsWith('b') ? 'InvalidBackend' : 'NoRoute';

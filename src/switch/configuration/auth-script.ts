@@ -57,6 +57,9 @@ local function read_head(socket)
   local status = tonumber((socket:receive('*l') or ''):match('^HTTP/1%.%d (%d%d%d)'))
   if not status then return nil end
   local response = { status = status, headers = {}, size = 0 }
+  -- HAProxy closes the socket once its own error has been read. Unless we close it first, it then collects all garbage,
+  -- which stalls the thread for seconds if thousands of requests wait for a hung server.
+  if status >= 500 then return response end
   while true do
     local line = socket:receive('*l')
     if not line then return nil end
@@ -109,6 +112,23 @@ local function ask(method, target, headers)
   if not head then return nil end
   -- HAProxy sends no status if a shared connection breaks, which asks us to repeat the request.
   return exchange(head, method, deadline) or (core.now().sec < deadline and exchange(head, method, deadline)) or nil
+end
+
+-- A burst must not overflow the socket's backlog, because each failed connection costs a collection of all garbage.
+local most_waiting, waiting = 1000, {}
+-- An action does not resume after its client has left, so then the collector frees its place.
+local place = {}
+function place:__gc()
+  if self.id then waiting[self.id], self.id = waiting[self.id] - 1, nil end
+end
+
+local function ask_if_room(id, ...)
+  if (waiting[id] or 0) >= most_waiting then return nil end
+  local own = setmetatable({ id = id }, place)
+  waiting[id] = (waiting[id] or 0) + 1
+  local response = ask(...)
+  place.__gc(own)
+  return response
 end
 
 local function refuse(txn, status, headers, body)
@@ -170,7 +190,7 @@ core.register_action('authorize', { 'http-req' }, function(txn, id, path, asked,
   put('content-length', '0')
   put('x-lvs-authorizer', key .. ',' .. id)
 
-  local response = ask(method, target, headers)
+  local response = ask_if_room(id, method, target, headers)
   if not response or response.status >= 500 then return end
   local status = response.status
   if status == 401 and sign_in ~= '' then return redirect(txn, sign_in, request, response) end

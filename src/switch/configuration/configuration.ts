@@ -1,12 +1,15 @@
-import { formatAuthFrontend, formatAuthSettings, needsAuthorization } from './external-auth.ts';
+import { formatAuthFrontend, formatAuthSettings, isAuthorizer, needsAuthorization } from './external-auth.ts';
 import { formatFrontend } from './frontends.ts';
 import { socketFolderVariable, type Listener, type ProcessSettings } from './listener.ts';
+import { formatSharing, limitOpenRequests, type BackendClass } from './open-requests.ts';
 import type { ConditionList } from './route-map.ts';
 import { connectionSettings, headerBytes, serverOptions, withConnectionRules } from './server-connections.ts';
-import { untimedTable } from './timeouts.ts';
+import { forStreams, untimedTable } from './timeouts.ts';
 
 /** A backend section of the configuration. Routes refer to it by number. */
 export interface BackendSection {
+  /** Sections that differ only in their directives share it. Undefined if it cannot have servers. */
+  readonly pool?: string | undefined;
   /** The directives that process its requests and responses. */
   readonly lines: readonly string[];
   /** The server in each slot, as `198.51.100.11:8080`, or undefined if it is empty. Slots change without a reload. */
@@ -59,7 +62,7 @@ export function formatConfiguration(
   settings: ProcessSettings,
   mark: string,
 ): string {
-  const { socket, uid, maxConnections } = settings;
+  const { socket, uid, maxConnections, expectedConnections = maxConnections, spareFiles = 0 } = settings;
   const hasAuth = needsAuthorization(backends);
   return [
     '# lvs-operator writes this file. It is replaced at the next change of a route.',
@@ -92,9 +95,12 @@ export function formatConfiguration(
       // A second HAProxy on the same port must fail, instead of taking half of the connections.
       'noreuseport',
       ...(maxConnections === undefined ? [] : [`maxconn ${maxConnections}`]),
+      // HAProxy allows itself two file descriptors for each connection and pipe. It opens no pipes without splicing.
+      ...(spareFiles < 2 ? [] : [`maxpipes ${Math.floor(spareFiles / 2)}`]),
+      `set-var ${formatSharing(backends)}`,
       ...(uid === undefined ? [] : [`uid ${uid}`, `gid ${uid}`]),
     ]),
-    section('defaults', [
+    section('defaults common', [
       'mode http',
       // HAProxy changes its defaults between versions: from 3.3, it balances at random.
       'balance roundrobin',
@@ -131,10 +137,13 @@ export function formatConfiguration(
       untimedTable,
       'http-request deny status 404 content-type text/plain string "No route matches.\\n"',
     ]),
+    ...Object.entries(limitOpenRequests(expectedConnections)).map(([name, rules]) =>
+      section(`defaults ${name} from common`, rules),
+    ),
     ...backends.flatMap(({ lines, slots, weights }, index) =>
       lines[0] === leftOut
         ? []
-        : section(`backend b${index + 1}`, [
+        : section(`backend b${index + 1} from ${defaultsOf(lines)}`, [
             ...(slots.length === 0 ? [] : [fromPortZero]),
             // Other protocols than HTTP may continue after a half-close.
             ...(lines.includes(forConnections)
@@ -148,6 +157,12 @@ export function formatConfiguration(
           ]),
     ),
   ].join('\n');
+}
+
+function defaultsOf(lines: readonly string[]): BackendClass | 'common' {
+  if (lines.includes(forConnections)) return 'common';
+  if (isAuthorizer(lines)) return 'logins';
+  return lines.includes(forStreams) ? 'streams' : 'requests';
 }
 
 function section(title: string, lines: readonly string[]): string {

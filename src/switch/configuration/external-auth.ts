@@ -26,6 +26,10 @@ export function formatAuthorizer(identity: string): {
   return { id, lines: [marker + id, alwaysReuse, 'timeout connect 2s', 'timeout server 5s'] };
 }
 
+export function isAuthorizer([first = '']: readonly string[]): boolean {
+  return first.startsWith(marker);
+}
+
 /** Whether a backend asks an authorization server. */
 export function hasExternalAuth(lines: readonly string[]): boolean {
   return lines.some((line) => line.startsWith(action));

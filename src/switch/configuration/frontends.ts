@@ -46,13 +46,8 @@ export function formatFrontend(
     ...declareStreams(streamTenants),
     ...formatLogging(listener, settings),
     ...trustedProxies.map((network) => `acl trusted src ${network}`),
-    ...(socket === undefined
-      ? limits(listener, settings)
-      : [
-          `bind ${socket} mode 600${settings.uid === undefined ? '' : ` uid ${settings.uid}`} accept-proxy${own}`,
-          // Without the key, any program on this host could connect to the socket and claim any client address.
-          `tcp-request session reject if !{ fc_pp_unique_id -m str ${settings.handOverKey} }`,
-        ]),
+    ...(socket === undefined ? limits(listener, settings) : []),
+    ...acceptHandOvers(listener, own, settings),
     ...(by === 'Name'
       ? connectionRules({ listener: number, wildcardLabels, endsTls: tls !== undefined })
       : inOrderOfUse([
@@ -69,6 +64,23 @@ export function formatFrontend(
           ...routingRules(routing),
           'default_backend none',
         ])),
+  ];
+}
+
+/**
+ * An old worker hands a connection over once it has the ClientHello, which may be after a reload. So a listener that
+ * now has its port to itself keeps its socket.
+ */
+function acceptHandOvers(
+  { socket, formerSocket = '' }: Listener,
+  tls: string,
+  { uid, handOverKey, recentSockets }: ProcessSettings,
+): readonly string[] {
+  if (socket === undefined && recentSockets?.has(formerSocket) !== true) return [];
+  return [
+    `bind ${socket ?? formerSocket} name inner mode 600${uid === undefined ? '' : ` uid ${uid}`} accept-proxy${tls}`,
+    // Without the key, any program on this host could connect to the socket and claim any client address.
+    `tcp-request session reject if { so_name -m str inner } !{ fc_pp_unique_id -m str ${handOverKey} }`,
   ];
 }
 

@@ -16,6 +16,8 @@ export interface Listener {
   readonly by: 'Request' | 'Name';
   /** The socket on which another listener hands over connections, or undefined if clients connect directly. */
   readonly socket: string | undefined;
+  /** The socket that it would have if its port had listeners of another mode. */
+  readonly formerSocket?: string | undefined;
   /** Undefined if the listener has no connection limit of its own. */
   readonly maxConnections: number | undefined;
   /** Whether directors keep the address of the client, by DR or TUN. @default false */
@@ -51,6 +53,12 @@ export interface ProcessSettings {
   readonly uid: number | undefined;
   /** The global connection limit. If undefined, it follows from the limit of open files. */
   readonly maxConnections: number | undefined;
+  /** About how many connections HAProxy takes. @default maxConnections */
+  readonly expectedConnections?: number | undefined;
+  /** The file descriptors beyond two for each connection, for HTTP/2 requests and logins. @default 0 */
+  readonly spareFiles?: number | undefined;
+  /** The sockets to which old workers may still hand over connections. @default none */
+  readonly recentSockets?: ReadonlySet<string>;
   /** The connection limit per client, which is an IPv4 address or an IPv6 /64. */
   readonly maxConnectionsOfClient: number;
   /** Replaces that limit on listeners where the address is that of a director. @default the same limit */

@@ -7,6 +7,9 @@ export const headerBytes = 30_720;
 /** The directive of a backend with HTTP/2 servers. */
 export const forHttp2 = 'default-server proto h2';
 
+/** The directive of such a backend whose servers take WebSockets only by HTTP/1.1. */
+export const forHttp1WebSockets = 'default-server ws h1';
+
 /** The directive of a backend that shares server connections for POST requests, too. */
 export const alwaysReuse = 'http-reuse always';
 

@@ -11,7 +11,6 @@ import type { Backend } from './backends.ts';
 export interface BackendAllocation extends BackendSection {
   /** The key of the backend, or undefined if the section is free. */
   readonly key: string | undefined;
-  readonly pool?: Backend['pool'];
   /** The display name of the backend. */
   readonly name: string | undefined;
 }
@@ -159,7 +158,9 @@ function ownerOf({
 
 function occupy(backend: Backend | undefined): BackendAllocation | undefined {
   if (backend === undefined) return undefined;
-  return { ...ownerOf(backend), lines: backend.lines, slots: slotsOf(backend, []) };
+  // The first servers of an empty backend need no reload either.
+  const slots = slotsOf(backend, backend.pool === undefined ? [] : spare.slots);
+  return { ...ownerOf(backend), lines: backend.lines, slots };
 }
 
 function fits(allocation: BackendAllocation | undefined, backend: Backend): boolean {

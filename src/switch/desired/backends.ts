@@ -15,7 +15,7 @@ import { formatAuthorizer } from '../configuration/external-auth.ts';
 import { formatFilters, type FilterContext } from '../configuration/filters.ts';
 import { formatActions, formatIngressHeaders } from '../configuration/ingress-actions.ts';
 import { guardMark } from '../configuration/route-map.ts';
-import { forHttp2 } from '../configuration/server-connections.ts';
+import { forHttp1WebSockets, forHttp2 } from '../configuration/server-connections.ts';
 import { forStreams, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
 import { findTargetChanges, type TargetChanges } from './explain-filters.ts';
 
@@ -116,6 +116,8 @@ export interface FoundServers {
   readonly leaving: readonly string[];
   /** Whether the servers use HTTP/2 with prior knowledge. */
   readonly isHttp2?: boolean;
+  /** Whether they take WebSockets only by HTTP/1.1 all the same. */
+  readonly needsHttp1WebSockets?: boolean;
   /** The directive for TLS to the servers, or undefined for plaintext. */
   readonly tls?: string | undefined;
 }
@@ -223,6 +225,7 @@ function shareRequests(
       ...formatRetries({ retry, timeouts }),
       ...(balancing?.lines ?? []),
       ...formatProtocol(servers, isHttp2),
+      ...(servers.needsHttp1WebSockets === true && !isGrpc ? [forHttp1WebSockets] : []),
       ...(isGrpc ? [forStreams] : []),
     ];
     const key = [servers.key, ...lines].join('\n');

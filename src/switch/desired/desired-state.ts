@@ -5,7 +5,7 @@ import type { Configuration } from '../configuration/configuration.ts';
 import type { Listener, ListenerTls } from '../configuration/listener.ts';
 import type { MapRow } from '../configuration/route-map.ts';
 import { listenerOf } from '../routes/listener-hosts.ts';
-import type { NamedShare, RuleName } from './backends.ts';
+import type { FoundServers, NamedShare, RuleName } from './backends.ts';
 import type { BackendAllocation } from './backend-allocations.ts';
 import type { NameUse } from './named-servers.ts';
 import type { RoutedPort } from './port-layers.ts';
@@ -32,6 +32,8 @@ export interface DesiredSwitchState {
   readonly checks: readonly BackendCheck[];
   /** The DNS names of backends. */
   readonly names: readonly NameUse[];
+  /** The backends of HTTP routes whose servers use HTTP/2. */
+  readonly http2Backends: readonly Pick<FoundServers, 'name' | 'servers' | 'tls'>[];
   /** The servers that have load-based weights. */
   readonly pools: readonly WeighedPool[];
   /** The drain timeout of each serving server, in milliseconds, by `198.51.100.11:8080`. */
@@ -60,6 +62,7 @@ export function describeListener(
     trustedProxies,
     by,
     socket,
+    formerSocket,
     isDirect,
   }: RoutedPort,
   needs: Pick<Listener, 'wildcardLabels' | 'streamTenants'>,
@@ -71,6 +74,7 @@ export function describeListener(
     tls: certificates && { ...describeTls(certificates), ...(clientCheck && { clientCheck }) },
     by,
     socket,
+    ...(certificates && { formerSocket }),
     maxConnections,
     ...(isDirect && { isDirect }),
     trustedProxies: trustedProxies.map(formatCidr),

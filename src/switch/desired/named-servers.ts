@@ -29,9 +29,14 @@ export function findNamedServers(
   const servers = allowed.filter((ip) => ipFamily(ip) === family).map((ip) => ({ ip, port }));
   const missed = rejected.filter((ip) => family === undefined || ipFamily(ip) === family);
   return {
-    endpoints: { name: `${object.kind} ${objectKey(ref)}:${port}`, object, servers },
+    endpoints: { name: backendNameOf({ object, port }), object, servers },
     use: { name, addresses, object, port, missed },
   };
+}
+
+/** The display name of the backend. */
+export function backendNameOf({ object, port }: Pick<NameUse, 'object' | 'port'>): string {
+  return `${object.kind} ${objectKey(object)}:${port}`;
 }
 
 /** Names the backend in each problem. */

@@ -12,7 +12,7 @@ export type Matches = readonly RouteMatch<readonly WeighedBackend[]>[];
 export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
 
 /** An HAProxy frontend for the requests or connections of a port. */
-export interface RoutedPort extends Pick<Listener, 'by' | 'socket' | 'isDirect'> {
+export interface RoutedPort extends Pick<Listener, 'by' | 'socket' | 'formerSocket' | 'isDirect'> {
   /** The display name. */
   readonly name: string;
   readonly port: number;
@@ -60,7 +60,8 @@ export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): 
   const modes = [...new Set(serving.map(({ mode }) => mode))].toSorted();
   const [only, ...others] = modes;
   if (only === undefined) return [];
-  if (others.length === 0) return [{ ...port, ...serveBy(only, listeners), socket: undefined }];
+  if (others.length === 0)
+    return [{ ...port, ...serveBy(only, listeners), socket: undefined, formerSocket: socketOf(port, only) }];
   const ending = modes.filter((mode) => mode !== 'Passthrough');
   const sockets = new Map<ListenerMode, string>(ending.map((mode) => [mode, socketOf(port, mode)]));
   const first = new Map(

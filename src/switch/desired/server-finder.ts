@@ -24,6 +24,8 @@ export interface ServerFacts {
   readonly hasLeft: (server: string) => boolean;
   /** The addresses of a DNS name, which keep their identity until they change. @default none is resolved yet */
   readonly addressesOf?: ((name: string) => readonly IpAddress[] | undefined) | undefined;
+  /** Whether the servers of an HTTP/2 backend take WebSockets that way, by its name. @default none do */
+  readonly hasHttp2WebSockets?: ((backend: string) => boolean) | undefined;
 }
 
 /** The facts that a finding can depend on. A new weight needs no new finding. */
@@ -57,7 +59,7 @@ interface Question {
 export function isOutdated({ questions, names }: ServerLookup, facts: LookupFacts): boolean {
   return (
     names.some(({ name, addresses }) => facts.addressesOf?.(name) !== addresses) ||
-    questions.some(({ fact, about, answer }) => facts[fact](about) !== answer)
+    questions.some(({ fact, about, answer }) => (facts[fact]?.(about) ?? false) !== answer)
   );
 }
 
@@ -88,6 +90,7 @@ class ServerFinder {
   readonly #world: SwitchWorld;
   readonly #hasLeft: ServerFacts['hasLeft'];
   readonly #addressesOf: ServerFacts['addressesOf'];
+  readonly #hasHttp2WebSockets: (backend: string) => boolean;
   readonly #names: NameUse[] = [];
   readonly #choice: ServerChoice;
   readonly #pools: WeighedPools;
@@ -97,12 +100,13 @@ class ServerFinder {
 
   constructor(world: SwitchWorld, facts: LookupFacts) {
     const ask = (fact: Question['fact']) => (about: string) => {
-      const answer = facts[fact](about);
+      const answer = facts[fact]?.(about) ?? false;
       this.#questions.push({ fact, about, answer });
       return answer;
     };
     this.#world = world;
     this.#hasLeft = ask('hasLeft');
+    this.#hasHttp2WebSockets = ask('hasHttp2WebSockets');
     this.#addressesOf = facts.addressesOf;
     this.#choice = new ServerChoice({
       isUp: ask('isUp'),
@@ -149,6 +153,7 @@ class ServerFinder {
       : [];
     const leaving = endpoints.state === 'Drained' ? chosen : leavingPods;
     const gone = new Set(leaving.filter(this.#hasLeft));
+    const isHttp2 = backend.port.appProtocol === 'kubernetes.io/h2c';
     const kept = leavingPods.filter((server) => !gone.has(server));
     return {
       key,
@@ -161,7 +166,8 @@ class ServerFinder {
           : { ...weights, ...Object.fromEntries(kept.map((server) => [server, 0])) },
       isDrained: endpoints.state !== undefined,
       leaving,
-      isHttp2: backend.port.appProtocol === 'kubernetes.io/h2c',
+      isHttp2,
+      needsHttp1WebSockets: isHttp2 && !this.#hasHttp2WebSockets(endpoints.name),
       tls: tls?.line,
     };
   }

@@ -15,7 +15,7 @@ import { RouteMap } from '../configuration/route-map.ts';
 import { RouteTable, type TableEdit } from '../routes/route-table.ts';
 import type { BackendAllocation } from './backend-allocations.ts';
 import { BackendUses } from './backend-uses.ts';
-import type { WeighedBackend } from './backends.ts';
+import type { FoundServers, WeighedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { FrontendRoutes } from './frontend-routes.ts';
 import { openPorts, type OpenListener, type RejectedCertificate } from './open-ports.ts';
@@ -66,7 +66,10 @@ interface Placement {
 }
 
 type Wanted = Pick<Placement, 'route' | 'listener'>;
-type Needs = Pick<DesiredSwitchState, 'checks' | 'pools' | 'caCertificates' | 'refusals' | 'names'>;
+type Needs = Pick<
+  DesiredSwitchState,
+  'checks' | 'pools' | 'caCertificates' | 'refusals' | 'names' | 'http2Backends'
+>;
 
 /**
  * Translates Gateways and routes into the desired state of HAProxy. It omits what `gateway` rejects. The controller and
@@ -300,8 +303,15 @@ export class Translation {
   }
 
   #withServed(facts: RuntimeFacts): LookupFacts {
-    const { isUp, hasLeft, weightOf, addressesOf } = facts;
-    return { isUp, hasLeft, weightOf, addressesOf, isServed: (server) => this.#uses.isServed(server) };
+    const { isUp, hasLeft, weightOf, addressesOf, hasHttp2WebSockets } = facts;
+    return {
+      isUp,
+      hasLeft,
+      weightOf,
+      addressesOf,
+      hasHttp2WebSockets,
+      isServed: (server) => this.#uses.isServed(server),
+    };
   }
 }
 
@@ -332,12 +342,22 @@ function hasOnlyServers({
   return [checks, pools, caCertificates, refusals, names, questions].every(({ length }) => length === 0);
 }
 
+function listHttp2Backends(placements: readonly Placement[]): readonly FoundServers[] {
+  const found = placements
+    .flatMap(({ route, lookups }) => (route.kind === 'HTTPRoute' ? lookups : []))
+    .flatMap(({ servers }) => (typeof servers === 'object' && servers.isHttp2 === true ? [servers] : []));
+  return [...new Map(found.map((one) => [`${one.key} ${one.tls}`, one]))]
+    .toSorted(([a], [b]) => compareText(a, b))
+    .map(([, one]) => one);
+}
+
 function collectNeeds(placements: readonly Placement[], clientCas: Needs['caCertificates']): Needs {
   const all = [...new Set(placements.flatMap(({ lookups }) => lookups))];
   return {
     checks: [...new Map(all.flatMap(({ checks }) => checks).map((one) => [one.id, one])).values()],
     pools: [...new Map(all.flatMap(({ pools }) => pools).map((one) => [one.key, one])).values()],
     caCertificates: new Map([...clientCas, ...all.flatMap(({ caCertificates }) => caCertificates)]),
+    http2Backends: listHttp2Backends(placements),
     refusals: all.flatMap(({ refusals }) => refusals),
     names: [...new Map(all.flatMap(({ names }) => names).map((one) => [JSON.stringify(one), one]))]
       .toSorted(([a], [b]) => compareText(a, b))

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isLvsError, LvsError, pause, type Clock, type Logger, type Timers } from '../../base/index.ts';
 import { needsAuthorization } from '../configuration/external-auth.ts';
 import type { ProcessSettings } from '../configuration/listener.ts';
+import { formatSharing } from '../configuration/open-requests.ts';
 import { listEntries } from '../configuration/route-map.ts';
 import { withServersOf } from '../desired/backend-allocations.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
@@ -57,6 +58,8 @@ const openFolder = '/run/lvs-switch';
 const patienceMs = 30_000;
 /** The time that a request may take from choosing a backend to connecting to its server. */
 const removalDelayMs = 50;
+/** An old worker waits 5 s for a ClientHello, and a reload may take its time. */
+const handOverMs = 5000 + patienceMs;
 
 /**
  * Reconciles HAProxy with the desired state. A change is written to the files first, so either process can restart at
@@ -92,6 +95,8 @@ export class HaproxyReconciler {
    * program could reach them again. Extra leading slashes make a path new to HAProxy, which then recreates the file.
    */
   #slashes = '';
+  /** When HAProxy was last known to hand connections over to each socket. */
+  readonly #handedOverMs = new Map<string, number>();
 
   constructor(options: HaproxyReconcilerOptions) {
     const { stateDirectory, settings } = options;
@@ -134,7 +139,10 @@ export class HaproxyReconciler {
     if (running === undefined && this.#haproxy.isRunning)
       this.#slashes = '/'.repeat((this.#slashes.length + 1) % 4);
     const paths = { socket: this.#slashes + own.socket, socketFolder: this.#slashes + own.socketFolder };
-    const options = { settings: { ...own, ...paths }, mark };
+    const options = {
+      settings: { ...own, ...paths, recentSockets: this.#listRecentSockets(!isCurrent) },
+      mark,
+    };
     const live = trustsItself && this.#live?.worker === running?.id ? this.#live : undefined;
     // A process that starts from now on reads the files that are written below.
     this.#live = undefined;
@@ -148,8 +156,27 @@ export class HaproxyReconciler {
     return isWritten || isChanged ? 'Live' : 'Nothing';
   }
 
+  /** They are not part of the mark, so they go with a reload that is needed anyway. */
+  #listRecentSockets(isReload: boolean): ReadonlySet<string> {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const { socket } of this.#written?.configuration.listeners ?? [])
+      if (socket !== undefined) this.#handedOverMs.set(socket, nowMs);
+    for (const [socket, lastMs] of this.#handedOverMs)
+      if (isReload && nowMs - lastMs > handOverMs) this.#handedOverMs.delete(socket);
+    return new Set(this.#handedOverMs.keys());
+  }
+
+  /**
+   * Changes only the servers of the backends that HAProxy has, while the rest of a state must wait.
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  async ensureServers(desired: Pick<DesiredSwitchState, 'allocations'>): Promise<void> {
+    const worker = await this.#haproxy.findWorker();
+    if (worker !== undefined) await this.#sendServers(desired, worker);
+  }
+
   /** Changes the servers of a worker that awaits a reload, so that one tenant's edits delay no other's failover. */
-  async #sendServers(desired: DesiredSwitchState, worker: RunningWorker): Promise<void> {
+  async #sendServers(desired: Pick<DesiredSwitchState, 'allocations'>, worker: RunningWorker): Promise<void> {
     const live = this.#live;
     if (live?.worker !== worker.id) return;
     const allocations = withServersOf(live.allocations, desired.allocations);
@@ -246,6 +273,9 @@ export class HaproxyReconciler {
       allocations,
       live?.allocations ?? (await readServers(socket)),
     );
+    const sharing = formatSharing(allocations);
+    if (live === undefined || sharing !== formatSharing(live.allocations))
+      await sendCommand(socket, `experimental-mode on; set var ${sharing}`);
     const edits = live && planMapEdits(live.rows, rows);
     // HAProxy loads the map only if a listener uses it.
     const isSame =
