@@ -146,7 +146,7 @@ interface Definition {
   readonly spec: {
     readonly group: string;
     readonly scope: string;
-    readonly names: { readonly kind: string; readonly [name: string]: string };
+    readonly names: { readonly kind: string; readonly [name: string]: string | readonly string[] };
     readonly versions: readonly object[];
   };
 }
@@ -170,7 +170,13 @@ function definition({ kind, plural, isClusterWide = false, spec, status }: Brief
     spec: {
       group,
       scope: isClusterWide ? 'Cluster' : 'Namespaced',
-      names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` },
+      names: {
+        kind,
+        plural,
+        singular: kind.toLowerCase(),
+        listKind: `${kind}List`,
+        ...(kind === 'Gateway' && { shortNames: ['gtw'] }),
+      },
       versions: [
         {
           name: 'v1',

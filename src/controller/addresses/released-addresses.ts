@@ -144,7 +144,7 @@ export function describeReleases(
             `${directors.length === 1 ? 'reports' : 'report'} that it is no longer served. ` +
             adviceForSilent(directors)
         : `${before}, and is kept for that name until ${formatTime(keptUntilMs)} (keepReleasedSeconds). ` +
-            `An administrator can free it with: kubectl delete virtualaddress ${virtualAddressName(ip as IpAddress)}.`,
+            `An administrator can free it with: kubectl delete lvsvip ${virtualAddressName(ip as IpAddress)}.`,
     );
   }
   // A user may have deleted the record of an address that is still bound.

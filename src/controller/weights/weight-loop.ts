@@ -259,7 +259,7 @@ export class WeightLoop {
     const [first] = directors.toSorted();
     const cause =
       first === undefined
-        ? 'No director on a ready node offers its counters; check `kubectl get directors`.'
+        ? 'No director on a ready node offers its counters; check `kubectl get lvsdir`.'
         : `The controller must reach the directors: ${failures.get(first)}`;
     return { ...verdict, message: `${verdict.message} ${cause}` };
   }

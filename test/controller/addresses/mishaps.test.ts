@@ -227,7 +227,7 @@ describe('a restore from a backup without statuses', () => {
 
   it('may bring the VirtualServices hours later, where the pool keeps addresses for a day', () => {
     const [, seconds = ''] =
-      /kubectl patch addresspool .*"keepReleasedSeconds": (\d+)/.exec(
+      /kubectl patch lvspool .*"keepReleasedSeconds": (\d+)/.exec(
         readFileSync('docs/guides/backup.md', 'utf8'),
       ) ?? [];
     assert.deepEqual(restore(true, Number(seconds), 20).vips('web'), ['192.0.2.11']);

@@ -187,7 +187,7 @@ describe('an address of a VirtualService that was deleted', () => {
     const history = released({ pool: kept });
     history.service('new', ask, 'team');
     history.settle();
-    assert.match(messageOf(history, 'new'), /keepReleasedSeconds.*kubectl delete virtualaddress 192.0.2.10/);
+    assert.match(messageOf(history, 'new'), /keepReleasedSeconds.*kubectl delete lvsvip 192.0.2.10/);
     const { wakeAtMs } = history.settle({ directors: ['a', 'b'] });
     assert.deepEqual(history.vips('new', 'team'), []);
     assert.match(messageOf(history, 'new'), /kept for that name until 2026-01-01T00:02:00Z/);

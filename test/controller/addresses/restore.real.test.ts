@@ -15,9 +15,9 @@ onRealServer(
     it('gives a VirtualService a new address beside the old one, and then takes the old one away', async () => {
       const rig = new ClusterRig(environment);
       using kubectl = environment.kubectl();
-      const patches = [
-        ...changeGuide.matchAll(/kubectl patch virtualservice web --type merge -p '(.*)'/g),
-      ].map(([, patch = '']) => patch.replace(/(?<="pool": ")\w+/g, (name) => environment.clusterName(name)));
+      const patches = [...changeGuide.matchAll(/kubectl patch lvsvs web --type merge -p '(.*)'/g)].map(
+        ([, patch = '']) => patch.replace(/(?<="pool": ")\w+/g, (name) => environment.clusterName(name)),
+      );
       assert.equal(patches.length, 2);
       try {
         await rig.pool('old', { addresses: ['192.0.2.10-192.0.2.19'], default: true });
@@ -55,7 +55,7 @@ onRealServer(
         assert.deepEqual(await rig.vips('web'), ['192.0.2.11']);
         await kubectl(['delete', 'virtualservice', 'old', '-n', rig.namespace]);
         await controller.stop();
-        const kinds = 'virtualaddresses,addresspools,lvspeer,balancingpolicies,virtualservices,realservers';
+        const kinds = 'lvsvip,lvspool,lvspeer,lvspolicy,lvsvs,lvsrs';
         assert.ok(
           backupGuide.includes(
             `kubectl get ${kinds} -A -o yaml > backup.yaml\nkubectl create -f backup.yaml\n`,
