@@ -28,15 +28,17 @@ export interface Validation {
  * Checks manifests one by one and together, without a kernel. Problems that depend on the host (its own addresses,
  * missing schedulers, the MTU of its uplink) are not found here.
  * @param given the configuration of `--config`. Without it, a single DirectorConfiguration among the manifests applies.
+ * @param ofHost returns the configuration that applies without both
  * @throws LvsError LVS_MANIFEST_FOLDER when a folder is missing or empty.
  */
 export function validateManifests(
   paths: readonly string[],
   given: DirectorConfiguration | undefined,
+  ofHost?: () => DirectorConfiguration | undefined,
 ): Validation {
   const reading = readManifestPaths(paths);
   const written = reading.configurations;
-  const known = given ?? (written.length === 1 ? written[0]?.value : undefined);
+  const known = given ?? (written.length > 1 ? undefined : (written[0]?.value ?? ofHost?.()));
   const configuration = known ?? defaultDirectorConfiguration();
   const desired = computeDesiredState({
     ...groupResources(reading.objects.values(), reading.brokenObjects.values()),

@@ -10,6 +10,7 @@ import { packaged, withPackagedPaths } from '../../src/cli/flags/packaged-paths.
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
 import { runCommand } from './run-command.ts';
 import { productFile, runProduct } from './run-product.ts';
+import { findHostConfiguration } from '../../src/cli/flags/read-configuration.ts';
 
 const listCommands = (help: string): string[] =>
   [...help.matchAll(/^ {2}([\w-]+) {2,}[A-Z].*\.$/gm)].map(([, name = '']) => name);
@@ -87,6 +88,14 @@ describe('the command line', () => {
     assert.deepEqual(complete({ config: 'mine.yaml' }), { ...packaged, config: 'mine.yaml' });
     assert.deepEqual(complete({ manifests: 'mine' }), { manifests: 'mine' });
     assert.deepEqual(complete({}, ['web.yaml']), {});
+  });
+
+  it('the configuration of a host applies to named manifests once it has settings', () => {
+    const untouched = readFileSync(path.join(repository, 'packaging/root', packaged.config), 'utf8');
+    using folder = temporaryFolder({ untouched, edited: `${untouched}netfilter: 'Off'\n` });
+    const applies = (name: string) =>
+      findHostConfiguration({ err: () => {} }, path.join(folder.path, name)) !== undefined;
+    assert.deepEqual(['missing', 'untouched', 'edited'].map(applies), [false, false, true]);
   });
 
   it('the version is that of the package', async () => {

@@ -12,7 +12,7 @@ import { unusableWarning } from '../../runtime/index.ts';
 import { createLogger } from '../process/logger.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
-import { readConfiguration } from '../flags/read-configuration.ts';
+import { findHostConfiguration, readConfiguration } from '../flags/read-configuration.ts';
 import { formatProblems } from '../format/format-problems.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
@@ -28,7 +28,8 @@ order. With HTTPRoutes, it also prints the routes that an L7 switch (HAProxy) on
 Problems go to stderr with their file and line, or their object. It is safe to run beside a director. Requires
 CAP_NET_ADMIN to read the IPVS table.
 
-Without either flag, it reads manifests/ and director.yaml in /etc/lvs-operator.
+Without either flag, it reads /etc/lvs-operator/manifests. For any manifests, --config defaults to
+/etc/lvs-operator/director.yaml.
 
 Exit status: 0 without changes, 3 with changes, 1 after an error.`,
   flags: [...objectSourceFlags, stateDirFlag, configFlag, ...outputFlags],
@@ -39,7 +40,10 @@ Exit status: 0 without changes, 3 with changes, 1 after an error.`,
     const objectSource = readObjectSource(input, io);
     const options: PreviewOptions = {
       stateDirectory: requireString(input, 'state-dir'),
-      configuration: readConfiguration(input.strings['config']),
+      configuration: readConfiguration(
+        input.strings['config'] ??
+          (objectSource.kind === 'manifests' ? findHostConfiguration(io) : undefined),
+      ),
       clock: systemClock,
       timers: systemTimers,
       // The preview returns all other problems itself.

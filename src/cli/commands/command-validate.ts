@@ -4,11 +4,11 @@ import { validateManifests } from '../../director/index.ts';
 import { readManifestPaths, type Counts, type Severity } from '../../manifests/index.ts';
 import { formatPrintableJson } from '../../overview/index.ts';
 import { validateRoutes } from '../../switch/index.ts';
-import { oneOf, UsageError, type Command } from '../command.ts';
+import { oneOf, UsageError, type Command, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { configFlag } from '../flags/common-flags.ts';
-import { readConfiguration } from '../flags/read-configuration.ts';
+import { findHostConfiguration, readConfiguration } from '../flags/read-configuration.ts';
 import { formatProblems } from '../format/format-problems.ts';
 
 export const validateCommand: Command = {
@@ -21,8 +21,8 @@ Prints each problem with its file and line: invalid fields, addresses outside al
 objects, ports that DR and TUN cannot translate, port conflicts between VirtualServices, and routes without an L7
 switch or servers. If haproxy is installed, it also tries the certificates. It needs no privileges.
 
-A DirectorConfiguration among the files is checked too. Without --config, it applies to the manifests. Without files, it
-reads manifests/ and director.yaml in /etc/lvs-operator.
+A DirectorConfiguration among the files is checked too. Without --config, it applies to the manifests, or else
+/etc/lvs-operator/director.yaml does. Without files, it reads /etc/lvs-operator/manifests.
 
 With --to cluster, it checks the objects as the controller would, including Services of type LoadBalancer with their
 annotations. It asks no cluster. If AddressPools are among the files, it takes them for all that exist.
@@ -53,7 +53,9 @@ Exit status: 0 without errors, 1 with errors.`,
     const config = input.strings['config'];
     const isQuiet = input.booleans['quiet'] === true;
     if (isCluster && config !== undefined) throw new UsageError('--config works only with --to files');
-    const { summary, omitted, ...found } = isCluster ? checkForCluster(paths) : checkForHost(paths, config);
+    const { summary, omitted, ...found } = isCluster
+      ? checkForCluster(paths)
+      : checkForHost(paths, config, isQuiet ? { err: () => {} } : io);
     const problems = found.problems
       .filter(({ severity }) => !isQuiet || severity !== 'note')
       .toSorted((a, b) => a.where.localeCompare(b.where, 'en', { numeric: true }));
@@ -85,8 +87,13 @@ interface Checked {
   }[];
 }
 
-function checkForHost(paths: readonly string[], config: string | undefined): Checked {
-  const found = validateManifests(paths, config === undefined ? undefined : readConfiguration(config));
+function checkForHost(
+  paths: readonly string[],
+  config: string | undefined,
+  io: Pick<CommandIo, 'err'>,
+): Checked {
+  const read = (path: string | undefined) => (path === undefined ? undefined : readConfiguration(path));
+  const found = validateManifests(paths, read(config), () => read(findHostConfiguration(io)));
   return { ...found, problems: [...found.problems, ...validateRoutes(found.reading)] };
 }
 

@@ -1,8 +1,10 @@
 import { resolve } from 'node:path';
 import { defaultDirectorConfiguration, type DirectorConfiguration } from '../../api/index.ts';
-import { LvsError } from '../../base/index.ts';
+import { isEqualJson, LvsError } from '../../base/index.ts';
 import { readDirectorConfiguration } from '../../manifests/index.ts';
-import { findExposure } from '../../runtime/index.ts';
+import { findExposure, readText } from '../../runtime/index.ts';
+import type { CommandIo } from '../command.ts';
+import { packaged } from './packaged-paths.ts';
 
 /**
  * Reads the configuration of this host. Without a file, returns the defaults.
@@ -21,4 +23,18 @@ export function readProtectedConfiguration(path: string | undefined): DirectorCo
   throw new LvsError('LVS_CONFIG_INVALID', `${path} declares scripts, and ${exposure}.`, {
     hint: 'Make root its owner, and the only one who can write it and its folders.',
   });
+}
+
+/**
+ * Returns the file with this host's settings, for manifests that are checked without --config, and says so. A file
+ * without settings does not count: such a host may only check the manifests of others.
+ */
+export function findHostConfiguration(
+  io: Pick<CommandIo, 'err'>,
+  path: string = packaged.config,
+): string | undefined {
+  if (readText(path) === undefined || isEqualJson(readConfiguration(path), defaultDirectorConfiguration()))
+    return undefined;
+  io.err(`The settings of ${path} apply. --config names others.\n`);
+  return path;
 }
