@@ -12,6 +12,7 @@ import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
 import { discoverKinds, isForbidden, readCluster, type ControllerPlace } from './read-cluster.ts';
 import { readVirtualService } from './records.ts';
 import { errorOf, gapsOf, Watches } from './watches.ts';
+import { findControllerNamespace } from './controller-namespace.ts';
 
 export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerPlace {
   /** The name of the kubeconfig's context. */
@@ -26,6 +27,7 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
   const watches = new Watches(connection);
   const closed = new AbortController();
   let kinds: Awaited<ReturnType<typeof discoverKinds>> | undefined;
+  let installedIn: Promise<string | undefined> | undefined;
 
   function openLive(pace: Pick<LiveFiguresOptions, 'intervalMs'>, signal: AbortSignal) {
     const figures = new LiveFigures({ ...options, ...pace }, watches, signal);
@@ -38,7 +40,9 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
     const all = await watches.read(virtualServiceType, readVirtualService, { namespace: asked.namespace });
     const isNarrowed = isForbidden(all) && asked.namespace === undefined && fallbackNamespace !== undefined;
     const query = isNarrowed ? { ...asked, namespace: fallbackNamespace } : asked;
-    const objects = await readCluster(watches, query, { ...options, ...kinds });
+    const controllerNamespace =
+      options.controllerNamespace ?? (await (installedIn ??= findControllerNamespace(connection.client)));
+    const objects = await readCluster(watches, query, { ...options, ...kinds, controllerNamespace });
     const { virtualServices, services } = objects;
     // Services have conditions of ours, so the right to list them is enough for a first look.
     if (!virtualServices.isKnown && !(isForbidden(virtualServices) && services.isKnown))

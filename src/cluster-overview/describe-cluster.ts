@@ -169,7 +169,7 @@ function describeServices(
   return [...owned, ...byOwner.values()].toSorted((a, b) => compareText(orderOf(a), orderOf(b)));
 }
 
-function ownerOf(virtualService: VirtualServiceRecord): ObjectRef {
+export function ownerOf(virtualService: VirtualServiceRecord): ObjectRef {
   const { namespace, controller } = virtualService.metadata;
   const isGenerated =
     controller !== undefined && [serviceType, gatewayType].some((type) => isOwnerOf(type, controller));
@@ -193,22 +193,32 @@ const cutOff: ExplainedState = {
 /** An idle controller writes nothing but its Lease, so that is the only sign of its life. */
 function problemsOfController({ leases }: ClusterObjects, nowMs: number): readonly ReportedProblem[] {
   if (!leases.isKnown || leases.failure !== undefined) return [];
-  const [lease] = leases.items.toSorted((a, b) => b.renewedMs - a.renewedMs);
   const effect =
     'Directors keep serving, but changes of pods and objects are not applied, and statuses are stale.';
   const { reason } = stale;
-  if (lease === undefined)
+  if (leases.items.length === 0) {
+    const where =
+      leases.namespace === undefined ? '' : ` in namespace ${leases.namespace} (see --controller-namespace)`;
     return [
       {
         severity: 'error',
         reason,
-        message: `No controller has started: there is no Lease of one. ${effect}`,
+        message: `No controller has started: there is no Lease of one${where}. ${effect}`,
       },
     ];
-  if (lease.isHeld && nowMs - lease.renewedMs <= lease.durationMs + takeoverMs) return [];
+  }
+  // Any tenant can create a Lease of this name, so a fresh one excuses no other.
+  const lease = leases.items.find(
+    (one) => !one.isHeld || nowMs - one.renewedMs > one.durationMs + takeoverMs,
+  );
+  if (lease === undefined) return [];
   const { namespace, name } = lease;
   const since = formatTime(lease.renewedMs);
-  const message = `No controller in namespace ${namespace} has held the Lease since ${since}. ${effect}`;
+  const doubt =
+    leases.items.length > 1
+      ? ' Several namespaces have such a Lease. If this is not that of the controller, delete it or pass --controller-namespace.'
+      : '';
+  const message = `No controller in namespace ${namespace} has held the Lease since ${since}. ${effect}${doubt}`;
   return [{ severity: 'error', object: { kind: 'Lease', namespace, name }, reason, message, since }];
 }
 

@@ -5,7 +5,10 @@ import type { ClusterObjects } from './read-cluster.ts';
 import type { RouteRecord } from './records.ts';
 
 /** Returns the routes and the Ingresses, each with the Gateways that it attaches to as its parents. */
-export function listRoutes({ gatewayApi, events }: ClusterObjects, nowMs: number): readonly RouteRecord[] {
+export function listRoutes(
+  { gatewayApi, events }: Pick<ClusterObjects, 'gatewayApi' | 'events'>,
+  nowMs: number,
+): readonly RouteRecord[] {
   if (gatewayApi === undefined) return [];
   const { routes, listenerSets, ingressClasses, ingresses } = gatewayApi;
   const sets = new Map(listenerSets.items.map((set) => [objectKey(set), set]));

@@ -80,7 +80,7 @@ export async function readCluster(
 }
 
 /** @param needsAll whether to try all namespaces, whose Ingresses report their problems as events */
-async function readEvents(watches: Watches, namespace: string | undefined, needsAll: boolean) {
+export async function readEvents(watches: Watches, namespace: string | undefined, needsAll: boolean) {
   const fieldSelector = `reportingComponent=${apiGroup}/controller`;
   const all = needsAll ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
   return all?.isKnown === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
@@ -96,7 +96,11 @@ async function readLeases(watches: Watches, { controllerNamespace, leaseName }: 
 }
 
 /** @param focus the kind of the inspected object */
-async function readGatewayApi(watches: Watches, namespace: string | undefined, focus: string | undefined) {
+export async function readGatewayApi(
+  watches: Watches,
+  namespace: string | undefined,
+  focus: string | undefined,
+) {
   // Objects of any namespace may attach to a Gateway or a ListenerSet.
   const isOfParent = focus === gatewayType.kind || focus === listenerSetType.kind;
   const read = async <T>(type: ResourceType, parse: (object: KubeObject) => T, needsAll = isOfParent) => {

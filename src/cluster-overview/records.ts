@@ -28,7 +28,11 @@ export function readVirtualService(object: KubeObject) {
 
 export function readRealServer(object: KubeObject) {
   const resource = parserOf('RealServer')(object);
-  return { ...resource, status: readRealServerStatus(resource) };
+  return {
+    ...resource,
+    version: object.metadata.resourceVersion ?? '0',
+    status: readRealServerStatus(resource),
+  };
 }
 
 export function readPool(object: KubeObject) {

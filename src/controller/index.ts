@@ -28,3 +28,5 @@ export { findLastingWarnings } from './services/repeated-warnings.ts';
 export { loadBalancerClass } from './services/service-objects.ts';
 export { parseNodeSelector, type NodeSelector } from './directors/director-labels.ts';
 export { validateForCluster } from './validate-cluster.ts';
+export { compareVersions } from './directors/live-directors.ts';
+export { virtualServiceNameOf } from './gateways/object-names.ts';

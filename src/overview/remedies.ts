@@ -84,7 +84,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   // Real servers
   [
     'NoRealServers',
-    'Check that a RealServer of this namespace names it in virtualServiceRef, and has a ready server with a weight.',
+    'If its servers are drained, run "lvs-operator undrain" for one. Otherwise check that a RealServer of this namespace names it in virtualServiceRef, and has a ready server with a weight.',
   ],
   ['NoReadyPods', 'Find out why the pods are not ready: kubectl describe pod NAME'],
   ['NoMatchingPods', 'Compare the selector with "kubectl get pods --show-labels".'],

@@ -165,6 +165,6 @@ function joinRows(
 }
 
 /** Returns the address without its port. */
-export function ipOf({ address }: RealServerOverview): string {
+export function ipOf({ address }: Pick<RealServerOverview, 'address'>): string {
   return /^\[(.+)\]:\d+$/.exec(address)?.[1] ?? /^([^:]+):\d+$/.exec(address)?.[1] ?? address;
 }

@@ -8,7 +8,7 @@ import { readDrainedServers, writeDrainedServers } from '../../src/manifests/ind
 
 describe('the list of drained servers on a host', () => {
   const io = { out: () => {}, err: () => {} };
-  const addresses = [11, 12, 13].map((host) => parseServerAddress([`198.51.100.${host}`]));
+  const addresses = [11, 12, 13].map((host) => parseServerAddress(`198.51.100.${host}`));
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'lvs-drain-server-'));

@@ -72,7 +72,7 @@ describe('lvs-operator drain', () => {
       (await run('drain', 'server', '10.8.0.2', '-n', namespace)).stderr,
       /No RealServer or pod .* 10\.8\.0\.2/,
     );
-    assert.equal((await run('drain', 'server', '10.8.0.1:80')).code, 2);
+    assert.equal((await run('drain', 'server', 'web')).code, 2);
   });
 
   it('drains a RealServer and nothing else of it, and takes it back', async () => {
@@ -187,17 +187,19 @@ describe('lvs-operator drain', () => {
     ['what is not there', ['drain', 'realserver', 'missing'], 1, /missing.*\[LVS_KUBE_NOT_FOUND\]/s],
     [
       'what cannot be drained',
-      ['drain', 'pod', 'a'],
+      ['drain', 'service', 'a'],
       2,
-      /"pod" is not one of server, realserver, node, director/,
+      /"service" is not one of server, realserver, pod, node, director/,
     ],
-    ['nothing', ['drain', 'node'], 2, /name one real server, node or director/],
-    ['two at once', ['undrain', 'node', 'a', 'b'], 2, /name one real server, node or director/],
+    ['nothing', ['drain', 'node'], 2, /name of the Node is missing/],
+    ['two at once', ['undrain', 'node', 'a', 'b'], 2, /name only one object/],
+    ['this host with the flags of a cluster', ['drain', 'director'], 2, /name a director of the cluster/],
+    ['two namespaces', ['drain', 'pod', 'a/web', '-n', 'b'], 2, /namespace a, and -n has b/],
     [
       'a reason that would be lost',
       ['drain', 'realserver', 'web', '--reason', 'x'],
       2,
-      /--reason works only with a node or a director/,
+      /--reason works only with a pod, a node or a director/,
     ],
     [
       'a director that does not run',
@@ -206,7 +208,7 @@ describe('lvs-operator drain', () => {
       /no director responds/,
     ],
     ['another host', ['drain', 'director', 'edge-1', '--state-dir', '/nonexistent'], 2, /without a name/],
-    ['to wait for a node', ['drain', 'node', 'worker-1', '--wait'], 2, /--wait works only with a director/],
+    ['to wait for a node', ['drain', 'node', 'worker-1', '--wait'], 2, /--wait does not work with a node/],
     ['to wait for the end of nothing', ['undrain', 'director', 'edge-1', '--wait'], 2, /--wait/],
     ['a director that is not there', ['drain', 'director', 'missing'], 1, /missing.*\[LVS_KUBE_NOT_FOUND\]/s],
   ];

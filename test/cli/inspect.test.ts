@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { findSubject, parseSubject } from '../../src/cli/commands/inspect-subject.ts';
+import { findSubject } from '../../src/cli/commands/inspect-subject.ts';
+import { parseSubject } from '../../src/cli/flags/subject.ts';
 import { formatDirector, formatService } from '../../src/cli/format/format-inspect.ts';
 import { formatAmount } from '../../src/cli/format/screen.ts';
 import { openControlSocket } from '../../src/cli/process/control-socket.ts';
@@ -59,20 +60,21 @@ async function inspect(words: string, answer?: string) {
 describe('the command line of inspect', () => {
   it('takes kinds as kubectl does', () => {
     for (const words of ['svc/web', 'Service web', 'services/web', 'services.v1 web'])
-      assert.deepEqual(parseSubject(words.split(' ')), {
+      assert.deepEqual(parseSubject(words.split(' '), ['Service']), {
         kind: 'Service',
         namespace: undefined,
         name: 'web',
       });
     assert.deepEqual(
-      parseSubject(['gateways.gateway.networking.k8s.io', 'shop/a.b']),
+      parseSubject(['gateways.gateway.networking.k8s.io', 'shop/a.b'], ['Gateway']),
       refOf('Gateway', 'a.b'),
     );
   });
 
   for (const [words, code, message] of [
     ['', 2, /name an object/],
-    ['web', 2, /"web" is not a kind/],
+    ['gateway', 2, /name of the gateway is missing/],
+    ['lvsrs/web', 1, /RealServer "web" was not found in any service/],
     ['gatway/web', 2, /write KIND\/NAME with gateway\./],
     ['vs/', 2, /name of the VirtualService is missing/],
     ['vs a b', 2, /only one object/],

@@ -90,6 +90,11 @@ describe('the overview of a cluster', () => {
   const unreadable = { kind: 'Unreadable', code: 'LVS_KUBE_UNREACHABLE', message: 'refused' } as const;
   const rows: [scenario: string, objects: Partial<ClusterObjects>, expected: string][] = [
     ['all is well', {}, 'well; Ready;'],
+    [
+      'a tenant has a newer Lease of that name',
+      { leases: listing([{ ...lease(now), namespace: 'tenant' }, lease(old)]) },
+      'unwell; Unknown; error ControllerSilent',
+    ],
     ['the Lease has expired', { leases: listing([lease(old)]) }, 'unwell; Unknown; error ControllerSilent'],
     [
       'the Lease is released',

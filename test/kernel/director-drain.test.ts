@@ -156,7 +156,9 @@ describe('a real server that drains', () => {
     const run = (verb: string, ip: string) =>
       director.command([verb, 'server', ip, '--state-dir', director.stateDirectory]);
     assert.match((await run('drain', '198.51.100.99')).stderr, /No real server has the address/);
-    assert.equal((await run('drain', two)).code, 0);
+    const { code, stderr } = await run('drain', `${two}:7`);
+    assert.equal(code, 0);
+    assert.doesNotMatch(stderr, /default\/both/);
     assert.equal(weights(), '100,0');
     await director.kill();
     await director.start();
@@ -180,6 +182,7 @@ describe('a real server that drains', () => {
     const { code, stdout, stderr } = await run('drain', 'server', ip, '--wait');
     assert.equal(code, 0, stderr);
     assert.match(stdout, /The drain has ended/);
+    assert.match(stderr, /VirtualService default\/awaited \(TCP \S+:7\) has no real server left/);
     const { deadlineMs } = endOf(key);
     assert.ok(Date.now() >= deadlineMs, 'the open connection keeps it waiting');
     const named = /until (\S+) at the latest/.exec(stderr)?.[1] ?? assert.fail(stderr);

@@ -7,8 +7,15 @@ import {
   grantedRights,
   readAccess,
 } from '../chart/deployment.ts';
-import { drainAnnotation, nodeType } from '../../src/cluster/index.ts';
-import { sendRequests, startRequests, type RequestCounts } from '../lab/traffic.ts';
+import { drainAnnotation, nodeType, virtualServiceType } from '../../src/cluster/index.ts';
+import { runCommand } from '../cli/run-command.ts';
+import {
+  holdConnections,
+  sendRequests,
+  startRequests,
+  startServers,
+  type RequestCounts,
+} from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
 import { OperatorRig } from './operator-rig.ts';
@@ -88,6 +95,39 @@ describe('the operator', () => {
       await rig.untilServing(1, 2);
     });
     assert.ok(counts.failed > 0, JSON.stringify(counts));
+  });
+
+  it('makes "drain pod --wait" return only when the connections of the pod have ended', async () => {
+    const { objects, ownKubeconfig } = rig.cluster;
+    const pod = ['pod/web-1', '--kubeconfig', ownKubeconfig];
+    await startServers(rig.network.realServers.slice(0, 2), { echo: [7] });
+    const ports = [
+      { name: 'http', port: 80 },
+      { name: 'echo', port: 7 },
+    ];
+    await objects.patch(virtualServiceType, 'web', { spec: { ports } });
+    await until('both echo', () =>
+      [1, 2].every((one) => rig.eyes.weight(`TCP ${rig.vip}:7`, `${rig.rip(one)}:7`)),
+    );
+    const held = await holdConnections(rig.network.client, {
+      host: rig.vip,
+      port: 7,
+      connections: 2,
+      everyMs: 200,
+    });
+    let told = '';
+    const running = runCommand(['drain', ...pod, '--wait'], {}, (text) => (told += text));
+    await until('it waits for the connection', () => told.includes('1 open connection'), {
+      seen: () => told,
+    });
+    assert.deepEqual(rig.serving(), [2]);
+    assert.doesNotMatch(told, /has ended/);
+    assert.equal((await held.stop()).broken, 0);
+    const { code, stderr } = await running;
+    assert.deepEqual([code, stderr], [0, '']);
+    assert.match(told, /The drain has ended/);
+    await runCommand(['undrain', ...pod]);
+    await rig.untilServing(1, 2);
   });
 
   it('sends clients to pods that are ending while no other is left, and never to those of a drained node', async () => {

@@ -1,16 +1,17 @@
 import { readDirectorStatus } from '../../api/index.ts';
 import { pause } from '../../base/index.ts';
 import { directorType, parserOf, type ClusterConnection } from '../../cluster/index.ts';
-import { isKubeError, type KubeObject } from '../../kube/index.ts';
+import { isKubeError, systemTimers, type KubeObject } from '../../kube/index.ts';
 import type { CommandIo } from '../command.ts';
+import type { DrainProgress } from '../../cluster-overview/index.ts';
+import { nameProgram } from '../program-name.ts';
 
-export interface AwaitDrainedOptions {
-  readonly connection: Pick<ClusterConnection, 'client' | 'timers'>;
+interface DirectorDrain {
+  readonly connection: Pick<ClusterConnection, 'client'>;
   /** The name of the Director. */
   readonly name: string;
   /** The Director's generation that requested the drain. A status for an earlier one is ignored. */
   readonly generation: number;
-  readonly io: Pick<CommandIo, 'out' | 'err'>;
   /** Aborts when the user stops waiting. */
   readonly signal: AbortSignal;
 }
@@ -18,34 +19,42 @@ export interface AwaitDrainedOptions {
 const intervalMs = 1000;
 
 /**
- * Waits until the director has no connection left, and prints its progress.
+ * Waits until no connection is left, and prints the progress.
  * @returns the exit status: 1 when it is not drained
  */
-export async function awaitDrained(options: AwaitDrainedOptions): Promise<number> {
-  const { connection, name, io, signal } = options;
+export async function awaitDrained(
+  read: () => Promise<DrainProgress>,
+  {
+    subject,
+    io,
+    signal,
+  }: {
+    readonly subject: string;
+    readonly io: Pick<CommandIo, 'out' | 'err' | 'isPlugin'>;
+    readonly signal: AbortSignal;
+  },
+): Promise<number> {
   let printed = '';
   while (!signal.aborted) {
-    const state = await readState(options);
-    if (state.kind === 'over') {
-      io.err(`Another user ended the drain of Director ${name}.\n`);
+    const state = await read();
+    if (state.kind === 'failed') {
+      io.err(`${state.message}\n`);
       return 1;
     }
-    if (state.message !== printed) io.out(`${state.message}\n`);
+    if (state.message !== printed) io.out(`${nameProgram(state.message, io)}\n`);
     printed = state.message;
     if (state.kind === 'drained') return 0;
-    await pause(connection.timers, intervalMs, signal);
+    await pause(systemTimers, intervalMs, signal);
   }
-  io.err(`Stopped waiting. Director ${name} is still draining.\n`);
+  io.err(`Stopped waiting. ${subject} is still draining.\n`);
   return 1;
 }
-
-type State = { readonly kind: 'over' } | { readonly kind: 'draining' | 'drained'; readonly message: string };
 
 /**
  * Reads the drain state, and tolerates an API server outage.
  * @throws KubeError when the Director does not exist or may not be read
  */
-async function readState(options: AwaitDrainedOptions): Promise<State> {
+export async function readDirectorDrain(options: DirectorDrain): Promise<DrainProgress> {
   const { connection, name, signal } = options;
   try {
     return drainStateOf(await connection.client.get(directorType, { name }, { signal }), options);
@@ -55,8 +64,9 @@ async function readState(options: AwaitDrainedOptions): Promise<State> {
   }
 }
 
-function drainStateOf(object: KubeObject, { name, generation }: AwaitDrainedOptions): State {
-  if (parserOf('Director')(object).spec.maintenance?.drain !== true) return { kind: 'over' };
+function drainStateOf(object: KubeObject, { name, generation }: DirectorDrain): DrainProgress {
+  if (parserOf('Director')(object).spec.maintenance?.drain !== true)
+    return { kind: 'failed', message: `Another user ended the drain of Director ${name}.` };
   const { conditions } = readDirectorStatus({
     status: object['status'] as Readonly<Record<string, unknown>>,
   });

@@ -1,43 +1,35 @@
 import { hostname } from 'node:os';
-import type { ObjectName } from '../../base/index.ts';
-import { directorType, drainAnnotation, nodeType, realServerType } from '../../cluster/index.ts';
-import type { ResourceType } from '../../kube/index.ts';
-import { awaitDrained } from './await-drained.ts';
+import { drainAnnotation } from '../../cluster/index.ts';
+import { ipOf } from '../../overview/index.ts';
+import { drainInCluster } from './drain-in-cluster.ts';
 import { drainLocalDirector } from './drain-local-director.ts';
-import { drainServerInCluster, drainServerOnHost, parseServerAddress } from './drain-server.ts';
-import { lacksSuccessor, noSuccessorWarning } from './find-successor.ts';
+import { drainServerOnHost, parseServerAddress } from './drain-server.ts';
 import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
-import { clusterFlags, connectAsPerson, isClusterNamed } from '../flags/cluster-flags.ts';
-import { stateDirFlag } from '../flags/common-flags.ts';
-import { hasStatusFile } from '../flags/view-flags.ts';
+import { clusterFlags, isClusterNamed } from '../flags/cluster-flags.ts';
+import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
+import { parseSubject, type Subject } from '../flags/subject.ts';
+import { chooseCluster, findHost, hasCluster, readNamespace } from '../flags/view-flags.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 
-/** A patch for one object, and the message to print once it is applied. */
-interface DrainTask {
-  readonly type: ResourceType;
-  readonly name: ObjectName;
-  readonly patch: unknown;
-  readonly message: string;
-}
-
 const defaultStateDirectory = String(stateDirFlag.default);
-const fieldManager = 'lvs-operator-drain';
-const subjects = '(server|realserver|node|director) [NAME]';
+const kinds = ['Server', 'RealServer', 'Pod', 'Node', 'Director'];
+const subjects = `(${kinds.join('|').toLowerCase()}) [NAME]`;
 
 export const drainCommand: Command = {
   name: 'drain',
-  summary: 'Take a real server, node or director out of service gracefully.',
+  summary: 'Take a real server, pod, node or director out of service gracefully.',
   usage: `drain ${subjects} [FLAGS]`,
-  examples: ['drain server 198.51.100.11', 'drain director --wait', 'drain realserver web -n shop'],
+  examples: ['drain server 198.51.100.11', 'drain director --wait', 'drain pod web-1 -n shop --wait'],
   description: `
 Draining real servers get no new connections. Open connections continue until they end or the drain timeout of their
-VirtualService expires. The command changes one object and returns; "lvs-operator undrain" reverts it.
+VirtualService expires. The command warns if a service has no server left. "lvs-operator undrain" reverts it.
 
   server ADDRESS   Drains one IP address in all services. On a host, the drain
                    is kept in the state directory; run it on each director. In
                    a cluster, it sets drainedAddresses in the RealServers of the
                    namespace that list it, or annotates the pod that has it.
   realserver NAME  Sets spec.state of the RealServer to Drained.
+  pod NAME         Drains the pod in all services, by the annotation below.
   node NAME        Drains all pods on the Node, for all VirtualServices. New
                    pods can still start there. Sets the annotation
                    ${drainAnnotation}.
@@ -48,13 +40,14 @@ VirtualService expires. The command changes one object and returns; "lvs-operato
   director         Does the same for the director on this host that runs from
                    files. It must be running, and stays drained after a reboot.
 
-Requires permission to patch the object, or root on the director's host.`,
+Requires permission to patch the object, or root on the director's host. In a cluster, --wait takes the whole drain
+timeout for a pod behind the L7 switch, and if you may not list Directors.`,
   flags: [
     ...drainFlags(),
     {
       name: 'wait',
       type: 'boolean',
-      description: 'Wait until the last connection has ended. Only for a director, or a server on a host.',
+      description: 'Wait until the last connection has ended. Not for a node.',
     },
   ],
   takesArguments: true,
@@ -76,19 +69,12 @@ interrupted.`,
 
 function drainFlags(): Command['flags'] {
   return [
-    {
-      name: 'namespace',
-      short: 'n',
-      type: 'string',
-      placeholder: 'NS',
-      description: 'Namespace of the server or RealServer in a cluster.',
-      default: 'default',
-    },
+    { ...namespaceFlag, default: 'default', isDefaultDeferred: true },
     {
       name: 'reason',
       type: 'string',
       placeholder: 'TEXT',
-      description: 'Reason for the drain. It is saved in the Node or Director for other administrators.',
+      description: 'Reason for the drain. It is saved in the Pod, Node or Director for other administrators.',
     },
     {
       name: 'state-dir',
@@ -101,55 +87,41 @@ function drainFlags(): Command['flags'] {
 }
 
 async function perform(input: CommandInput, io: CommandIo, isDrain: boolean): Promise<number> {
-  const isAwaited = input.booleans['wait'] === true;
-  if (input.positionals[0]?.toLowerCase() === 'server') return drainServer(input, io, isDrain);
-  if (isForThisHost(input)) {
-    if (io.isPlugin === true) throw new UsageError('name a director of the cluster: director NAME');
-    const { reason = '', 'state-dir': stateDirectory = defaultStateDirectory } = input.strings;
+  const subject = parseSubject(input.positionals, kinds);
+  checkFlags(subject, input);
+  const { kind, name = '' } = subject;
+  const { reason = '', 'state-dir': stateDirectory = defaultStateDirectory } = input.strings;
+  const waitSignal = input.booleans['wait'] === true ? stopSignal() : undefined;
+  if (kind === 'Server') {
+    const ip = parseServerAddress(name);
+    const host = findHost(input, io);
+    if ((host?.namespace ?? 'default') !== 'default')
+      throw new UsageError('on a host, a server drains in all namespaces; omit -n');
+    if (isDrain && ipOf({ address: name }) !== name)
+      io.err(`Warning: a drain applies to all ports of ${ip}.\n`);
+    if (host !== undefined) return drainServerOnHost({ ip, isDrain, io }, host.stateDirectory, waitSignal);
+  } else if (isLocalDirector(subject, input, io)) {
     const maintenance = isDrain ? { drain: true, ...(reason === '' ? {} : { reason }) } : null;
-    return drainLocalDirector({
-      stateDirectory,
-      maintenance,
-      waitSignal: isAwaited ? stopSignal() : undefined,
-      io,
-    });
-  }
-  const task = drainTask(input, isDrain);
-  if (isAwaited && task.type !== directorType) throw new UsageError('--wait works only with a director');
-  const connection = connectAsPerson(input, io, adviceWithoutCluster(task, isDrain));
+    return drainLocalDirector({ stateDirectory, maintenance, waitSignal, io });
+  } else if (input.strings['state-dir'] !== undefined)
+    throw new UsageError(`--state-dir is for a host. ${adviceWithoutCluster(subject, isDrain)}`);
+  const target = await chooseCluster(input, io, `${adviceWithoutCluster(subject, isDrain)}.`);
   try {
-    const { type, name, patch, message } = task;
-    const { metadata } = await connection.client.mergePatch(type, name, patch, { fieldManager });
-    io.out(`${message}\n`);
-    if (isDrain && type === directorType && (await lacksSuccessor(connection))) io.err(noSuccessorWarning);
-    if (!isAwaited) return 0;
-    const generation = Number(metadata['generation']);
-    return await awaitDrained({ connection, name: name.name, generation, io, signal: stopSignal() });
+    return await drainInCluster(subject, { target, isDrain, reason, waitSignal, io });
   } finally {
-    await connection.close();
+    await target.connection.close();
   }
 }
 
-async function drainServer(input: CommandInput, io: CommandIo, isDrain: boolean): Promise<number> {
-  const drain = { ip: parseServerAddress(input.positionals.slice(1)), isDrain, io };
-  const { reason = '', namespace = 'default', 'state-dir': named } = input.strings;
-  const isAwaited = input.booleans['wait'] === true;
-  if (reason !== '') throw new UsageError('--reason works only with a node or a director');
-  const isCluster = isClusterNamed(input, io);
-  if (isCluster && named !== undefined)
-    throw new UsageError('--state-dir is for a host, and this command line is for a cluster');
-  if (named !== undefined || (!isCluster && hasStatusFile(defaultStateDirectory))) {
-    if (namespace !== 'default')
-      throw new UsageError('on a host, a server drains in all namespaces; omit -n');
-    return drainServerOnHost(drain, named ?? defaultStateDirectory, isAwaited ? stopSignal() : undefined);
-  }
-  if (isAwaited) throw new UsageError('in a cluster, --wait works only with a director');
-  const connection = connectAsPerson(input, io, 'On a host, name the --state-dir of its director.');
-  try {
-    return await drainServerInCluster(drain, connection, { namespace, fieldManager });
-  } finally {
-    await connection.close();
-  }
+/** @throws UsageError */
+function checkFlags({ kind, namespace }: Subject, input: CommandInput): void {
+  if (input.strings['reason'] && (kind === 'Server' || kind === 'RealServer'))
+    throw new UsageError('--reason works only with a pod, a node or a director');
+  if (input.booleans['wait'] === true && kind === 'Node')
+    throw new UsageError('--wait does not work with a node');
+  const named = readNamespace(input) ?? namespace;
+  if ((namespace ?? named) !== named)
+    throw new UsageError(`the name has the namespace ${namespace}, and -n has ${named}`);
 }
 
 function stopSignal(): AbortSignal {
@@ -159,63 +131,21 @@ function stopSignal(): AbortSignal {
 }
 
 /** Whether the command means the director on this host, and not an object in a cluster. @throws UsageError */
-function isForThisHost({ positionals, strings }: CommandInput): boolean {
-  const [kind = '', name, ...rest] = positionals;
-  const isDirector = kind.toLowerCase() === 'director' && rest.length === 0;
-  if (strings['state-dir'] === undefined) return isDirector && name === undefined;
-  if (isDirector && (name === undefined || name === hostname())) return true;
-  throw new UsageError(
-    '--state-dir works only with the director on this host: write "director" without a name',
-  );
+function isLocalDirector({ kind, name }: Subject, input: CommandInput, io: CommandIo): boolean {
+  if (kind !== 'Director') return false;
+  const isHostNamed = input.strings['state-dir'] !== undefined && io.isPlugin !== true;
+  if (!isHostNamed && isClusterNamed(input, io)) {
+    if (name === undefined) throw new UsageError('name a director of the cluster: director NAME');
+    return false;
+  }
+  return name === undefined || (name === hostname() && (isHostNamed || !hasCluster(input, io)));
 }
 
 /** Explains how to drain without a cluster, where manifests have the same fields. */
-function adviceWithoutCluster({ type, name }: DrainTask, isDrain: boolean): string {
-  const state = isDrain ? 'Drained' : 'Enabled';
-  if (type === realServerType)
-    return `Without a cluster, set "state: ${state}" in the manifest of RealServer ${name.name}. For one address, run "lvs-operator ${isDrain ? 'drain' : 'undrain'} server ADDRESS".`;
-  return type === directorType
-    ? `Without a cluster, run "lvs-operator ${isDrain ? 'drain' : 'undrain'} director" on that host, without a name.`
-    : `With manifests, set "state: ${state}" in the RealServers.`;
-}
-
-/** @throws UsageError */
-function drainTask({ positionals, strings }: CommandInput, isDrain: boolean): DrainTask {
-  const [kind = '', name = '', ...rest] = positionals;
-  if (name === '' || rest.length > 0) throw new UsageError('name one real server, node or director');
-  const { reason = '', namespace = 'default' } = strings;
-  switch (kind.toLowerCase()) {
-    case 'realserver':
-    case 'lvsrs':
-      if (reason !== '') throw new UsageError('--reason works only with a node or a director');
-      return {
-        type: realServerType,
-        name: { namespace, name },
-        patch: { spec: { state: isDrain ? 'Drained' : 'Enabled' } },
-        message: `RealServer ${namespace}/${name} ${isDrain ? 'drains: it gets no new connections' : 'is enabled'}.`,
-      };
-    case 'node':
-      return {
-        type: nodeType,
-        name: { name },
-        patch: { metadata: { annotations: { [drainAnnotation]: isDrain ? reason : null } } },
-        message: isDrain
-          ? `Node ${name} drains: real servers on it get no new connections.`
-          : `Node ${name} no longer drains.`,
-      };
-    case 'director':
-    case 'lvsdir':
-      return {
-        type: directorType,
-        name: { name },
-        patch: {
-          spec: { maintenance: isDrain ? { drain: true, reason: reason === '' ? null : reason } : null },
-        },
-        message: isDrain
-          ? `Director ${name} drains: it takes no new connections.`
-          : `Director ${name} takes new connections again.`,
-      };
-    default:
-      throw new UsageError(`"${kind}" is not one of server, realserver, node, director`);
-  }
+function adviceWithoutCluster({ kind, name }: Subject, isDrain: boolean): string {
+  const [state, command] = isDrain ? ['Drained', 'lvs-operator drain'] : ['Enabled', 'lvs-operator undrain'];
+  if (kind === 'Server') return 'On a host, name the --state-dir of its director';
+  if (kind === 'Director') return `Without a cluster, run "${command} director" on that host, without a name`;
+  const where = kind === 'RealServer' ? `the manifest of RealServer ${name}` : 'the RealServers';
+  return `Without a cluster, set "state: ${state}" in ${where}. For one address, run "${command} server ADDRESS"`;
 }

@@ -1,13 +1,12 @@
 import {
   formatPrintableJson,
-  isAttachedKind,
   printable,
   type ExplainedState,
   type Overview,
   type OverviewQuery,
   type OverviewSource,
 } from '../../overview/index.ts';
-import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
+import { type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags, readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
 import { viewFlags } from '../flags/view-flags.ts';
 import { formatDirector, formatListenerSet, formatRoute, formatService } from '../format/format-inspect.ts';
@@ -15,31 +14,26 @@ import { wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
 import { whileRead } from '../process/reader-gone.ts';
 import { nameProgram } from '../program-name.ts';
-import {
-  describeMissing,
-  findSubject,
-  isRoute,
-  listAttached,
-  kindWords,
-  parseSubject,
-  type Found,
-  type Subject,
-} from './inspect-subject.ts';
+import { describeMissing, findSubject, isRoute, type Found } from './inspect-subject.ts';
+import { kindWords, parseSubject, type Subject } from '../flags/subject.ts';
+import { anyService, locate } from './locate-subject.ts';
 
 /** The kernel updates its counters this often. */
 const watchMs = 2000;
+const kinds = Object.keys(kindWords).filter((kind) => kind !== 'Node' && kind !== 'AddressPool');
 
 export const inspectCommand: Command = {
   name: 'inspect',
   summary: 'Show all about one service, Gateway, route, Ingress or director.',
   usage: 'inspect KIND/NAME [FLAGS]',
-  completions: Object.keys(kindWords).map((kind) => kind.toLowerCase()),
+  completions: kinds.map((kind) => kind.toLowerCase()),
   examples: ['inspect service/web -n shop', 'inspect director/node-1 --watch'],
   description: `
 Shows the problems of one object with their remedies, what it requested and was granted, which directors serve it, each
 real server with its weight, health, connections and drain, and recent events. KIND is service, virtualservice, gateway,
 listenerset, httproute or another kind of route, ingress, or director, or a short name as in kubectl. Gateways, routes
-and Ingresses are shown with the pods of their backends and the share of 5xx responses. It changes nothing.
+and Ingresses are shown with the pods of their backends and the share of 5xx responses. A realserver, pod or server is shown
+in its service, and a service needs no KIND if its name is unique. It changes nothing.
 
 Live figures need root on a host, and the permission to exec into the pods of directors in a cluster. Without them, it
 shows what statuses and events hold, and names what is missing.
@@ -62,12 +56,13 @@ Exit status: 0 if the object serves clients, even if it is degraded. Otherwise 1
 };
 
 async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const named = parseSubject(input.positionals);
+  const named = parseSubject(input.positionals, kinds, anyService);
   const asJson = isJson(input);
   const schemaVersion = readSchemaVersion(input, asJson);
-  const { source, namespace, isAllNamespaces } = await openOverviewSource(input, io);
+  const opened = await openOverviewSource(input, io);
+  const { source, namespace } = opened;
   try {
-    const subject = await locate(named, isAllNamespaces ? undefined : (namespace ?? 'default'), source);
+    const subject = await locate(named, opened, io);
     const { kind, name = '' } = subject;
     const query: OverviewQuery =
       subject.namespace === undefined
@@ -112,31 +107,6 @@ async function withOtherNamespaces(overview: Overview, source: OverviewSource): 
   return all.source.namespace === undefined ? { ...overview, services: all.services } : overview;
 }
 
-/** Completes the namespace. @param namespace undefined to search all */
-async function locate(
-  subject: Subject,
-  namespace: string | undefined,
-  source: OverviewSource,
-): Promise<Subject> {
-  if (subject.kind === 'Director' || subject.namespace !== undefined) return subject;
-  if (namespace !== undefined) return { ...subject, namespace };
-  const overview = await source.read({
-    detail: 'Statuses',
-    ...(isAttachedKind(subject.kind) && { focus: { kind: subject.kind, name: subject.name ?? '' } }),
-  });
-  const [first = 'default', ...others] = [
-    ...new Set(
-      [...overview.services.map(({ object }) => object), ...listAttached(overview)].map(
-        (object) => object.namespace,
-      ),
-    ),
-  ].filter((one) => findSubject(overview, { ...subject, namespace: one }) !== undefined);
-  if (others.length === 0) return { ...subject, namespace: first };
-  throw new UsageError(
-    `it exists in several namespaces; choose one with -n: ${[first, ...others].join(', ')}`,
-  );
-}
-
 /** An object that does not exist may still appear, so the watch goes on. */
 function watch(
   source: OverviewSource,
@@ -174,15 +144,19 @@ function formatFound(found: Found, { booleans }: CommandInput, io: CommandIo): s
 
 /** The object may be in what could not be read, or in a file that cannot be parsed. */
 function formatMissing(overview: Overview, subject: Subject): string {
-  const unreadable = overview.problems.filter(
-    ({ severity, location, object }) =>
-      severity === 'error' &&
-      location !== undefined &&
-      (object === undefined || object.name === subject.name),
+  const unreadable = overview.problems.filter(({ severity, location, object }) =>
+    object === undefined
+      ? severity === 'error' && location !== undefined
+      : object.name === subject.name &&
+        (object.kind === subject.kind || (severity === 'error' && location !== undefined)),
   );
   return [
     printable(describeMissing(overview, subject)),
-    ...unreadable.slice(0, 3).map(({ location, message }) => wrap(`${location}: ${message}`, 'ERROR    ')),
+    ...unreadable
+      .slice(0, 3)
+      .map(({ location, message }) =>
+        wrap(location === undefined ? message : `${location}: ${message}`, 'ERROR    '),
+      ),
     ...overview.gaps.map(({ message }) => wrap(message, 'Missing  ')),
     '',
   ].join('\n');

@@ -8,9 +8,10 @@ import {
   type CommandInput,
   type CommandIo,
 } from '../command.ts';
-import { stateDirFlag } from '../flags/common-flags.ts';
+import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { askStats } from '../process/ask-stats.ts';
 import { whileRead } from '../process/reader-gone.ts';
+import { kindOf, splitSubject } from '../flags/subject.ts';
 
 const details: Readonly<Record<string, StatsQuery['detail']>> = {
   director: 'Statuses',
@@ -34,6 +35,7 @@ is. Requires root. "inspect", "status" and "ui" run this command in the pods of 
 Exit status: 1 if the director does not respond.`,
   flags: [
     stateDirFlag,
+    { ...namespaceFlag, description: 'Namespace of the names that have none.', default: 'default' },
     {
       name: 'detail',
       type: 'string',
@@ -62,7 +64,7 @@ Exit status: 1 if the director does not respond.`,
 
 function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
   const detail = details[oneOf(input, 'detail', Object.keys(details))] ?? 'Services';
-  const focus = input.positionals.map((name) => (name.includes('/') ? name : `default/${name}`));
+  const focus = input.positionals.flatMap((word) => keysOf(word, requireString(input, 'namespace')));
   const isStream = input.strings['interval'] !== undefined;
   const intervalMs = isStream ? 1000 * readNumber(input, 'interval', 0.1, 3600) : 0;
   const count = isStream ? readNumber(input, 'count', 1, 1_000_000) : 1;
@@ -80,6 +82,14 @@ function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
       if (printed >= count || !(await sleep(intervalMs, true, { signal }).catch(() => false))) return 0;
     }
   }, stdin);
+}
+
+/** `service/web` may be a kind or a namespace with a name. Directors ignore the key that does not exist. */
+function keysOf(word: string, namespace: string): readonly string[] {
+  const [first = '', ...rest] = splitSubject([word]);
+  if (rest.length === 0) return [`${namespace}/${word}`];
+  const isKind = ['VirtualService', 'Service'].includes(kindOf(first) ?? '');
+  return isKind ? [word, [namespace, ...rest].slice(-2).join('/')] : [word];
 }
 
 function readNumber(input: CommandInput, name: string, least: number, most: number): number {

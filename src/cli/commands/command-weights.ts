@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { hasAdvisedWeights, rejectDynamicWeights } from '../../api/index.ts';
-import { formatErrorForPeople, objectKey } from '../../base/index.ts';
+import { formatErrorForPeople, objectKey, tryParseIpAddress } from '../../base/index.ts';
 import type { ClusterConnection } from '../../cluster/index.ts';
 import { defaultLeaseName } from '../../controller/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
-import { clusterFlags, connectAsPerson, isClusterNamed } from '../flags/cluster-flags.ts';
-import { stateDirFlag } from '../flags/common-flags.ts';
+import { clusterFlags, isClusterNamed } from '../flags/cluster-flags.ts';
+import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
@@ -13,7 +13,11 @@ import { foldText } from '../fold-text.ts';
 import { formatExplanation, formatFromStatuses, formatStatic } from '../format/format-weights.ts';
 import { weightsAdvice } from '../format/weights-advice.ts';
 import type { WeightsResponse, WeightsQuestion } from './weights-question.ts';
-import { findLeader, readWeightsSubject } from './weights-subject.ts';
+import { findLeader, readWeightsSubject, usualNamespace, type LeaderPod } from './weights-subject.ts';
+import { ipOf } from '../../overview/index.ts';
+import { inNamespace } from '../flags/find-namespace.ts';
+import { kindOf, parseSubject, type Subject } from '../flags/subject.ts';
+import { chooseCluster, readNamespace } from '../flags/view-flags.ts';
 
 /** Where the chart's controller has its control socket. */
 const usualFolder = '/run/lvs-operator';
@@ -27,7 +31,8 @@ export const weightsCommand: Command = {
   usage: 'weights explain [NAME] [ADDRESS…] [FLAGS]',
   examples: ['weights explain web'],
   description: `
-Prints the configured, advised and effective weight of each real server, with the reason. It changes nothing. Without
+Prints the configured, advised and effective weight of each real server, with the reason. It changes nothing. NAME
+may be written as "status" prints it, such as lvsvs/web or service/web. Without
 a NAME, it prints advice on choosing a scheduler and a weightPolicy.
 
 Without a cluster, run it as root on a director. The VRRP master has the measurements and the steps of the computation.
@@ -39,21 +44,16 @@ In a cluster, only the leading controller has them. To see them, run the command
 Elsewhere, the command reads the weights from the RealServer statuses and prints this line with the name of the pod.
 With --json, it runs the line itself, which requires the same permissions as "kubectl exec".`,
   flags: [
-    {
-      name: 'namespace',
-      short: 'n',
-      type: 'string',
-      placeholder: 'NS',
-      description: 'Namespace of the VirtualService.',
-      default: 'default',
-    },
+    { ...namespaceFlag, default: 'default', isDefaultDeferred: true },
     ...outputFlags,
     {
       name: 'controller-namespace',
       type: 'string',
       placeholder: 'NS',
-      description: 'Namespace of the controllers and of their Lease.',
-      default: 'lvs-system',
+      description:
+        'Namespace of the controllers and of their Lease. Without this flag, it is also searched for.',
+      default: usualNamespace,
+      isDefaultDeferred: true,
     },
     {
       name: 'lease-name',
@@ -93,10 +93,20 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
     io.out(weightsAdvice);
     return 0;
   }
-  const question = readQuestion(input);
+  const { subject, addresses } = readQuestion(input);
+  const namespace = subject.namespace ?? readNamespace(input) ?? 'default';
   const asJson = isJson(input);
   const folder = input.strings['control-dir'] ?? input.strings[stateDirFlag.name];
-  const answer = await askProcess(folder ?? findLocalFolder(input, io), question);
+  // Only the objects of a cluster tell which VirtualService a Gateway or a RealServer means.
+  const isIndirect = subject.kind === 'Gateway' || subject.kind === 'RealServer';
+  if (isIndirect && folder !== undefined)
+    throw new UsageError(`name the VirtualService of this ${subject.kind}`);
+  if (isIndirect) return explainFromStatuses(subject, addresses, input, io);
+  const answer = await askProcess(folder ?? findLocalFolder(input, io), {
+    namespace,
+    name: subject.name ?? '',
+    addresses,
+  });
   if (answer.explanation !== undefined) {
     const { explanation } = answer;
     io.out(asJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatExplanation(explanation));
@@ -106,7 +116,7 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
     io.err(`lvs-operator weights: ${answer.why}.\n`);
     return 1;
   }
-  return explainFromStatuses(question, asJson, input, io);
+  return explainFromStatuses(subject, addresses, input, io);
 }
 
 /** The controller's folder in its pod. Elsewhere that of a director, unless a flag names a cluster. */
@@ -117,11 +127,21 @@ function findLocalFolder(input: CommandInput, io: CommandIo): string {
 }
 
 /** @throws UsageError */
-function readQuestion({ positionals, strings }: CommandInput): Question {
-  const [verb, name, ...addresses] = positionals;
-  if (verb !== 'explain' || name === undefined)
+function readQuestion({ positionals }: CommandInput): { subject: Subject; addresses: readonly string[] } {
+  const [verb, ...words] = positionals;
+  const [first, second] = words;
+  if (verb !== 'explain' || first === undefined)
     throw new UsageError('name a VirtualService: weights explain NAME');
-  return { namespace: strings['namespace'] ?? 'default', name, addresses };
+  const parse = (address: string): string | undefined => tryParseIpAddress(ipOf({ address }));
+  const length = kindOf(first) !== undefined && second !== undefined && parse(second) === undefined ? 2 : 1;
+  return {
+    subject: parseSubject(
+      words.slice(0, length),
+      ['VirtualService', 'Service', 'Gateway', 'RealServer'],
+      'VirtualService',
+    ),
+    addresses: words.slice(length).map((word) => parse(word) ?? word),
+  };
 }
 
 type ProcessResponse =
@@ -166,36 +186,40 @@ async function askProcess(
 
 /** Prints the weights from the statuses, and how to get the details from the leader. */
 async function explainFromStatuses(
-  question: Question,
-  asJson: boolean,
+  subject: Subject,
+  addresses: readonly string[],
   input: CommandInput,
   io: CommandIo,
 ): Promise<number> {
-  const { namespace, name, addresses } = question;
-  const connection = connectAsPerson(
+  const asJson = isJson(input);
+  const target = await chooseCluster(
     input,
     io,
-    'Without a cluster, run this as root on a director, with its --state-dir.',
+    'Without a cluster, run this as root on a director, with its --state-dir and the name of a VirtualService.',
   );
+  const { connection } = target;
   try {
-    const { virtualService, realServers } = await readWeightsSubject(connection.client, { namespace, name });
-    const { spec } = virtualService;
+    const { virtualService, realServers } = await inNamespace(subject, { target, io }, (namespace) =>
+      readWeightsSubject(connection.client, { ...subject, namespace }),
+    );
+    const { metadata, spec } = virtualService;
+    const question = { namespace: metadata.namespace, name: metadata.name, addresses };
     if (!asJson && (!hasAdvisedWeights(spec) || rejectDynamicWeights(spec.scheduler) !== undefined)) {
       io.out(formatStatic(virtualService, realServers));
       return 0;
     }
     const leader = await findLeader(connection.client, {
-      namespace: requireString(input, 'controller-namespace'),
+      namespace: input.strings['controller-namespace'] || undefined,
       name: requireString(input, 'lease-name'),
     });
     const rest =
       'pod' in leader
-        ? `For measurements and steps, query the leading controller:\n  ${execLine(leader.pod, question, input)}`
+        ? `For measurements and steps, query the leading controller:\n  ${execLine(leader, question, input)}`
         : foldText(`Only the leading controller has measurements and steps. ${leader.why}`);
     if (asJson) {
       const { stdout, failure } =
         'pod' in leader
-          ? await askLeader(connection, leader.pod, question, input)
+          ? await askLeader(connection, leader, question, input)
           : { stdout: '', failure: rest };
       if (failure !== undefined) io.err(`${failure}\n`);
       else io.out(stdout);
@@ -211,11 +235,11 @@ async function explainFromStatuses(
 /** Runs this command in the leader's pod. Never rejects. */
 async function askLeader(
   connection: ClusterConnection,
-  pod: string,
+  leader: LeaderPod,
   question: Question,
   input: CommandInput,
 ): ReturnType<ClusterConnection['exec']> {
-  const namespace = requireString(input, 'controller-namespace');
+  const { namespace, pod } = leader;
   // With --control-dir, a controller that has just lost the Lease does not forward the query.
   const command = [...commandInPod(question, input), '--control-dir', usualFolder];
   try {
@@ -225,7 +249,7 @@ async function askLeader(
       `The leading controller cannot be queried. ${formatErrorForPeople(error)} This needs permission to get and ` +
         `create pods/exec in ${namespace}. A user who has it can run:`,
     );
-    return { stdout: '', failure: `${why}\n  ${execLine(pod, question, input)}` };
+    return { stdout: '', failure: `${why}\n  ${execLine(leader, question, input)}` };
   }
 }
 
@@ -235,13 +259,12 @@ function commandInPod({ namespace, name, addresses }: Question, input: CommandIn
 }
 
 /** Returns a `kubectl exec` line for the same cluster as this command, quoted for a shell. */
-function execLine(pod: string, question: Question, input: CommandInput): string {
+function execLine({ namespace, pod }: LeaderPod, question: Question, input: CommandInput): string {
   const cluster = clusterFlags.flatMap((flag) => {
     const value = input.strings[flag.name];
     return value === undefined ? [] : [`--${flag.name}`, value];
   });
-  const controllers = requireString(input, 'controller-namespace');
-  const kubectl = ['kubectl', ...cluster, '-n', controllers, 'exec', pod, '--'];
+  const kubectl = ['kubectl', ...cluster, '-n', namespace, 'exec', pod, '--'];
   return [...kubectl, ...commandInPod(question, input)].map(quoteForShell).join(' ');
 }
 

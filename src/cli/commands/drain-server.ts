@@ -1,23 +1,15 @@
 /** `drain server` and `undrain server`, which take out one address. */
 import { join } from 'node:path';
+import { formatObjectRef } from '../../api/index.ts';
 import {
   formatErrorForPeople,
   isLvsError,
   LvsError,
-  objectKey,
   pause,
   tryParseIpAddress,
   type IpAddress,
 } from '../../base/index.ts';
-import {
-  drainAnnotation,
-  livePods,
-  podParser,
-  podType,
-  realServerType,
-  type ClusterConnection,
-} from '../../cluster/index.ts';
-import { systemTimers, type KubeObject, type ResourceType } from '../../kube/index.ts';
+import { systemTimers } from '../../kube/index.ts';
 import { drainedServersLock, readDrainedServers, writeDrainedServers } from '../../manifests/index.ts';
 import { ipOf, type Overview, type RealServerOverview } from '../../overview/index.ts';
 import { withFileLock } from '../../restart/index.ts';
@@ -34,12 +26,11 @@ const intervalMs = 500;
 /** How many times to ask whether the drain is applied. */
 const attempts = 60;
 
-/** @throws UsageError */
-export function parseServerAddress(names: readonly string[]): IpAddress {
-  const [text = '', ...rest] = names;
-  const ip = tryParseIpAddress(text);
-  if (ip !== undefined && rest.length === 0) return ip;
-  throw new UsageError('name one IP address without a port, such as "server 198.51.100.11"');
+/** Also takes an address with a port, as `inspect` prints it. @throws UsageError */
+export function parseServerAddress(address: string): IpAddress {
+  const ip = tryParseIpAddress(ipOf({ address }));
+  if (ip !== undefined) return ip;
+  throw new UsageError('name one IP address, such as "server 198.51.100.11"');
 }
 
 /** @param waitSignal aborts when the user stops waiting; undefined unless the command waits for the last connection */
@@ -71,6 +62,7 @@ export async function drainServerOnHost(
     await pause(systemTimers, intervalMs, signal);
   }
   io.out(describeResult(`Server ${ip}`, isDrain));
+  if (isDrain) warnOfUnserved(findUnserved(ip, before, await read()), io);
   const peers = before.directors.slice(1).map(({ name, address = name }) => address);
   if (peers.length > 0) io.out(`This applies to this host only. Run the same on ${peers.join(', ')}.\n`);
   if (waitSignal === undefined) return 0;
@@ -111,48 +103,41 @@ function requireChange(overview: Overview, { ip, isDrain }: Omit<ServerDrain, 'i
     : failure(gap.message, 'Run it as root, while the director runs.');
 }
 
-function listRows({ services }: Overview, ip: IpAddress): readonly RealServerOverview[] {
+function listRows({ services }: Pick<Overview, 'services'>, ip: IpAddress): readonly RealServerOverview[] {
   return services
     .flatMap(({ realServers = [] }) => realServers)
     .filter((row) => row.object?.kind !== 'VirtualService' && ipOf(row) === ip);
 }
 
-/** Patches the RealServers of a namespace that list the address, or else the pods that have it. */
-export async function drainServerInCluster(
-  { ip, isDrain, io }: ServerDrain,
-  { client }: Pick<ClusterConnection, 'client'>,
-  { namespace, fieldManager }: { readonly namespace: string; readonly fieldManager: string },
-): Promise<number> {
-  const list = async (type: ResourceType, options = {}): Promise<readonly KubeObject[]> =>
-    (await client.listPage(type, { ...options, namespace }, {})).items as readonly KubeObject[];
-  const isIt = (text: string): boolean => tryParseIpAddress(text) === ip;
-  let patched = 0;
-  const patch = async (type: ResourceType, name: string, change: object): Promise<void> => {
-    await client.mergePatch(type, { namespace, name }, change, { fieldManager });
-    io.out(describeResult(`Server ${ip} of ${type.kind} ${objectKey({ namespace, name })}`, isDrain));
-    patched++;
-  };
-  for (const { metadata, spec } of await list(realServerType)) {
-    const { addresses = [], drainedAddresses: before = [] } = spec as Partial<Record<string, string[]>>;
-    if (![...addresses, ...before].some(isIt)) continue;
-    const after = [...before.filter((one) => !isIt(one)), ...(isDrain ? [ip] : [])];
-    // A merge patch replaces the whole list, so it must fail if another user has just changed that.
-    await patch(realServerType, metadata.name, {
-      metadata: { resourceVersion: metadata.resourceVersion },
-      spec: { drainedAddresses: after.length === 0 ? null : after },
-    });
-  }
-  const pods = patched > 0 ? [] : (await list(podType, livePods)).map(podParser());
-  for (const { name } of pods.filter(({ ips }) => ips.includes(ip)))
-    await patch(podType, name, { metadata: { annotations: { [drainAnnotation]: isDrain ? '' : null } } });
-  if (patched > 0) return 0;
-  throw failure(
-    `No RealServer or pod of namespace ${namespace} has the address ${ip}.`,
-    'Name its namespace with -n.',
+/** Each port and each backend of the L7 switch counts by itself. A sorry server is no replacement. */
+function findUnserved(ip: IpAddress, before: Overview, after: Overview): readonly string[] {
+  const placeOf = ({ backend, ipvsService }: RealServerOverview): string => backend ?? ipvsService ?? '';
+  const served = new Set(
+    after.services
+      .flatMap(({ realServers = [] }) => realServers)
+      .filter(({ state, object }) => state === 'Serving' && object?.kind !== 'VirtualService')
+      .map(placeOf),
   );
+  // Without live figures, the servers that work are unknown.
+  if (after.gaps.some(({ subject }) => subject === 'live figures')) return [];
+  return before.services.flatMap((service) => {
+    const places = new Set(
+      listRows({ services: [service] }, ip)
+        .map(placeOf)
+        .filter((place) => !served.has(place)),
+    );
+    return places.size === 0 ? [] : `${formatObjectRef(service.object)} (${[...places].join(', ')})`;
+  });
 }
 
-function describeResult(subject: string, isDrain: boolean): string {
+export function warnOfUnserved(services: readonly string[], io: Pick<CommandIo, 'err'>): void {
+  for (const service of new Set(services))
+    io.err(
+      `Warning: ${service} has no real server left for new clients. "lvs-operator undrain" brings one back.\n`,
+    );
+}
+
+export function describeResult(subject: string, isDrain: boolean): string {
   return `${subject} ${isDrain ? 'drains: it gets no new connections' : 'no longer drains'}.\n`;
 }
 

@@ -10,49 +10,7 @@ import {
   type RouteOverview,
   type ServiceOverview,
 } from '../../overview/index.ts';
-import { UsageError } from '../command.ts';
-
-/** The words that kubectl takes for each kind, and `vs`. */
-export const kindWords: Readonly<Record<string, readonly string[]>> = {
-  Service: ['service', 'services', 'svc'],
-  VirtualService: ['virtualservice', 'virtualservices', 'lvsvs', 'vs'],
-  Gateway: ['gateway', 'gateways', 'gtw'],
-  ListenerSet: ['listenerset', 'listenersets', 'lset'],
-  Ingress: ['ingress', 'ingresses', 'ing'],
-  HTTPRoute: ['httproute', 'httproutes'],
-  GRPCRoute: ['grpcroute', 'grpcroutes'],
-  TLSRoute: ['tlsroute', 'tlsroutes'],
-  TCPRoute: ['tcproute', 'tcproutes'],
-  UDPRoute: ['udproute', 'udproutes'],
-  Director: ['director', 'directors', 'lvsdir'],
-};
-
-/** `name` is absent only for a director, which is then the only one, or that of this host. */
-export interface Subject {
-  readonly kind: string;
-  readonly namespace: string | undefined;
-  readonly name: string | undefined;
-}
-
-/** Reads `KIND/NAME` or `KIND NAME`. A name may be `NAMESPACE/NAME`, as outputs print it. @throws UsageError */
-export function parseSubject(positionals: readonly string[]): Subject {
-  const [word, ...names] = positionals.flatMap((one) => one.split('/'));
-  if (word === undefined) throw new UsageError('name an object, such as service/web or director/NODE');
-  // A kind may be followed by its API group.
-  const bare = word.toLowerCase().replace(/\..*/s, '');
-  const kind = Object.keys(kindWords).find((one) => kindWords[one]?.includes(bare));
-  if (kind === undefined) {
-    const nearest = nearestWord(bare, Object.values(kindWords).flat());
-    const advice =
-      nearest === undefined ? 'service, virtualservice, gateway, httproute or director' : nearest;
-    throw new UsageError(`${JSON.stringify(word)} is not a kind; write KIND/NAME with ${advice}`);
-  }
-  if (names.includes('') || (names.length === 0 && kind !== 'Director'))
-    throw new UsageError(`the name of the ${kind} is missing`);
-  if (positionals.length > 2 || names.length > (kind === 'Director' ? 1 : 2))
-    throw new UsageError('name only one object');
-  return { kind, namespace: names.at(-2), name: names.at(-1) };
-}
+import type { Subject } from '../flags/subject.ts';
 
 export function isRoute({ kind }: Pick<Subject, 'kind'>): boolean {
   return isRouteKind(kind);
@@ -219,6 +177,8 @@ export function describeMissing(overview: Overview, { kind, namespace, name }: S
   );
   if (isHidden) return `${plural} cannot be read.${known.length === 0 ? '' : ` These can: ${list(known)}.`}`;
   if (name === undefined) return known.length === 0 ? 'There is no director.' : `Name one of ${list(known)}.`;
+  if (['RealServer', 'Pod', 'Server'].includes(kind))
+    return `${kind} "${name}" was not found in any service of the namespace ${namespace}.`;
   const type = kind === 'Service' && overview.source.kind === 'Cluster' ? ' of type LoadBalancer' : '';
   const missing = `${kind} "${name}"${type} was not found${namespace === undefined ? '' : ` in the namespace ${namespace}`}.`;
   const names = known.map((ref) => ref.name);

@@ -2,6 +2,9 @@ import type { RealServerResource, VirtualServiceResource } from '../../api/index
 import { formatErrorForPeople, objectKey, type ObjectName } from '../../base/index.ts';
 import { parserOf, realServerType, virtualServiceType } from '../../cluster/index.ts';
 import { isKubeError, leaseType, type KubeClient, type KubeObject } from '../../kube/index.ts';
+import { findControllerNamespace } from '../../cluster-overview/index.ts';
+import { virtualServiceNameOf } from '../../controller/index.ts';
+import type { Subject } from '../flags/subject.ts';
 
 /** A VirtualService and its RealServers. */
 export interface WeightsSubject {
@@ -10,24 +13,34 @@ export interface WeightsSubject {
 }
 
 /** @throws LvsError when the VirtualService does not exist or may not be read. */
-export async function readWeightsSubject(
-  client: KubeClient,
-  name: Required<ObjectName>,
-): Promise<WeightsSubject> {
-  const virtualService = parserOf('VirtualService')(await client.get(virtualServiceType, name));
+export async function readWeightsSubject(client: KubeClient, subject: Subject): Promise<WeightsSubject> {
+  const { namespace } = subject;
+  const name = await findVirtualService(client, subject);
+  const virtualService = parserOf('VirtualService')(
+    await client.get(virtualServiceType, { namespace, name }),
+  );
   const parse = parserOf('RealServer');
   const realServers: RealServerResource[] = [];
-  const { namespace } = name;
   let continueToken: string | undefined;
   do {
     const page = await client.listPage(realServerType, { namespace }, { limit: 500, continueToken });
     for (const item of page.items) {
       const realServer = tryParse(parse, item as KubeObject);
-      if (realServer?.spec.virtualServiceRef?.name === name.name) realServers.push(realServer);
+      if (realServer?.spec.virtualServiceRef?.name === name) realServers.push(realServer);
     }
     ({ continueToken } = page);
   } while (continueToken !== undefined);
   return { virtualService, realServers };
+}
+
+async function findVirtualService(
+  client: KubeClient,
+  { kind, namespace, name = '' }: Subject,
+): Promise<string> {
+  if (kind === 'Gateway') return virtualServiceNameOf({ name });
+  if (kind !== 'RealServer') return name;
+  const { spec } = parserOf('RealServer')(await client.get(realServerType, { namespace, name }));
+  return spec.virtualServiceRef?.name ?? name;
 }
 
 /** A RealServer that cannot be read is left out; the others are still shown. */
@@ -39,11 +52,20 @@ function tryParse<T>(parse: (object: KubeObject) => T, object: KubeObject): T | 
   }
 }
 
+export const usualNamespace = 'lvs-system';
+
+export interface LeaderPod {
+  readonly namespace: string;
+  readonly pod: string;
+}
+
 /** The pod of the controller that leads, or a sentence that says why it is not known. */
-export type Leader = { readonly pod: string } | { readonly why: string };
+export type Leader = LeaderPod | { readonly why: string };
 
 /** Finds the leader's pod from the Lease, where the holder is the pod name followed by a process id. */
-export async function findLeader(client: KubeClient, lease: Required<ObjectName>): Promise<Leader> {
+export async function findLeader(client: KubeClient, named: ObjectName): Promise<Leader> {
+  const namespace = named.namespace ?? (await findControllerNamespace(client)) ?? usualNamespace;
+  const lease = { ...named, namespace };
   const where = objectKey(lease);
   try {
     const { spec } = await client.get(leaseType, lease);
@@ -51,7 +73,7 @@ export async function findLeader(client: KubeClient, lease: Required<ObjectName>
       typeof spec === 'object' && spec !== null && 'holderIdentity' in spec ? spec.holderIdentity : '';
     if (typeof holder !== 'string' || holder === '')
       return { why: `No controller is the leader: the Lease ${where} has no holder.` };
-    return { pod: holder.replace(/_[^_]*$/, '') };
+    return { namespace, pod: holder.replace(/_[^_]*$/, '') };
   } catch (error) {
     if (isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
       return {

@@ -14,3 +14,11 @@ export const configFlag: Flag = {
   placeholder: 'FILE',
   description: 'DirectorConfiguration file with the settings of this host.',
 };
+
+export const namespaceFlag: Flag = {
+  name: 'namespace',
+  short: 'n',
+  type: 'string',
+  placeholder: 'NS',
+  description: 'Namespace to use instead of that of the kubeconfig context.',
+};

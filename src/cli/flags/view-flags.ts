@@ -6,19 +6,14 @@ import { readKubeContext } from '../../kube/index.ts';
 import { switchFolderOf } from '../../switch/index.ts';
 import { requireString, UsageError, type CommandInput, type CommandIo, type Flag } from '../command.ts';
 import { clusterFlags, connectAsPerson, findKubeconfig, isClusterNamed } from './cluster-flags.ts';
-import { stateDirFlag } from './common-flags.ts';
+import { namespaceFlag, stateDirFlag } from './common-flags.ts';
+import { checkNamespace } from './subject.ts';
 
 const usualStateDirectory = String(stateDirFlag.default);
 
 /** The flags of the commands that show either this host or a cluster. */
 export const viewFlags: readonly Flag[] = [
-  {
-    name: 'namespace',
-    short: 'n',
-    type: 'string',
-    placeholder: 'NS',
-    description: 'Namespace to show. Default: that of the kubeconfig context.',
-  },
+  namespaceFlag,
   { name: 'all-namespaces', short: 'A', type: 'boolean', description: 'Show all namespaces.' },
   ...clusterFlags,
   {
@@ -61,6 +56,7 @@ export interface HostTarget {
   readonly stateDirectory: string;
   /** Set by -n. */
   readonly namespace: string | undefined;
+  readonly isOfContext?: never;
 }
 
 export interface ClusterTarget {
@@ -71,6 +67,8 @@ export interface ClusterTarget {
   readonly context: string | undefined;
   /** That of -n, or else of the context unless it is `default`. Undefined with -A. */
   readonly namespace: string | undefined;
+  /** Whether `namespace` is that of the context. */
+  readonly isOfContext: boolean;
   /** Whether -A was given. */
   readonly isAllNamespaces: boolean;
 }
@@ -86,38 +84,67 @@ export async function chooseTarget(
   io: CommandIo,
   defaultDirectory = usualStateDirectory,
 ): Promise<ViewTarget> {
-  const isAllNamespaces = input.booleans['all-namespaces'] === true;
-  // As in kubectl, -A wins over -n, and an empty -n is none.
-  const named = isAllNamespaces || input.strings['namespace'] === '' ? undefined : input.strings['namespace'];
-  if (named !== undefined && !/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/.test(named))
-    throw new UsageError(`"${named}" is not the name of a namespace`);
+  const host = findHost(input, io, defaultDirectory);
+  if (host !== undefined) return host;
+  if (!hasCluster(input, io)) throw nothingToShow(isClusterNamed(input, io) ? undefined : defaultDirectory);
+  return chooseCluster(input, io, 'On a director, name its --state-dir.');
+}
+
+/** @returns undefined if the command line means a cluster. @throws UsageError */
+export function findHost(
+  input: CommandInput,
+  io: CommandIo,
+  defaultDirectory = usualStateDirectory,
+): HostTarget | undefined {
+  const namespace = readNamespace(input);
   const isCluster = isClusterNamed(input, io);
   if (input.strings[stateDirFlag.name] !== undefined) {
     if (isCluster) throw new UsageError('--state-dir is for a host, and this command line is for a cluster');
-    return { kind: 'host', stateDirectory: requireString(input, stateDirFlag.name), namespace: named };
+    return { kind: 'host', stateDirectory: requireString(input, stateDirFlag.name), namespace };
   }
-  if (!isCluster && hasStatusFile(defaultDirectory))
-    return { kind: 'host', stateDirectory: defaultDirectory, namespace: named };
-  const kubeconfig = findKubeconfig(input, io);
+  return !isCluster && hasStatusFile(defaultDirectory)
+    ? { kind: 'host', stateDirectory: defaultDirectory, namespace }
+    : undefined;
+}
+
+export function hasCluster(input: CommandInput, io: CommandIo): boolean {
   const isInPod = io.env['KUBERNETES_SERVICE_HOST'] !== undefined && input.strings['context'] === undefined;
-  if (kubeconfig === undefined && !isInPod) throw nothingToShow(isCluster ? undefined : defaultDirectory);
+  return isInPod || findKubeconfig(input, io) !== undefined;
+}
+
+/** @param withoutCluster what to do on a host that has no cluster */
+export async function chooseCluster(
+  input: CommandInput,
+  io: CommandIo,
+  withoutCluster: string,
+): Promise<ClusterTarget> {
+  const isAllNamespaces = input.booleans['all-namespaces'] === true;
+  const named = readNamespace(input);
+  const kubeconfig = findKubeconfig(input, io);
   const context = kubeconfig && (await readKubeContext(kubeconfig));
   // Many installers write `default` into the context. That is no choice to hide the other namespaces.
-  const namespace = named ?? (context?.namespace === 'default' ? undefined : context?.namespace);
+  const isOfContext =
+    named === undefined && !isAllNamespaces && (context?.namespace || 'default') !== 'default';
   return {
     kind: 'cluster',
-    connection: connectAsPerson(input, io, 'On a director, name its --state-dir.'),
+    connection: connectAsPerson(input, io, withoutCluster),
     context: context?.name,
-    namespace: isAllNamespaces ? undefined : namespace,
+    namespace: isOfContext ? context?.namespace : named,
+    isOfContext,
     isAllNamespaces,
   };
+}
+
+/** As in kubectl, -A wins over -n. @throws UsageError */
+export function readNamespace({ strings, booleans }: CommandInput): string | undefined {
+  return booleans['all-namespaces'] === true ? undefined : checkNamespace(strings['namespace']);
 }
 
 /**
  * A directory that this user may not enter counts, so that the user is told about that. So does a director that could
  * not write its status, for which a healthy cluster must not answer.
  */
-export function hasStatusFile(stateDirectory: string): boolean {
+function hasStatusFile(stateDirectory: string): boolean {
   const files = ['status.json', 'ledger.json'].map((name) => join(stateDirectory, name));
   return [...files, join(switchFolderOf(stateDirectory), 'status.json')].some((file) => {
     try {

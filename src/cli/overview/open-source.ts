@@ -11,18 +11,19 @@ export interface OpenedSource {
   readonly kind: 'host' | 'cluster';
   /** That of -n, or else of the context. Undefined with -A, and if neither names one. */
   readonly namespace: string | undefined;
+  readonly isOfContext: boolean;
   readonly isAllNamespaces: boolean;
 }
 
 /** Opens the host or the cluster that `viewFlags` choose. */
 export async function openOverviewSource(input: CommandInput, io: CommandIo): Promise<OpenedSource> {
   const target = await chooseTarget(input, io);
-  const { kind, namespace } = target;
+  const { kind, namespace, isOfContext = false } = target;
   const source =
     target.kind === 'host'
       ? openHostSource({ stateDirectory: target.stateDirectory })
       : openCluster(target, input);
-  return { source, kind, namespace, isAllNamespaces: input.booleans['all-namespaces'] === true };
+  return { source, kind, namespace, isOfContext, isAllNamespaces: input.booleans['all-namespaces'] === true };
 }
 
 export function openCluster(

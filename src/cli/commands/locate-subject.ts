@@ -1,0 +1,83 @@
+/** Completes the object that a user has named for `inspect`. */
+import { nearestWord } from '../../api/index.ts';
+import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '../../overview/index.ts';
+import { UsageError, type CommandIo } from '../command.ts';
+import { inNamespace } from '../flags/find-namespace.ts';
+import { kindWords, type Subject } from '../flags/subject.ts';
+import type { OpenedSource } from '../overview/open-source.ts';
+import { findSubject, listAttached } from './inspect-subject.ts';
+
+/** Stands for a Service, Gateway or VirtualService in a name without a kind. */
+export const anyService = 'service';
+/** These are shown in the service that they serve. */
+const parts: ReadonlySet<string> = new Set(['RealServer', 'Pod', 'Server']);
+
+/** @returns the subject with its namespace, also if it does not exist. @throws UsageError if it is ambiguous */
+export async function locate(subject: Subject, target: OpenedSource, io: CommandIo): Promise<Subject> {
+  const { kind, name = '' } = subject;
+  if (kind === 'Director') return subject;
+  const search = async (namespace: string | undefined): Promise<Subject | undefined> => {
+    const overview = await target.source.read({
+      namespace,
+      // The status file of a host has only the first services.
+      detail: parts.has(kind) ? 'RealServers' : target.kind === 'host' ? 'Services' : 'Statuses',
+      ...(isAttachedKind(kind) && { focus: { kind, name, ...(namespace && { namespace }) } }),
+    });
+    return chooseOne(listMatches(overview, { ...subject, namespace }));
+  };
+  const given = { ...subject, namespace: subject.namespace ?? target.namespace ?? 'default' };
+  if (target.isAllNamespaces && subject.namespace === undefined) return (await search(undefined)) ?? given;
+  if (kind !== anyService && !parts.has(kind) && target.isOfContext !== true) return given;
+  const found = await inNamespace(subject, { target, io }, search);
+  if (found === undefined && kind === anyService) rejectMisspeltKind(subject);
+  return found ?? given;
+}
+
+function listMatches(overview: Overview, subject: Subject): readonly Subject[] {
+  const { kind, namespace, name } = subject;
+  const { services, problems } = overview;
+  const isIt = (row: Partial<RealServerOverview>): boolean => {
+    const { address = '', podName, object } = row;
+    if (kind === 'Server') return address === name || ipOf({ address }) === name;
+    return kind === 'Pod' ? podName === name : object?.kind === kind && object.name === name;
+  };
+  if (kind === anyService || parts.has(kind)) {
+    const owners = [
+      ...services
+        .filter(({ object, virtualServices, realServers }) =>
+          kind === anyService
+            ? [object.name, ...virtualServices].includes(name ?? '')
+            : realServers?.some(isIt),
+        )
+        .map(({ object }) => object),
+      // A RealServer without endpoints has no rows, and one without a service stands for itself.
+      ...problems.flatMap(({ object, service }) => (isIt({ object }) ? (service ?? object ?? []) : [])),
+    ];
+    return owners.map((owner) => ({ namespace, ...owner }));
+  }
+  const objects = [...services.map(({ object }) => object), ...listAttached(overview)];
+  return (namespace === undefined ? [...new Set(objects.map((one) => one.namespace))] : [namespace])
+    .map((one) => ({ ...subject, namespace: one }))
+    .filter((one) => findSubject(overview, one) !== undefined);
+}
+
+function chooseOne(matches: readonly Subject[]): Subject | undefined {
+  const namespaces = [...new Set(matches.map(({ namespace }) => namespace))];
+  if (namespaces.length > 1)
+    throw new UsageError(`it exists in several namespaces; choose one with -n: ${namespaces.join(', ')}`);
+  const names = [...new Set(matches.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`))];
+  if (names.length > 1) throw new UsageError(`it matches several services; choose one: ${names.join(', ')}`);
+  return matches[0];
+}
+
+/** `gatway/web` was read as a namespace and a name, and `gateway` as a name. */
+function rejectMisspeltKind({ namespace, name = '' }: Subject): void {
+  const words = Object.values(kindWords).flat();
+  if (namespace === undefined && words.includes(name))
+    throw new UsageError(`the name of the ${name} is missing`);
+  const nearest = namespace && nearestWord(namespace, words);
+  if (nearest !== undefined)
+    throw new UsageError(
+      `"${namespace}" is not a kind, or a namespace with that service; write KIND/NAME with ${nearest}`,
+    );
+}

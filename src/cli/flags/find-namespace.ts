@@ -1,0 +1,36 @@
+import { isLvsError } from '../../base/index.ts';
+import { isKubeError } from '../../kube/index.ts';
+import type { CommandIo } from '../command.ts';
+import type { Subject } from './subject.ts';
+import type { ViewTarget } from './view-flags.ts';
+
+/**
+ * Applies a function in the namespace that a command line means: that in the object's name, of -n, or of the context.
+ * If the context's has no such object, that of `default` is used with a warning, because scripts rely on it.
+ * @param attempt throws LVS_KUBE_NOT_FOUND or returns undefined, without any effect, if the object is not there
+ */
+export async function inNamespace<T>(
+  subject: Subject,
+  {
+    target,
+    io,
+  }: { readonly target: Pick<ViewTarget, 'namespace' | 'isOfContext'>; readonly io: Pick<CommandIo, 'err'> },
+  attempt: (namespace: string) => Promise<T>,
+): Promise<T> {
+  const first = attempt(subject.namespace ?? target.namespace ?? 'default');
+  if (subject.namespace !== undefined || target.isOfContext !== true) return first;
+  const isMissing = await first.then(
+    (found) => found === undefined,
+    (error: unknown) => isKubeError(error, 'LVS_KUBE_NOT_FOUND'),
+  );
+  if (!isMissing) return first;
+  const found = await attempt('default').catch((error: unknown) => {
+    if (isLvsError(error, 'LVS_KUBE_NOT_FOUND') || isLvsError(error, 'LVS_KUBE_DENIED')) return undefined;
+    throw error;
+  });
+  if (found === undefined) return first;
+  io.err(
+    `Warning: the namespace ${target.namespace} of your context has no ${subject.kind} ${subject.name}, so that of the namespace default is used. Pass -n default to choose it.\n`,
+  );
+  return found;
+}
