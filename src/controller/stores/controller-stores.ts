@@ -87,6 +87,14 @@ export interface UnreadableKinds {
   readonly addressPools: UnreadableObjects;
 }
 
+function noUnreadableObjects(): UnreadableKinds {
+  return {
+    virtualServices: new UnreadableObjects(),
+    realServers: new UnreadableObjects(),
+    addressPools: new UnreadableObjects(),
+  };
+}
+
 export interface PodNamespaces {
   /** The namespace of the director pods, if there are any. */
   readonly directorNamespace?: string | undefined;
@@ -103,11 +111,7 @@ export function watchControllerKinds(
   logger: Logger,
   { directorNamespace, switchNamespace, hasIngresses = false, quotas }: PodNamespaces = {},
 ) {
-  const unreadable = {
-    virtualServices: new UnreadableObjects(),
-    realServers: new UnreadableObjects(),
-    addressPools: new UnreadableObjects(),
-  };
+  const unreadable = noUnreadableObjects();
   const basics = basicsOf(connection, logger);
   /** Returns the watch options for a kind that the cluster may lack. */
   const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
