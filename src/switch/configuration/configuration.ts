@@ -128,6 +128,8 @@ export function formatConfiguration(
       'option redispatch 1',
       'retry-on conn-failure empty-response',
     ]),
+    // HAProxy warns if the same defaults are used both by name and by position.
+    section('defaults from common', []),
     ...listeners.map((listener, index) => {
       const number = index + 1;
       return section(`frontend l${number}`, formatFrontend(listener, { number, conditionLists, settings }));

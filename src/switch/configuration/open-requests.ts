@@ -27,20 +27,25 @@ export function limitOpenRequests(maxConnections = 8000): Readonly<Record<Backen
   const track = (pool: string) =>
     `http-request track-sc2 ${pool} table none if ${isOver(Math.max(16, Math.floor(maxConnections / 64)))}`;
   const isTracked = '{ sc2_conn_cur,set-var(txn.open) -m found }';
-  const isFull = (size: number, multiple: number) => `{ be_conn,div(${multiple}),add(txn.open) gt ${size} }`;
+  const isFull = (size: number, multiple: number) => `be_conn,div(${multiple}),add(txn.open) gt ${size}`;
+  const ofLogins = Math.min(Math.ceil(maxConnections / 2), 2 * mostLogins);
   return {
     // Each HTTP version has a pool. With HTTP/1, a request holds one of the connections, and "deny" frees it.
     requests: [
       track('fc_http_major'),
-      `http-request deny ${tooMany} if ${isTracked} { fc_http_major eq 1 } ${isFull(maxConnections, 9)}` +
-        ` || { var(txn.open) -m found } { fc_http_major eq 2 } ${isFull(2 * maxConnections, 1)}`,
+      // Written this way, an untracked request needs only one test.
+      'acl full_if_http1 fc_http_major eq 2',
+      `acl full_if_http1 ${isFull(maxConnections, 9)}`,
+      'acl full_if_http2 fc_http_major eq 1',
+      `acl full_if_http2 ${isFull(2 * maxConnections, 1)}`,
+      `http-request deny ${tooMany} if ${isTracked} full_if_http1 full_if_http2`,
     ],
     // gRPC calls share their connections to servers, so they take only memory.
     streams: [`http-request deny ${tooMany} if ${isOver(4 * maxConnections)}`],
     // Each of these takes a connection and three file descriptors.
     logins: [
       track('str(login)'),
-      `http-request return ${tooMany} if ${isTracked} ${isFull(Math.min(Math.ceil(maxConnections / 2), 2 * mostLogins), 1)}`,
+      `http-request return ${tooMany} if ${isTracked} { ${isFull(ofLogins, 1)} }`,
     ],
   };
 }

@@ -90,6 +90,7 @@ function chooseConnection(lines: readonly string[]): readonly string[] {
     // HTTP/2 has no "Connection: close", so these connections stay idle until HAProxy purges them.
     ...(lines.includes(forHttp2) ? ['default-server pool-max-conn 64'] : []),
     noteLogin,
+    `http-request allow if !${isAlone} !{ var(sess.login) -m found }`,
     `http-request unset-var(txn.alone) if { var(sess.login) -m found } ${isFromHttp1}`,
     closeIfAlone,
     usePoolOfLogin,
