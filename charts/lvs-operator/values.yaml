@@ -65,6 +65,13 @@ ingress:
   gateway: ''
   # Annotations for the Gateway that the chart creates, for example its addresses.
   gatewayAnnotations: {}
+  # The Secret with the certificate for hosts that have none of their own, as NAMESPACE/NAME. The chart lets its Gateway
+  # and the L7 switch use it.
+  defaultCertificate: ''
+  # The Services that the annotation auth-url may name from any namespace, each as NAMESPACE/NAME.
+  loginServices: []
+  # Let backend-protocol HTTPS and GRPCS reach servers without a BackendTLSPolicy, and so without verifying them.
+  allowUnverifiedBackends: false
 
 controller:
   namespace:

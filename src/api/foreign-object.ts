@@ -8,6 +8,7 @@ import { apiGroup, defaultNamespace } from './schema/metadata.ts';
 import { nearestWord } from './schema/nearest-word.ts';
 import type { ObjectRef } from './schema/object-ref.ts';
 import type { FieldPath } from './schema/problem.ts';
+import { parsePasswords } from './secret/secret.ts';
 
 export interface ForeignObject {
   /** Such as `Deployment shop/web (apps/v1)`. */
@@ -80,7 +81,9 @@ function whyUnused(kind: string, object: Fields): string | undefined {
   if (kind === 'ConfigMap' && !keys.some((key) => nearestWord(key, ['ca.crt']) !== undefined))
     return 'only ConfigMaps with ca.crt are read';
   const isTls = type === 'kubernetes.io/tls' || keys.includes('tls.crt') || keys.includes('tls.key');
-  return kind === 'Secret' && !isTls ? 'only TLS Secrets are read' : undefined;
+  return kind === 'Secret' && !isTls && !parsePasswords(object)
+    ? 'only TLS Secrets and hashes of passwords are read'
+    : undefined;
 }
 
 function listTargets({ targetRef, targetRefs }: Fields, ownNamespace: string): ForeignObject['targets'] {

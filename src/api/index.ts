@@ -103,6 +103,13 @@ export {
 } from './gateway/gateway.ts';
 export { findWeakLink, readCaCertificates, readCertificate, type Certificate } from './secret/certificate.ts';
 export type { ConfigMapResource } from './secret/config-map.ts';
+export {
+  isCryptHash,
+  mostPasswordBytes,
+  readPasswords,
+  readSecretEntries,
+  type Passwords,
+} from './secret/passwords.ts';
 export type { SecretResource } from './secret/secret.ts';
 export {
   fieldOfFilter,

@@ -77,7 +77,7 @@ import { realServerSliceRules } from './real-server/real-server-slice-rules.ts';
 import { realServerSliceSpecSchema, type RealServerSliceResource } from './real-server/real-server-slice.ts';
 import { realServerSpecSchema, type RealServerResource } from './real-server/real-server.ts';
 import { parseConfigMap, type ConfigMapResource } from './secret/config-map.ts';
-import { parseSecret, type SecretResource } from './secret/secret.ts';
+import { parseSecret, type PasswordsResource, type SecretResource } from './secret/secret.ts';
 import { tlsRouteSpecSchema, type TlsRouteResource } from './tls-route/tls-route.ts';
 import { virtualAddressSpecSchema, type VirtualAddressResource } from './virtual-address/virtual-address.ts';
 import { virtualServiceRules } from './virtual-service/virtual-service-rules.ts';
@@ -105,6 +105,7 @@ export type Resource =
   | IngressClassResource
   | NamespaceResource
   | ConfigMapResource
+  | PasswordsResource
   | SecretResource;
 
 export type ResourceResult =

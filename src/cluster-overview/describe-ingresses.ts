@@ -67,6 +67,11 @@ export function routesOfIngresses(
   });
 }
 
+/** An Ingress that only differs from ingress-nginx is served as it is written. */
+function isFault({ reason }: Problem): boolean {
+  return reason !== 'DiffersFromNginx';
+}
+
 function backendRefsOf({ namespace, rules, defaultBackend }: Ingress): readonly BackendRef[] {
   return [...rules.flatMap(({ paths }) => paths.map(({ backend }) => backend)), defaultBackend]
     .filter((backend) => backend !== undefined)
@@ -89,9 +94,11 @@ function examine(
     ({ reason, message }) => !ofSpec.has(reason) && !own.some((one) => one.message === message),
   );
   const isOut = ingress.addresses.length === 0;
-  const problems = [...recorded, ...own].map((one) =>
-    report(object, one, one.reason === 'IngressClosed' || (isOut && ofAdmission.has(one.reason))),
-  );
+  const problems = [...recorded, ...own]
+    .filter(isFault)
+    .map((one) =>
+      report(object, one, one.reason === 'IngressClosed' || (isOut && ofAdmission.has(one.reason))),
+    );
   const explained = stateOf(problems, { reason: 'Accepted', message: '' });
   if (!isOut || explained.state === 'NotReady') return { explained, problems };
   const cause =
@@ -103,7 +110,7 @@ function examine(
 
 /** A tenant usually may not read the classes. Only an event of our controller then shows that an Ingress is ours. */
 function byEventsAlone(object: ObjectRef, warnings: readonly Problem[]): StateAndProblems {
-  const problems = warnings.map((one) => report(object, one, one.reason === 'IngressClosed'));
+  const problems = warnings.filter(isFault).map((one) => report(object, one, one.reason === 'IngressClosed'));
   const unknown: ExplainedState = {
     state: 'Unknown',
     reason: 'ClassUnknown',

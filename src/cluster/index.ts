@@ -16,6 +16,7 @@ export {
 } from './gateway-api/backend-tls-policy.ts';
 export {
   caCertificatesName,
+  passwordsName,
   certificateReportName,
   certificateReports,
   dnsBackendName,

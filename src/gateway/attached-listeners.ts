@@ -8,6 +8,7 @@ import {
   type ServedRoute,
 } from './attachment.ts';
 import { admitIngresses, type IngressAdmission } from './ingress-hosts.ts';
+import { admitPassthrough } from './ingress-passthrough.ts';
 import type { ValidatedListener } from './listeners.ts';
 import type { Excess } from './route-limits.ts';
 import { compareAge } from './compare-age.ts';
@@ -41,7 +42,7 @@ export function attachRoutes(
       if (attachment.kind === 'attached')
         for (const one of attachment.listeners) if (suits(route, one)) attached.get(one)?.add(route);
     }
-  return admitIngresses(
+  const owned = admitIngresses(
     listeners.map((validated) => ({
       ...validated,
       routes: [...(attached.get(validated) ?? [])].toSorted(compareAge),
@@ -50,6 +51,7 @@ export function attachRoutes(
       admitsNamespace(listener.allowedNamespaces, namespace, gateway.namespace, labelsOf),
     gateway.quotas,
   );
+  return admitPassthrough(gateway, owned);
 }
 
 function suits(route: ServedRoute, { listener: { protocol } }: ValidatedListener): boolean {

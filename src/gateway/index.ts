@@ -61,3 +61,4 @@ export { findClientCaRefs, findOwnCertificateRef, validationOf } from './client-
 export { listenerSetOutline, withListenerSets } from './listener-sets.ts';
 export { joinIngresses } from './ingress-ranks.ts';
 export { withExcessClosed } from './closed-routes.ts';
+export { describeMissingPasswords, listPasswordSecrets, mostPasswordSecrets } from './ingress-passwords.ts';

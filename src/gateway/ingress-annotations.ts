@@ -24,9 +24,11 @@ export interface IngressSettings {
   timeoutSeconds?: number;
   sourceRanges?: SourceRanges;
   auth?: IngressAuth;
+  basicAuth?: { readonly namespace: string | undefined; readonly name: string; readonly realm: string };
+  isPassthrough?: boolean;
   isGrpc: boolean;
   needsTls: boolean;
-  /** Whether TLS to its servers needs more than encryption. */
+  /** Whether TLS to its servers needs a BackendTLSPolicy, whatever its class allows. */
   verifiesServers: boolean;
   isCanary: boolean;
   hostClosure?: IngressOrigin['hostClosure'];
@@ -142,7 +144,19 @@ const readers: Readonly<Record<string, Reader>> = {
   'auth-method': (value) => (value === 'GET' ? undefined : { closes: 'must be GET' }),
   satisfy: (value) =>
     value === 'all' ? undefined : { warns: 'has no effect: a client must pass all checks' },
-  'ssl-passthrough': closesIfTrue('needs a TLSRoute, because the server may verify clients itself'),
+  'auth-type': readBasicAuth,
+  'auth-secret': (_value, _settings, other) =>
+    other('auth-type') ? undefined : { closes: 'needs auth-type: basic' },
+  'auth-secret-type': (value) =>
+    /^auth-(?:file|map)$/.test(value) ? undefined : { closes: 'must be auth-file or auth-map' },
+  'auth-realm': companion,
+  'ssl-passthrough': (value, settings, other) => {
+    if (isFalse(value)) return undefined;
+    if (!isTrue(value)) return { closes: 'must be true or false' };
+    if (other('auth-url') ?? other('auth-type')) return { closes: 'would bypass the login of this Ingress' };
+    settings.isPassthrough = true;
+    return undefined;
+  },
   'enable-modsecurity': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
   'enable-owasp-core-rules': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
   canary: (value, settings) => {
@@ -174,7 +188,9 @@ const families: readonly (readonly [RegExp, Reader])[] = [
     (_value, settings, other) => {
       settings.needsTls = true;
       settings.verifiesServers =
-        other('proxy-ssl-secret') !== undefined || other('proxy-ssl-verify') === 'on';
+        !/s$/i.test(other('backend-protocol') ?? '') ||
+        other('proxy-ssl-secret') !== undefined ||
+        /^(?:on|true)$/i.test(other('proxy-ssl-verify') ?? '');
       return { warns: 'has no effect: a BackendTLSPolicy says how to verify the servers' };
     },
   ],
@@ -263,6 +279,20 @@ function redirectReader(annotation: string, usual: RedirectStatus): Reader {
       ? undefined
       : { warns: `responds with ${usual}, because its code is not 301, 302, 303, 307 or 308` };
   };
+}
+
+function readBasicAuth(...[type, settings, other]: Parameters<Reader>): Effect {
+  const [, namespace, name] =
+    /^(?:([-a-z0-9]+)\/)?([a-z0-9][-a-z0-9.]{0,252})$/.exec(other('auth-secret') ?? '') ?? [];
+  if (type !== 'basic' || name === undefined)
+    return { closes: 'must be basic, with the name of a Secret in auth-secret' };
+  const realm = (other('auth-realm') ?? '').replaceAll(/\p{Cc}/gu, ' ').slice(0, 256);
+  settings.basicAuth = { namespace, name, realm };
+  // The server does not get the password. A login server may have replaced it already.
+  const copied = other('auth-url') ? splitList(other('auth-response-headers')?.toLowerCase() ?? '') : [];
+  if (!copied.includes('authorization'))
+    settings.filters.push(changeHeaders([{ name: 'Authorization', value: '' }]));
+  return undefined;
 }
 
 function readProtocol(value: string, settings: IngressSettings): Effect {

@@ -19,6 +19,8 @@ export interface IngressAdmission {
   readonly secrets: ReadonlyMap<string, readonly string[]>;
   /** The routes that have lost their host or their certificate. */
   readonly problems: ReadonlyMap<IngressRoute, Problem>;
+  /** The routes that get the TLS connections of their hosts, by host. */
+  readonly passed?: ReadonlyMap<string, IngressRoute>;
 }
 
 /** Removes the routes of Ingresses that would take a host from another namespace. */

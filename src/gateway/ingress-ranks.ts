@@ -89,6 +89,11 @@ class HostPaths {
     for (const path of paths.filter((one) => !isAcmeChallenge(one))) {
       this.#compareReach(path);
       this.#compareRoot(path);
+      if (this.#locations.of(path).length === 0)
+        this.#differences.set(
+          path,
+          'gets no requests, because an older rule has it; ingress-nginx would reject that',
+        );
     }
   }
 
@@ -138,6 +143,11 @@ class HostPaths {
     if (path.isProtected)
       this.#matches.get(path)?.push(...wider.map(({ match, rank }) => ({ ...match, rank })));
     else if (wider.length > 0) this.#differences.set(path, this.#describeReach(path));
+    if (path.pathType === 'Exact' && /.\/$/.test(path.path) && !this.ignoresCase)
+      this.#differences.set(
+        path,
+        'gets no redirect from the path without its slash, unlike in ingress-nginx',
+      );
   }
 
   #describeReach(path: WrittenPath): string {
@@ -201,7 +211,7 @@ function describeClosure({ name, hostnames, ingress: { hostClosure } }: IngressR
   const message =
     `Requests for ${hostnames[0] ?? 'unknown hosts'} that begin with ${hostClosure?.starts.join(' or ')} fail, because ` +
     `ingress-nginx applies the annotation ${hostClosure?.annotation} of Ingress ${name} to the whole host.`;
-  return { reason: 'PathClosed', message };
+  return { reason: 'HostClosed', message };
 }
 
 function describePlainHttp({ name, hostnames }: IngressRoute): Problem {

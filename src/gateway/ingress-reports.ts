@@ -52,7 +52,7 @@ export function reportIngresses(
     const rejection = excess?.get(route);
     return {
       isServed: serving.length > 0 && rejection === undefined,
-      secrets: isPresented ? [secret] : [],
+      secrets: isPresented && !ingress.passthrough ? [secret] : [],
       problems: rejection === undefined ? problems : [...problems, rejection],
     };
   };

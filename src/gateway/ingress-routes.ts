@@ -83,12 +83,16 @@ class IngressTranslator {
   constructor(ingress: Ingress, gateway: string, permissions: IngressPermissions) {
     const { settings, closures, warnings } = readAnnotations(ingress.annotations);
     const causes = [...(ingress.mistakes ?? []), ...closures];
+    if ((settings.basicAuth?.namespace ?? ingress.namespace) !== ingress.namespace)
+      causes.push(`The annotation ${nginxPrefix}auth-secret must name a Secret of this namespace.`);
     this.#ingress = ingress;
     this.#gateway = gateway;
     this.#permissions = permissions;
     this.#settings = settings;
     this.#isClosed = causes.length > 0;
-    this.#isProtected = this.#isClosed || (settings.auth ?? settings.sourceRanges) !== undefined;
+    this.#isProtected =
+      this.#isClosed ||
+      (settings.auth ?? settings.basicAuth ?? settings.sourceRanges ?? settings.isPassthrough) !== undefined;
     if (this.#isClosed)
       this.#report('IngressClosed', `All requests of this Ingress fail. ${causes.join(' ')}`);
     for (const { reason, message } of warnings) this.#report(reason, message);
@@ -135,6 +139,8 @@ class IngressTranslator {
     const origin = { ...place, secretName: tls?.secretName, hasTls: tls !== undefined, hostClosure };
     const headers = hostConditions(host);
     const own = paths.map((path) => this.#ruleOf(path, headers));
+    if (this.#settings.isPassthrough === true && !this.#isClosed)
+      return this.#passThrough(host, paths, own, place);
     const served = [...own, ...this.#appRoot(headers)];
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && tls === undefined)) {
       const lacksRedirect = redirectsToHttps === 'WithTls' && !paths.every(isAcmeChallenge);
@@ -144,11 +150,39 @@ class IngressTranslator {
       if (record.written && isAcmeChallenge(record.written)) return [record];
       // Without a certificate, a trusted proxy in front may end TLS, and a redirect would be a loop.
       const behindProxy = tls === undefined ? [withHttpsHeader(record)] : [];
-      return [...behindProxy, { ...record, ...makeRule(record.rule.matches, { filters: [toHttps] }) }];
+      return [...behindProxy, redirectToHttps(record)];
     });
     return [
       this.#route(host, served, { ...origin, protocol: 'HTTPS' }),
       this.#route(host, plain, { ...origin, protocol: 'HTTP' }),
+    ];
+  }
+
+  /** The server has the certificate and may verify clients itself, so no request reaches it in another way. */
+  #passThrough(
+    host: string | undefined,
+    paths: readonly Path[],
+    rules: readonly Rule[],
+    place: IngressOrigin,
+  ): readonly IngressRoute[] {
+    const root =
+      host?.startsWith('*') === false ? paths.find(({ path }) => path === '/')?.backend : undefined;
+    const annotation = `The annotation ${nginxPrefix}ssl-passthrough`;
+    if (root === undefined)
+      this.#report(
+        'PathClosed',
+        `${annotation} needs a host without a wildcard, and the path /. Requests for other rules fail.`,
+      );
+    const { redirectsToHttps } = this.#settings;
+    if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && !this.#tlsOf(host)))
+      this.#report('DiffersFromNginx', `${annotation} always redirects HTTP to HTTPS here.`);
+    const passthrough = root && { ...this.#refTo(root), needsTls: false };
+    const closed = rules.map((record) => ({ ...record, ...makeRule(record.rule.matches, {}) }));
+    // Other Ingresses of the host may rely on its certificate.
+    const origin = { ...place, secretName: this.#tlsOf(host)?.secretName };
+    return [
+      this.#route(host, closed, { ...origin, protocol: 'HTTPS', passthrough }),
+      this.#route(host, rules.map(redirectToHttps), { ...origin, protocol: 'HTTP' }),
     ];
   }
 
@@ -222,7 +256,7 @@ class IngressTranslator {
       // The authorization server must see the path that the client has asked for.
       filters: [...(auth ? [auth.filter] : []), ...filters, ...(target.filters ?? [])],
       ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
-      actions,
+      actions: { ...actions, ...this.#basicAuth() },
       backendRefs,
       authRefs: this.#authRefs(),
     };
@@ -252,6 +286,15 @@ class IngressTranslator {
     };
   }
 
+  #basicAuth(): HttpRouteRule['actions'] {
+    const { basicAuth } = this.#settings;
+    return (
+      basicAuth && {
+        basicAuth: { secret: `${this.#ingress.namespace}/${basicAuth.name}`, realm: basicAuth.realm },
+      }
+    );
+  }
+
   #authRefs(): readonly BackendRef[] {
     const { auth } = this.#settings;
     if (auth === undefined) return [];
@@ -278,7 +321,7 @@ class IngressTranslator {
       hostnames: host === undefined ? [] : [host],
       ...(sourceRanges && { sourceRanges }),
       rules,
-      backendRefs: rules.flatMap(listRefs),
+      backendRefs: ingress.passthrough ? [ingress.passthrough] : rules.flatMap(listRefs),
       ingress,
     };
   }
@@ -288,6 +331,10 @@ const toHttps: HttpRouteFilter = {
   type: 'RequestRedirect',
   requestRedirect: { scheme: 'https', statusCode: 308 },
 };
+
+function redirectToHttps(record: Rule): Rule {
+  return { ...record, ...makeRule(record.rule.matches, { filters: [toHttps] }) };
+}
 
 function makeRule(
   matches: readonly HttpRouteMatch[],

@@ -79,7 +79,11 @@ export function findGuardedStarts(text: string): readonly string[] {
   const refuses =
     /^(?:deny|return|rewrite|internal|include|limit_except|auth_\w+|ssl_verify_client|secure_link|\w+_by_lua\w*)$/;
   const starts = parseDirectives(text)?.flatMap(({ name, words, block = [] }) => {
-    if (![name, ...block].some((word) => refuses.test(word))) return [];
+    const all = [name, ...words, ...block];
+    // A permanent redirect moves a site, while a temporary one may lead to a login.
+    const isInert = (at: number): boolean =>
+      /^(?:off|301|308)$/.test(all[at + 1] ?? '') || (all[at] === 'rewrite' && all[at + 3] === 'permanent');
+    if (!all.some((word, at) => refuses.test(word) && !isInert(at))) return [];
     const path = name === 'location' ? (words.at(-1) ?? '') : '';
     if (words[0] === '~') return path.startsWith('^') ? startOfPattern(path.slice(1)) : '/';
     if (words[0] === '~*') return path.startsWith('^') ? listCases(startOfPattern(path.slice(1))) : '/';
@@ -141,7 +145,7 @@ function listResponseHeaders(directive: string, words: readonly string[]): reado
 }
 
 /** As in nginx, quotes and `#` are special only at the beginning of a word. */
-const token = /\s+|#.*|[;{}]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(?!["'])(?:\\.|\$\{|[^\s;{\\])+/gy;
+const token = /\s+|#[^\n]*|[;{}]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(?!["'])(?:\\.|\$\{|[^\s;{\\])+/gy;
 
 /** Returns the directives of the top level, or undefined for a syntax error. */
 function parseDirectives(text: string): readonly Directive[] | undefined {

@@ -1,5 +1,10 @@
 import { hash } from 'node:crypto';
-import type { HttpRouteFilter, HttpRouteRule, IngressActions } from '../api/index.ts';
+import {
+  mostPasswordBytes,
+  type HttpRouteFilter,
+  type HttpRouteRule,
+  type IngressActions,
+} from '../api/index.ts';
 import { formatCidr, objectKey } from '../base/index.ts';
 import type { BackendRef, HttpRoute, TlsRoute } from '../cluster/index.ts';
 import { countSegments, prefixOf } from './paths.ts';
@@ -34,9 +39,9 @@ export function measureBackends(route: HttpRoute | TlsRoute): RouteBackends {
 
 function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
   const { kind } = route;
-  if (kind === 'TLSRoute')
+  if (kind === 'TLSRoute' || route.ingress?.passthrough)
     return withRanges(route, {
-      sections: route.backendRefs.map((ref) => sectionOf(kind, ref, [])),
+      sections: route.backendRefs.map((ref) => sectionOf('TLSRoute', ref, [])),
       bytes: 0,
     });
   const supported = route.rules.filter((record) => record.kind === 'supported');
@@ -83,10 +88,13 @@ function measureRule(kind: string, rule: HttpRouteRule, refs: readonly BackendRe
 }
 
 /** Each group of a rewrite has its own copy of the pattern. */
-function measureActions({ pattern, rewrite, redirect, responseHeaders = [] }: IngressActions = {}): Record<
-  'cost' | 'bytes',
-  number
-> {
+function measureActions({
+  pattern,
+  rewrite,
+  redirect,
+  basicAuth,
+  responseHeaders = [],
+}: IngressActions = {}): Record<'cost' | 'bytes', number> {
   const template = redirect?.location ?? rewrite ?? '';
   const groups = template.match(/\$\d/g)?.length ?? 0;
   const texts = [
@@ -96,7 +104,7 @@ function measureActions({ pattern, rewrite, redirect, responseHeaders = [] }: In
   ];
   return {
     cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5),
-    bytes: texts.join('').length,
+    bytes: texts.join('').length + (basicAuth ? mostPasswordBytes : 0),
   };
 }
 

@@ -79,7 +79,8 @@ export interface GroupedResources {
   readonly backendTlsPolicies: ListOf<'BackendTLSPolicy'>;
   readonly namespaces: ListOf<'Namespace'>;
   readonly configMaps: ListOf<'ConfigMap'>;
-  readonly secrets: ListOf<'Secret'>;
+  readonly secrets: readonly Exclude<ListOf<'Secret'>[number], { type: 'Opaque' }>[];
+  readonly passwords: readonly Extract<Resource, { type: 'Opaque' }>[];
 }
 
 /**
@@ -117,7 +118,8 @@ export function groupResources(
     backendTlsPolicies: listOf('BackendTLSPolicy'),
     namespaces: listOf('Namespace'),
     configMaps: listOf('ConfigMap'),
-    secrets: listOf('Secret'),
+    secrets: listOf('Secret').filter((one) => one.type !== 'Opaque'),
+    passwords: listOf('Secret').filter((one) => one.type === 'Opaque'),
   };
 }
 

@@ -1,23 +1,25 @@
-import type { Certificate } from '../api/index.ts';
+import type { Certificate, Passwords } from '../api/index.ts';
 import { isSameList, objectKey, type IpAddress, type Logger } from '../base/index.ts';
 import {
   caCertificatesName,
   computeClusterFacts,
   dnsBackendName,
+  passwordsName,
   type ClusterConnection,
   type GatewayRecord,
   type HttpRoute,
   type Quotas,
   type TlsRoute,
 } from '../cluster/index.ts';
-import { listIngressRoutes, withListenerSets } from '../gateway/index.ts';
-import { caCertificates, servedCertificates } from './cluster/certificate-kinds.ts';
+import { listIngressRoutes, mostPasswordSecrets, withListenerSets } from '../gateway/index.ts';
+import { caCertificates, passwordSecrets, servedCertificates } from './cluster/certificate-kinds.ts';
 import { CertificateReader } from './cluster/certificate-reader.ts';
 import { CertificateReporter } from './cluster/certificate-reporter.ts';
 import {
   translateCluster,
   findCertificateRemarks,
   findClientCas,
+  findPasswordSecrets,
   findSecrets,
   type ClusterObjects,
 } from './cluster/translate-cluster.ts';
@@ -65,6 +67,8 @@ export class ClusterStateSource implements DesiredStateSource {
   readonly #kinds: SwitchKinds;
   readonly #certificates: CertificateReader<Certificate>;
   readonly #caCertificates: CertificateReader<{ readonly pem: string }>;
+  readonly #passwords: CertificateReader<Passwords>;
+  #surplusPasswords: readonly string[] = [];
   readonly #reporter: CertificateReporter;
   readonly #sessions: SessionSecrets;
   /** The addresses that the translation has looked up among the pods of other namespaces. */
@@ -88,6 +92,11 @@ export class ClusterStateSource implements DesiredStateSource {
     const onChange = () => this.#onChange();
     this.#sessions = new SessionSecrets({ ...options, onChange });
     this.#certificates = new CertificateReader({ ...options, kind: servedCertificates, onChange });
+    this.#passwords = new CertificateReader({
+      connection: options.connection,
+      kind: passwordSecrets,
+      onChange,
+    });
     this.#caCertificates = new CertificateReader({
       connection: options.connection,
       kind: caCertificates,
@@ -136,11 +145,19 @@ export class ClusterStateSource implements DesiredStateSource {
       const world = this.#world();
       this.#certificates.want(findSecrets(world));
       this.#caCertificates.want(new Set([...findCaCertificates(this.#kinds), ...findClientCas(world)]));
+      if (this.#options.hasIngresses === true) {
+        const { wanted, surplus } = findPasswordSecrets(world);
+        this.#passwords.want(new Set(wanted));
+        this.#surplusPasswords = surplus;
+      }
     }
     this.#wantedFor = this.#version;
     // A starting L7 switch is not ready without its certificates. Later, a new certificate delays no other change.
     this.#isStarted ||=
-      this.#certificates.isComplete && this.#caCertificates.isComplete && this.#sessions.isKnown;
+      this.#certificates.isComplete &&
+      this.#caCertificates.isComplete &&
+      this.#passwords.isComplete &&
+      this.#sessions.isKnown;
     return this.#isStarted ? this.#version : undefined;
   }
 
@@ -240,6 +257,7 @@ export class ClusterStateSource implements DesiredStateSource {
       service: (namespace, name) => kinds.services.store.get(objectKey({ namespace, name })),
       grantsOf: (namespace) => (referenceGrants.isAbsent ? [] : grants.byIndex('namespace', namespace)),
       certificate: (secret) => this.#certificates.get(secret),
+      passwords: (secret) => this.#passwords.get(secret),
       tlsPoliciesOf: (service) =>
         backendTlsPolicies.isAbsent ? [] : backendTlsPolicies.store.byIndex('service', service),
       problemOfCaCertificates: (key) => this.#caCertificates.problemOf(key),
@@ -267,6 +285,9 @@ export class ClusterStateSource implements DesiredStateSource {
     const ofNames = reportNameProblems(this.#followed?.translation.desired.names ?? []);
     const report = new Map([...this.#certificates.problems, ...remarks, ...ofNames]);
     for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesName(key), problem);
+    for (const [key, problem] of this.#passwords.problems) report.set(passwordsName(key), problem);
+    for (const key of this.#surplusPasswords)
+      report.set(passwordsName(key), `A namespace can use ${mostPasswordSecrets} Secrets with passwords.`);
     for (const [secret, one] of refused) report.set(secret, describeRejectedCertificate(secret, one));
     this.#reporter.publish(report);
   }
@@ -275,6 +296,7 @@ export class ClusterStateSource implements DesiredStateSource {
     this.#unfollow();
     this.#certificates.close();
     this.#caCertificates.close();
+    this.#passwords.close();
     this.#sessions.close();
     await this.#reporter.close();
     await Promise.all(listKinds(this.#kinds).map((kind) => kind.stop()));

@@ -30,6 +30,7 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { hostTime } from '../kube/own-time.ts';
 import { until } from '../support/until.ts';
+import { ofNginx } from '../switch/ingress-objects.ts';
 import { applyAll, controllerAccount, grantedRights, readAccess, readManifests } from './deployment.ts';
 import { grant, usedRights } from './granted.ts';
 import { chart, helm, render } from './render.ts';
@@ -225,7 +226,12 @@ onRealServer(
     it('serves an Ingress by the class and the Gateway of the chart', async () => {
       const values = {
         switch: { enabled: true },
-        ingress: { enabled: true },
+        ingress: {
+          enabled: true,
+          defaultCertificate: 'default/wildcard',
+          loginServices: ['default/login'],
+          allowUnverifiedBackends: true,
+        },
         gateways: { className: rig.className },
       };
       const objects = readManifests(
@@ -237,11 +243,20 @@ onRealServer(
             '--namespace',
             'lvs-system',
             '--api-versions',
-            'gateway.networking.k8s.io/v1/Gateway',
+            'gateway.networking.k8s.io/v1/Gateway,gateway.networking.k8s.io/v1/ReferenceGrant',
           ],
           values,
         ).stdout,
-      ).filter(({ kind }) => kind === 'IngressClass' || kind === 'Gateway');
+      ).filter(
+        ({ kind, metadata }) =>
+          kind === 'IngressClass' || kind === 'Gateway' || metadata.name === 'lvs-default-certificate',
+      );
+      const { cert, key } = makeCertificate('*.example.org');
+      await rig.client.create(secretType, {
+        metadata: { namespace: 'default', name: 'wildcard' },
+        type: 'kubernetes.io/tls',
+        stringData: { 'tls.crt': cert, 'tls.key': key },
+      });
       await rig.pool('ingress', {
         addresses: ['192.0.2.200-192.0.2.209'],
         default: true,
@@ -259,6 +274,35 @@ onRealServer(
         await rig.director('a');
         return JSON.stringify(await rig.read(ingressType, 'shop')).includes('192.0.2.20');
       });
+      await until('there is a default certificate', async () =>
+        compute()?.certificates.has('default/wildcard'),
+      );
+
+      const annotate = (notes: object) =>
+        rig.client.mergePatch(
+          ingressType,
+          { namespace: rig.namespace, name: 'shop' },
+          { metadata: { annotations: ofNginx(notes) } },
+        );
+      const untilEvent = (reason: string) =>
+        until(
+          `it has ${reason}`,
+          async () => compute() && (await rig.events('shop', 'Ingress')).includes(reason),
+        );
+      await annotate({ 'auth-type': 'basic', 'auth-secret': 'users' });
+      await untilEvent('InvalidAuthSecret');
+      await untilDescribed('it is closed', /port 443 shop\.example\.org\/…: status 500$/m);
+      await rig.client.create(secretType, {
+        metadata: { namespace: rig.namespace, name: 'users' },
+        stringData: { auth: `ann:{SHA}${'A'.repeat(27)}=` },
+      });
+      await until('it has its users', async () =>
+        compute()?.allocations.some(({ lines }) => lines.join().includes('ann:{SHA}')),
+      );
+      // Without the permission of the class, the reason would be RefNotPermitted.
+      await annotate({ 'auth-url': 'http://login.default.svc/' });
+      await untilEvent('BackendNotFound');
+
       const gateway = { namespace: 'lvs-system', name: 'ingress' };
       const { metadata } = await rig.client.get(gatewayType, gateway);
       await rig.client.delete(gatewayType, gateway, String(metadata.uid));

@@ -41,7 +41,7 @@ const basics = [
     spec: { listeners: [plain, { ...secure, tls: { ...secure.tls, certificateRefs: [{ name: 'tls' }] } }] },
   },
   secret('tls', 'kubernetes.io/tls', { 'tls.crt': cert, 'tls.key': key }),
-  //USERS
+  secret('users', 'Opaque', { auth: users }),
 ];
 
 const entitled = { localAddress: insider, headers: { cookie: 'ann bob', authorization } };
@@ -140,6 +140,7 @@ export interface Findings {
   readonly counts: Record<'withheld' | 'alike' | 'reported', number>;
   readonly events: readonly {
     readonly object: { name: string };
+    readonly severity: string;
     readonly reason: string;
     readonly message: string;
   }[];

@@ -129,7 +129,7 @@ function formatLocation(
   const kind = note('temporal-redirect') ? 'temporal' : 'permanent';
   const [target, rewrite] = [note(`${kind}-redirect`), backend && rewriteOf(location)];
   const isSecured = note('force-ssl-redirect') === 'true' || (hasTls && note('ssl-redirect') !== 'false');
-  const isTls = note('backend-protocol') === 'HTTPS';
+  const isTls = note('backend-protocol')?.toUpperCase() === 'HTTPS' || note('ssl-passthrough') === 'true';
   return [
     `add_header X-Location "${ingress.metadata.name} ${encodeURIComponent(written)}" always;`,
     isSecured && 'if ($scheme = http) { return 308 https://$host$request_uri; }',

@@ -6,7 +6,7 @@ import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { makeCertificate } from '../../src/http-server/index.ts';
-import { realServerObject } from '../support/objects.ts';
+import { ownObject, realServerObject } from '../support/objects.ts';
 import { toParsed } from '../support/parsed.ts';
 import { backendOf, ingress, ingressBasics, pathTo, ruleFor } from '../switch/ingress-objects.ts';
 import { echo as echoServer, SwitchRig } from './switch-rig.ts';
@@ -18,6 +18,18 @@ const annotated = (host: string, nginx: object, ...paths: readonly object[]) =>
   ingress(host, { rules: [ruleFor(host, ...(paths.length === 0 ? [prefix('/', 1)] : paths))] }, { nginx });
 const { cert, key } = makeCertificate('foo.bar.com', Date.now(), Buffer.alloc(8, 1));
 const challenge = '/.well-known/acme-challenge/a-Token_1';
+const password = 'a long pässword: over 16 bytes';
+const hashes = {
+  md5: '$apr1$AACEUgTj$XAGJgcOed2VQ1fP7pFiHO1',
+  sha1: '{SHA}kAJKVHJJv7h50O6+pAKltsWIdtA=',
+  bcrypt: '$2y$05$abcdefghijklmnopqrstuu/GsAkWIkO8mWTDgpdkiVQ7xHtRMhVlW',
+  sha256: '$5$salt$LeK8yy7Yr8ZU9LJ2Skvf1Nh8xL46GwijzJaXpAsQbC3',
+};
+const withUsers = (name: string, stringData: object) => [
+  { apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData },
+  annotated(name, { 'auth-type': 'basic', 'auth-secret': name, 'auth-realm': 'The "staff" %[src]' }),
+];
+const ofServer = makeCertificate('*.example.org', Date.now(), Buffer.alloc(8, 2));
 
 const objects = [
   ...ingressBasics,
@@ -78,6 +90,30 @@ const objects = [
     pattern('/app/(.*)', 1),
   ),
   annotated('no-login', { 'auth-url': 'http://missing/auth' }),
+  ...withUsers('auth-file', {
+    auth: Object.entries(hashes)
+      .map((user) => user.join(':'))
+      .join('\r\n'),
+  }),
+  ...withUsers('auth-map', hashes),
+  ...withUsers('costly', { auth: `ann:${hashes.bcrypt.replace('$05', '$12')}` }),
+  annotated('no-users', { 'auth-type': 'basic', 'auth-secret': 'missing' }),
+  annotated('groups', { 'rewrite-target': '/public/$1' }, pattern('/app(.*)', 1)),
+  annotated('snippet', {
+    'configuration-snippet': `more_set_headers "Content-Security-Policy: default-src 'self';\n  img-src *";
+      add_header X-Frame-Options DENY always; proxy_hide_header Date; # for browsers
+      proxy_set_header X-User ""; sub_filter '</head>' '<b>{</b>';`,
+  }),
+  annotated('next', {
+    'auth-url': 'http://server-4/',
+    'auth-signin': 'https://sso/',
+    'auth-signin-redirect-param': 'to',
+  }),
+  ingress(
+    'pathless',
+    { rules: [{ host: 'pathless' }] },
+    { nginx: { 'permanent-redirect': 'https://new/x' } },
+  ),
   annotated('open', {}),
   ingress('admin', { rules: [ruleFor('open', prefix('/admin', 2))] }, { nginx: { 'auth-type': 'basic' } }),
 ];
@@ -87,9 +123,11 @@ const authServer = http.createServer(({ url, headers }, response) => {
   response.writeHead(headers.cookie === 'session=good' ? 202 : 401, { 'x-user': user }).end();
 });
 
+const tlsServer = https.createServer(ofServer, (_, response) => response.end('{"server":5}'));
+
 let rig: SwitchRig;
 before(async () => {
-  rig = await SwitchRig.start(4, (server) => (server === 4 ? authServer : echoServer(server)));
+  rig = await SwitchRig.start(5, (server) => ({ 4: authServer, 5: tlsServer })[server] ?? echoServer(server));
   await rig.apply(objects.map(toParsed));
 });
 after(() => rig.stop());
@@ -101,8 +139,8 @@ async function ask(url: string, more = {}) {
   return echo?.server ?? (headers.location === undefined ? status : `${status} ${headers.location}`);
 }
 
-async function askByTls(servername: string) {
-  const options = { host: '127.0.0.1', port: rig.tlsPort, servername, ca: cert, agent: false };
+async function askByTls(servername: string, ca = cert) {
+  const options = { host: '127.0.0.1', port: rig.tlsPort, servername, ca, agent: false };
   const [response] = await once(https.get({ ...options, headers: { host: servername } }), 'response');
   return JSON.parse(await text(response));
 }
@@ -169,6 +207,11 @@ describe('annotations', () => {
     'outside/': 403,
     'login/app/a': '302 https://sso.example.org/oauth2/start?rd=http%3A%2F%2Flogin%2Fapp%2Fa',
     'no-login/': 500,
+    'costly/': 500,
+    'no-users/': 500,
+    'groups/app../x': 400,
+    'next/': '302 https://sso/?to=http%3A%2F%2Fnext%2F',
+    'pathless/a': '301 https://new/x',
     'open/': 1,
     'open/admin/users': 500,
   });
@@ -188,6 +231,34 @@ describe('annotations', () => {
       [echo?.url, echo?.headers['x-user'], echo?.headers['x-groups']],
       ['/a', '/oauth2/auth?for=login http://login/app/a', undefined],
     );
+  });
+
+  it('admits only the right password, with each kind of hash, and keeps it from the server', async () => {
+    for (const host of ['auth-file', 'auth-map'])
+      for (const user of [...Object.keys(hashes), 'nobody'])
+        for (const sent of [password, password, `${password}x`, '']) {
+          const authorization = `Basic ${Buffer.from(`${user}:${sent}`).toString('base64')}`;
+          const { status, echo } = await rig.ask({ host, path: '/', headers: { authorization } });
+          const expected = user in hashes && sent === password ? 200 : 401;
+          assert.deepEqual([user, status, echo?.headers['authorization']], [user, expected, undefined]);
+        }
+    const { headers } = await rig.ask({ host: 'auth-file', path: '/' });
+    assert.equal(headers['www-authenticate'], String.raw`Basic realm="The \"staff\" %[src]"`);
+  });
+
+  it('applies the headers of a harmless snippet', async () => {
+    const { headers, echo } = await rig.ask({ host: 'snippet', path: '/', headers: { 'x-user': 'admin' } });
+    assert.deepEqual(
+      [headers['content-security-policy'], headers['x-frame-options'], headers.date, echo.headers['x-user']],
+      ["default-src 'self'; img-src *", 'DENY', undefined, undefined],
+    );
+  });
+
+  it('replaces a forged header of ingress-nginx in an otherwise ordinary request', async () => {
+    for (const name of ['X-Scheme', 'x_scheme', 'X-Original-Forwarded-For', 'X-Real-IP']) {
+      const { echo, body } = await rig.ask({ host: 'open', path: '/', headers: { [name]: 'forged' } });
+      assert.deepEqual([echo.headers['x-scheme'], body.includes('forged')], ['http', false]);
+    }
   });
 
   it('does not believe a client that claims to have used HTTPS', async () => {
@@ -212,5 +283,116 @@ describe('default backends', () => {
       assert.deepEqual([echo?.server, echo?.method, echo?.url], [2, method, '/sub-path']);
     }
     assert.equal(await ask('exact/bar'), 404);
+  });
+});
+
+it('adds a plain Ingress with a new backend without a reload', async () => {
+  await rig.apply(objects.map(toParsed));
+  const sectionsOf = () => rig.desired.allocations.map(({ lines }) => lines);
+  const before = sectionsOf();
+  await rig.apply([...objects, annotated('new', {}, pathTo('/', 'all'))].map(toParsed));
+  assert.deepEqual(sectionsOf(), before);
+});
+
+it('serves other Ingresses, whatever the values of one', async () => {
+  const values = [
+    'if',
+    '-m',
+    '?',
+    '$9',
+    '$',
+    `a'b"c#d\\`,
+    '%[src] }',
+    'a\nb',
+    'é\uD800',
+    'a'.repeat(1000),
+    'a'.repeat(4096),
+    '$1'.repeat(19),
+  ];
+  const notesOf = (value: string) => [
+    ...['rewrite-target', 'app-root', 'upstream-vhost', 'x-forwarded-prefix'].map((name) => ({
+      [name]: value,
+    })),
+    { 'permanent-redirect': `https://${value}/${value}` },
+    {
+      'enable-cors': 'true',
+      'cors-allow-origin': `a://${value}`,
+      'cors-allow-methods': value,
+      'cors-expose-headers': value,
+    },
+    { 'auth-type': 'basic', 'auth-secret': 'auth-map', 'auth-realm': value },
+    {
+      'configuration-snippet': `add_header ${value.slice(0, 9)} '${value}'; more_clear_headers ${value.slice(0, 9)};`,
+    },
+  ];
+  const guards = [
+    { 'auth-url': 'http://server-4/' },
+    { 'auth-url': 'http://server-4/', 'rewrite-target': '/$1' },
+  ];
+  const paths = [...values, '/a', '../a', '(', 'é'.repeat(900), `(${'[^a]'.repeat(230)})`, '@'.repeat(900)];
+  const awkward = [
+    ...values.flatMap(notesOf).map((nginx) => [nginx, pattern('/(a)', 1)]),
+    ...paths.flatMap((path) =>
+      guards.flatMap((nginx) => [exact, pattern].map((type) => [nginx, type(`/${path}`, 1)])),
+    ),
+  ].map(([nginx, path], index) => annotated(`awkward-${index}`, nginx, path));
+  const deep = ingress('deep', { rules: [ruleFor(`*${'.a'.repeat(126)}`, prefix('/', 1))] });
+  await rig.apply([...objects, ...awkward, deep, annotated('later', {})].map(toParsed));
+  assert.equal(await ask('later/'), 1);
+});
+
+it('believes only a trusted proxy about the client', async () => {
+  const parametersRef = { group: 'networking.lvs-operator.io', kind: 'BalancingPolicy', name: 'edge' };
+  const [ingressClass, gateway] = ingressBasics;
+  const headers = { 'x-forwarded-for': '192.0.2.7', 'x-forwarded-host': 'outer', 'x-scheme': 'forged' };
+  for (const [network, expected] of [
+    ['127.0.0.1/32', '192.0.2.7 outer http'],
+    ['192.0.2.0/24', '127.0.0.1 open http'],
+  ]) {
+    const policy = ownObject('BalancingPolicy', 'edge', { requests: { trustedProxies: [network] } });
+    const behind = { ...gateway, spec: { ...gateway.spec, infrastructure: { parametersRef } } };
+    await rig.apply([ingressClass, behind, policy, annotated('open', {})].map(toParsed));
+    const { echo } = await rig.ask({ host: 'open', path: '/', headers });
+    assert.equal(
+      ['x-real-ip', 'x-forwarded-host', 'x-scheme'].map((name) => echo.headers[name]).join(' '),
+      expected,
+    );
+  }
+});
+
+describe('ssl-passthrough', () => {
+  const host = 'pass.example.org';
+  const passing = (more = {}) =>
+    annotated(host, { 'ssl-passthrough': 'true', 'backend-protocol': 'HTTPS', ...more }, prefix('/', 5));
+
+  it("shows the server's certificate, with or without other hosts on the port", async () => {
+    const solver = ingress('renewal', { rules: [ruleFor(host, pattern(challenge, 3))] });
+    for (const others of [ingressBasics, objects]) {
+      await rig.apply([...others, solver, passing()].map(toParsed));
+      assert.equal((await askByTls(host, ofServer.cert)).server, 5);
+      assert.deepEqual([await ask(`${host}/`), await ask(host + challenge)], [`308 https://${host}/`, 3]);
+    }
+    assert.equal((await askByTls('foo.bar.com')).server, 2);
+  });
+
+  it('keeps its Secret from becoming the certificate of another host', async () => {
+    const own = passing();
+    await rig.apply(
+      [...objects.slice(0, 3), { ...own, spec: { ...own.spec, tls: [{ secretName: 'foo' }] } }].map(toParsed),
+    );
+    assert.equal((await askByTls(host, ofServer.cert)).server, 5);
+    await assert.rejects(askByTls('foo.bar.com'));
+  });
+
+  it('bypasses neither its own allow-list nor the login of another Ingress', async () => {
+    const admin = ingress(
+      'staff',
+      { rules: [ruleFor(host, prefix('/admin', 5))] },
+      { nginx: { 'auth-url': 'http://server-4/' } },
+    );
+    for (const own of [[passing({ 'whitelist-source-range': '192.0.2.0/24' })], [passing(), admin]]) {
+      await rig.apply([...objects, ...own].map(toParsed));
+      await assert.rejects(askByTls(host, ofServer.cert));
+    }
   });
 });

@@ -7,7 +7,7 @@ import { explainRequest } from '../../src/switch/desired/explain-request.ts';
 import { translateFolder } from '../../src/switch/folder/translate-folder.ts';
 import { blocksOf, objectsOf } from '../docs/pages.ts';
 import { ownObject } from '../support/objects.ts';
-import { backendOf, ingress, ingressListeners, pathTo, ruleFor } from './ingress-objects.ts';
+import { backendOf, ingress, ingressBasics, ingressListeners, pathTo, ruleFor } from './ingress-objects.ts';
 
 const own = (kind: string, name: string, spec: object, namespace?: string) =>
   ownObject(kind, name, spec, namespace ? { namespace } : {});
@@ -44,18 +44,18 @@ const basics = [
 
 const resolved = { 'sso.example.org': ['198.51.100.9'], 'metadata.example.org': ['169.254.169.254'] };
 
-/** A Gateway among the objects replaces the documented one. */
+/** A Gateway or IngressClass among the objects replaces the documented one. */
 function translate(...objects: readonly object[]) {
-  const hasGateway = objects.some(({ kind }) => kind === 'Gateway');
-  const resources = [...basics.filter(({ kind }) => !hasGateway || kind !== 'Gateway'), ...objects].map(
-    (object) => {
-      const parsed = parseResource(object);
-      const resource = parsed.ok
-        ? parsed.resource
-        : makeStandIn(object, { lastGood: undefined, isDuplicate: false });
-      return { resource: resource ?? assert.fail(JSON.stringify(parsed)) };
-    },
-  );
+  const replaced = objects
+    .map(({ kind }) => kind)
+    .filter((kind) => kind === 'Gateway' || kind === 'IngressClass');
+  const resources = [...basics.filter(({ kind }) => !replaced.includes(kind)), ...objects].map((object) => {
+    const parsed = parseResource(object);
+    const resource = parsed.ok
+      ? parsed.resource
+      : makeStandIn(object, { lastGood: undefined, isDuplicate: false });
+    return { resource: resource ?? assert.fail(JSON.stringify(parsed)) };
+  });
   const desired = translateFolder({
     ...groupResources(resources),
     ownAddresses: undefined,
@@ -215,7 +215,8 @@ describe('annotations beside an open Ingress of the same host', () => {
   const closed = 'Ingress default/admin: status 500';
 
   for (const nginx of [
-    { 'auth-type': 'basic', 'auth-secret': 'users' },
+    { 'auth-type': 'digest', 'auth-secret': 'users' },
+    { 'auth-type': 'basic', 'auth-secret': 'a/users' },
     { 'auth-url': 'https://$host/oauth2/auth' },
     { 'auth-url': 'http://auth/?token=$cookie_token' },
     { 'auth-url': 'http://auth/', 'auth-snippet': 'x' },
@@ -223,8 +224,18 @@ describe('annotations beside an open Ingress of the same host', () => {
     { 'auth-tls-secret': 'default/ca', 'auth-tls-verify-client': 'optional' },
     { 'denylist-source-range': '203.0.113.0/24' },
     { 'configuration-snippet': 'deny all;' },
-    { 'server-snippet': 'set $a b;' },
-    { 'ssl-passthrough': 'true' },
+    { 'server-snippet': 'ssl_verify_client off; if ($host = a) { return 301 https://b; }' },
+    { 'ssl-passthrough': 'true', 'auth-url': 'http://app/' },
+    { 'auth-url': 'http://app/', 'auth-snippet': 'proxy_set_header X-Required-Group admins;' },
+    ...[
+      'gzip on#; deny all;',
+      'gzip on; # \r "\ndeny all; #";',
+      'if ($a) { gzip on; }',
+      'add_header X-A $a;',
+      'more_set_headers -s 404 "A: b";',
+      'more_set_headers "Content-Length: 1";',
+      'gzip "on;',
+    ].map((text) => ({ 'configuration-snippet': text })),
     { 'enable-modsecurity': 'true' },
     { 'backend-protocol': 'FCGI' },
     { 'permanent-redirect': 'ftp://example.org/x' },
@@ -310,6 +321,16 @@ describe('annotations beside an open Ingress of the same host', () => {
     assert.equal(beside({}, '/admin', { annotations: both }).ask(shop, '/admin'), closed);
   });
 
+  it('what ingress-nginx applies to a whole host closes the paths of others that it covers', () => {
+    const { ask, problems } = beside({ 'server-snippet': 'location /metrics { deny all; }' });
+    assert.deepEqual(
+      [ask(shop, '/metrics.txt'), problems],
+      [closed, ['open HostClosed', 'admin IngressClosed']],
+    );
+    assert.match(ask(shop, '/other'), /default\/open/);
+    assert.equal(beside({ 'auth-tls-secret': 'default/ca' }).ask(shop, '/other'), closed);
+  });
+
   it('a canary gets no requests', () => {
     assert.match(beside({ canary: 'true' }).ask(shop, '/admin'), /default\/open/);
   });
@@ -327,6 +348,65 @@ describe('annotations beside an open Ingress of the same host', () => {
     assert.doesNotMatch(beside({ 'enable-cors': 'true' }).lines, admits);
     assert.match(beside({ 'enable-cors': 'true', 'cors-allow-origin': 'https://a.org' }).lines, admits);
   });
+});
+
+describe('the permissions of a class', () => {
+  const annotations = {
+    'networking.lvs-operator.io/login-services': 'a/app',
+    'networking.lvs-operator.io/allow-unverified-backends': 'true',
+  };
+  const permitted = (nginx: object) =>
+    translate(
+      { ...ingressBasics[0], metadata: { name: 'lvs', annotations } },
+      ingress('shop', at(shop), { nginx }),
+    );
+
+  it('share only the listed login Service', () => {
+    assert.deepEqual(permitted({ 'auth-url': 'http://app.a.svc/' }).problems, []);
+    assert.deepEqual(permitted({ 'auth-url': 'http://app.b.svc/' }).problems, ['shop RefNotPermitted']);
+  });
+
+  it('skip verification unless the Ingress asks for it', () => {
+    assert.match(permitted({ 'backend-protocol': 'HTTPS' }).lines, /ssl verify none/);
+    assert.match(
+      permitted({ 'backend-protocol': 'HTTPS', 'proxy-ssl-verify': 'on' }).ask(shop),
+      /status 500/,
+    );
+  });
+});
+
+it('tls without any certificate gets a warning', () => {
+  const bare = ingress('bare', { ...at(shop), tls: [{ hosts: [shop] }] });
+  assert.deepEqual(translate(bare).problems, ['bare NoDefaultCertificate']);
+  assert.deepEqual(translate(bare, ingress('other', { ...at(shop, '/a'), tls })).problems, []);
+});
+
+it('an open pattern hides no longer prefix of an Ingress or a route', () => {
+  const { ask } = translate(
+    ingress('all', at(shop, '/(.*)'), { ...older, nginx: { 'rewrite-target': '/$1' } }),
+    ingress('ui', at(shop, '/ui'), older),
+    route({ hostnames: [shop] }),
+  );
+  assert.deepEqual(
+    ['/ui/a', '/api/a', '/API/a'].map((path) => ask(shop, path).split(':')[0]),
+    ['Ingress a/ui', 'HTTPRoute a/old', 'Ingress a/all'],
+  );
+});
+
+it('ssl-passthrough does not bypass the client certificates of a Gateway', () => {
+  const validation = { caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: 'ca' }] };
+  const { desired, problems } = translate(
+    {
+      ...ingressBasics[1],
+      spec: { listeners: ingressListeners, tls: { frontend: { default: { validation } } } },
+    },
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'ca' }, data: { 'ca.crt': cert } },
+    ingress('shop', { ...at(shop), tls }, { nginx: { 'ssl-passthrough': 'true' } }),
+  );
+  assert.deepEqual(
+    [desired.configuration.listeners.map(({ by }) => by), problems],
+    [['Request', 'Request'], ['shop HostClosed']],
+  );
 });
 
 it('an Ingress of a class that the folder lacks gets only a warning, whatever it contains', () => {

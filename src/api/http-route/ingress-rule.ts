@@ -18,6 +18,8 @@ export interface IngressActions {
   readonly rewrite?: string;
   /** Its location is a template. */
   readonly redirect?: { readonly status: number; readonly location: string; readonly keepsQuery: boolean };
+  /** Its Secret is `namespace/name`. */
+  readonly basicAuth?: { readonly secret: string; readonly realm: string };
   readonly responseHeaders?: readonly ResponseHeader[];
 }
 

@@ -1,8 +1,10 @@
 import * as z from 'zod';
+import { isRecord } from '../../base/index.ts';
 import { parseWith, problem, type ParseOptions, type ParseResult } from '../schema/collect-problems.ts';
 import { fields, flag } from '../schema/fields.ts';
 import { namespacedMetadataSchema, selectMetadata, type NamespacedMetadata } from '../schema/metadata.ts';
 import { readCertificate, type Certificate } from './certificate.ts';
+import { hasPasswords, readSecretEntries, type SecretEntries } from './passwords.ts';
 
 const tlsType = 'kubernetes.io/tls';
 
@@ -15,6 +17,23 @@ export interface SecretResource {
   readonly data: Readonly<Record<'tls.crt' | 'tls.key', string>>;
   /** The parsed `data`. */
   readonly spec: Certificate;
+}
+
+/** The users of an Ingress. Their hashes are checked where they are used, so that a bad edit keeps no old user. */
+export interface PasswordsResource extends Pick<SecretResource, 'apiVersion' | 'kind' | 'metadata'> {
+  readonly type: 'Opaque';
+  readonly stringData: SecretEntries;
+  readonly spec: SecretEntries;
+}
+
+/** Returns undefined for any other Secret. */
+export function parsePasswords(written: unknown): PasswordsResource | undefined {
+  if (!isRecord(written) || written['type'] === tlsType) return undefined;
+  const spec = readSecretEntries(written);
+  const parsed = hasPasswords(spec) && parseWith(namespacedMetadataSchema, written['metadata']);
+  if (parsed === false || !parsed.ok) return undefined;
+  const metadata = { ...selectMetadata(parsed.value), namespace: parsed.value.namespace };
+  return { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', stringData: spec, spec };
 }
 
 const value = () => z.string({ error: () => 'must be text' }).optional();
@@ -32,7 +51,7 @@ const secretSchema = fields({
   kind: z.literal('Secret'),
   metadata: namespacedMetadataSchema,
   type: z.literal(tlsType, {
-    error: () => `must be ${tlsType}: the L7 switch reads only TLS Secrets`,
+    error: () => `must be ${tlsType}: the L7 switch reads only TLS Secrets and hashes of passwords`,
   }),
   immutable: flag().nullish(),
   data: entries(),
@@ -40,7 +59,12 @@ const secretSchema = fields({
 });
 
 /** An invalid certificate is rejected here, so that the last good one stays in use. */
-export function parseSecret(written: unknown, options?: ParseOptions): ParseResult<SecretResource> {
+export function parseSecret(
+  written: unknown,
+  options?: ParseOptions,
+): ParseResult<SecretResource | PasswordsResource> {
+  const passwords = parsePasswords(written);
+  if (passwords !== undefined) return { ok: true, value: passwords };
   const parsed = parseWith(secretSchema, written, options);
   if (!parsed.ok) return parsed;
   const { metadata, data, stringData } = parsed.value;

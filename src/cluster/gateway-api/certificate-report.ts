@@ -19,6 +19,11 @@ export function caCertificatesName(key: string): string {
   return `ConfigMap ${key}`;
 }
 
+/** Returns the report key of a Secret for basic authentication. @param key `namespace/name` */
+export function passwordsName(key: string): string {
+  return `Passwords ${key}`;
+}
+
 /**
  * Returns the report key of a listener with a certificate that clients reject, or soon will.
  * @param gateway `namespace/name`

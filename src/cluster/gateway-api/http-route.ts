@@ -38,6 +38,8 @@ export interface IngressOrigin {
   readonly lacksRedirect?: boolean;
   /** The beginnings of the paths that an annotation closes for all Ingresses of the host. */
   readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
+  /** The backend that gets the TLS connections of its host, if the listener allows that. */
+  readonly passthrough?: BackendRef | undefined;
   /** Those that depend on the other Ingresses of its host. */
   readonly problems?: readonly Problem[];
 }

@@ -119,10 +119,12 @@ function checkServed(
   if (!endsTls(listener)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
   // The events of each Ingress report the problems of its own Secrets.
-  const hasOthers = [...(ingresses?.secrets.keys() ?? [])].some((secret) => {
-    const problem = report.get(secret);
-    return problem === '' || problem?.endsWith(lastGoodInUse) === true;
-  });
+  const hasOthers =
+    (ingresses?.passed?.size ?? 0) > 0 ||
+    [...(ingresses?.secrets.keys() ?? [])].some((secret) => {
+      const problem = report.get(secret);
+      return problem === '' || problem?.endsWith(lastGoodInUse) === true;
+    });
   if (refs.length === 0 && !hasOthers) {
     const message = 'No Ingress has a usable certificate yet.';
     return { status: 'False', reason: 'InvalidCertificateRef', message, isWithout: true };

@@ -9,17 +9,20 @@ import {
 } from '../../base/index.ts';
 import {
   ingressType,
+  passwordsName,
   type GatewayRecord,
   type HttpRoute,
   type Ingress,
   type IngressClassRecord,
 } from '../../cluster/index.ts';
 import {
+  describeMissingPasswords,
   findBackends,
   findIngressClass,
   gatewayController,
   ingressController,
   keepsClientAddresses,
+  listPasswordSecrets,
   reportIngresses,
   translateIngress,
   type Excess,
@@ -132,6 +135,9 @@ export class IngressReconciler {
       const message = certificateReport(kinds).get(secret);
       return message ? [{ reason: 'InvalidCertificateRef', message }] : [];
     });
+    const ofPasswords = listPasswordSecrets(routes)
+      .flatMap((secret) => certificateReport(kinds).get(passwordsName(secret)) || [])
+      .map(describeMissingPasswords);
     const isBlind = !keepsClientAddresses(gateway) && routes.some(({ sourceRanges }) => sourceRanges);
     return {
       addresses: report.isServed ? gateway.addresses : [],
@@ -140,6 +146,7 @@ export class IngressReconciler {
         ...report.problems,
         ...this.#checkBackends(routes),
         ...ofSecrets,
+        ...ofPasswords,
         ...(isBlind ? [noClientAddresses] : []),
       ],
     };

@@ -1,4 +1,11 @@
-import { parseResource, readCaCertificates, type Certificate } from '../../api/index.ts';
+import {
+  parseResource,
+  readCaCertificates,
+  readPasswords,
+  readSecretEntries,
+  type Certificate,
+  type Passwords,
+} from '../../api/index.ts';
 import { configMapType, fieldsOf, secretType } from '../../cluster/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
 import type { CertificateKind } from './certificate-reader.ts';
@@ -10,7 +17,8 @@ export const servedCertificates: CertificateKind<Certificate> = {
   parse: (object) => {
     const secret = { ...object, apiVersion: 'v1', kind: 'Secret' };
     const parsed = parseResource(secret, { unknownFields: 'ignore' });
-    if (parsed.ok && parsed.resource.kind === 'Secret') return parsed.resource.spec;
+    if (parsed.ok && parsed.resource.kind === 'Secret')
+      return parsed.resource.type === 'Opaque' ? 'it has no certificate' : parsed.resource.spec;
     return (parsed.ok ? [] : parsed.problems.map(({ message }) => message)).join(' ');
   },
 };
@@ -20,6 +28,13 @@ export const caCertificates: CertificateKind<{ readonly pem: string }> = {
   type: configMapType,
   keepsLast: false,
   parse: parseCaCertificates,
+};
+
+/** The users of basic authentication. A bad edit may have been meant to remove one, so it closes the Ingress. */
+export const passwordSecrets: CertificateKind<Passwords> = {
+  type: secretType,
+  keepsLast: false,
+  parse: (object) => readPasswords(readSecretEntries(object)),
 };
 
 const entry = 'ca.crt';

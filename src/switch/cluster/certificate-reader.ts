@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { parseObjectKey } from '../../base/index.ts';
 import { lastGoodInUse, type ClusterConnection } from '../../cluster/index.ts';
 import { isKubeError, type KubeObject, type ResourceType } from '../../kube/index.ts';
@@ -40,11 +41,11 @@ const retryMs = 5000;
 const paceMs = 50;
 
 /**
- * Reads the Secrets that Gateways reference, or the ConfigMaps of BackendTLSPolicies. It gets each by name, without
+ * Reads the Secrets of Gateways and Ingresses, or the ConfigMaps of BackendTLSPolicies. It gets each by name, without
  * list or watch, so that a namespace has to grant only `get`. Keys stay in the memory of this process and of HAProxy.
  * An object that is briefly deleted stays in use, but one that we may no longer read does not.
  */
-export class CertificateReader<Content extends { readonly pem: string }> {
+export class CertificateReader<Content extends object> {
   readonly #options: CertificateReaderOptions<Content>;
   readonly #objects = new Map<string, Held<Content>>();
   #isClosed = false;
@@ -120,7 +121,7 @@ export class CertificateReader<Content extends { readonly pem: string }> {
     }
     const isFine = held.problem === '' && !held.isMissing;
     this.#schedule(key, held, Math.max(isFine ? refreshMs : retryMs, this.#objects.size * paceMs));
-    const hasChanged = held.content?.pem !== before.content?.pem || held.problem !== before.problem;
+    const hasChanged = !isDeepStrictEqual(held.content, before.content) || held.problem !== before.problem;
     if (hasChanged && this.#objects.get(key) === held) onChange();
   }
 }

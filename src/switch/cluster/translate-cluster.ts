@@ -10,6 +10,9 @@ import {
 import {
   findOwnCertificateRef,
   gatewayController,
+  isOfIngress,
+  listPasswordSecrets,
+  mostPasswordSecrets,
   validateListeners,
   needsSwitch,
   remarksOnCertificate,
@@ -88,6 +91,20 @@ export function findSecrets(objects: ClusterObjects): ReadonlySet<string> {
       ...ingressSecretsOf(gateway, listener, world).keys(),
     ]),
   );
+}
+
+/** The Secrets for basic authentication, as `namespace/name`, within and beyond the limit of each namespace. */
+export function findPasswordSecrets(
+  objects: ClusterObjects,
+): Readonly<Record<'wanted' | 'surplus', readonly string[]>> {
+  const routes = listCounted(objects).flatMap((gateway) =>
+    objects.routesOf(objectKey(gateway)).filter(isOfIngress),
+  );
+  const lists = [...Map.groupBy(routes, ({ namespace }) => namespace).values()].map(listPasswordSecrets);
+  return {
+    wanted: lists.flatMap((list) => list.slice(0, mostPasswordSecrets)),
+    surplus: lists.flatMap((list) => list.slice(mostPasswordSecrets)),
+  };
 }
 
 /** The ConfigMaps with which Gateways verify their clients, as `namespace/name`. */

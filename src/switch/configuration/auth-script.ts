@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { passwordScript } from './basic-auth.ts';
 
 /** The Lua actions of `external-auth.ts`. They set `txn.authorized` only if the server has allowed the request. */
 export const authScript = String.raw`-- lvs-operator writes this file.
@@ -213,7 +214,7 @@ core.register_action('add_cookies', { 'http-res' }, function(txn)
   for cookie in txn:get_var('txn.cookies'):gmatch('[^\n]+') do txn.http:res_add_header('set-cookie', cookie) end
   txn:unset_var('txn.cookies')
 end)
-`;
+${passwordScript}`;
 
 /** The script's file is named like the configuration, with this ending. A new script thus reloads HAProxy. */
 export const authScriptEnding = `.${hash('sha256', authScript).slice(0, 8)}.lua`;

@@ -1,4 +1,5 @@
 import { formatAuthFrontend, formatAuthSettings, isAuthorizer, needsAuthorization } from './external-auth.ts';
+import { listUserlists } from './basic-auth.ts';
 import { formatFrontend } from './frontends.ts';
 import { socketFolderVariable, type Listener, type ProcessSettings } from './listener.ts';
 import { formatSharing, limitOpenRequests, type BackendClass } from './open-requests.ts';
@@ -100,6 +101,7 @@ export function formatConfiguration(
       `set-var ${formatSharing(backends)}`,
       ...(uid === undefined ? [] : [`uid ${uid}`, `gid ${uid}`]),
     ]),
+    ...listUserlists(backends).map(([title, users]) => section(title, users)),
     section('defaults common', [
       'mode http',
       // HAProxy changes its defaults between versions: from 3.3, it balances at random.

@@ -6,6 +6,7 @@
 import { hash } from 'node:crypto';
 import type { AuthSubrequest, HttpFilterSettings } from '../../api/index.ts';
 import { authScriptEnding } from './auth-script.ts';
+import { checksPasswordsInLua } from './basic-auth.ts';
 import { socketFolderVariable, type ProcessSettings } from './listener.ts';
 import { relaxParser } from './request-rules.ts';
 import { alwaysReuse } from './server-connections.ts';
@@ -72,7 +73,7 @@ type Sections = readonly { readonly lines: readonly string[] }[];
 
 /** Whether the configuration needs the script and its frontend. Without the filter, HAProxy runs no Lua. */
 export function needsAuthorization(backends: Sections): boolean {
-  return backends.some(({ lines }) => hasExternalAuth(lines));
+  return backends.some(({ lines }) => hasExternalAuth(lines) || checksPasswordsInLua(lines));
 }
 
 /** The directives for the section `global`. Each thread has its own interpreter, so none waits for another. */

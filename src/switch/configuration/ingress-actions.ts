@@ -7,6 +7,7 @@ import {
   type TemplateVariable,
 } from '../../api/index.ts';
 import { quoted } from './quote.ts';
+import { ofIngressNginx } from './request-rules.ts';
 import { parentOrNul } from './request-target.ts';
 
 const samples: Readonly<Record<TemplateVariable, string>> = {
@@ -25,7 +26,7 @@ export function formatIngressHeaders(trustsProxies: boolean): readonly string[] 
   const add = (name: string, sample: string, mayExist = trustsProxies): string =>
     `http-request add-header ${name} %[${sample}]${mayExist ? ` if !{ req.fhdr(${name}) -m found }` : ''}`;
   return [
-    `http-request del-header '^x[-_](?:scheme$|original[-_]forwarded[-_])' -m reg`,
+    `http-request del-header '^${ofIngressNginx}$' -m reg if { var(txn.unusual) -m found }`,
     ...(trustsProxies ? ['http-request set-var(txn.client,ifnotset) src'] : []),
     add('x-real-ip', trustsProxies ? 'var(txn.client)' : 'src'),
     add('x-forwarded-host', samples.http_host),

@@ -86,6 +86,7 @@ export function requestRules(input: RequestInput, early: readonly string[]): rea
           (action) => unusual(action),
         )),
     ...certificate,
+    unusual('set-var(txn.unusual) bool(true)'),
     // From here on, every request counts as ordinary.
     unusual('set-var(txn.path) path'),
   ];
@@ -96,7 +97,13 @@ export function requestRules(input: RequestInput, early: readonly string[]): rea
  * that exceeds a limit of PCRE2 fails, which is safe.
  */
 function ordinaryTests(trustsProxies: boolean): readonly string[] {
-  const names = ['host', 'transfer-encoding', ...hopHeaders, ...(trustsProxies ? [] : [aboutClient])];
+  const names = [
+    'host',
+    'transfer-encoding',
+    ofIngressNginx,
+    ...hopHeaders,
+    ...(trustsProxies ? [] : [aboutClient]),
+  ];
   const otherLines = String.raw`(?:(?!(?:${names.join('|')}):)${headerName}: [^\n\x00]*+\n)*+`;
   return [
     String.raw`{ req.hdrs -i -m reg '^${otherLines}host: ${validHost}\r\n${otherLines}\r\n\z' }`,
@@ -116,7 +123,9 @@ const hopHeaders = ['connection', 'upgrade', 'http2-settings'];
 /** Headers that identify the client to servers. Some servers treat "_" as "-". */
 const aboutClient =
   '(?:x[-_](?:forwarded(?:[-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)';
-/** Those of them that a trusted proxy may send. */
+/** More of them, which only the backends of Ingresses remove. A request with one has `txn.unusual`. */
+export const ofIngressNginx = 'x[-_](?:scheme|original[-_]forwarded[-_](?:for|host))';
+/** Those of `aboutClient` that a trusted proxy may send. */
 const fromProxy = '(x-forwarded-[a-z0-9-]+|x-real-ip)$';
 
 type Headers = readonly (readonly [name: string, value: string])[];

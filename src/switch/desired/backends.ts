@@ -1,5 +1,11 @@
 import { hash } from 'node:crypto';
-import { formatObjectRef, listExternalAuth, type HttpRouteRule, type ObjectRef } from '../../api/index.ts';
+import {
+  formatObjectRef,
+  listExternalAuth,
+  type HttpRouteRule,
+  type ObjectRef,
+  type Passwords,
+} from '../../api/index.ts';
 import {
   formatAllowedConnections,
   formatAllowedRequests,
@@ -10,6 +16,7 @@ import {
   formatConnectionBalancing,
   type RequestPolicy,
 } from '../configuration/balancing.ts';
+import { formatBasicAuth } from '../configuration/basic-auth.ts';
 import { forConnections, type BackendSection } from '../configuration/configuration.ts';
 import { formatAuthorizer } from '../configuration/external-auth.ts';
 import { formatFilters, type FilterContext } from '../configuration/filters.ts';
@@ -97,6 +104,8 @@ export interface RuleContext extends FilterContext {
   readonly isGrpc: boolean;
   readonly policy: RequestPolicy | undefined;
   readonly allowList?: AllowList | undefined;
+  /** The users of its basic authentication, or undefined if their Secret cannot be used. */
+  readonly passwords?: Passwords | undefined;
   /** The servers of the rule's ExternalAuth filters, in the order of `listExternalAuth`. @default none */
   readonly authServers?: readonly (FoundServers | UnusableBackend)[];
 }
@@ -135,6 +144,8 @@ export function weighBackends(
   context: RuleContext,
   serversOf: (index: number) => FoundServers | UnusableBackend,
 ): readonly WeighedBackend[] {
+  if (rule.actions?.basicAuth && context.passwords === undefined)
+    return [{ backend: answer(500, 'The passwords of this route cannot be used.', []), weight: 1 }];
   const filters = listExternalAuth(rule);
   if (filters.length === 0) return shareRequests(rule, context, serversOf);
   const asked = filters.flatMap((filter, index) => {
@@ -171,12 +182,18 @@ export function isRedirect({ filters, actions }: HttpRouteRule): boolean {
 /** Returns the directives that all backends of a rule share. */
 function formatRule(rule: HttpRouteRule, context: RuleContext): readonly string[] {
   const { filters, actions } = rule;
-  const { allowList, policy } = context;
+  const { allowList, policy, passwords = new Map() } = context;
+  const { cors = [], others = [] } = Object.groupBy(filters, ({ type }) =>
+    type === 'CORS' ? 'cors' : 'others',
+  );
   const trustsProxies = (policy?.spec.requests?.trustedProxies ?? []).length > 0;
   return [
     ...(actions && !isRedirect(rule) ? formatIngressHeaders(trustsProxies) : []),
     ...(allowList ? formatAllowedRequests(allowList) : []),
-    ...formatFilters(filters, context),
+    // A preflight request has no password.
+    ...formatFilters(cors, context),
+    ...(actions?.basicAuth ? formatBasicAuth(actions.basicAuth.realm, passwords) : []),
+    ...formatFilters(others, context),
     ...(actions ? formatActions(actions) : []),
   ];
 }

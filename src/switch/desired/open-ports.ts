@@ -11,7 +11,10 @@ import {
   keepsClientAddresses,
   validateListeners,
   validationOf,
+  isOfIngress,
+  type AttachedListener,
   type CertificateRights,
+  type IngressRoute,
 } from '../../gateway/index.ts';
 import { caCertificatesFile } from '../configuration/backend-tls.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
@@ -38,6 +41,8 @@ export function describeRejectedCertificate(secret: string, { why, lastGood }: R
 export interface OpenListener extends PortListener, Caller {
   readonly gateway: GatewayRecord;
   readonly listener: GatewayListener;
+  /** Set for the part of an HTTPS listener that passes the host of this route through. */
+  readonly passed?: IngressRoute;
 }
 
 export interface OpenPorts {
@@ -109,7 +114,7 @@ export function openPorts(
   const ports = world.ports.map((port) => {
     const listeners = port.listeners.flatMap(({ gateway, name }) => {
       const listener = gateway.listeners.find((one) => one.name === name);
-      return listener === undefined ? [] : [open(gateway, listener)];
+      return listener === undefined ? [] : withPassedHosts(open(gateway, listener), world);
     });
     const policies = listeners.map(({ policy }) => policy);
     const isDirect = listeners.every(({ gateway }) => keepsClientAddresses(gateway));
@@ -151,12 +156,31 @@ export function ingressSecretsOf(
   listener: GatewayListener,
   world: Pick<SwitchWorld, 'routesOf' | 'labelsOf'>,
 ): ReadonlyMap<string, readonly string[]> {
-  if (listener.tls?.isForIngresses !== true) return new Map();
+  return (listener.tls?.isForIngresses && admissionOf(gateway, listener, world)?.secrets) ?? new Map();
+}
+
+/** Each host with `ssl-passthrough` is laid out like a TLS listener of its own. */
+function withPassedHosts(open: OpenListener, world: SwitchWorld): readonly OpenListener[] {
+  const { gateway, listener, mode } = open;
+  const isAsked =
+    mode === 'HTTPS' &&
+    world.routesOf(objectKey(gateway)).some((one) => isOfIngress(one) && one.ingress.passthrough);
+  const hosts = isAsked ? admissionOf(gateway, listener, world)?.passed : undefined;
+  const passing = { ...open, mode: 'Passthrough', keepsTls: true, certificates: [] } as const;
+  return [
+    ...(hosts?.has(open.hostname) === true ? [] : [open]),
+    ...Array.from(hosts ?? [], ([hostname, passed]) => ({ ...passing, hostname, passed })),
+  ];
+}
+
+function admissionOf(
+  ...[gateway, listener, world]: Parameters<typeof ingressSecretsOf>
+): AttachedListener['ingresses'] {
   const attached = attachRoutes(gateway, world.routesOf(objectKey(gateway)), {
     listeners: validateListeners(gateway, { hasSwitches: true }),
     labelsOf: (namespace) => world.labelsOf(namespace),
   });
-  return attached.find((one) => one.listener === listener)?.ingresses?.secrets ?? new Map();
+  return attached.find((one) => one.listener === listener)?.ingresses;
 }
 
 /** Gateways that share a port get the lowest limit, the proxies that all of them trust, and the longest drain. */

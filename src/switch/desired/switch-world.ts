@@ -1,4 +1,4 @@
-import type { BalancingPolicyResource, Certificate, ObjectRef } from '../../api/index.ts';
+import type { BalancingPolicyResource, Certificate, ObjectRef, Passwords } from '../../api/index.ts';
 import type {
   GatewayClassRecord,
   GatewayRecord,
@@ -31,6 +31,8 @@ export interface SwitchWorld extends Pick<BackendWorld, 'service' | 'tlsPolicies
   balancingPolicy(key: string): BalancingPolicyResource | undefined;
   /** Returns undefined if the Secret has no usable certificate. */
   certificate(secret: string): Certificate | undefined;
+  /** Returns the users of a Secret, or a sentence that says why it cannot be used. */
+  readonly passwords?: (secret: string) => Passwords | string | undefined;
   readonly problemOfCaCertificates: ProblemOfCaCertificates;
   /** CA certificates in PEM. @param key a ConfigMap, or `System` */
   caCertificates(key: string): string | undefined;

@@ -31,6 +31,8 @@ interface RouteContext {
   readonly world: SwitchWorld;
   /** Whether connections come from a director's address instead of the client's. */
   readonly isBehindNat: boolean;
+  /** Whether TLS is passed through to the servers. */
+  readonly keepsTls: boolean;
   /** @param isAuth whether it authorizes requests. No policy applies then, because a sorry server would allow all. */
   readonly serversOf: (backend: Backend | undefined, isAuth?: boolean) => FoundServers | UnusableBackend;
 }
@@ -55,7 +57,7 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
   const creationTimestamp = ingress?.isFallback === true ? `ultimately ${createdAt}` : createdAt;
   const origin = { metadata: { namespace, name, creationTimestamp } };
   const object = { kind: writtenKindOf(route), namespace, name };
-  if (route.kind === 'TLSRoute') {
+  if (route.kind === 'TLSRoute' || context.keepsTls) {
     const backends = findBackends(route, world);
     const shares = weighConnections(route.backendRefs, { policy, allowList }, (index) =>
       serversOf(backends[index]),
@@ -81,13 +83,15 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
     const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, world).map((backend) =>
       serversOf(backend, true),
     );
+    const users = rule.actions?.basicAuth && world.passwords?.(rule.actions.basicAuth.secret);
+    const passwords = typeof users === 'string' ? undefined : users;
     const isGuard = record.isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
     return rule.matches.flatMap((match, matchIndex) => {
       // The further matches of an Ingress's rule are other spellings of the first.
       const [written = match] = ingress ? rule.matches : [];
       const prefix = written.path.type === 'PathPrefix' ? prefixOf(written) : '';
       const isGrpc = kind === 'GRPCRoute';
-      const ofRule = { prefix, port, scheme, policy, isGrpc, allowList, authServers } as const;
+      const ofRule = { prefix, port, scheme, policy, isGrpc, allowList, authServers, passwords } as const;
       const shares = weighBackends(rule, ofRule, (index) => serversOf(backends[index]));
       const named = withRule(shares, object, ingress?.rule ?? ruleIndex, isGuard);
       const outcome = isUntimed(rule.timeouts)

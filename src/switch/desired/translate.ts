@@ -214,7 +214,14 @@ export class Translation {
       // Its routes count towards the limits, but it has no table that would tell their size.
       if (listeners.length === 0 && routes.length > 0) budget?.giveUp();
       for (const { namespace } of routes) budget?.namespaces.add(namespace);
-      return listeners.flatMap((listener) => routes.map((route) => ({ route, listener })));
+      const admitted = new Set(routes);
+      return listeners.flatMap((listener) => {
+        const { passed } = listener.open;
+        return (passed ? [passed].filter((one) => admitted.has(one)) : routes).map((route) => ({
+          route,
+          listener,
+        }));
+      });
     });
   }
 
@@ -277,6 +284,7 @@ export class Translation {
       const matches = translateRoute(route, {
         listener: open.listener,
         policy: open.policy,
+        keepsTls: open.keepsTls,
         world: this.#world,
         isBehindNat: this.#world.hasSourceNat === true && !keepsClientAddresses(open.gateway),
         serversOf: (backend, isAuth = false) => {

@@ -1,6 +1,13 @@
 /** Finds the problems of Ingresses that depend on other objects. */
 import { objectKey } from '../../base/index.ts';
-import { attachRoutes, findBackends, reportIngresses, validateListeners } from '../../gateway/index.ts';
+import {
+  attachRoutes,
+  describeMissingPasswords,
+  findBackends,
+  listPasswordSecrets,
+  reportIngresses,
+  validateListeners,
+} from '../../gateway/index.ts';
 import type { Rejection } from '../../plan/index.ts';
 import { describeRejectedCertificate } from '../desired/open-ports.ts';
 import type { RuntimeFacts } from '../desired/translate.ts';
@@ -35,9 +42,15 @@ export function findIngressProblems(
         : `There is no Secret ${secret} with a valid certificate.`;
       return [{ reason: 'InvalidCertificateRef', message }];
     });
+    const ofPasswords = listPasswordSecrets(routes)
+      .map((secret) => world.passwords?.(secret))
+      .filter((users) => typeof users === 'string')
+      .map(describeMissingPasswords);
     return [
       ...problems,
-      ...[...ofGateway, ...ofBackends, ...ofSecrets].map((one) => ingressProblem(resource, one)),
+      ...[...ofGateway, ...ofBackends, ...ofSecrets, ...ofPasswords].map((one) =>
+        ingressProblem(resource, one),
+      ),
     ];
   });
 }

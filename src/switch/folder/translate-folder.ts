@@ -1,4 +1,4 @@
-import { objectRefOf, type RealServerResource } from '../../api/index.ts';
+import { objectRefOf, readPasswords, type RealServerResource } from '../../api/index.ts';
 import { diffLists, isSameList, objectKey, type IpAddress } from '../../base/index.ts';
 import { gatewayController } from '../../gateway/index.ts';
 import type { GroupedResources } from '../../manifests/index.ts';
@@ -174,6 +174,7 @@ function hasSameFrame(a: FolderInput, b: FolderInput): boolean {
     namespaces: false,
     configMaps: false,
     secrets: false,
+    passwords: false,
     unreadableNamespaces: false,
     unreadableVirtualServices: false,
   };
@@ -198,6 +199,7 @@ function makeWorld(
     list: readonly Resource[],
   ) => new Map(list.map((one) => [objectKey(one.metadata), one]));
   const [secrets, configMaps] = [byKey(input.secrets), byKey(input.configMaps)];
+  const passwords = byKey(input.passwords);
   // The uid is dropped, because session cookies would be derived from it, and only some copies of a file have it.
   const policies = byKey(
     input.balancingPolicies.map(({ metadata: { namespace, name }, ...policy }) => ({
@@ -230,6 +232,13 @@ function makeWorld(
     service: (namespace, name) => records.service(objectKey({ namespace, name })),
     balancingPolicy: (key) => policies.get(key),
     certificate: (key) => secrets.get(key)?.spec,
+    passwords: (key) => {
+      const secret = passwords.get(key);
+      const users = secret && readPasswords(secret.spec);
+      return typeof users === 'string'
+        ? `Secret ${key}: ${users}.`
+        : (users ?? `There is no Secret ${key} with hashes of passwords.`);
+    },
     tlsPoliciesOf: () => records.tlsPolicies,
     problemOfCaCertificates: (key) => (configMaps.has(key) ? '' : `There is no ConfigMap ${key}.`),
     caCertificates: (key) => (key === 'System' ? input.systemCaCertificates : configMaps.get(key)?.spec.pem),
