@@ -221,4 +221,5 @@ export { customResourceDefinitions, type CustomResourceDefinition } from './cust
 export { kindReferences, type KindReference } from './reference.ts';
 export type { OpenApiSchema } from './schema/open-api.ts';
 export type { CelValidation } from './schema/cel.ts';
+export { parseChartValues, type ChartValues } from './ingress/chart-values.ts';
 export { validateIngress, type IngressResource } from './ingress/ingress.ts';

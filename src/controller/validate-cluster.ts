@@ -6,6 +6,7 @@ import {
   parseResource,
   requestedAddresses,
   type AddressPoolResource,
+  type ChartValues,
   type FieldPath,
   type ObjectRef,
   type Resource,
@@ -22,6 +23,7 @@ import {
   type Severity,
 } from '../manifests/index.ts';
 import { computeDesiredState } from '../plan/index.ts';
+import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
 import { isOurService, objectsOf } from './services/service-objects.ts';
 
 export interface ClusterProblem extends Problem {
@@ -40,7 +42,12 @@ interface Written {
 
 const noCluster = { nodeAddresses: [], podCidrs: [], serviceCidrs: [], apiServerAddresses: [] };
 
-export function validateForCluster(reading: ManifestReading): {
+/** @param values without them, a closed Ingress is no error: it may be for another controller, or be allowed */
+export function validateForCluster(
+  reading: ManifestReading,
+  values?: ChartValues,
+): {
+  readonly ingresses: readonly { readonly object: string; readonly verdict: IngressVerdict['verdict'] }[];
   readonly problems: readonly ClusterProblem[];
   readonly summary: string;
 } {
@@ -128,10 +135,23 @@ export function validateForCluster(reading: ManifestReading): {
       found.reason === 'VirtualServiceNotFound' ? { ...found, severity: 'warning' } : found,
     );
   }
+  const severities = { Served: 'note', Differs: 'warning', Closed: values ? 'error' : 'warning' } as const;
+  const ingresses = judgeIngresses(resources, values ?? {}).map(({ resource, verdict, findings }) => {
+    const object = formatObjectRef(objectRefOf(resource));
+    const written = all.get(object);
+    if (written !== undefined)
+      for (const one of findings)
+        report(written, ['metadata', 'name'], { ...one, severity: severities[one.verdict] });
+    return { object, verdict };
+  });
   const objects = formatCount(reading.objects.size + (reading.services?.length ?? 0), 'object');
   const unchecked =
     hasPools || resources.virtualServices.length === 0 ? '' : ', without an AddressPool to check addresses';
-  return { problems, summary: `${objects} in ${formatCount(reading.files.length, 'file')}${unchecked}` };
+  return {
+    problems,
+    ingresses,
+    summary: `${objects} in ${formatCount(reading.files.length, 'file')}${unchecked}`,
+  };
 }
 
 /** Fills in what the API server would. Manifests of dual-stack Services seldom list both families. */

@@ -39,7 +39,7 @@ export {
 } from './listeners.ts';
 export { commonHostnames } from './hostnames.ts';
 export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes } from './ingress-classes.ts';
-export { reportIngresses, type IngressReport } from './ingress-reports.ts';
+export { isServedDespite, reportIngresses, type IngressReport } from './ingress-reports.ts';
 export { translateIngress } from './ingress-routes.ts';
 export { countingFields, limitsOfSwitches } from './request-policy.ts';
 export { backendsReady, shadowedAdvice } from './route-conditions.ts';

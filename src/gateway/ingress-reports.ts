@@ -14,6 +14,18 @@ export interface IngressReport {
   readonly problems: readonly Problem[];
 }
 
+const ofServed: ReadonlySet<string> = new Set([
+  'AnnotationIgnored',
+  'CertificateUnused',
+  'DiffersFromNginx',
+  'NoDefaultCertificate',
+]);
+
+/** Whether the rules of an Ingress with this problem still reach their servers. */
+export function isServedDespite({ reason }: Pick<Problem, 'reason'>): boolean {
+  return ofServed.has(reason);
+}
+
 /**
  * @param routes all that name the Gateway
  * @param listeners with their routes before the quotas

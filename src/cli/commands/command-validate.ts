@@ -8,6 +8,7 @@ import { oneOf, UsageError, type Command, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { configFlag } from '../flags/common-flags.ts';
+import { readChartValues } from '../flags/read-chart-values.ts';
 import { findHostConfiguration, readConfiguration } from '../flags/read-configuration.ts';
 import { formatProblems } from '../format/format-problems.ts';
 
@@ -27,6 +28,11 @@ A DirectorConfiguration among the files is checked too. Without --config, it app
 With --to cluster, it checks the objects as the controller would, including Services of type LoadBalancer with their
 annotations. It asks no cluster. If AddressPools are among the files, it takes them for all that exist.
 
+It also tells how each Ingress would be served after a move from ingress-nginx. An Ingress whose requests would fail
+is a warning, and with --values an error:
+
+  kubectl get ingress -A -o yaml | lvs-operator validate --to cluster -
+
 The file - is standard input: kustomize build | lvs-operator validate -
 
 Exit status: 0 without errors, 1 with errors.`,
@@ -39,6 +45,12 @@ Exit status: 0 without errors, 1 with errors.`,
       default: 'files',
       description: 'Where the objects will be used.',
     },
+    {
+      name: 'values',
+      type: 'string',
+      placeholder: 'FILE',
+      description: 'With --to cluster, the values of the Helm chart, which say what Ingresses may do.',
+    },
     configFlag,
     { name: 'quiet', type: 'boolean', description: 'Print only errors and warnings.' },
     ...outputFlags,
@@ -50,11 +62,19 @@ Exit status: 0 without errors, 1 with errors.`,
     const asJson = isJson(input);
     const paths = [...input.positionals, ...[input.strings['manifests'] ?? []].flat()];
     if (paths.length === 0) throw new UsageError('name at least one file or folder');
-    const config = input.strings['config'];
+    const { config, values } = input.strings;
     const isQuiet = input.booleans['quiet'] === true;
     if (isCluster && config !== undefined) throw new UsageError('--config works only with --to files');
-    const { summary, omitted, ...found } = isCluster
-      ? checkForCluster(paths)
+    if (!isCluster && values !== undefined) throw new UsageError('--values works only with --to cluster');
+    if (values === '-' && paths.includes('-'))
+      throw new UsageError('standard input can give the manifests or --values, not both');
+    const {
+      summary,
+      omitted,
+      ingresses = [],
+      ...found
+    } = isCluster
+      ? checkForCluster(paths, values)
       : checkForHost(paths, config, isQuiet ? { err: () => {} } : io);
     const problems = found.problems
       .filter(({ severity }) => !isQuiet || severity !== 'note')
@@ -64,7 +84,14 @@ Exit status: 0 without errors, 1 with errors.`,
     const [errors, warnings] = [count('error'), count('warning')];
     const status = errors === 0 ? 0 : 1;
     if (asJson) {
-      io.out(`${formatPrintableJson({ schemaVersion: 1, errors, warnings, problems }, 2)}\n`);
+      const result = {
+        schemaVersion: 1,
+        errors,
+        warnings,
+        problems,
+        ...(ingresses.length > 0 && { ingresses }),
+      };
+      io.out(`${formatPrintableJson(result, 2)}\n`);
       return Promise.resolve(status);
     }
     io.out(formatProblems(problems, label, isQuiet ? { ...omitted, note: 0 } : omitted));
@@ -72,12 +99,21 @@ Exit status: 0 without errors, 1 with errors.`,
       errors === 0 ? 'no errors' : formatCount(errors, 'error'),
       ...(warnings === 0 ? [] : [formatCount(warnings, 'warning')]),
     ];
-    if (!isQuiet) io.out(`${summary}: ${counts.join(', ')}\n`);
+    if (!isQuiet) io.out(`${formatVerdicts(ingresses)}${summary}: ${counts.join(', ')}\n`);
     return Promise.resolve(status);
   },
 };
 
+type Verdicts = ReturnType<typeof validateForCluster>['ingresses'];
+
+function formatVerdicts(ingresses: Verdicts): string {
+  if (ingresses.length === 0) return '';
+  const { Served = [], Differs = [], Closed = [] } = Object.groupBy(ingresses, ({ verdict }) => verdict);
+  return `Ingresses: ${Served.length} served, ${Differs.length} served with differences, ${Closed.length} closed in whole or in part\n`;
+}
+
 interface Checked {
+  readonly ingresses?: Verdicts;
   readonly summary: string;
   readonly omitted: Counts;
   readonly problems: readonly {
@@ -97,7 +133,8 @@ function checkForHost(
   return { ...found, problems: [...found.problems, ...validateRoutes(found.reading)] };
 }
 
-function checkForCluster(paths: readonly string[]): Checked {
+function checkForCluster(paths: readonly string[], valuesFile: string | undefined): Checked {
+  const values = valuesFile === undefined ? undefined : readChartValues(valuesFile);
   const reading = readManifestPaths(paths);
-  return { ...validateForCluster(reading), omitted: { ...reading.omitted, note: 0 } };
+  return { ...validateForCluster(reading, values), omitted: { ...reading.omitted, note: 0 } };
 }

@@ -189,14 +189,14 @@ function addressOutline({ className, isDeleting, annotations, status }: GatewayR
   return { className, isDeleting, annotations, addresses: status.addresses.map(({ value }) => value) };
 }
 
-const noClientAddresses: Problem = {
+export const noClientAddresses: Problem = {
   reason: 'NoClientAddresses',
   message:
     'Its source ranges refuse every client that no trusted proxy reports, because the Gateway sees only directors. ' +
     `Give the Gateway the annotation ${apiGroup}/forwarding: DR.`,
 };
 
-function noGateway({ name, gateway }: IngressClassRecord): Problem {
+export function noGateway({ name, gateway }: IngressClassRecord): Problem {
   const message =
     gateway === undefined
       ? `The parameters of IngressClass ${name} must name a Gateway, with its apiGroup, kind, namespace and name.`

@@ -5,6 +5,7 @@ import { parseIngress, parseIngressClass, type Ingress } from '../../cluster/ind
 import {
   findIngressClass,
   ingressController,
+  isServedDespite,
   translateIngress,
   type IngressRoute,
 } from '../../gateway/index.ts';
@@ -17,12 +18,6 @@ export interface FolderIngress {
   readonly problems: readonly Rejection[];
 }
 
-const ofServed: ReadonlySet<string> = new Set([
-  'AnnotationIgnored',
-  'CertificateUnused',
-  'DiffersFromNginx',
-  'NoDefaultCertificate',
-]);
 const known = new WeakMap<IngressResource, Ingress>();
 
 /** Leaves out the Ingresses of other controllers. */
@@ -60,7 +55,7 @@ export function ingressProblem(
   resource: IngressResource,
   { reason, message, severity: given }: Problem & { readonly severity?: Rejection['severity'] },
 ): Rejection {
-  const severity = given ?? (ofServed.has(reason) ? 'warning' : 'error');
+  const severity = given ?? (isServedDespite({ reason }) ? 'warning' : 'error');
   const path = message.includes('The annotation ') ? ['metadata', 'annotations'] : ['spec'];
   return { object: objectRefOf(resource), path, severity, reason, message };
 }

@@ -1,0 +1,30 @@
+/** The values of the Helm chart that decide how Ingresses are served. The chart itself checks the others. */
+import type * as z from 'zod';
+import { parseWith, type ParseResult } from '../schema/collect-problems.ts';
+import { fields, flag, integer, lenientFields, list, text, textMap, words } from '../schema/fields.ts';
+
+const reference = text('NAMESPACE/NAME', /^(?:[a-z0-9-]+\/[a-z0-9.-]+)?$/, 317);
+const name = words('a name', 317);
+
+const schema = lenientFields({
+  ingress: fields({
+    enabled: flag().nullish(),
+    className: name.nullish(),
+    default: flag().nullish(),
+    gateway: reference.nullish(),
+    gatewayAnnotations: textMap(name, text('text', /^/, 262_144), 1000).nullish(),
+    defaultCertificate: reference.nullish(),
+    loginServices: list(reference, 0, 10_000).nullish(),
+    allowUnverifiedBackends: flag().nullish(),
+  }).nullish(),
+  switch: lenientFields({
+    certificateNamespaces: list(name, 0, 10_000).nullish(),
+    quotas: textMap(name, textMap(name, integer(1, 999_999_999), 100), 100).nullish(),
+  }).nullish(),
+});
+
+export type ChartValues = z.output<typeof schema>;
+
+export function parseChartValues(value: unknown): ParseResult<ChartValues> {
+  return parseWith(schema, value ?? {});
+}

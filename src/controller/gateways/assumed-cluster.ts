@@ -1,0 +1,119 @@
+/** The cluster that `validate` assumes for Ingresses: the objects of the files, and else those of the chart. */
+import { apiGroup, type ChartValues } from '../../api/index.ts';
+import { objectKey, parseObjectKey } from '../../base/index.ts';
+import {
+  makeQuotas,
+  parseBackendTlsPolicy,
+  parseGateway,
+  parseIngressClass,
+  parseListenerSet,
+  parseReferenceGrant,
+  parseServicePort,
+  type BackendRef,
+  type GatewayRecord,
+  type Ingress,
+  type IngressClassRecord,
+  type Quotas,
+} from '../../cluster/index.ts';
+import {
+  findIngressClass,
+  ingressController,
+  withListenerSets,
+  type BackendWorld,
+} from '../../gateway/index.ts';
+import type { KubeObject } from '../../kube/index.ts';
+import type { GroupedResources } from '../../manifests/index.ts';
+
+export class AssumedCluster {
+  readonly quotas: Quotas;
+  readonly #resources: GroupedResources;
+  readonly #values: NonNullable<ChartValues['ingress']>;
+  readonly #classes: readonly IngressClassRecord[];
+  /** The class to which Ingresses move. */
+  readonly #target: IngressClassRecord;
+  readonly #rights: Omit<BackendWorld, 'service'>;
+
+  constructor(resources: GroupedResources, values: ChartValues) {
+    this.#resources = resources;
+    this.#values = values.ingress ?? {};
+    this.#classes = resources.ingressClasses.map(asObject).map(parseIngressClass);
+    this.quotas = makeQuotas((name) => {
+      const [scope = '', key = ''] = name.split('.');
+      return values.switch?.quotas?.[scope]?.[key];
+    });
+    const { className, gateway, loginServices, allowUnverifiedBackends } = this.#values;
+    const ours = this.#classes.filter(({ controller }) => controller === ingressController);
+    const written = findIngressClass(className ?? '', ours) ?? ours[0];
+    this.#target = {
+      name: written?.name ?? 'lvs',
+      controller: ingressController,
+      isDefault: false,
+      gateway: gateway || (written ? written.gateway : 'lvs-system/ingress'),
+      permissions: {
+        loginServices: loginServices ?? written?.permissions.loginServices ?? [],
+        allowsUnverified: allowUnverifiedBackends ?? written?.permissions.allowsUnverified ?? false,
+      },
+    };
+    const grants = resources.referenceGrants.map(asObject).map(parseReferenceGrant);
+    const policies = resources.backendTlsPolicies.map(asObject).map(parseBackendTlsPolicy);
+    this.#rights = {
+      grantsOf: (namespace) => grants.filter((grant) => grant.namespace === namespace),
+      tlsPoliciesOf: () => policies,
+    };
+  }
+
+  /** Returns the class that would serve an Ingress, or undefined if it is known to belong to a third controller. */
+  classOf({ className }: Ingress): IngressClassRecord | undefined {
+    const found = findIngressClass(className, this.#classes);
+    if (found === undefined || found.name === this.#target.name) return this.#target;
+    if (found.controller === ingressController) return found;
+    return /^k8s\.io\/|nginx/.test(found.controller) ? this.#target : undefined;
+  }
+
+  gateway(key: string): GatewayRecord {
+    const { gateways, listenerSets } = this.#resources;
+    const written = gateways.find(({ metadata }) => objectKey(metadata) === key);
+    const gateway = parseGateway(asObject(written ?? this.#chartGateway(key)));
+    const sets = listenerSets
+      .map(asObject)
+      .map(parseListenerSet)
+      .filter((set) => set.gateway === key);
+    return withListenerSets({ ...gateway, quotas: this.quotas }, sets, this.labelsOf);
+  }
+
+  readonly labelsOf = (name: string): Readonly<Record<string, string>> => ({
+    ...this.#resources.namespaces.find(({ metadata }) => metadata.name === name)?.metadata.labels,
+    'kubernetes.io/metadata.name': name,
+  });
+
+  /** A Service and its port are taken to exist, because they serve already. */
+  worldOf({ namespace, name, port = 80, portName }: BackendRef): BackendWorld {
+    const ports = [parseServicePort({ port, name: portName })];
+    return { ...this.#rights, service: () => ({ namespace, name, ports }) };
+  }
+
+  #chartGateway(key: string): Parameters<typeof asObject>[0] {
+    const { gatewayAnnotations, defaultCertificate } = this.#values;
+    const allowedRoutes = { namespaces: { from: 'All' } };
+    const tls = {
+      options: { [`${apiGroup}/certificates-from`]: 'Ingress' },
+      certificateRefs: defaultCertificate ? [parseObjectKey(defaultCertificate)] : [],
+    };
+    const listeners = [
+      { name: 'http', port: 80, protocol: 'HTTP', allowedRoutes },
+      { name: 'https', port: 443, protocol: 'HTTPS', allowedRoutes, tls },
+    ];
+    const metadata = { ...parseObjectKey(key), annotations: gatewayAnnotations };
+    return { metadata, spec: { listeners } };
+  }
+}
+
+export function asObject({
+  metadata,
+  spec,
+}: {
+  readonly metadata: { readonly name: string };
+  readonly spec: unknown;
+}): KubeObject {
+  return { apiVersion: '', kind: '', metadata: { ...metadata }, spec };
+}
