@@ -40,6 +40,12 @@ interface Written {
   readonly locate: ManifestObject['locate'];
 }
 
+type Report = (
+  place: Omit<Written, 'resource'>,
+  path: FieldPath,
+  found: Problem & { severity: Severity },
+) => void;
+
 const noCluster = { nodeAddresses: [], podCidrs: [], serviceCidrs: [], apiServerAddresses: [] };
 
 /** @param values without them, a closed Ingress is no error: it may be for another controller, or be allowed */
@@ -61,11 +67,7 @@ export function validateForCluster(
       reason,
       message,
     }));
-  const report = (
-    { source, locate }: Omit<Written, 'resource'>,
-    path: FieldPath,
-    found: Problem & { severity: Severity },
-  ): void => {
+  const report: Report = ({ source, locate }, path, found) => {
     const object = formatObjectRef(source);
     const { severity, reason, message } = found;
     problems.push({
@@ -82,25 +84,7 @@ export function validateForCluster(
       { resource: one.resource, source: one.ref, locate: (path) => one.locate(path) },
     ]),
   );
-  for (const { value, position } of reading.services ?? []) {
-    const written = parseService({ ...value, metadata: value['metadata'] ?? {} } as KubeObject);
-    const service = withDefaults(written);
-    // Without a class, only our annotations tell that it is meant for us.
-    if (!isOurService(service, Object.keys(service.annotations).length > 0)) continue;
-    const { namespace, name } = service;
-    const place = { source: { kind: 'Service', namespace, name }, locate: () => position };
-    const translated = objectsOf(service);
-    if (translated.kind === 'refused')
-      for (const problem of translated.problems) report(place, [], { ...problem, severity: 'error' });
-    for (const { type, written: spec } of translated.kind === 'served' ? translated.objects : []) {
-      const parsed = parseResource({ apiVersion, kind: type.kind, metadata: { namespace, name }, spec });
-      if (!parsed.ok) continue;
-      const key = formatObjectRef(objectRefOf(parsed.resource));
-      const message = `It needs the name of ${key}, which is among the files; rename one of them.`;
-      if (all.has(key)) report(place, [], { severity: 'error', reason: 'NameTaken', message });
-      else all.set(key, { ...place, resource: parsed.resource });
-    }
-  }
+  addServices(reading, all, report);
   for (const written of all.values()) {
     const { kind, spec } = written.resource;
     if (kind !== 'RealServer' || spec.virtualServiceRef !== undefined) continue;
@@ -152,6 +136,29 @@ export function validateForCluster(
     ingresses,
     summary: `${objects} in ${formatCount(reading.files.length, 'file')}${unchecked}`,
   };
+}
+
+/** Adds the objects that the controller would make of the Services. */
+function addServices(reading: ManifestReading, all: Map<string, Written>, report: Report): void {
+  for (const { value, position } of reading.services ?? []) {
+    const written = parseService({ ...value, metadata: value['metadata'] ?? {} } as KubeObject);
+    const service = withDefaults(written);
+    // Without a class, only our annotations tell that it is meant for us.
+    if (!isOurService(service, Object.keys(service.annotations).length > 0)) continue;
+    const { namespace, name } = service;
+    const place = { source: { kind: 'Service', namespace, name }, locate: () => position };
+    const translated = objectsOf(service);
+    if (translated.kind === 'refused')
+      for (const problem of translated.problems) report(place, [], { ...problem, severity: 'error' });
+    for (const { type, written: spec } of translated.kind === 'served' ? translated.objects : []) {
+      const parsed = parseResource({ apiVersion, kind: type.kind, metadata: { namespace, name }, spec });
+      if (!parsed.ok) continue;
+      const key = formatObjectRef(objectRefOf(parsed.resource));
+      const message = `It needs the name of ${key}, which is among the files; rename one of them.`;
+      if (all.has(key)) report(place, [], { severity: 'error', reason: 'NameTaken', message });
+      else all.set(key, { ...place, resource: parsed.resource });
+    }
+  }
 }
 
 /** Fills in what the API server would. Manifests of dual-stack Services seldom list both families. */
