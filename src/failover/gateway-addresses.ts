@@ -6,6 +6,7 @@ import {
   isInCidr,
   LvsError,
   parseCidr,
+  type Cidr,
   type IpAddress,
 } from '../base/index.ts';
 import { withoutAdoptable, type ObservedAddress } from '../host-network/pure.ts';
@@ -104,18 +105,35 @@ function placeLinkLocal(
   const first = all.find((other) => other.device !== undefined && !isInCidr(other.ip, linkLocal));
   if (first !== undefined) return { ip, device: first.device };
   const possible = [...new Set(addresses.filter((own) => isNeighbour(ip, own)).map(({ device }) => device))];
-  const networks = addressPools.flatMap(({ spec }) => spec.realServerCIDRs);
+  const networks = addressPools
+    .flatMap(({ spec }) => spec.realServerCIDRs)
+    .filter(({ address }) => ipFamily(address) === 'IPv6');
+  const subnets = addresses.filter(
+    (own) => own.family === 'IPv6' && own.prefixLength < ipBits('IPv6') && !isInCidr(own.ip, linkLocal),
+  );
   const leadsToServers = (own: ObservedAddress): boolean =>
-    own.family === 'IPv6' &&
-    own.prefixLength < ipBits('IPv6') &&
-    !isInCidr(own.ip, linkLocal) &&
     networks.some((network) => isInCidr(own.ip, network) || isNeighbour(network.address, own));
   const [device, ...more] =
-    possible.length === 1 ? possible : new Set(addresses.filter(leadsToServers).map((own) => own.device));
-  if (device !== undefined && more.length === 0) return { ip, device };
+    possible.length === 1 ? possible : new Set(subnets.filter(leadsToServers).map((own) => own.device));
+  const current = [...assigned, ...addresses].find((one) => one.ip === ip)?.device;
+  const isOnlyThere = (network: Cidr): boolean =>
+    subnets.some(
+      (own) =>
+        own.device === device &&
+        own.prefixLength <= network.prefixLength &&
+        isNeighbour(network.address, own),
+    );
+  // An interface that has lost its addresses for a moment may still be the right one.
+  const mayMove =
+    (current ?? device) === device ||
+    subnets.some((own) => own.device === current) ||
+    (networks.length > 0 && networks.every(isOnlyThere));
+  if (device !== undefined && more.length === 0 && mayMove) return { ip, device };
+  if (current !== undefined && !addresses.some((own) => own.device === current))
+    return { ip, device: undefined, flaw: outside };
   return {
     ip,
-    device: [...assigned, ...addresses].find((one) => one.ip === ip && possible.includes(one.device))?.device,
+    device: current,
     flaw:
       'is link-local and fits several interfaces, so it is not added unless this director already had it on one. ' +
       'Narrow the realServerCIDRs of the pools to the IPv6 subnet of one interface, or list an unused address of ' +

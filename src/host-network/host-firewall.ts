@@ -34,28 +34,41 @@ export function isTranslatedFirst(text: string, isOwn: (chain: string) => boolea
 const broadMatches =
   /(?:! )?(?:-[iop]|--(?:ct)?state|--comment) \S+ |-m (?:tcp|udp|comment|conntrack|state) /g;
 
-/** Whether a rule is one of those with which a firewall denies whatever it has not accepted. */
-export function isCatchAll(rule: string): boolean {
-  const bare = withoutTexts(rule);
-  return (
-    /^-j (?:DROP|REJECT)\b/.test(bare.replaceAll(broadMatches, '')) && !/state INVALID |icmp -j/.test(bare)
-  );
-}
+const isSelective = ({ matches }: ForeignRule): boolean => matches.replaceAll(broadMatches, '') !== '';
 
 /**
- * Whether one of these rules of the table `filter`, or of a chain behind them, denies some packets and not all.
+ * Says of each of these rules of the table `filter`, with the chains behind it, whether it bans some clients, or ends
+ * the firewall by denying all that it has not accepted. A chain that does both is a ban if it opens a port of ours,
+ * because its author has then thought of our clients.
  * @param text output of `iptables-save`
  */
-export function deniesSome(
+export function classifyRules(
   rules: readonly string[],
   text: string,
   isOwn: (chain: string) => boolean,
-): boolean {
-  const foreign = rules.flatMap(parseRule).filter(({ target }) => !isOwn(target));
-  if (foreign.length === 0) return false;
+): readonly ('Ban' | 'End' | undefined)[] {
+  const parsed = rules.map((rule) => parseRule(rule).filter(({ target }) => !isOwn(target)));
+  if (parsed.flat().length === 0) return [];
   const chains = readChains(text, 'filter', isOwn);
-  const isSelective = ({ matches }: ForeignRule): boolean => matches.replaceAll(broadMatches, '') !== '';
-  return follow(foreign, chains).some((rule) => isSelective(rule) && follow([rule], chains).some(isDenial));
+  const ours = (text.match(/-A LVS-GUARD-.* --dports \S+/g) ?? []).flatMap(readPorts);
+  const opensOurs = ({ matches, target }: ForeignRule): boolean =>
+    target === 'ACCEPT' && readPorts(matches).some((open) => ours.some((own) => overlap(open, own)));
+  return parsed.map((own) => {
+    const reached = follow(own, chains);
+    if (deniesRest(own, chains) && !reached.some(opensOurs)) return 'End';
+    return reached.some((rule) => isSelective(rule) && follow([rule], chains).some(isDenial))
+      ? 'Ban'
+      : undefined;
+  });
+}
+
+/** The kernel refuses chains that form a loop. */
+function deniesRest(rules: readonly ForeignRule[], chains: ForeignChains): boolean {
+  const exit = rules.findIndex(({ target }) => target === 'RETURN');
+  return rules
+    .slice(0, exit < 0 ? undefined : exit)
+    .filter((rule) => !isSelective(rule) && matchesState(rule, 'NEW') && !rule.matches.includes('icmp'))
+    .some((rule) => isDenial(rule) || deniesRest(chains.get(rule.target) ?? [], chains));
 }
 
 /**
@@ -130,10 +143,21 @@ function follow(rules: readonly ForeignRule[], chains: ForeignChains): readonly 
 
 function mayMatchSync({ matches }: ForeignRule): boolean {
   if (/(?<!! )-p (?!udp |17 )/.test(matches)) return false;
-  const ports = /(?<!! )--dports? (\S+)/.exec(matches)?.[1] ?? '0:65535';
-  return ports.split(',').some((range) => {
+  const ranges = readPorts(matches);
+  return (
+    ranges.length === 0 ||
+    ranges.some((range) => overlap(range, [syncGroup.directorPort, syncGroup.kernelPort]))
+  );
+}
+
+type PortRange = readonly [first: number, last: number];
+
+const overlap = (a: PortRange, b: PortRange): boolean => a[0] <= b[1] && b[0] <= a[1];
+
+function readPorts(matches: string): readonly PortRange[] {
+  return (/(?<!! )--dports? (\S+)/.exec(matches)?.[1]?.split(',') ?? []).map((range) => {
     const [first = 0, last = first] = range.split(':').map(Number);
-    return first <= syncGroup.kernelPort && last >= syncGroup.directorPort;
+    return [first, last];
   });
 }
 

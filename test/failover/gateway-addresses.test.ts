@@ -89,7 +89,20 @@ describe('a gateway address', () => {
       assert.equal(deviceFor(facts, '2001:db8:9::/64'), 'eth1');
       assert.equal(deviceFor(facts, '2001:db8:c::/64'), 'eth0');
     }
-    assert.equal(deviceFor({ assigned: [{ ip, device: 'gone0' }] }, '2001:db8::/32'), undefined);
+    for (const lost of [['2001:db8:5::2'], ['2001:db8:5::2', 'fe80::b']])
+      for (const networks of [['2001:db8::/32'], ['2001:db8:5::/64'], ['2001:db8:5::/64', '2001:db8:c::/64']])
+        assert.equal(
+          deviceFor(
+            { ...ofBackup, addresses: addresses.filter((own) => !lost.includes(own.ip)) },
+            ...networks,
+          ),
+          'eth1',
+        );
+    const renamed = { assigned: [{ ip, device: 'gone0' }] };
+    assert.deepEqual(
+      [deviceFor(renamed, '2001:db8::/32'), deviceFor(renamed, '2001:db8:5::/64')],
+      [undefined, 'eth1'],
+    );
   });
 
   it('outside all subnets keeps a host from taking VIPs, but not from electing a routed master', () => {

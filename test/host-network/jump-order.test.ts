@@ -54,12 +54,18 @@ for (const [name, appended, position] of [
   ['a whole firewall', [invalid, '-p icmp -j DROP', ban, '-j DROP'], 3],
   ['a ban and a denial of the rest', [ban, '-i eth0 -j DROP'], 1],
   ['only a denial of the rest', ['-j LOGDROP'], 0],
+  ['a ban and a chain that denies the rest', [ban, '-j LOGDROP'], 1],
+  ['a chain with a ban that opens our port', ['-j PORT-80'], 1],
+  ['a chain with a ban that denies all our clients', ['-j PORT-22'], 0],
+  ['Calico', ['-m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j BANS'], 0],
   ['no denial', ['-s 203.0.113.9/32 -j ACCEPT'], 0],
 ] as const)
   test(`clients are accepted behind ${position} appended rules of ${name}`, () => {
     const host = new Host();
     host.apply(plain);
     host.chain('filter', 'BANS').push(ban);
+    for (const port of [22, 80])
+      host.chain('filter', `PORT-${port}`).push(ban, `-p tcp -m tcp --dport ${port} -j ACCEPT`, '-j REJECT');
     host.chain('filter', 'LOGDROP').push('-j DROP');
     host.chain('filter', 'INPUT').push(...appended);
     host.apply(plain);

@@ -10,6 +10,7 @@ import { until } from '../support/until.ts';
 import { conditionOf, readStatus, sleep } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch } from './director-pair.ts';
+import { iptables } from './planned-move.ts';
 import { echoPort, SyncRig, syncWarning } from './sync-rig.ts';
 
 /** A pair with stateful firewalls and too small kernel tables. The tests build on each other. */
@@ -135,6 +136,19 @@ suite('kernel tables', () => {
     await command('undrain');
     await sleep(3000);
     [master, backup] = await rig.roles();
+  });
+
+  test('bans that are appended one after the other are followed, and are no conflict', async () => {
+    for (let last = 1; last <= 5; last++) {
+      await iptables(backup.host, `-A INPUT -s 203.0.113.${last} -j DROP`);
+      await until(
+        'clients are accepted behind the ban',
+        async () =>
+          (await backup.host.check(['iptables-legacy', '--wait', '-S', 'INPUT'])).endsWith('-j LVS-OPEN\n'),
+        { intervalMs: 1000 },
+      );
+    }
+    assert.equal(conditionOf(backup, 'ConflictingWriter'), 'False None');
   });
 
   test('a reload of the firewall gives no second master, even before the directors notice it', async () => {

@@ -5,7 +5,7 @@ import { readRuleTables } from '../rules/read-rules.ts';
 import type { RunCommand, StartCommand } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { renderRuleTables, type RuleTables } from '../rules/rule-tables.ts';
-import { fitToHost, isSameRuleTables, predictTables } from '../rules/saved-rules.ts';
+import { fitToHost, forgiveOpenJump, isSameRuleTables, predictTables } from '../rules/saved-rules.ts';
 import type { HostChain, PacketRules } from '../types.ts';
 
 /** A chain that is created and deleted within one commit, to test a backend. */
@@ -106,8 +106,25 @@ export class Netfilter {
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   observe(isFull = false): PacketRules | undefined {
-    const { rules } = this.#read(isFull);
-    return this.#hasAbandoned() ? undefined : rules;
+    const { rules, tables } = this.#read(isFull);
+    return this.#hasAbandoned() ? undefined : (rules ?? this.#moveBehindBans(tables));
+  }
+
+  /**
+   * A director that serves follows a new ban at once. That is no repair: none of our rules has changed, and repairs
+   * back off and raise an alert.
+   * @returns the rules, unless more is wrong with them
+   */
+  #moveBehindBans(tables: FamilyTables): PacketRules | undefined {
+    const [IPv4, IPv6] = ipFamilies.map((family) => forgiveOpenJump(tables[family]));
+    if (this.#holdsAnswers === undefined || (IPv4 ?? IPv6) === undefined) return undefined;
+    const rules = readRuleTables(
+      { IPv4: IPv4 ?? tables.IPv4, IPv6: IPv6 ?? tables.IPv6 },
+      this.#holdsAnswers,
+    );
+    if (rules === undefined || rules.hasLegacyMarks === true) return undefined;
+    this.#write(rules);
+    return this.#read(false).rules;
   }
 
   /**

@@ -1,5 +1,5 @@
 import { isSameList } from '../../base/index.ts';
-import { deniesSome, isCatchAll, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
+import { classifyRules, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
 import type { Jump, RuleTable } from './chain-parts.ts';
 import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
 import {
@@ -17,6 +17,7 @@ import {
  */
 
 const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
+const openJump = '-j LVS-OPEN';
 
 /**
  * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
@@ -55,7 +56,7 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
   const filter = tables.get('filter');
   if (filter !== undefined) {
     hideBehindProxy(filter);
-    hideMisplacedOpen(filter, (rules) => deniesSome(rules, text, (chain) => own.test(chain)));
+    hideMisplacedOpen(filter, text, own);
   }
   const ours = new Map<TableName, RuleTable>();
   for (const [name, { chains, jumps, ends, input }] of tables) {
@@ -84,22 +85,32 @@ interface TableDraft {
 }
 
 /** Marks the jump to LVS-OPEN if it accepts clients that a later rule bans, or if kube-proxy drops them before it. */
-function hideMisplacedOpen(
-  { chains, jumps, ends, input }: TableDraft,
-  hasBan: (rules: readonly string[]) => boolean,
-): void {
-  const position = input.indexOf('-j LVS-OPEN');
-  if (position < 0) return;
-  const isBypassing = chains.has(proxyBypassChain);
-  const end = input.findIndex((rule, index) => index > position && isCatchAll(rule));
-  const later = input.slice(position + 1, end < 0 ? undefined : end).filter((rule) => !isProxyJump(rule));
-  const isUnreachable = (ends.get('INPUT') ?? Number.POSITIVE_INFINITY) <= position;
-  if (isUnreachable || !((isBypassing && input.slice(0, position).some(isProxyJump)) || hasBan(later)))
-    return;
-  // Behind such a rule, no client would be served any more.
-  if (end >= 0) ends.set('INPUT', end + 1);
+function hideMisplacedOpen({ chains, jumps, ends, input }: TableDraft, text: string, own: RegExp): void {
+  const position = input.indexOf(openJump);
+  if (position < 0 || (ends.get('INPUT') ?? Number.POSITIVE_INFINITY) <= position) return;
+  // Calico can be set to keep its rules last, and would undo each move.
+  const later = input
+    .slice(position)
+    .map((rule) => (isProxyJump(rule) || rule.includes('"cali:') ? '' : rule));
+  const kinds = classifyRules(later, text, (chain) => own.test(chain));
+  const end = kinds.indexOf('End');
+  const skipsBan = kinds.slice(0, end < 0 ? undefined : end).includes('Ban');
+  const isBehindProxy = chains.has(proxyBypassChain) && input.slice(0, position).some(isProxyJump);
+  if (!skipsBan && !isBehindProxy) return;
+  if (end >= 0) ends.set('INPUT', position + end + 1);
   for (const [index, jump] of jumps.entries())
-    if (jump.rule === input[position]) jumps[index] = { ...jump, isHidden: true };
+    if (jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
+}
+
+/** Returns the tables as if the jump to LVS-OPEN were in its right place, or undefined if it is. */
+export function forgiveOpenJump(tables: RuleTables): RuleTables | undefined {
+  const filter = tables.get('filter') ?? emptyTable;
+  const index = filter.jumps.findIndex(({ rule, isHidden }) => rule === openJump && isHidden);
+  if (index < 0) return undefined;
+  return new Map(tables).set('filter', {
+    ...filter,
+    jumps: filter.jumps.with(index, { chain: 'INPUT', rule: openJump }),
+  });
 }
 
 /** Completes rendered tables with what depends on the foreign rules of the `observed` ones. */
