@@ -19,6 +19,9 @@ export async function finishHaproxy(
     join(currentFolder(stateDirectory), configurationFile),
   );
   await pause(timers, delayMs);
-  haproxy.finish();
-  while (haproxy.isRunning) await pause(timers, pollMs);
+  // The master ignores signals while it reloads, so one would not be enough.
+  while (haproxy.isRunning) {
+    haproxy.finish();
+    await pause(timers, pollMs);
+  }
 }

@@ -11,7 +11,7 @@ import { findRejectedCertificates } from '../../src/switch/haproxy/certificates.
 import { readText } from '../../src/runtime/index.ts';
 import { folderOf } from '../../src/switch/haproxy/files.ts';
 import { HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
-import { runSwitch, type RunningSwitch } from '../../src/switch/index.ts';
+import { finishHaproxy, runSwitch, type RunningSwitch } from '../../src/switch/index.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { productFile } from '../lab/director-process.ts';
 import { until } from '../support/until.ts';
@@ -107,16 +107,10 @@ it('a switch whose files were removed does not take its own HAProxy for another 
 it('a hook that was killed while HAProxy finished does not keep the next one from serving', async () => {
   await running.stop(false);
   const master = readMaster();
-  const haproxy = new HaproxyProcess(folder, '');
-  // A master that begins again after a reload hears no signal for a moment.
-  await until(
-    'the master has ended',
-    () => {
-      haproxy.finish();
-      return hasEnded(master);
-    },
-    { intervalMs: 50 },
-  );
+  // An uninstall removes the routes and the pod at once. A master that reloads ignores the signal to stop.
+  new HaproxyProcess(folder, '').reload();
+  void finishHaproxy(stateDirectory, { delayMs: 0, timers: systemTimers });
+  await until('the master has ended', () => hasEnded(master));
   running = await runSwitch(options);
   await until('it leads to the third', () => leadsTo('third'));
 });

@@ -6,7 +6,7 @@ director:
 switch:
   enabled: true
   certificateNamespaces: [default]
-  # After an uninstall, a pod may take all of this time. No scenario has a long request through a switch.
+  # No scenario has a long request through a switch.
   finishWithinSeconds: 20
 controller:
   # For the same reason.
