@@ -156,7 +156,11 @@ export function stateOfPart(conditions: readonly Condition[]): ExplainedState {
   const [first] = failed.toSorted(
     (a, b) => Number(a.type === 'Programmed') - Number(b.type === 'Programmed'),
   );
-  if (first === undefined) return { state: 'Ready', reason: 'Accepted', message: '' };
+  if (first === undefined) {
+    const { reason = 'Accepted', message = '' } =
+      conditions.find((one) => one.reason === 'NoIngressWithTLS') ?? {};
+    return { state: 'Ready', reason, message };
+  }
   const isOut = failed.some(({ type }) => type === 'Accepted' || type === 'Programmed');
   return { state: isOut ? 'NotReady' : 'Degraded', reason: first.reason, message: first.message };
 }

@@ -16,10 +16,14 @@ export function isOfPortWithoutCertificate(
 ): boolean {
   if (reason !== 'NoneUp' && reason !== 'ConnectionRefused') return false;
   return [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))]
-    .filter(([, own]) => own.every((one) => one.state === 'NotReady' && ofCertificates.has(one.reason)))
+    .filter(([, own]) => own.every(lacksCertificate))
     .some(([port]) =>
       reason === 'NoneUp'
         ? new RegExp(String.raw`TCP \S+:${port}\b`).test(message)
         : object?.name.endsWith(`-${port}.switches`),
     );
+}
+
+function lacksCertificate({ state, reason }: ListenerOverview): boolean {
+  return reason === 'NoIngressWithTLS' || (state === 'NotReady' && ofCertificates.has(reason));
 }

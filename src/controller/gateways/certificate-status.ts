@@ -111,12 +111,26 @@ function checkReported(
     : { status: 'False', reason, message: problem };
 }
 
-function checkServed(
+/** Whether a listener takes all its certificates from Ingresses, and none asks for TLS. That needs no repair. */
+export function isUnused(
   gateway: GatewayRecord,
   { listener, ingresses }: Pick<AttachedListener, 'listener' | 'ingresses'>,
+  rights: CertificateRights,
+): boolean {
+  return (
+    endsTls(listener) &&
+    (ingresses?.secrets.size ?? 0) === 0 &&
+    findCertificateRefs(gateway, listener, rights).length === 0
+  );
+}
+
+function checkServed(
+  gateway: GatewayRecord,
+  attached: Pick<AttachedListener, 'listener' | 'ingresses'>,
   { report, ...rights }: CertificateWorld,
 ): CertificateTrouble | undefined {
-  if (!endsTls(listener)) return undefined;
+  const { listener, ingresses } = attached;
+  if (!endsTls(listener) || isUnused(gateway, attached, rights)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
   // The events of each Ingress report the problems of its own Secrets.
   const hasOthers =

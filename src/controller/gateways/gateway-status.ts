@@ -19,6 +19,7 @@ import { uninstalled } from '../status/uninstalled.ts';
 import {
   checkClientCas,
   checkListenerCertificates,
+  isUnused,
   clientCertificateConditions,
   remarkOnCertificates,
   type CertificateWorld,
@@ -203,6 +204,7 @@ function programmedCondition(
 function unlessListening(input: GatewayStatusInput): DesiredCondition | undefined {
   const troubles = input.listeners
     .filter((attached) => attached.problem === undefined && isOwn(attached))
+    .filter((attached) => !isUnused(input.gateway, attached, input.certificates))
     .map((listener) => troubleOf(listener, input));
   const trouble =
     troubles.find((one) => one?.reason === 'Pending') ??
@@ -219,10 +221,8 @@ function troubleOf(
   const trouble = checkListenerCertificates(gateway, attached, certificates);
   if (trouble?.isWithout === true)
     return { reason: trouble.status === 'Unknown' ? 'Pending' : 'Invalid', message: trouble.message };
-  return (
-    obstacleOf(attached, cluster) ??
-    (needsSwitch(listener) ? cluster.closedPorts.get(listener.port) : undefined)
-  );
+  const shouldBeOpen = needsSwitch(listener) && !isUnused(gateway, attached, certificates);
+  return obstacleOf(attached, cluster) ?? (shouldBeOpen ? cluster.closedPorts.get(listener.port) : undefined);
 }
 
 /** The address-related rejections of the VirtualService that may clear without a change to the Gateway. */
@@ -297,8 +297,12 @@ function listenerStatus(
   const obstacle = troubleOf(attached, input);
   // Its port cannot open before directors serve the Gateway, so their reason is the cause.
   const isEffect = ofDirectors.status !== 'True' && obstacle === cluster.closedPorts.get(listener.port);
+  const unhindered =
+    ofDirectors.status === 'True' && isUnused(gateway, attached, certificates)
+      ? holds('Programmed', 'NoIngressWithTLS', 'It accepts clients as soon as an Ingress has a certificate.')
+      : ofDirectors;
   const programmed =
-    obstacle === undefined || isEffect ? ofDirectors : fails('Programmed', obstacle.reason, obstacle.message);
+    obstacle === undefined || isEffect ? unhindered : fails('Programmed', obstacle.reason, obstacle.message);
   const [{ protocol }, { name }] = [listener, listener.origin ?? listener];
   const ofClients = checkClientCas(gateway, listener, certificates);
   const isUnchecked = ofClients?.isWithout === true && ofClients.status === 'False';

@@ -59,6 +59,14 @@ onEveryServer(
         async () => (await hasAddress('rival', other)) && !(await hasAddress('shop')),
       );
       assert.deepEqual([await hasAddress('foreign'), await rig.events('foreign', 'Ingress')], [false, []]);
+
+      // Argo CD calls a Gateway healthy only if both conditions hold for every listener.
+      await rig.make(ingressType, 'rival', { ...spec, tls: [] }, other);
+      await time.until(
+        'HTTPS is unused',
+        async () => (await rig.listener('site', 'https'))['Programmed'] === 'True NoIngressWithTLS',
+      );
+      assert.equal((await rig.listener('site', 'https'))['ResolvedRefs'], 'True ResolvedRefs');
     });
   },
   withGatewayApi,
