@@ -46,10 +46,10 @@ const pruningGuard = `  annotations:
 
 /** The chart as objects for kustomize, one file for each of its templates. */
 export function renderDeployment(definitions: readonly TextFile[]): TextFile[] {
-  const settings = ['controller.namespace.create=true', 'crds.enabled=false'];
+  const settings = ['controller.namespace.create=true', 'crds.enabled=false', 'uninstall.cleanUp=false'];
   const set = settings.flatMap((setting) => ['--set', setting]);
   const place = ['lvs-operator', chartFolder, '--namespace', controllerNamespace];
-  const rendered = runHelm(['template', ...place, '--no-hooks', ...set]);
+  const rendered = runHelm(['template', ...place, ...set]);
   const parts = new Map<string, string[]>();
   for (const document of rendered.split(/^---\n/m)) {
     const name = /^# Source: lvs-operator\/templates\/(.+)$/m.exec(document)?.[1];

@@ -25,6 +25,8 @@ spec:
   chart:
     spec:
       chart: charts/lvs-operator
+      # By default, Flux takes a chart from Git again only when its version changes.
+      reconcileStrategy: Revision
       sourceRef: { kind: GitRepository, name: lvs-operator }
   install:
     createNamespace: true

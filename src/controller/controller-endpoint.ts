@@ -10,7 +10,7 @@ export type ControllerEndpointOptions = Omit<ProcessEndpointOptions, 'liveness' 
   /** The interval between two leader election attempts. */
   readonly retryPeriodMs: number;
   /** Returns undefined until the controller has started. */
-  readonly controller: () => Pick<Controller, 'isReady' | 'electionMs'> | undefined;
+  readonly controller: () => Pick<Controller, 'isReady' | 'chartProblem' | 'electionMs'> | undefined;
 };
 
 /**
@@ -28,7 +28,10 @@ export function openControllerEndpoint(options: ControllerEndpointOptions): Prom
     readiness: () => [
       {
         name: 'resources-read',
-        problem: controller()?.isReady === true ? undefined : 'not every resource has been read yet',
+        problem:
+          controller()?.isReady === true
+            ? undefined
+            : (controller()?.chartProblem ?? 'not every resource has been read yet'),
       },
     ],
   });

@@ -8,9 +8,9 @@
  * - An endpoint that remains is always in a slice.
  * - One incomplete list after startup removes nothing.
  * - No VirtualService gets an address while a director may still serve it for another one.
- * - Nothing is written while the cluster is idle, or by a process that does not lead.
+ * - Nothing is written while the cluster is idle. Only the leader writes, except for the pools and peers of the chart.
  *
- * It never touches a kernel, and never writes a user's spec.
+ * It never touches a kernel, and writes a user's spec only as the chart's values give it.
  */
 export { openControllerEndpoint, type ControllerEndpointOptions } from './controller-endpoint.ts';
 export { allMetrics, type ControllerMetrics } from './all-metrics.ts';

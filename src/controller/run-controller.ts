@@ -4,6 +4,7 @@ import { defaultQuotas, type ClusterConnection, type Quotas } from '../cluster/i
 import { EventRecorder, fencedTransport, KubeClient, LeaderElection, StatusWriter } from '../kube/index.ts';
 import { PrometheusClient, type PrometheusOptions } from '../load-sources/index.ts';
 import { addressOwnersOf } from './address-owners.ts';
+import { followChart } from './chart/follow-chart.ts';
 import { provideControllerMetrics } from './controller-metrics.ts';
 import type { ControllerMetrics } from './all-metrics.ts';
 import { areKindsSynced, startKinds, stopKinds, watchControllerKinds } from './stores/controller-stores.ts';
@@ -27,6 +28,8 @@ export interface ControllerOptions {
   readonly directorNamespace?: string | undefined;
   /** The nodes that get the director label. @default users set it */
   readonly directorNodes?: NodeSelector | undefined;
+  /** The ConfigMap in `namespace` that lists the pools and peers of a Helm release. @default none */
+  readonly chartObjects?: string | undefined;
   /** Whether L7 switches run in `namespace` to serve the HTTP and HTTPS listeners of Gateways. @default false */
   readonly hasSwitches?: boolean | undefined;
   /** Whether they serve Ingresses too. @default false */
@@ -64,6 +67,8 @@ export interface Controller {
   readonly isLeading: boolean;
   /** Whether every resource was read, so that this process could lead at once. */
   readonly isReady: boolean;
+  /** Why the pools and peers of the Helm release have not been applied since the start. */
+  readonly chartProblem?: string | undefined;
   /** The monotonic time of the last leader election attempt. It advances even if the API server is down. */
   readonly electionMs: number;
   /**
@@ -89,7 +94,7 @@ export const defaultLeaseName = 'lvs-operator-controller';
  * later.
  */
 export async function runController(options: ControllerOptions): Promise<Controller> {
-  const { connection, logger, namespace, identity, lease, metrics } = options;
+  const { connection, logger, namespace, identity, lease, metrics, chartObjects: configMap } = options;
   const { client, clock, timers, random } = connection;
   const time = { clock, timers, random };
   const { kinds, unreadable } = watchControllerKinds(connection, logger, {
@@ -101,6 +106,7 @@ export async function runController(options: ControllerOptions): Promise<Control
   const address = await connection.serverAddress();
   const apiServerAddresses = address === undefined ? [] : [address];
   const prometheus = options.prometheus && new PrometheusClient(options.prometheus);
+  const chart = configMap === undefined ? undefined : await followChart({ ...options, configMap });
   let current: ReturnType<typeof openSession> | undefined;
   let ended: Promise<unknown> = Promise.resolve();
 
@@ -149,7 +155,10 @@ export async function runController(options: ControllerOptions): Promise<Control
       return election.isLeading;
     },
     get isReady() {
-      return areKindsSynced(kinds);
+      return areKindsSynced(kinds) && chart?.problem === undefined;
+    },
+    get chartProblem() {
+      return chart?.problem;
     },
     get electionMs() {
       return election.attemptedMs;
@@ -161,7 +170,7 @@ export async function runController(options: ControllerOptions): Promise<Control
       await election.stop();
       end();
       await ended;
-      await stopKinds(kinds);
+      await Promise.all([stopKinds(kinds), chart?.stop()]);
       prometheus?.close();
     },
   };

@@ -336,9 +336,8 @@ onRealServer(
 
     it('are enough for the hook that withdraws directors before an uninstall', async () => {
       const objects = render();
-      const isHook = (object: KubeObject) => object.metadata.annotations?.['helm.sh/hook'] !== undefined;
       await grant(server, [
-        ...objects.filter((object) => isHook(object) && object.kind !== 'Job'),
+        ...objects.filter(({ kind, metadata }) => metadata.name === 'lvs-withdraw' && kind !== 'Job'),
         find(objects, 'DaemonSet', 'lvs-director'),
       ]);
       const connection = connectAs(

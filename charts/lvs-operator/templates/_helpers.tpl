@@ -20,36 +20,18 @@ adds them from a copy. Every template begins with it, because Helm does not prom
 {{- end }}
 {{- end }}
 
+{{- /* Flux appends "+COMMIT" to the chart's version. In a label, that would restart all pods at every commit. */ -}}
 {{- define "lvs-operator.labels" -}}
 app.kubernetes.io/name: lvs-operator
 app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | splitList "+" | first }}
 {{- end }}
 
-{{- /* An object of one of our cluster-scoped kinds: (list ROOT KIND NAME SPEC). Helm refuses a release with a kind that the
-cluster does not serve yet, so the release that brings the CRD creates the object in a hook. The object names its release, and
-the next upgrade adopts it. "helm template" finds no namespace, and renders a plain object. */ -}}
-{{- define "lvs-operator.ownObject" -}}
-{{- $root := first . }}
-{{- $kind := index . 1 }}
-{{- $isServed := $root.Capabilities.APIVersions.Has (print "networking.lvs-operator.io/v1alpha1/" $kind) -}}
----
-apiVersion: networking.lvs-operator.io/v1alpha1
-kind: {{ $kind }}
-metadata:
-  name: {{ index . 2 | quote }}
-  labels:
-    {{- include "lvs-operator.labels" $root | nindent 4 }}
-  {{- if and (not $isServed) (lookup "v1" "Namespace" "" "default") }}
-  annotations:
-    helm.sh/hook: post-install,post-upgrade
-    meta.helm.sh/release-name: {{ $root.Release.Name | quote }}
-    meta.helm.sh/release-namespace: {{ $root.Release.Namespace | quote }}
-  {{- end }}
-spec:
-  {{- toYaml (last .) | nindent 2 }}
+{{- /* Not empty if Helm itself applies the result, as it does under Flux. "helm template" and Argo CD can look nothing up. */ -}}
+{{- define "lvs-operator.isHelmRelease" -}}
+{{- if lookup "v1" "Namespace" "" "default" }}true{{ end }}
 {{- end }}
 
 {{- /* By which a workload and what belongs to it know its pods: never changed, since selectors cannot be. */ -}}

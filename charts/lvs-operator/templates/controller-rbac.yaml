@@ -96,6 +96,20 @@ rules:
     verbs: [create]
   - nonResourceURLs: [/v1/counters]
     verbs: [get]
+  {{- if include "lvs-operator.isHelmRelease" . }}
+  # For pools-and-peers.yaml. In this role, a rollback to 0.3.0 revokes these rights before it writes its own pools.
+  - apiGroups: [networking.lvs-operator.io]
+    resources: [addresspools, bgppeers]
+    verbs: [list, delete]
+  {{- range $resource, $specs := dict "addresspools" .Values.addressPools "bgppeers" .Values.bgpPeers }}
+  {{- with $specs }}
+  - apiGroups: [networking.lvs-operator.io]
+    resources: [{{ $resource }}]
+    resourceNames: {{ keys . | sortAlpha | toJson }}
+    verbs: [create, patch]
+  {{- end }}
+  {{- end }}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -128,6 +142,12 @@ rules:
     resources: [leases]
     resourceNames: [lvs-operator-controller]
     verbs: [get, update]
+  {{- if include "lvs-operator.isHelmRelease" . }}
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [lvs-chart-objects]
+    verbs: [list, watch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -60,6 +60,9 @@ spec:
             - --control-dir=/run/lvs-operator
             - --director-namespace={{ .Values.director.namespace.name }}
             - --director-token-file=/var/run/secrets/networking.lvs-operator.io/directors/token
+            {{- if include "lvs-operator.isHelmRelease" . }}
+            - --chart-objects=lvs-chart-objects
+            {{- end }}
             {{- with .Values.director.nodes }}
             - {{ print "--director-nodes=" . | quote }}
             {{- end }}

@@ -1,5 +1,6 @@
 {{- include "lvs-operator.addNewValues" . -}}
 {{- if .Values.uninstall.cleanUp }}
+{{- $isHelm := include "lvs-operator.isHelmRelease" . }}
 # Before a release goes, its directors remove what they hold. The Job turns their DaemonSet into one that cleans up, and
 # waits for every node; "helm uninstall --no-hooks" does without it.
 apiVersion: v1
@@ -56,17 +57,20 @@ subjects:
     name: lvs-withdraw
     namespace: {{ .Release.Namespace }}
 ---
-# The Job ends when no status says any more that its object is served.
+# The Job ends when no status says any more that its object is served. Only under Helm are this role and its binding hooks,
+# because Argo CD 3.3 never finishes a cluster-scoped one (argoproj/argo-cd#21637).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: lvs-withdraw
   labels:
     {{- include "lvs-operator.labels" . | nindent 4 }}
+  {{- if $isHelm }}
   annotations:
     helm.sh/hook: pre-delete
     helm.sh/hook-weight: '-2'
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- end }}
 rules:
   - apiGroups: [networking.lvs-operator.io]
     resources: [virtualservices, realservers, addresspools, directors]
@@ -74,6 +78,11 @@ rules:
   - apiGroups: ['']
     resources: [services]
     verbs: [list]
+  {{- if not $isHelm }}
+  - apiGroups: [argoproj.io]
+    resources: [applications]
+    verbs: [list]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -81,10 +90,12 @@ metadata:
   name: lvs-withdraw
   labels:
     {{- include "lvs-operator.labels" . | nindent 4 }}
+  {{- if $isHelm }}
   annotations:
     helm.sh/hook: pre-delete
     helm.sh/hook-weight: '-1'
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- end }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -182,6 +193,9 @@ spec:
             - --namespace={{ .Values.director.namespace.name }}
             - --daemonset=lvs-director
             - --timeout={{ .Values.uninstall.timeoutSeconds }}
+            {{- if not $isHelm }}
+            - --if-argocd-cascades
+            {{- end }}
           {{- with include "lvs-operator.apiServerEnv" . }}
           env:
             {{- . | nindent 12 }}

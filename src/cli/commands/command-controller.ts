@@ -132,6 +132,13 @@ SIGTERM and SIGINT stop the process and release the Lease.`,
         'for load-based weights.',
     },
     {
+      name: 'chart-objects',
+      type: 'string',
+      placeholder: 'NAME',
+      description:
+        'ConfigMap in --namespace in which the Helm chart lists the AddressPools and BGPPeers of its values.',
+    },
+    {
       name: 'services-without-class',
       type: 'boolean',
       description:
@@ -252,6 +259,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
     lease,
     directorNamespace: input.strings['director-namespace'] || undefined,
     directorNodes,
+    chartObjects: input.strings['chart-objects'],
     hasSwitches: input.booleans['switches'],
     hasIngresses: input.booleans['ingresses'],
     quotas: readQuotas(input),

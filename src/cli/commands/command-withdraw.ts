@@ -39,6 +39,12 @@ Requires permission to list and patch the DaemonSet, and to list its pods.`,
       description: 'Time to wait for the nodes.',
       default: '300',
     },
+    {
+      name: 'if-argocd-cascades',
+      type: 'boolean',
+      description:
+        'Do nothing unless the Argo CD Application of the DaemonSet is being deleted with its resources.',
+    },
     ...clusterFlags,
   ],
   takesArguments: false,
@@ -60,6 +66,7 @@ async function runWithdraw(input: CommandInput, io: CommandIo): Promise<number> 
       namespace,
       daemonSet,
       timeoutMs: Number(timeout) * 1000,
+      needsArgoCascade: input.booleans['if-argocd-cascades'],
       signal: stop.signal,
       report: (line) => io.out(`${line}\n`),
     });

@@ -13,6 +13,7 @@ import {
   type ClusterConnection,
 } from '../../cluster/index.ts';
 import type { KubeObject, ResourceType } from '../../kube/index.ts';
+import { isDeletedByArgo } from './argo-deletion.ts';
 
 export const daemonSetType: ResourceType = {
   group: 'apps',
@@ -27,6 +28,8 @@ export interface WithdrawOptions {
   readonly namespace: string;
   readonly daemonSet: string;
   readonly timeoutMs: number;
+  /** Whether to do nothing unless Argo CD is about to delete the DaemonSet. @default false */
+  readonly needsArgoCascade?: boolean | undefined;
   /** Aborts the wait. The rollout itself continues. */
   readonly signal: AbortSignal;
   /** Gets one line of text for each event. */
@@ -44,7 +47,7 @@ const pollMs = 1000;
  * The DaemonSet's pods are replaced by pods that run `cleanup` with the same permissions and directories. The kubelet
  * repeats it with a back-off, which does no harm. To undo this, apply the DaemonSet's manifests again. (`kubectl rollout
  * undo` would continue to replace all pods at once.)
- * @returns whether every node has reported success in time; true if there is no such DaemonSet
+ * @returns whether every node has reported success in time; true if there is nothing to withdraw
  * @throws LvsError LVS_KUBE_REFUSED if the DaemonSet runs no director, and every rejection by the API server
  */
 export async function withdrawDirectors(options: WithdrawOptions): Promise<boolean> {
@@ -54,6 +57,12 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
   const found = await findDaemonSet(options);
   if (found === undefined) {
     report(`There is no DaemonSet ${namespace}/${name}: no director to withdraw.`);
+    return true;
+  }
+  if (options.needsArgoCascade === true && !(await isDeletedByArgo(connection.client, found))) {
+    report(
+      `No Argo CD Application of this cluster is deleting DaemonSet ${namespace}/${name}, so its directors stay.`,
+    );
     return true;
   }
   const { generation } = (isWithdrawn(found) ? found : await change(options, found)).metadata;

@@ -2,7 +2,6 @@
 {{- $secrets := dict }}
 {{- range $name, $spec := .Values.bgpPeers }}
 {{- if $spec }}
-{{ include "lvs-operator.ownObject" (list $ "BGPPeer" $name $spec) }}
 {{- with $spec.passwordSecretRef }}
 {{- $namespace := required (printf "bgpPeers.%s.passwordSecretRef needs a namespace" $name) .namespace }}
 {{- $secret := required (printf "bgpPeers.%s.passwordSecretRef needs a name" $name) .name }}

@@ -1,0 +1,111 @@
+{{- include "lvs-operator.addNewValues" . -}}
+{{- $api := "networking.lvs-operator.io/v1alpha1" }}
+{{- $objects := list }}
+{{- range $kind, $specs := dict "AddressPool" .Values.addressPools "BGPPeer" .Values.bgpPeers }}
+{{- range $name, $spec := $specs }}
+{{- if $spec }}
+{{- if and (eq $kind "AddressPool") (not $spec.announce) }}
+{{- $spec = set (deepCopy $spec) "announce" (dict "l2" (dict "spread" false)) }}
+{{- end }}
+{{- $metadata := dict "name" $name "labels" (include "lvs-operator.labels" $ | fromYaml) }}
+{{- $objects = append $objects (dict "apiVersion" $api "kind" $kind "metadata" $metadata "spec" $spec) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- if not (include "lvs-operator.isHelmRelease" .) }}
+{{- range $objects }}
+---
+{{ toYaml . }}
+{{- end }}
+{{- else }}
+
+{{- /* Helm refuses a kind that the cluster does not serve yet, so the revision that brings the CRDs cannot contain these
+objects, and a rollback to it would delete them. So Helm is told to keep them, and every revision lists them in a ConfigMap. The
+controller creates those that Helm cannot, and deletes those that are no longer listed. */}}
+{{- $byHelm := list }}
+{{- $byController := list }}
+{{- range $objects }}
+{{- $_ := set .metadata "annotations" (dict
+  "helm.sh/resource-policy" "keep"
+  "meta.helm.sh/release-name" $.Release.Name
+  "meta.helm.sh/release-namespace" $.Release.Namespace
+  "networking.lvs-operator.io/from-values" "true"
+  "networking.lvs-operator.io/values-checksum" (toJson .spec | sha256sum)) }}
+{{- if $.Capabilities.APIVersions.Has (print $api "/" .kind) }}
+{{- $byHelm = append $byHelm . }}
+{{- else }}
+{{- $byController = append $byController . }}
+{{- end }}
+{{- end }}
+
+{{- /* Up to 0.3.0, a hook created those of revision 1. One that has outlived an upgrade or an uninstall is the user's by now. */}}
+{{- $fromHook := list }}
+{{- $installedAt := dig "metadata" "creationTimestamp" "" (lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "lvs-controller") }}
+{{- range $kind := list "AddressPool" "BGPPeer" }}
+{{- if and (eq $.Release.Revision 2) ($.Capabilities.APIVersions.Has (print $api "/" $kind)) }}
+{{- range (lookup $api $kind "" "").items }}
+{{- $isHook := dig "annotations" "helm.sh/hook" "" .metadata }}
+{{- $isKept := dig "annotations" "helm.sh/resource-policy" "" .metadata }}
+{{- $isOurs := eq (dig "labels" "app.kubernetes.io/name" "" .metadata) "lvs-operator" }}
+{{- if and $isHook $isOurs (not $isKept) (ge .metadata.creationTimestamp $installedAt) }}
+{{- $fromHook = append $fromHook .metadata.uid }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: lvs-chart-objects
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+data:
+  objects.json: {{ dict "byHelm" $byHelm "byController" $byController "fromHook" $fromHook | toJson | quote }}
+{{- with $byHelm }}
+---
+# An uninstall looks for the resource policy only at the top of a document, so it still deletes the items of a List.
+apiVersion: v1
+kind: List
+items:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- if .Values.admission.enabled }}
+---
+# A role cannot name the objects that have left the values.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: lvs-chart-objects.networking.lvs-operator.io
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [networking.lvs-operator.io]
+        apiVersions: ['*']
+        operations: [DELETE]
+        resources: [addresspools, bgppeers]
+  matchConditions:
+    - name: is-controller
+      expression: >-
+        request.userInfo.username == '{{ include "lvs-operator.controllerUser" . }}'
+  validations:
+    - expression: >-
+        oldObject.metadata.?labels[?'app.kubernetes.io/name'].orValue('') == 'lvs-operator'
+      reason: Forbidden
+      message: the controller of lvs-operator deletes only the AddressPools and BGPPeers of its chart
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: lvs-chart-objects.networking.lvs-operator.io
+  labels:
+    {{- include "lvs-operator.labels" . | nindent 4 }}
+spec:
+  policyName: lvs-chart-objects.networking.lvs-operator.io
+  validationActions: [Deny]
+{{- end }}
+{{- end }}

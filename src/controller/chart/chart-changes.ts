@@ -1,0 +1,88 @@
+import { apiGroup } from '../../api/index.ts';
+import { fieldsOf } from '../../cluster/index.ts';
+import type { KubeObject } from '../../kube/index.ts';
+import { hasLostAnnotation, helmManager, isOfHelm, managedFieldsOf, uniteHelmFields } from './helm-fields.ts';
+
+/** The AddressPools and BGPPeers in the values of a Helm revision, as `templates/pools-and-peers.yaml` lists them. */
+export interface ChartObjects {
+  readonly byHelm: readonly KubeObject[];
+  /** Those that the revision's manifest lacks, because it also brought their CRD. */
+  readonly byController: readonly KubeObject[];
+  /** The uids of those that a hook of 0.3.0 or earlier has created for the previous revision. */
+  readonly fromHook: readonly string[];
+}
+
+export interface ChartApply {
+  readonly object: KubeObject;
+  readonly fieldManager: string;
+  /** A merge patch to send first. */
+  readonly preparation?: object | undefined;
+}
+
+export interface ChartChanges {
+  readonly applies: readonly ChartApply[];
+  readonly deletions: readonly KubeObject[];
+  /** Whether deletions are held back until Helm has created an object, which may be the same under a new name. */
+  readonly isWaiting: boolean;
+}
+
+const fromValues = `${apiGroup}/from-values`;
+const checksum = `${apiGroup}/values-checksum`;
+
+/** A second owner keeps these annotations through a rollback to 0.3.0, which may be followed by one to revision 1. */
+const markManager = 'lvs-chart';
+const marks = { 'helm.sh/resource-policy': 'keep', [fromValues]: 'true' };
+
+/** What Helm leaves undone. An edit by hand stays until the values of its object change. Pure. */
+export function planChartChanges(chart: ChartObjects, stored: readonly KubeObject[]): ChartChanges {
+  const listed = [...chart.byHelm, ...chart.byController];
+  // Helm would fail if we created one of its objects first.
+  const awaited = chart.byHelm.filter((object) => findIn(stored, object) === undefined);
+  const removed = stored.filter((object) => findIn(listed, object) === undefined && isOfChart(object, chart));
+  return {
+    applies: listed
+      .filter((object) => !awaited.includes(object))
+      .flatMap((object) => appliesFor(object, findIn(stored, object))),
+    deletions: awaited.length === 0 ? removed : [],
+    isWaiting: awaited.length > 0 && removed.length > 0,
+  };
+}
+
+function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonly ChartApply[] {
+  if (stored === undefined) return [{ object, fieldManager: helmManager }];
+  const { name, resourceVersion } = stored.metadata;
+  const applies: ChartApply[] = [];
+  if (
+    annotationOf(stored, checksum) !== annotationOf(object, checksum) ||
+    hasLostAnnotation(stored, checksum)
+  ) {
+    const managedFields = uniteHelmFields(stored);
+    const preparation = managedFields && { metadata: { resourceVersion, managedFields } };
+    applies.push({ object, fieldManager: helmManager, preparation });
+  }
+  if (!isMarked(stored)) {
+    const marked = { ...object, metadata: { name, annotations: marks }, spec: undefined };
+    applies.push({ object: marked, fieldManager: markManager });
+  }
+  return applies;
+}
+
+/** A copy or a restored backup has the annotations too, but only kubectl has written it. */
+function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
+  return (
+    (annotationOf(object, fromValues) === 'true' || fromHook.includes(String(object.metadata.uid))) &&
+    (isMarked(object) || managedFieldsOf(object).some(isOfHelm))
+  );
+}
+
+function findIn(objects: readonly KubeObject[], { kind, metadata }: KubeObject): KubeObject | undefined {
+  return objects.find((other) => other.kind === kind && other.metadata.name === metadata.name);
+}
+
+function annotationOf({ metadata }: KubeObject, name: string): unknown {
+  return fieldsOf(metadata['annotations'])[name];
+}
+
+function isMarked(object: KubeObject): boolean {
+  return managedFieldsOf(object).some(({ manager }) => manager === markManager);
+}

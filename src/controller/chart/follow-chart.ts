@@ -1,0 +1,145 @@
+import { LvsError, formatErrorForPeople, objectKey, type Logger } from '../../base/index.ts';
+import {
+  addressPoolType,
+  bgpPeerType,
+  configMapType,
+  fieldsOf,
+  watchKind,
+  type ClusterConnection,
+} from '../../cluster/index.ts';
+import {
+  WorkQueue,
+  isKubeError,
+  type KubeClient,
+  type KubeObject,
+  type ListOptions,
+  type ResourceType,
+  type WorkResult,
+} from '../../kube/index.ts';
+import { planChartChanges, type ChartApply, type ChartObjects } from './chart-changes.ts';
+
+export interface FollowChartOptions {
+  readonly connection: ClusterConnection;
+  readonly logger: Logger;
+  readonly namespace: string;
+  readonly configMap: string;
+}
+
+export interface ChartFollower {
+  /** Why no attempt has succeeded yet. It keeps the pod from being ready, so that `helm install --wait` fails. */
+  readonly problem: string | undefined;
+  stop(): Promise<void>;
+}
+
+/**
+ * Completes Helm's work on the AddressPools and BGPPeers of the chart's values, now and whenever their list changes.
+ * Returns after the first attempt, so that the first statuses of an installation do not report a missing pool. That is
+ * before the election, so every replica does this work, and all write the same.
+ */
+export async function followChart(options: FollowChartOptions): Promise<ChartFollower> {
+  const { connection, logger, configMap } = options;
+  const { clock, timers, random } = connection;
+  const firstAttempt = Promise.withResolvers<void>();
+  let hasSucceeded = false;
+  let lastFailure: string | undefined;
+  const queue = new WorkQueue({
+    clock,
+    timers,
+    random,
+    retries: Infinity,
+    longestDelayMs: 10_000,
+    work: async () => {
+      const result = await reconcile(options);
+      [hasSucceeded, lastFailure] = [true, undefined];
+      firstAttempt.resolve();
+      return result;
+    },
+    onFailure: (_key, error) => {
+      const reason = formatErrorForPeople(error);
+      if (reason !== lastFailure)
+        logger.warn('the chart values addressPools and bgpPeers are not applied yet', { reason });
+      lastFailure = reason;
+      firstAttempt.resolve();
+    },
+  });
+  const watched = watchKind({
+    connection,
+    logger,
+    type: configMapType,
+    ...selectConfigMap(options),
+    parse: ({ data }) => ({ data }),
+  });
+  watched.store.subscribe(() => queue.add(configMap));
+  queue.start();
+  queue.add(configMap);
+  await firstAttempt.promise;
+  watched.start();
+  return {
+    get problem() {
+      return hasSucceeded ? undefined : lastFailure;
+    },
+    stop: async () => {
+      await watched.stop();
+      await queue.stop();
+    },
+  };
+}
+
+async function reconcile(options: FollowChartOptions): Promise<WorkResult> {
+  const { connection, logger } = options;
+  const { client } = connection;
+  // Helm writes the ConfigMap before the objects. Read in the opposite order, it is never older than they are.
+  const stored = [...(await list(client, addressPoolType)), ...(await list(client, bgpPeerType))];
+  const [configMap] = await list(client, configMapType, selectConfigMap(options));
+  if (configMap === undefined) return { kind: 'done' };
+  const { applies, deletions, isWaiting } = planChartChanges(readChartObjects(configMap), stored);
+  const failures: unknown[] = [];
+  for (const one of applies) await apply(client, one).catch((error: unknown) => failures.push(error));
+  if (failures.length > 0) throw failures[0];
+  for (const object of deletions) {
+    const { name, uid } = object.metadata;
+    await client.deleteIfThere(typeOf(object), { name }, String(uid));
+    logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
+  }
+  return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
+}
+
+async function apply(client: KubeClient, { object, fieldManager, preparation }: ChartApply): Promise<void> {
+  if (preparation !== undefined) await client.mergePatch(typeOf(object), object.metadata, preparation);
+  await client.apply(typeOf(object), object, { fieldManager });
+}
+
+function selectConfigMap({ namespace, configMap }: FollowChartOptions): ListOptions {
+  return { namespace, fieldSelector: `metadata.name=${configMap}` };
+}
+
+function typeOf({ kind }: KubeObject): ResourceType {
+  return kind === bgpPeerType.kind ? bgpPeerType : addressPoolType;
+}
+
+/** A kind whose CRD is missing has no objects. */
+async function list(
+  client: KubeClient,
+  type: ResourceType,
+  options: ListOptions = {},
+): Promise<readonly KubeObject[]> {
+  try {
+    return (await client.listPage(type, options, {})).items as readonly KubeObject[];
+  } catch (error) {
+    if (isKubeError(error, 'LVS_KUBE_NOT_FOUND')) return [];
+    throw error;
+  }
+}
+
+/** @throws LvsError LVS_KUBE_MALFORMED, because a damaged list must not count as an empty one */
+function readChartObjects({ metadata, data }: KubeObject): ChartObjects {
+  try {
+    const chart = JSON.parse(String(fieldsOf(data)['objects.json'])) as ChartObjects;
+    if ([chart.byHelm, chart.byController, chart.fromHook].every(Array.isArray)) return chart;
+  } catch {
+    // The remedy is the same for any damage.
+  }
+  const subject = objectKey(metadata);
+  const message = `objects.json in ConfigMap ${subject} is damaged. Delete the ConfigMap, and run "helm upgrade".`;
+  throw new LvsError('LVS_KUBE_MALFORMED', message, { subject });
+}

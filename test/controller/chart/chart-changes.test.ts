@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { apiGroup } from '../../../src/api/index.ts';
+import { planChartChanges, type ChartObjects } from '../../../src/controller/chart/chart-changes.ts';
+import type { KubeObject } from '../../../src/kube/index.ts';
+
+function pool(
+  name: string,
+  { checksum = '1', managers = ['helm', 'lvs-chart'], isMarked = true } = {},
+): KubeObject {
+  const annotations = {
+    [`${apiGroup}/values-checksum`]: checksum,
+    ...(isMarked && { [`${apiGroup}/from-values`]: 'true' }),
+  };
+  const managedFields = managers.map((manager) => ({ manager }));
+  return { kind: 'AddressPool', metadata: { name, uid: `uid-${name}`, annotations, managedFields } };
+}
+
+const [a, b] = [pool('a'), pool('b')];
+const unmarked = pool('a', { isMarked: false });
+
+const cases: readonly (readonly [string, Partial<ChartObjects>, readonly KubeObject[], readonly string[]])[] =
+  [
+    ['creates what Helm cannot', { byController: [a] }, [], ['helm applies a']],
+    ['leaves it to Helm to create its own', { byHelm: [a] }, [], []],
+    ['keeps an edit by hand', { byController: [a] }, [{ ...a, spec: { default: true } }], []],
+    ['applies changed values', { byHelm: [pool('a', { checksum: '2' })] }, [a], ['helm applies a']],
+    [
+      'shares the annotations with Helm',
+      { byHelm: [a] },
+      [pool('a', { managers: ['helm'] })],
+      ['lvs-chart applies a'],
+    ],
+    ['deletes what has left the values', { byHelm: [b] }, [a, b], ['delete a']],
+    ['does so under Flux', {}, [pool('a', { managers: ['helm-controller'] })], ['delete a']],
+    ['keeps the old name until the new one exists', { byHelm: [b] }, [a], ['wait']],
+    ['tells kinds apart', { byHelm: [a] }, [a, { ...a, kind: 'BGPPeer' }], ['delete a']],
+    ['keeps a pool of another chart', {}, [unmarked], []],
+    ['keeps a copy or a restored backup', {}, [pool('a', { managers: ['kubectl-create'] })], []],
+    ['deletes what a hook made for the previous revision', { fromHook: ['uid-a'] }, [unmarked], ['delete a']],
+  ];
+
+for (const [name, chart, stored, expected] of cases)
+  it(`the controller of a Helm release ${name}`, () => {
+    const { applies, deletions, isWaiting } = planChartChanges(
+      { byHelm: [], byController: [], fromHook: [], ...chart },
+      stored,
+    );
+    const steps = [
+      ...applies.map(({ object, fieldManager }) => `${fieldManager} applies ${object.metadata.name}`),
+      ...deletions.map(({ metadata }) => `delete ${metadata.name}`),
+      ...(isWaiting ? ['wait'] : []),
+    ];
+    assert.deepEqual(steps, expected);
+  });
+
+it('takes over the fields of Flux, which cannot remove an address that the controller has applied', () => {
+  const entry = (manager: string, addresses: object) => ({
+    manager,
+    operation: 'Apply',
+    fieldsV1: { 'f:spec': { 'f:addresses': addresses } },
+  });
+  const byHand = entry('kubectl', { 'v:own': {} });
+  const managedFields = [entry('helm', { 'v:old': {} }), entry('helm-controller', { 'v:new': {} }), byHand];
+  const stored = { ...a, metadata: { ...a.metadata, resourceVersion: '7', managedFields } };
+  const { applies } = planChartChanges({ byHelm: [a], byController: [], fromHook: [] }, [stored]);
+  assert.deepEqual(applies[0]?.preparation, {
+    metadata: { resourceVersion: '7', managedFields: [entry('helm', { 'v:old': {}, 'v:new': {} }), byHand] },
+  });
+});
