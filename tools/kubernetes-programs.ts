@@ -8,6 +8,7 @@ const kubernetes = '1.34';
 /** Sets of packages that are installed together, so that whoever needs only helm downloads no servers. */
 const clients = [`kubernetes-client=${kubernetes}`, 'kubernetes-helm=4.2'];
 const servers = [`kubernetes-server=${kubernetes}`, `kubernetes-node=${kubernetes}`, 'etcd=3.4'];
+const argoCd = ['argocd-cli=3.4', 'redis-server=8'];
 
 const packagesOf = {
   kubectl: clients,
@@ -22,6 +23,8 @@ const packagesOf = {
   cnitool: ['cni-plugins=1'],
   actionlint: ['actionlint=1.7'],
   'oauth2-proxy': ['oauth2-proxy=7'],
+  argocd: argoCd,
+  'redis-server': argoCd,
 } as const;
 
 export type KubernetesProgram = keyof typeof packagesOf;

@@ -29,6 +29,8 @@ export interface LabOptions extends BootOptions {
   prefaults?: boolean;
   /** The socket of `slirp4netns --target-type=bess`, which becomes the device `vec0`. @default no way to the host */
   slirpSocket?: string;
+  /** A tap device, which becomes `eth0`. @default none */
+  tap?: string;
 }
 
 /**
@@ -77,6 +79,7 @@ export async function bootLab(program: LabProgram, options: LabOptions = {}): Pr
       ...(options.slirpSocket === undefined
         ? []
         : [`vec0:transport=bess,dst=${options.slirpSocket},depth=128,gro=1`]),
+      ...(options.tap === undefined ? [] : [`eth0=tuntap,${options.tap}`]),
       'LAB_KERNEL=uml',
       `LAB_DIR=${labDir}`,
     ];

@@ -60,7 +60,7 @@ export async function bootCluster(
   }
 }
 
-function provideClientPrograms(bin: string): void {
+export function provideClientPrograms(bin: string): void {
   for (const name of ['kubectl', 'helm'] as const)
     symlinkSync(findKubernetesProgram(name), path.join(bin, name));
   // Building the image has made the bundle.

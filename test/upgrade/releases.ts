@@ -22,6 +22,7 @@ export const earlierReleases: readonly Release[] = versions
   .map(([release]) => release);
 
 export const previousRelease = earlierReleases.at(-1) as Release;
+export const previousVersion = new Map(versions).get(previousRelease) as string;
 
 export interface BuiltRelease {
   /** The release's whole tree, with its chart, its CRDs and its own dependencies. */

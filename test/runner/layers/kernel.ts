@@ -213,6 +213,7 @@ export const long: Layer = {
     {
       files: [
         'test/long/*.test.ts',
+        'test/life/{argocd,kustomize}.test.ts',
         'test/weight/troubles.test.ts',
         'test/controller/controller-faults.test.ts',
       ],

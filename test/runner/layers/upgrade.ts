@@ -15,15 +15,17 @@ const outcomes: Readonly<Record<UpgradeFrom, readonly Part[]>> = {
   ],
 };
 
+const helmLife = 'test/life/helm.test.ts';
+
 function upgradeLayer(name: string, from: UpgradeFrom): Layer {
   // Only version 0.1.0 had other packet marks.
   const labTests = from === 'older' ? '*' : '!(marks)';
   return {
     name,
     parts: [
+      ...(from === 'latest' ? [{ files: [helmLife], place: 'own process' } as const] : []),
       ...outcomes[from],
       { files: [`test/upgrade/lab/${labTests}.test.ts`], place: 'lab' },
-      { files: ['test/upgrade/apiserver/*.test.ts'], place: 'own process' },
     ],
     prepare: async ({ files, progress }) => {
       const isOnlyOutcomes = files.every((file) => file.includes('/outcomes/'));
@@ -34,7 +36,7 @@ function upgradeLayer(name: string, from: UpgradeFrom): Layer {
         progress(`building release ${release}`);
         buildRelease(release);
       }
-      if (files.some((file) => file.includes('/apiserver/')))
+      if (files.includes(helmLife))
         for (const program of ['helm', 'kube-apiserver'] as const) findKubernetesProgram(program);
       if (files.includes(inQemu)) await distribution.prepare?.({ files, progress });
       if (files.includes('test/upgrade/outcomes/routes.test.ts')) await provideImagePrograms(progress);

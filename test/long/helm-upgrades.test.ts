@@ -1,18 +1,25 @@
 /** `helm upgrade` from a release on a real kube-apiserver, with the release's controller and then today's. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { version } from '../../../src/cli/version.ts';
-import { realServerSliceType, virtualServiceType } from '../../../src/cluster/index.ts';
-import { ClusterObjects } from '../../cluster/cluster-objects.ts';
-import { productFile } from '../../lab/director-process.ts';
-import { until } from '../../support/until.ts';
-import { HelmCluster, chartIn } from '../helm-cluster.ts';
-import { nextAddress, populate, untilQuiet } from '../objects-scenario.ts';
-import { addressesOf, exportObjects, listGenerations, listHolders, summarize } from '../objects-summary.ts';
-import { locateRelease } from '../releases.ts';
-import { testedReleases } from '../tested-releases.ts';
+import { version } from '../../src/cli/version.ts';
+import { realServerSliceType, virtualServiceType } from '../../src/cluster/index.ts';
+import { buildProduct } from '../../tools/build.ts';
+import { ClusterObjects } from '../cluster/cluster-objects.ts';
+import { until } from '../support/until.ts';
+import { HelmCluster, chartIn } from '../upgrade/helm-cluster.ts';
+import { nextAddress, populate, untilQuiet } from '../upgrade/objects-scenario.ts';
+import {
+  addressesOf,
+  exportObjects,
+  listGenerations,
+  listHolders,
+  summarize,
+} from '../upgrade/objects-summary.ts';
+import { earlierReleases, locateRelease } from '../upgrade/releases.ts';
 
-for (const release of testedReleases())
+const { file: productFile } = await buildProduct();
+
+for (const release of earlierReleases)
   describe(`a cluster with the chart of ${release}`, () => {
     const cluster = new HelmCluster();
     const { environment } = cluster;

@@ -1,0 +1,151 @@
+/** What becomes of the chart's pools and peers in many histories of a release, with the real Helm and controller. */
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import { addressPoolType, bgpPeerType, namespaceType } from '../../src/cluster/index.ts';
+import type { KubeClient, KubeObject } from '../../src/kube/index.ts';
+import { buildProduct } from '../../tools/build.ts';
+import { valueAt } from '../apiserver/objects.ts';
+import { until } from '../support/until.ts';
+import { HelmCluster, chartIn } from '../upgrade/helm-cluster.ts';
+import { buildRelease } from '../upgrade/releases.ts';
+
+const { file: productFile } = await buildProduct();
+
+const today = chartIn('.');
+/** 0.3.0 is the last release that created these objects in a hook. */
+const withHook = chartIn(buildRelease('084eba8').folder);
+
+/** The pools by their names, each with one address of 192.0.2.0/24, and the peer `router`. */
+function values(pools: Readonly<Record<string, number>>): string {
+  const specs = Object.entries(pools).map(([name, host]) => [
+    name,
+    { addresses: [`192.0.2.${host}`], namespaces: ['*'] },
+  ]);
+  return `--set-json=${JSON.stringify({
+    addressPools: Object.fromEntries(specs),
+    bgpPeers: { router: { address: '192.0.2.254', asn: 64_513, localASN: 64_512 } },
+    // Without kube-controller-manager, a deleted namespace would never go.
+    director: { namespace: { create: false } },
+  })}`;
+}
+
+class History extends HelmCluster {
+  #client: KubeClient | undefined;
+  #uids = new Map<string, unknown>();
+
+  get client(): KubeClient {
+    return (this.#client ??= this.environment.connect());
+  }
+
+  /** Waits for these pools and the peer. Those that were there at the last call must be the same objects. */
+  async expect(pools: Readonly<Record<string, number>>): Promise<void> {
+    let found: readonly KubeObject[] = [];
+    const hostOf = (one: KubeObject) =>
+      Number(String(valueAt(one, '.spec.addresses') ?? valueAt(one, '.spec.address')).split('.')[3]);
+    const hosts = () => Object.fromEntries(found.map((one) => [one.metadata.name, hostOf(one)]));
+    await until(
+      `the pools are ${JSON.stringify(pools)}`,
+      async () => {
+        const lists = await Promise.all(
+          [addressPoolType, bgpPeerType].map((type) => this.client.listPage(type, {}, {})),
+        );
+        found = lists.flatMap(({ items }) => items as readonly KubeObject[]);
+        return isDeepStrictEqual(hosts(), { ...pools, router: 254 });
+      },
+      { timeoutMs: 60_000, seen: () => [hosts(), this.log] },
+    );
+    const uids = new Map(found.map(({ metadata }) => [metadata.name, metadata.uid]));
+    for (const [name, uid] of uids) assert.equal(uid, this.#uids.get(name) ?? uid, name);
+    this.#uids = uids;
+  }
+
+  async upgrade(pools: Readonly<Record<string, number>>, ...flags: readonly string[]): Promise<void> {
+    await this.helm('upgrade', today, values(pools), ...flags);
+    await this.replaceController(productFile);
+  }
+}
+
+function history(name: string, work: (cluster: History) => Promise<void>): void {
+  describe(name, () => {
+    const cluster = new History();
+    before(async () => {
+      await cluster.environment.open();
+      for (const namespace of ['lvs-system', 'lvs-directors'])
+        await cluster.client.create(namespaceType, { metadata: { name: namespace } });
+    });
+    after(() => cluster.close());
+    it('keeps what its values have, and nothing else', () => work(cluster));
+  });
+}
+
+// Helm 3 applies client-side, and so does Helm 4 for a release that Helm 3 has installed.
+for (const mode of ['--server-side=true', '--server-side=false']) {
+  history(`a new release, with ${mode}`, async (cluster) => {
+    await cluster.helm('install', today, values({ a: 1, b: 2 }), mode);
+    await cluster.replaceController(productFile);
+    await cluster.expect({ a: 1, b: 2 });
+    await cluster.helm('upgrade', today, values({ a: 3, renamed: 2, added: 4 }));
+    await cluster.expect({ a: 3, renamed: 2, added: 4 });
+    await cluster.helm('rollback', '1');
+    await cluster.expect({ a: 1, b: 2 });
+    // Client-side, Helm cannot take over an object in a rollback. The failed revision then has it.
+    if (mode.endsWith('false')) await assert.rejects(cluster.helm('rollback', '2'), /cannot patch/);
+    await cluster.helm('rollback', '2');
+    await cluster.expect({ a: 3, renamed: 2, added: 4 });
+    await cluster.helm('upgrade', today, values({}), '--set=crds.enabled=false');
+    await cluster.expect({});
+  });
+
+  history(`revision 1 of 0.3.0, with ${mode}`, async (cluster) => {
+    await cluster.helm('install', withHook, values({ a: 1, b: 2 }), mode);
+    await cluster.expect({ a: 1, b: 2 });
+    await cluster.upgrade({ a: 3 });
+    await cluster.expect({ a: 3 });
+    // That revision has no record of its pools, so they stay as they are.
+    await cluster.helm('rollback', '1');
+    await cluster.expect({ a: 3 });
+    await cluster.upgrade({ renamed: 3 });
+    await cluster.expect({ renamed: 3 });
+  });
+}
+
+history('revision 2 of 0.3.0, which has forgotten a pool that still serves', async (cluster) => {
+  await cluster.helm('install', withHook, values({ a: 1, b: 2, forgotten: 9 }));
+  await cluster.helm('upgrade', withHook, values({ a: 1, b: 2 }));
+  await cluster.expect({ a: 1, b: 2, forgotten: 9 });
+  await cluster.upgrade({ a: 3 });
+  await cluster.expect({ a: 3, forgotten: 9 });
+  await cluster.helm('rollback', '2');
+  await cluster.expect({ a: 1, b: 2, forgotten: 9 });
+  // The negative control: today's controller has never seen this b, so the fault of 0.3.0 deletes it.
+  await cluster.helm('rollback', '1');
+  await cluster.expect({ a: 1, forgotten: 9 });
+  await cluster.helm('rollback', '3');
+  await cluster.expect({ a: 3, forgotten: 9 });
+});
+
+history('a release with a mistake, a copied pool and a second installation', async (cluster) => {
+  await cluster.helm('install', today, values({ a: 1, bad: 999 }));
+  await cluster.replaceController(productFile);
+  await cluster.expect({ a: 1 });
+  assert.match(cluster.log, /not applied yet/);
+  assert.match(cluster.log, /bad.*spec\.addresses/);
+  const { metadata, ...rest } = await cluster.client.get(addressPoolType, { name: 'a' });
+  await cluster.client.create(addressPoolType, {
+    ...rest,
+    metadata: { name: 'copy', annotations: metadata['annotations'] },
+  });
+  await cluster.helm('uninstall', '--no-hooks');
+  await cluster.helm('install', today, values({ b: 2 }));
+  await cluster.replaceController(productFile);
+  await cluster.expect({ b: 2, copy: 1 });
+  const asController = '--as=system:serviceaccount:lvs-system:lvs-controller';
+  const kubectl = cluster.environment.kubectl();
+  await until('the controller may not delete the copy', async () =>
+    (await kubectl(['delete', 'lvspool/copy', asController, '--dry-run=server'])).stderr.includes(
+      'deletes only',
+    ),
+  );
+  assert.match((await kubectl(['label', 'lvspool/copy', 'a=b', asController])).stderr, /forbidden/);
+});
