@@ -244,7 +244,14 @@ suite('packet rules in the kernel that people run', () => {
     assert.deepEqual(await askAll(vip), new Set([host.inside.ip4]));
   });
 
-  test('the rules for other directors, FTP and SNAT to a VIP are read back as they were written', () => {
+  test('the rules for other directors, kube-proxy, FTP and SNAT to a VIP are read back as they were written', async () => {
+    const host = network.realServers[1];
+    const jump =
+      '-A INPUT -m conntrack --ctstate NEW -m comment --comment "a firewall" -j KUBE-PROXY-FIREWALL';
+    const foreign = `${jump}\n-A INPUT -s 203.0.113.9/32 -j DROP\n`;
+    await host.check(['iptables-restore'], {
+      input: `*filter\n:KUBE-PROXY-FIREWALL - [0:0]\n${foreign}COMMIT\n`,
+    });
     const vips = vipsOf(9).map((text) => parseIpAddress(text));
     const spans = vips.flatMap((vip) => [
       { vip, protocol: 'TCP', port: 21, endPort: 21 },
@@ -258,13 +265,17 @@ suite('packet rules in the kernel that people run', () => {
       ftp: spans.filter(({ port: first }) => first === 21),
       peers: ['192.0.2.2', '2001:db8:c::2'].map((text) => parseIpAddress(text)),
       untrackedPeers: ['192.0.2.2', '2001:db8:c::2'].map((text) => parseIpAddress(text)),
-      acceptIn: ['IPv4 PREROUTING', 'IPv6 PREROUTING'],
+      acceptIn: ['IPv4 PREROUTING', 'IPv6 PREROUTING', 'IPv4 INPUT', 'IPv6 INPUT', 'IPv4 OUTPUT'],
+      tracked: spans,
+      acceptedFirst: spans,
       uplinks: ['eth0'],
     });
-    const [writer, reader] = [0, 1].map(() => openLinkOn(network.realServers[1]));
+    const [writer, reader] = [0, 1].map(() => openLinkOn(host));
     writer.applyPacketRules(rules);
     assert.deepEqual(reader.observePacketRules(), rules);
     writer.applyPacketRules(emptyPacketRules);
+    assert.equal(await host.check(['iptables', '-S', 'INPUT']), `-P INPUT ACCEPT\n${foreign}`);
+    writer.conntrack.assureAdverts(vips[1], parseIpAddress('2001:db8:c::2'));
     for (const link of [writer, reader]) link.close();
   });
 

@@ -127,6 +127,27 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     ground: 'security fix',
     why: "One tenant could remove all others' protection from slow clients.",
   },
+  {
+    setUp: 'Ingresses of ingress-nginx',
+    releases: [v030],
+    was: {
+      'pattern.org/api/users': 200,
+      'pattern.org/API/users': 200,
+      'text.org/admin.php': 200,
+      'certificate.org/page': 200,
+      'snippet.org/private': 200,
+      passesForgedHeader: true,
+    },
+    ground: 'security fix',
+    why: 'Servers got what ingress-nginx withholds from them.',
+  },
+  {
+    setUp: 'Ingresses of ingress-nginx',
+    releases: [v030],
+    was: { 'harmless.org/': 500, 'moved.org/': 200 },
+    ground: 'corrected result',
+    why: 'An annotation closed its Ingress without need, or was misread.',
+  },
 ];
 
 /** An ID is `ENTRY` or `ENTRY: FACT` of the recorded surface, as the failing test prints it. `*` stands for any text. */

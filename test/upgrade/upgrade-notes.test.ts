@@ -9,6 +9,10 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'firewall bans': ['bans', 'a Service with source ranges'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
+  'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
+  'namespace of your context': [],
+  "this host's": [],
+  '`Stalled`': [],
   'ignore VRRP adverts': ['adverts that have passed a router'],
   'raise the conntrack limit': [],
   'DNAT in an nftables table': ["a container's published port"],

@@ -1,0 +1,82 @@
+import { compareOutcomes } from './compare-outcomes.ts';
+import { startSwitch } from './switch-site.ts';
+
+const text = (kind: string, metadata: object, spec: object): string =>
+  `${JSON.stringify({ apiVersion: 'networking.k8s.io/v1', kind, metadata, spec })}\n`;
+
+function ingress(
+  name: string,
+  host: string,
+  path: string,
+  notes: Readonly<Record<string, string>> = {},
+): string {
+  const annotations = Object.fromEntries(
+    Object.entries(notes).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value]),
+  );
+  const paths = [
+    {
+      path,
+      pathType: 'ImplementationSpecific',
+      backend: { service: { name: 'app', port: { number: 8000 } } },
+    },
+  ];
+  return text(
+    'Ingress',
+    { name, annotations },
+    { ingressClassName: 'lvs', rules: [{ host, http: { paths } }] },
+  );
+}
+
+const parameters = {
+  apiGroup: 'gateway.networking.k8s.io',
+  kind: 'Gateway',
+  scope: 'Namespace',
+  namespace: 'default',
+  name: 'site',
+};
+const login = { 'auth-url': 'http://login:8001/' };
+const regex = { 'use-regex': 'true' };
+const objects = [
+  text('IngressClass', { name: 'lvs' }, { controller: 'networking.lvs-operator.io/ingress', parameters }),
+  ingress('open-pattern', 'pattern.org', '/(.+)', regex),
+  ingress('api', 'pattern.org', '/api(/|$)(.*)', { ...regex, ...login }),
+  ...['text', 'certificate', 'snippet'].map((name) => ingress(`open-${name}`, `${name}.org`, '/')),
+  ingress('admin', 'text.org', '/admin', login),
+  ingress('certificate', 'certificate.org', '/api', { 'auth-tls-secret': 'default/ca' }),
+  ingress('snippet', 'snippet.org', '/api', { 'server-snippet': 'location /private { deny all; }' }),
+  ingress('harmless', 'harmless.org', '/', { 'configuration-snippet': 'proxy_buffering off;' }),
+  ingress('moved', 'moved.org', '/', { 'rewrite-target': 'https://example.org/' }),
+];
+
+const statuses = {
+  'pattern.org/page': 200,
+  'pattern.org/api/users': 401,
+  'pattern.org/API/users': 401,
+  'text.org/page': 200,
+  'text.org/admin': 401,
+  'text.org/admin.php': 401,
+  'certificate.org/page': 500,
+  'snippet.org/page': 200,
+  'snippet.org/private': 500,
+  'harmless.org/': 200,
+  'moved.org/': 302,
+};
+
+compareOutcomes('Ingresses of ingress-nginx', {
+  isInCi: true,
+  releases: ['084eba8'],
+  right: { ...statuses, passesForgedHeader: false },
+  setUp: async (program, context) => {
+    const { processes, ask } = await startSwitch(program, context, objects);
+    const observe = async () => {
+      const { body } = await ask('text.org', '/', ['X-Scheme: forged', 'X-Original-Forwarded-For: forged']);
+      const outcome = { passesForgedHeader: body.includes('forged') };
+      for (const url of Object.keys(statuses)) {
+        const { host, pathname } = new URL(`http://${url}`);
+        outcome[url] = (await ask(host, pathname)).status;
+      }
+      return outcome;
+    };
+    return { processes, observe };
+  },
+});
