@@ -391,7 +391,7 @@ function pathsOfSchema(schema: unknown, at: string): string[] {
 
 /** Empty by default, whatever may be in them. */
 function isOpen(at: string): boolean {
-  return /\.(?:configuration|seLinuxOptions|resources|prometheusServiceAccount)$/.test(at);
+  return /\.(?:configuration|seLinuxOptions|resources|quotas|prometheusServiceAccount)$/.test(at);
 }
 
 function propertiesOf(schema: unknown): Mapping | undefined {
