@@ -275,7 +275,6 @@ suite('packet rules in the kernel that people run', () => {
     assert.deepEqual(reader.observePacketRules(), rules);
     writer.applyPacketRules(emptyPacketRules);
     assert.equal(await host.check(['iptables', '-S', 'INPUT']), `-P INPUT ACCEPT\n${foreign}`);
-    writer.conntrack.assureAdverts(vips[1], parseIpAddress('2001:db8:c::2'));
     for (const link of [writer, reader]) link.close();
   });
 

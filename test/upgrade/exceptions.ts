@@ -144,9 +144,16 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
   {
     setUp: 'Ingresses of ingress-nginx',
     releases: [v030],
-    was: { 'harmless.org/': 500, 'moved.org/': 200 },
+    was: { 'harmless.org/': 500, 'moved.org/': 200, 'case.org/PUBLIC': 401 },
     ground: 'corrected result',
     why: 'An annotation closed its Ingress without need, or was misread.',
+  },
+  {
+    setUp: 'many open requests of one backend',
+    releases: [v020, v030],
+    was: { isAnyRefused: false },
+    ground: 'security fix',
+    why: "One tenant's hung server could take all connections of a switch.",
   },
 ];
 

@@ -10,6 +10,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'firewall bans': ['bans', 'a Service with source ranges'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
   'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
+  'order of ingress-nginx': ['Ingresses of ingress-nginx'],
+  'open requests': ['many open requests of one backend'],
   'namespace of your context': [],
   "this host's": [],
   '`Stalled`': [],

@@ -92,3 +92,28 @@ compareOutcomes('many connections of one client', {
     return { processes, observe };
   },
 });
+
+compareOutcomes('many open requests of one backend', {
+  right: { isAnyRefused: true, neighbour: 401 },
+  setUp: async (program, context) => {
+    const routes = ['app', 'login'].map((name) =>
+      gatewayRoute(name, 'site', [{ backendRefs: [backendRef(name)] }], [`${name}.org`]),
+    );
+    const { processes, connect, ask } = await startSwitch(program, context, routes, [
+      '--max-connections=500',
+    ]);
+    const observe = async () => {
+      const held = await Promise.all(Array.from({ length: 490 }, connect));
+      let isAnyRefused = false;
+      for (const socket of held)
+        socket
+          .on('data', (bytes) => (isAnyRefused ||= bytes.includes(' 503 ')))
+          .write(request('POST /', 'app.org', 'Content-Length: 0'));
+      await sleep(2000);
+      const { status: neighbour } = await ask('login.org', '/');
+      for (const socket of held) socket.destroy();
+      return { isAnyRefused, neighbour };
+    };
+    return { processes, observe };
+  },
+});

@@ -15,7 +15,7 @@ const switchPort = 8080;
 
 /**
  * An L7 switch from files, with the Gateway `site`. The RealServer `app` responds with the request that it got, and `login`
- * with 401.
+ * with 401. They respond to a POST only after the words "the end".
  */
 export async function startSwitch(
   program: string,
