@@ -12,6 +12,10 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
   'order of ingress-nginx': ['Ingresses of ingress-nginx'],
   'open requests': ['many open requests of one backend'],
+  // test/long/helm-histories.test.ts and the lives of the chart cover these two.
+  'pools and peers': [],
+  'Argo CD': [],
+  'Make your backups': [],
   'namespace of your context': [],
   "this host's": [],
   '`Stalled`': [],
