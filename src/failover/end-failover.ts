@@ -1,12 +1,12 @@
 import type { IpAddress } from '../base/index.ts';
-import { lifetimeSeconds } from './address-lifetimes.ts';
-import { ConnectionSync } from './connection-sync.ts';
+import { lifetimeSeconds } from './addresses/address-lifetimes.ts';
+import { ConnectionSync } from './connections/connection-sync.ts';
 import type { FailoverOptions } from './failover.ts';
-import { Handover } from './handover.ts';
-import { readInstances } from './keepalived-configuration.ts';
-import { KeepalivedProcess } from './keepalived-process.ts';
-import { limitRoutedVips } from './routed-addresses.ts';
-import { listAddresses, toBinding } from './vrrp-instances.ts';
+import { Handover } from './vrrp/handover.ts';
+import { readInstances } from './keepalived/keepalived-configuration.ts';
+import { KeepalivedProcess } from './keepalived/keepalived-process.ts';
+import { limitRoutedVips } from './addresses/routed-addresses.ts';
+import { listAddresses, toBinding } from './vrrp/vrrp-instances.ts';
 
 export type Heir = 'Director' | 'OtherProgram' | 'None';
 

@@ -3,21 +3,21 @@ import { LvsError, type Clock, type IpAddress } from '../base/index.ts';
 import { vipAddressProtocol, type Link, type VipBinding } from '../host-network/index.ts';
 import type { Peers } from '../peers/index.ts';
 import type { VrrpRole } from '../plan/index.ts';
-import type { SharedGroup } from './address-groups.ts';
-import { AddressLifetimes } from './address-lifetimes.ts';
-import { AdvertEntries } from './advert-entries.ts';
+import type { SharedGroup } from './keepalived/address-groups.ts';
+import { AddressLifetimes } from './addresses/address-lifetimes.ts';
+import { AdvertEntries } from './vrrp/advert-entries.ts';
 import { attempt } from './attempt.ts';
-import { ConnectionPassing } from './connection-passing.ts';
-import { ConnectionSync, syncId, type SyncDaemons } from './connection-sync.ts';
-import { Election, type ElectionFacts, type ElectionState } from './election.ts';
-import type { FailoverConfiguration } from './keepalived-configuration.ts';
-import { KeepalivedProcess } from './keepalived-process.ts';
-import { PeerSync } from './peer-sync.ts';
-import { SyncFilter } from './sync-filter.ts';
-import { RoutedElection } from './routed-election.ts';
-import { SharedProbes } from './shared-probes.ts';
-import { SharedVips } from './shared-vips.ts';
-import { VrrpRouter } from './vrrp-router.ts';
+import { ConnectionPassing } from './connections/connection-passing.ts';
+import { ConnectionSync, syncId, type SyncDaemons } from './connections/connection-sync.ts';
+import { Election, type ElectionFacts, type ElectionState } from './election/election.ts';
+import type { FailoverConfiguration } from './keepalived/keepalived-configuration.ts';
+import { KeepalivedProcess } from './keepalived/keepalived-process.ts';
+import { PeerSync } from './connections/peer-sync.ts';
+import { SyncFilter } from './connections/sync-filter.ts';
+import { RoutedElection } from './election/routed-election.ts';
+import { SharedProbes } from './election/shared-probes.ts';
+import { SharedVips } from './addresses/shared-vips.ts';
+import { VrrpRouter } from './vrrp/vrrp-router.ts';
 
 /** This director's current role in the VRRP election. `problem` is set if the election does not work. */
 export interface FailoverState extends ElectionState {

@@ -5,11 +5,11 @@
  * as if it had bound them itself. This folder knows nothing about services: it only receives addresses and hands them
  * to keepalived.
  */
-export { formatVips, type SharedGroup } from './address-groups.ts';
+export { formatVips, type SharedGroup } from './keepalived/address-groups.ts';
 export { endFailover, type Heir } from './end-failover.ts';
 export { Failover, type Ability, type FailoverOptions, type FailoverState } from './failover.ts';
-export { findVrrpInterface, rejectStrangers } from './keepalived-configuration.ts';
-export { findKeepalived, keepalivedVersion } from './keepalived-process.ts';
-export { warnOfSettings, type SettingFacts } from './setting-warnings.ts';
-export type { VipLink } from './shared-vips.ts';
-export type { SharingChange } from './sharing.ts';
+export { findVrrpInterface, rejectStrangers } from './keepalived/keepalived-configuration.ts';
+export { findKeepalived, keepalivedVersion } from './keepalived/keepalived-process.ts';
+export { warnOfSettings, type SettingFacts } from './keepalived/setting-warnings.ts';
+export type { VipLink } from './addresses/shared-vips.ts';
+export type { SharingChange } from './keepalived/sharing.ts';

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { directorConfigurationSchema } from '../../src/api/director/director-configuration.ts';
 import { fieldOfFilter, httpRuleSchema } from '../../src/api/http-route/http-route.ts';
 import { apiGroup, defaultFailover } from '../../src/api/index.ts';
-import { groupAddresses } from '../../src/failover/address-groups.ts';
+import { groupAddresses } from '../../src/failover/keepalived/address-groups.ts';
 import { findAdoptable } from '../../src/host-network/adoption.ts';
 import { groupResources } from '../../src/manifests/index.ts';
 import { findScriptProblem } from '../../src/runtime/index.ts';

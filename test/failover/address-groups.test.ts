@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { formatVips, groupAddresses, type Peer } from '../../src/failover/address-groups.ts';
+import { formatVips, groupAddresses, type Peer } from '../../src/failover/keepalived/address-groups.ts';
 import { parseIpAddress, type IpAddress } from '../../src/base/index.ts';
 import { addressPool } from '../plan/world.ts';
 

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Candidacy } from '../../src/failover/candidacy.ts';
-import { basePriority, computeLinkWeight, homeWeight, silenceWeight } from '../../src/failover/priority.ts';
+import { Candidacy } from '../../src/failover/election/candidacy.ts';
+import {
+  basePriority,
+  computeLinkWeight,
+  homeWeight,
+  silenceWeight,
+} from '../../src/failover/keepalived/priority.ts';
 
 /** What version 0.1.0 advertises. */
 const released = { able: 100, unable: 50 };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { LvsError, parseIpAddress } from '../../src/base/index.ts';
-import { ConnectionPassing } from '../../src/failover/connection-passing.ts';
-import type { RulesLink } from '../../src/failover/sync-filter.ts';
+import { ConnectionPassing } from '../../src/failover/connections/connection-passing.ts';
+import type { RulesLink } from '../../src/failover/connections/sync-filter.ts';
 import { emptyPacketRules, type PacketRules, type PassingRoute } from '../../src/host-network/index.ts';
 
 const ip = parseIpAddress;

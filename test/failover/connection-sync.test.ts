@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
 import { parseIpAddress } from '../../src/base/index.ts';
-import { ConnectionSync, type SyncDaemons } from '../../src/failover/connection-sync.ts';
+import { ConnectionSync, type SyncDaemons } from '../../src/failover/connections/connection-sync.ts';
 import type { SyncDaemon } from '../../src/ipvs/index.ts';
 
 const ip = parseIpAddress;

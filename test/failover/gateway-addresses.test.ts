@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ipFamily, parseIpAddress } from '../../src/base/index.ts';
-import { assignGatewayDevices, placeGateways } from '../../src/failover/gateway-addresses.ts';
+import { assignGatewayDevices, placeGateways } from '../../src/failover/keepalived/gateway-addresses.ts';
 import { addressPool } from '../plan/world.ts';
 
 const addresses = [

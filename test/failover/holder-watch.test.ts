@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { parseIpAddress, type IpAddress } from '../../src/base/index.ts';
-import { HolderWatch } from '../../src/failover/holder-watch.ts';
+import { HolderWatch } from '../../src/failover/election/holder-watch.ts';
 import type { VipBinding } from '../../src/host-network/index.ts';
 
 /** A backup with this many VIPs, all of which the master holds at first. */

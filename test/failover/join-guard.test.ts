@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { JoinGuard } from '../../src/failover/join-guard.ts';
-import { VrrpPeers } from '../../src/failover/vrrp-peers.ts';
+import { JoinGuard } from '../../src/failover/vrrp/join-guard.ts';
+import { VrrpPeers } from '../../src/failover/vrrp/vrrp-peers.ts';
 
 const [held, free, gateway] = ['192.0.2.10', '192.0.2.11', '198.51.100.254'];
 const addresses = [held, free, gateway].map((ip) => ({ ip, device: 'eth0' }));

@@ -7,7 +7,7 @@ import {
   readInstances,
   readPeers,
   rejectStrangers,
-} from '../../src/failover/keepalived-configuration.ts';
+} from '../../src/failover/keepalived/keepalived-configuration.ts';
 import type { ObservedAddress } from '../../src/host-network/index.ts';
 
 const ip = parseIpAddress;

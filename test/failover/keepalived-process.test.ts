@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, statSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { KeepalivedProcess } from '../../src/failover/keepalived-process.ts';
+import { KeepalivedProcess } from '../../src/failover/keepalived/keepalived-process.ts';
 import { FakeTime } from '../kube/fake-time.ts';
 
 const heartbeat = { canServe: true, mayPreempt: false, hasHealthyServers: true };

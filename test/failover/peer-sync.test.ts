@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultFailover, parseDirectorConfiguration } from '../../src/api/index.ts';
-import { warnOfSettings } from '../../src/failover/setting-warnings.ts';
-import { SyncWatch } from '../../src/failover/sync-watch.ts';
+import { warnOfSettings } from '../../src/failover/keepalived/setting-warnings.ts';
+import { SyncWatch } from '../../src/failover/connections/sync-watch.ts';
 import { encodeSyncMessage, readOpenConnection } from '../../src/ipvs/index.ts';
 import { HeardRecord } from '../../src/peers/heard-record.ts';
 import { decodeMessage, encodeMessage, isSameSession } from '../../src/peers/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { parseIpAddress } from '../../src/base/index.ts';
-import { RivalWatch } from '../../src/failover/rival-watch.ts';
+import { RivalWatch } from '../../src/failover/election/rival-watch.ts';
 import type { VipBinding } from '../../src/host-network/index.ts';
 
 const vip = parseIpAddress('192.0.2.10');

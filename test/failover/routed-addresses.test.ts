@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, it } from 'node:test';
 import { ipBits, ipFamily, parseIpAddress } from '../../src/base/index.ts';
-import { RoutedAddresses } from '../../src/failover/routed-addresses.ts';
+import { RoutedAddresses } from '../../src/failover/addresses/routed-addresses.ts';
 import { vipAddressProtocol, type ObservedAddress } from '../../src/host-network/index.ts';
 
 const vip = parseIpAddress('203.0.113.10');

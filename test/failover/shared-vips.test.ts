@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { defaultFailover, type AddressPoolResource } from '../../src/api/index.ts';
 import { ipFamily, parseIpAddress } from '../../src/base/index.ts';
-import { ownerAddress } from '../../src/failover/keepalived-configuration.ts';
-import type { KeepalivedProcess } from '../../src/failover/keepalived-process.ts';
-import { SharedVips } from '../../src/failover/shared-vips.ts';
-import { VrrpRouter } from '../../src/failover/vrrp-router.ts';
+import { ownerAddress } from '../../src/failover/keepalived/keepalived-configuration.ts';
+import type { KeepalivedProcess } from '../../src/failover/keepalived/keepalived-process.ts';
+import { SharedVips } from '../../src/failover/addresses/shared-vips.ts';
+import { VrrpRouter } from '../../src/failover/vrrp/vrrp-router.ts';
 import {
   vipAddressProtocol,
   type Link,

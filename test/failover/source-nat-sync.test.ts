@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LvsError } from '../../src/base/index.ts';
-import { SourceNatSync } from '../../src/failover/source-nat-sync.ts';
+import { SourceNatSync } from '../../src/failover/connections/source-nat-sync.ts';
 
 const vip = '192.0.2.150';
 const own = {

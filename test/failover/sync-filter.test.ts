@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SyncFilter } from '../../src/failover/sync-filter.ts';
+import { SyncFilter } from '../../src/failover/connections/sync-filter.ts';
 import { emptyPacketRules } from '../../src/host-network/index.ts';
 
 const others = { ...emptyPacketRules, vips: ['192.0.2.10'] };

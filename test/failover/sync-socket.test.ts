@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Socket } from 'node:dgram';
 import { it } from 'node:test';
-import { SyncSession } from '../../src/failover/sync-session.ts';
+import { SyncSession } from '../../src/failover/connections/sync-session.ts';
 import { Peers } from '../../src/peers/index.ts';
 
 it('a director greets the others on time while a large table waits to be sent', (t) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
-import { TableResend } from '../../src/failover/table-resend.ts';
+import { TableResend } from '../../src/failover/connections/table-resend.ts';
 
 const line = 'TCP C00002C8 A1B2 C0000296 0050 C633640B 0050 ESTABLISHED     899\n';
 

@@ -11,7 +11,7 @@ import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { readLedgerOnly } from '../../src/director/state/ledger.ts';
 import { describeStatus } from '../../src/director/stats/describe-status.ts';
 import { statusFormat } from '../../src/director/status/status-format.ts';
-import { readInstances, readPeers } from '../../src/failover/keepalived-configuration.ts';
+import { readInstances, readPeers } from '../../src/failover/keepalived/keepalived-configuration.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { DamagedTable, readSavedTable } from '../../src/restart/saved-table.ts';
 import { decodeDocument } from '../../src/runtime/index.ts';

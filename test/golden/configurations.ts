@@ -7,7 +7,7 @@ import path from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { parseResource } from '../../src/api/index.ts';
 import { makeCertificate } from '../../src/http-server/index.ts';
-import { formatKeepalivedConfiguration } from '../../src/failover/keepalived-configuration.ts';
+import { formatKeepalivedConfiguration } from '../../src/failover/keepalived/keepalived-configuration.ts';
 import { groupResources, readManifestPaths } from '../../src/manifests/index.ts';
 import { formatCertificateLists } from '../../src/switch/configuration/certificate-list.ts';
 import { formatConfiguration } from '../../src/switch/configuration/configuration.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { parseIpAddress } from '../../src/base/index.ts';
-import { ConnectionSync } from '../../src/failover/connection-sync.ts';
+import { ConnectionSync } from '../../src/failover/connections/connection-sync.ts';
 import { IpvsClient } from '../../src/ipvs/index.ts';
 import { loadLibc } from '../../src/netlink/index.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

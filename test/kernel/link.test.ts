@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { after, before, suite, test, type TestContext } from 'node:test';
 import { parseCidr, parseIpAddress } from '../../src/base/index.ts';
-import { RoutedAddresses } from '../../src/failover/routed-addresses.ts';
+import { RoutedAddresses } from '../../src/failover/addresses/routed-addresses.ts';
 import {
   computeSysctlProfile,
   computeUplinks,

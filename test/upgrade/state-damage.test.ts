@@ -8,7 +8,7 @@ import type { Logger } from '../../src/base/index.ts';
 import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { LedgerStore, emptyLedger, readLedgerOnly } from '../../src/director/state/ledger.ts';
 import { StatusFile } from '../../src/director/status/status-file.ts';
-import { readInstances } from '../../src/failover/keepalived-configuration.ts';
+import { readInstances } from '../../src/failover/keepalived/keepalived-configuration.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { readSavedTable } from '../../src/restart/saved-table.ts';
 import { readAllocations } from '../../src/switch/haproxy/files.ts';

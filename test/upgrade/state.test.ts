@@ -9,7 +9,7 @@ import { describeOrigin } from '../../src/cli/flags/director-origin.ts';
 import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { encodeLedger } from '../../src/director/state/ledger-format.ts';
 import { LedgerStore } from '../../src/director/state/ledger.ts';
-import { readInstances } from '../../src/failover/keepalived-configuration.ts';
+import { readInstances } from '../../src/failover/keepalived/keepalived-configuration.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import { FolderSource, openManifestFolder, readManifestFolder } from '../../src/manifests/index.ts';
 import { computeDesiredState } from '../../src/plan/index.ts';

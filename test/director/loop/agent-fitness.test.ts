@@ -8,7 +8,7 @@ import { Host } from '../../../src/director/host/host.ts';
 import { DirectorAgent, type DirectorAgentOptions } from '../../../src/director/loop/agent.ts';
 import { LedgerStore } from '../../../src/director/state/ledger.ts';
 import { Failover } from '../../../src/failover/index.ts';
-import { KeepalivedProcess } from '../../../src/failover/keepalived-process.ts';
+import { KeepalivedProcess } from '../../../src/failover/keepalived/keepalived-process.ts';
 import { IpvsClient } from '../../../src/ipvs/index.ts';
 import { groupResources } from '../../../src/manifests/index.ts';
 import type { DesiredState } from '../../../src/plan/index.ts';

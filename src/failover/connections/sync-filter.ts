@@ -1,0 +1,55 @@
+import { isEqualJson, type IpAddress } from '../../base/index.ts';
+import { isSamePacketRules, type Link, type PacketRules } from '../../host-network/index.ts';
+
+export type RulesLink = Pick<Link, 'applyPacketRules' | 'observePacketRules'>;
+
+/**
+ * Adds the rules that keep other hosts from the kernel's sync daemon, which accepts any sender. The senders are learnt
+ * at run time, so the rules are hidden from the plan, and those of an earlier process stay until `keep` is called.
+ */
+export class SyncFilter implements RulesLink {
+  readonly #link: RulesLink;
+  #sources: { readonly ips: readonly IpAddress[] | undefined } | undefined;
+  /** The rules as last read or written, with and without the filter. Undefined if they are unknown or not managed. */
+  #last: { readonly whole: PacketRules; readonly others: PacketRules } | undefined;
+  /** Whether `#last.whole` is known to have the filter that `#sources` needs. */
+  #isCurrent = false;
+
+  constructor(link: RulesLink) {
+    this.#link = link;
+  }
+
+  /** Reads all other rules. Equal rules keep their identity, by which the director detects changes. */
+  observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined {
+    const whole = this.#link.observePacketRules(options);
+    if (whole === this.#last?.whole) return this.#last?.others;
+    this.#isCurrent = false;
+    if (whole === undefined) return (this.#last = undefined);
+    const { syncSources, ...others } = whole;
+    this.#sources ??= { ips: syncSources };
+    this.#last = { whole, others: syncSources === undefined ? whole : others };
+    return this.#last.others;
+  }
+
+  applyPacketRules(others: PacketRules): void {
+    const whole = this.#addFilter(others);
+    this.#link.applyPacketRules(whole);
+    this.#last = { whole, others };
+    this.#isCurrent = true;
+  }
+
+  /** Writes or repairs the filter. @param ips undefined admits every sender @throws LvsError */
+  keep(ips: readonly IpAddress[] | undefined): void {
+    if (!isEqualJson(ips, this.#sources?.ips)) this.#isCurrent = false;
+    this.#sources = { ips };
+    const last = this.#last;
+    if (last === undefined || this.#isCurrent) return;
+    if (isSamePacketRules(last.whole, this.#addFilter(last.others))) this.#isCurrent = true;
+    else this.applyPacketRules(last.others);
+  }
+
+  #addFilter(others: PacketRules): PacketRules {
+    const syncSources = this.#sources?.ips;
+    return syncSources === undefined ? others : { ...others, syncSources };
+  }
+}

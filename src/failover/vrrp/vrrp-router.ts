@@ -1,0 +1,150 @@
+import { LvsError, type Clock } from '../../base/index.ts';
+import { findAdoptable, type Link, type VipBinding } from '../../host-network/index.ts';
+import { assignGatewayDevices } from '../keepalived/gateway-addresses.ts';
+import { Handover } from './handover.ts';
+import { JoinGuard } from './join-guard.ts';
+import {
+  findRoutedMaster,
+  formatKeepalivedConfiguration,
+  hasRoutedMaster,
+  readInstances,
+  readPeers,
+  rejectStrangers,
+  type AddressOnDevice,
+  type FailoverConfiguration,
+} from '../keepalived/keepalived-configuration.ts';
+import type { KeepalivedProcess } from '../keepalived/keepalived-process.ts';
+import { SharingPolicy } from '../keepalived/sharing.ts';
+import {
+  computeInstances,
+  listAddresses,
+  listHeld,
+  toBinding,
+  type InstanceAddresses,
+} from './vrrp-instances.ts';
+import { locate, VrrpPeers } from './vrrp-peers.ts';
+
+/** How long a removed director stays a VRRP peer. From files, that is the time to restart the others and clean it up. */
+const formerPeerMs = { cluster: 30_000, files: 3_600_000 };
+
+export interface RouterOptions {
+  readonly configuration: FailoverConfiguration;
+  readonly link: Link;
+  readonly clock: Clock;
+}
+
+/** This director as a VRRP router. It keeps keepalived's configuration up to date, and starts from the last one. */
+export class VrrpRouter {
+  readonly #options: RouterOptions;
+  readonly keepalived: KeepalivedProcess;
+  readonly peers: VrrpPeers;
+  readonly handover: Handover;
+  readonly joining: JoinGuard;
+  policy: SharingPolicy;
+  /** Whether this director has routed VIPs, or an earlier process had. */
+  #hasRouted: boolean;
+  #instances: {
+    readonly desired: readonly InstanceAddresses[];
+    readonly configured: readonly InstanceAddresses[];
+  };
+
+  constructor(keepalived: KeepalivedProcess, options: RouterOptions) {
+    const { configuration, link, clock } = options;
+    const before = keepalived.configuration ?? '';
+    const graceMs = configuration.directors === undefined ? formerPeerMs.cluster : formerPeerMs.files;
+    const peers = readPeers(before).map(({ ip }) => ip);
+    const instances = readInstances(before);
+    this.#options = options;
+    this.keepalived = keepalived;
+    this.peers = new VrrpPeers(peers, graceMs);
+    this.handover = new Handover(link, clock, 4 * configuration.advertMilliseconds);
+    this.joining = new JoinGuard(link);
+    this.policy = new SharingPolicy(configuration);
+    this.#hasRouted = hasRoutedMaster(before);
+    this.#instances = { desired: instances, configured: instances };
+  }
+
+  get instances(): readonly InstanceAddresses[] {
+    return this.#instances.desired;
+  }
+
+  /** The instances as keepalived has them: without the addresses that `joining` withholds. */
+  get configured(): readonly InstanceAddresses[] {
+    return this.#instances.configured;
+  }
+
+  /** Whether the directors elect a routed master, which never withdraws the routed VIPs. */
+  get electsRoutedMaster(): boolean {
+    return this.#hasRouted && !this.policy.isOnlyDirector;
+  }
+
+  /** Records whether there are routed VIPs. Until the cluster has been read, those of an earlier process count too. */
+  setRouted(hasRouted: boolean): void {
+    this.#hasRouted = hasRouted || (this.#hasRouted && this.policy.source === undefined);
+  }
+
+  /** Reads the addresses that keepalived has put on this host, including gateway addresses. */
+  observeHeld(): readonly VipBinding[] {
+    return listHeld(this.instances, this.#options.link.observeAddresses());
+  }
+
+  /** The other directors of its network, and the interface that leads there. `configure` reports why there is none. */
+  get neighbours(): readonly VipBinding[] {
+    const found =
+      this.peers.vrrpInterface ?? locate(this.policy.directors, this.#options.link.observeAddresses());
+    return found instanceof LvsError ? [] : found.others.map((ip) => toBinding({ ip, device: found.device }));
+  }
+
+  /** Configures keepalived with these VIPs, or stops it if no election is needed. @throws LvsError */
+  configure(vips: readonly AddressOnDevice[]): undefined {
+    const { keepalived, policy } = this;
+    if (vips.length === 0 && !this.electsRoutedMaster) {
+      keepalived.stop();
+      this.#instances = { ...this.#instances, configured: [] };
+    } else if (policy.source !== undefined) this.#rewrite(vips);
+    else if (keepalived.configuration !== undefined) keepalived.ensure(keepalived.configuration);
+  }
+
+  #rewrite(vips: readonly AddressOnDevice[]): void {
+    const { keepalived, policy, handover } = this;
+    const { configuration, link, clock } = this.#options;
+    const host = link.observeAddresses();
+    const vrrpInterface = this.peers.update(policy.directors, host, clock.monotonicMs());
+    // Without this host's own address, keepalived would receive no adverts and take the VIPs.
+    if (this.peers.hasLostOwnAddress) keepalived.stop();
+    if (vrrpInterface instanceof LvsError) throw vrrpInterface;
+    const directors = policy.directors.map(({ ip }) => ip);
+    // Only shared VIPs need one network. Routed VIPs can reach directors in any network.
+    const hasVips = vips.length > 0;
+    if (policy.source?.directors === undefined && hasVips) rejectStrangers(directors, vrrpInterface);
+    const facts = {
+      addresses: host,
+      addressPools: policy.addressPools,
+      assigned: listAddresses(this.instances),
+    };
+    const desired =
+      hasVips || vrrpInterface.others.length > 0
+        ? computeInstances(policy, vrrpInterface, vips, assignGatewayDevices(configuration, facts, hasVips))
+        : [];
+    const adoptable = findAdoptable(host, configuration);
+    if (adoptable.size > 0) {
+      const known = new Set(listAddresses(this.configured).map(({ ip }) => ip));
+      handover.adopt(
+        adoptable,
+        listAddresses(desired).filter(({ ip }) => !known.has(ip)),
+      );
+    }
+    const isJoining = ({ virtualRouterId, addresses }: InstanceAddresses): boolean =>
+      listAddresses(this.configured, virtualRouterId).length === 0 &&
+      !addresses.some(({ ip }) => handover.has(ip));
+    const configured = this.joining.admit(desired, isJoining, configuration.gatewayAddresses);
+    const { heartbeatFiles, commandFiles } = keepalived;
+    const routedMaster = this.#hasRouted
+      ? findRoutedMaster(configuration, vrrpInterface, directors, commandFiles)
+      : undefined;
+    keepalived.ensure(
+      formatKeepalivedConfiguration(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster),
+    );
+    this.#instances = { desired, configured };
+  }
+}
