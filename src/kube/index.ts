@@ -9,6 +9,30 @@
  * the lease knows it before its next write. This folder knows none of this project's kinds, decides nothing by
  * wall-clock time, and does not retry a write by itself.
  */
+export type {
+  DiscoveryV1EndpointPort,
+  V1Condition,
+  V1ConfigMap,
+  V1ContainerStatus,
+  V1Endpoint,
+  V1EndpointSlice,
+  V1Ingress,
+  V1IngressBackend,
+  V1IngressClass,
+  V1IngressRule,
+  V1LoadBalancerIngress,
+  V1Namespace,
+  V1Node,
+  V1ObjectMeta,
+  V1ObjectReference,
+  V1Pod,
+  V1PodSpec,
+  V1PodStatus,
+  V1ResourceRequirements,
+  V1Service,
+  V1ServiceCIDR,
+  V1ServicePort,
+} from '@kubernetes/client-node';
 export {
   KubeClient,
   type ApplyOptions,

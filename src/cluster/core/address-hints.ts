@@ -1,6 +1,5 @@
 import { objectKey } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
-import { textMapOf, textOf } from '../read-fields.ts';
+import { textMapOf, textOf, type Metadata } from '../read-fields.ts';
 
 /** An annotation of another load balancer, as written. */
 export interface AddressHint {
@@ -46,10 +45,10 @@ const assignedKey = 'lvs-operator.io/assigned-addresses';
 
 /** @param passedOn the annotations that other Gateway controllers copy to the Service that they generate */
 export function parseAddressHints(
-  metadata: KubeObject['metadata'],
+  metadata: Metadata,
   passedOn: Readonly<Record<string, string>> = {},
 ): AddressHints {
-  const annotations = { ...textMapOf(metadata['annotations']), ...passedOn };
+  const annotations = { ...textMapOf(metadata.annotations), ...passedOn };
   const first = (keys: readonly string[]): AddressHint | undefined =>
     keys.map((key) => ({ key, value: annotations[key]?.trim() ?? '' })).find(({ value }) => value !== '');
   const [owner, assigned] = annotations[assignedKey]?.split('=') ?? [];
@@ -71,6 +70,6 @@ export function assignedAnnotation(
 }
 
 /** Whether Velero, or a backup program that is built on it, has created the object. */
-export function isRestored(metadata: KubeObject['metadata']): boolean {
-  return textOf(textMapOf(metadata['labels'])['velero.io/restore-name']) !== undefined;
+export function isRestored(metadata: Metadata): boolean {
+  return textOf(textMapOf(metadata.labels)['velero.io/restore-name']) !== undefined;
 }

@@ -1,7 +1,7 @@
 import type { IpAddress } from '../../base/index.ts';
-import type { KubeObject, ListOptions } from '../../kube/index.ts';
+import type { KubeObject, ListOptions, V1EndpointSlice } from '../../kube/index.ts';
 import { readAddresses } from './networks.ts';
-import { fieldsOf, listOf, textsOf } from '../read-fields.ts';
+import { asModel, fieldsOf, listOf, textsOf } from '../read-fields.ts';
 
 /** Selects the EndpointSlices in which the API servers announce themselves. */
 export const apiServerSlices: ListOptions = {
@@ -14,11 +14,10 @@ export interface ApiServerSliceRecord {
   readonly addresses: readonly IpAddress[];
 }
 
-export function parseApiServerSlice({ metadata, endpoints }: KubeObject): ApiServerSliceRecord {
+export function parseApiServerSlice(object: KubeObject): ApiServerSliceRecord {
+  const { metadata, endpoints } = asModel<V1EndpointSlice>(object);
   return {
     name: metadata.name,
-    addresses: readAddresses(
-      listOf(endpoints).flatMap((endpoint) => textsOf(fieldsOf(endpoint)['addresses'])),
-    ),
+    addresses: readAddresses(listOf(endpoints).flatMap((endpoint) => textsOf(fieldsOf(endpoint).addresses))),
   };
 }

@@ -1,5 +1,12 @@
-import type { KubeObject, ListOptions } from '../../kube/index.ts';
-import { fieldsOf, listOf, textOf } from '../read-fields.ts';
+import type {
+  KubeObject,
+  ListOptions,
+  V1ContainerStatus,
+  V1Pod,
+  V1PodSpec,
+  V1PodStatus,
+} from '../../kube/index.ts';
+import { asModel, fieldsOf, listOf, textOf, type Fields, type Unchecked } from '../read-fields.ts';
 
 /** The pod that runs the director of a node. */
 export interface DirectorPodRecord {
@@ -32,19 +39,20 @@ export function directorPods(namespace: string): ListOptions {
   };
 }
 
-export function parseDirectorPod({ metadata, spec, status }: KubeObject): DirectorPodRecord {
-  const container = directorContainer(listOf(fieldsOf(status)['containerStatuses']));
+export function parseDirectorPod(object: KubeObject): DirectorPodRecord {
+  const { metadata, spec, status } = asModel<V1Pod>(object);
+  const container = directorContainer(listOf(fieldsOf(status).containerStatuses));
   // Before an uninstall the pods of the DaemonSet only clean up.
-  const isWithdrawn = listOf(fieldsOf(spec)['containers']).some(
-    (each) => listOf(fieldsOf(each)['args'])[0] === 'cleanup',
+  const isWithdrawn = listOf(fieldsOf(spec).containers).some(
+    (each) => listOf(fieldsOf(each).args)[0] === 'cleanup',
   );
   const isRunning =
-    !isWithdrawn && container !== undefined && fieldsOf(container['state'])['running'] !== undefined;
+    !isWithdrawn && container !== undefined && fieldsOf(container.state).running !== undefined;
   const { restartCount } = container ?? {};
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
-    nodeName: textOf(fieldsOf(spec)['nodeName']) ?? intendedNode(fieldsOf(spec)),
+    nodeName: textOf(fieldsOf(spec).nodeName) ?? intendedNode(fieldsOf(spec)),
     isRunning,
     hasRestarted: typeof restartCount === 'number' && restartCount > 0,
     trouble: isWithdrawn
@@ -55,23 +63,23 @@ export function parseDirectorPod({ metadata, spec, status }: KubeObject): Direct
   };
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
 /** Finds the director's container by name, because clusters may inject sidecars. */
-function directorContainer(containers: readonly unknown[]): Fields | undefined {
+function directorContainer(
+  containers: readonly Unchecked<V1ContainerStatus>[],
+): Fields<V1ContainerStatus> | undefined {
   const all = containers.map(fieldsOf);
   return all.find(({ name }) => name === 'director') ?? all[0];
 }
 
 /** Reads the node affinity by which a DaemonSet pins a pod to its node, even while it cannot be scheduled. */
-function intendedNode({ affinity }: Fields): string | undefined {
+function intendedNode({ affinity }: Fields<V1PodSpec>): string | undefined {
   const { requiredDuringSchedulingIgnoredDuringExecution: required } = fieldsOf(
-    fieldsOf(affinity)['nodeAffinity'],
+    fieldsOf(affinity).nodeAffinity,
   );
-  const fields = listOf(fieldsOf(required)['nodeSelectorTerms']).flatMap((term) =>
-    listOf(fieldsOf(term)['matchFields']).map(fieldsOf),
+  const fields = listOf(fieldsOf(required).nodeSelectorTerms).flatMap((term) =>
+    listOf(fieldsOf(term).matchFields).map(fieldsOf),
   );
-  return textOf(listOf(fields.find(({ key }) => key === 'metadata.name')?.['values'])[0]);
+  return textOf(listOf(fields.find(({ key }) => key === 'metadata.name')?.values)[0]);
 }
 
 const imageReasons = new Set([
@@ -84,20 +92,20 @@ const imageReasons = new Set([
 ]);
 
 function readTrouble(
-  spec: Fields,
-  { reason, conditions }: Fields,
-  container: Fields | undefined,
+  spec: Fields<V1PodSpec>,
+  { reason, conditions }: Fields<V1PodStatus>,
+  container: Fields<V1ContainerStatus> | undefined,
 ): DirectorPodTrouble | undefined {
-  const state = fieldsOf(container?.['state']);
-  const waiting = textOf(fieldsOf(state['waiting'])['reason']);
+  const state = fieldsOf(container?.state);
+  const waiting = textOf(fieldsOf(state.waiting).reason);
   if (waiting !== undefined && imageReasons.has(waiting)) {
-    const [first] = listOf(spec['containers']).map(fieldsOf);
+    const [first] = listOf(spec.containers).map(fieldsOf);
     return {
       kind: 'ImageNotPulled',
-      detail: textOf(container?.['image'] ?? first?.['image']) ?? 'its image',
+      detail: textOf(container?.image ?? first?.image) ?? 'its image',
     };
   }
-  const ended = state['terminated'] ?? fieldsOf(container?.['lastState'])['terminated'];
+  const ended = state.terminated ?? fieldsOf(container?.lastState).terminated;
   if (ended !== undefined) {
     const { exitCode, reason: why } = fieldsOf(ended);
     return { kind: 'Crashing', detail: `exit code ${String(exitCode)}, ${textOf(why) ?? 'Error'}` };
@@ -108,7 +116,7 @@ function readTrouble(
   if (unscheduled !== undefined)
     return {
       kind: 'NotScheduled',
-      detail: textOf(unscheduled['message']) ?? 'the scheduler gives no reason',
+      detail: textOf(unscheduled.message) ?? 'the scheduler gives no reason',
     };
   const why = waiting ?? textOf(reason);
   // These are normal states before a pod's first start.

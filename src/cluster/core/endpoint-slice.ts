@@ -1,6 +1,12 @@
 import { objectKey, tryParseIpAddress, type IpAddress } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
-import { fieldsOf, listOf, textOf, textsOf, type Fields } from '../read-fields.ts';
+import type {
+  DiscoveryV1EndpointPort,
+  KubeObject,
+  V1Endpoint,
+  V1EndpointSlice,
+  V1ObjectReference,
+} from '../../kube/index.ts';
+import { asModel, fieldsOf, listOf, textOf, textsOf, type Fields } from '../read-fields.ts';
 
 /** An EndpointSlice, without the fields that only kube-proxy needs. */
 export interface EndpointSliceRecord {
@@ -50,9 +56,9 @@ export interface EndpointTarget {
 export const serviceNameLabel = 'kubernetes.io/service-name';
 
 export function parseEndpointSlice(object: KubeObject): EndpointSliceRecord {
-  const { metadata, addressType, ports, endpoints } = object;
+  const { metadata, addressType, ports, endpoints } = asModel<V1EndpointSlice>(object);
   const namespace = metadata.namespace ?? '';
-  const labels = fieldsOf(metadata['labels']);
+  const labels = fieldsOf(metadata.labels);
   return {
     namespace,
     name: metadata.name,
@@ -67,7 +73,7 @@ export function parseEndpointSlice(object: KubeObject): EndpointSliceRecord {
   };
 }
 
-function parsePort({ name, protocol, port }: Fields): EndpointPort {
+function parsePort({ name, protocol, port }: Fields<DiscoveryV1EndpointPort>): EndpointPort {
   return {
     name: textOf(name) ?? '',
     protocol: textOf(protocol) ?? 'TCP',
@@ -82,7 +88,7 @@ export function canRespond({ isReady, isServing, isTerminating }: EndpointRecord
 
 /** Applies the defaults of discovery.k8s.io/v1: ready and serving are true, and terminating is false. */
 function parseEndpoint(
-  { addresses, conditions, targetRef, nodeName }: Fields,
+  { addresses, conditions, targetRef, nodeName }: Fields<V1Endpoint>,
   namespace: string,
 ): EndpointRecord | undefined {
   const address = tryParseIpAddress(textsOf(addresses)[0] ?? '');
@@ -99,7 +105,7 @@ function parseEndpoint(
 }
 
 function parseTarget(
-  { kind, namespace, name, uid }: Fields,
+  { kind, namespace, name, uid }: Fields<V1ObjectReference>,
   ownNamespace: string,
 ): EndpointTarget | undefined {
   if (typeof kind !== 'string' || typeof name !== 'string') return undefined;

@@ -1,5 +1,5 @@
-import type { KubeObject } from '../../kube/index.ts';
-import { textMapOf } from '../read-fields.ts';
+import type { KubeObject, V1Namespace } from '../../kube/index.ts';
+import { asModel, textMapOf } from '../read-fields.ts';
 
 export interface NamespaceRecord {
   readonly name: string;
@@ -8,10 +8,11 @@ export interface NamespaceRecord {
   readonly isTerminating: boolean;
 }
 
-export function parseNamespace({ metadata }: KubeObject): NamespaceRecord {
+export function parseNamespace(object: KubeObject): NamespaceRecord {
+  const { metadata } = asModel<V1Namespace>(object);
   return {
     name: metadata.name,
-    labels: textMapOf(metadata['labels']),
-    isTerminating: typeof metadata['deletionTimestamp'] === 'string',
+    labels: textMapOf(metadata.labels),
+    isTerminating: typeof metadata.deletionTimestamp === 'string',
   };
 }

@@ -1,7 +1,7 @@
 import type { Cidr, IpAddress } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import type { KubeObject, V1Node } from '../../kube/index.ts';
 import { readAddresses, readNetworks } from './networks.ts';
-import { fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
 
 /** What the operator needs to know of a Node; the rest of a Node is large and changes every few minutes. */
 export interface NodeRecord {
@@ -30,7 +30,8 @@ export function isDirectorNode(node: Pick<NodeRecord, 'labels'>): boolean {
   return Object.hasOwn(node.labels, directorLabel);
 }
 
-export function parseNode({ metadata, spec, status }: KubeObject): NodeRecord {
+export function parseNode(object: KubeObject): NodeRecord {
+  const { metadata, spec, status } = asModel<V1Node>(object);
   const { podCIDR, podCIDRs, unschedulable } = fieldsOf(spec);
   const { addresses, conditions } = fieldsOf(status);
   const podNetworks = textsOf(podCIDRs);
@@ -41,7 +42,7 @@ export function parseNode({ metadata, spec, status }: KubeObject): NodeRecord {
   return {
     name: metadata.name,
     uid: metadata.uid ?? '',
-    addresses: readAddresses(listOf(addresses).map((entry) => textOf(fieldsOf(entry)['address']) ?? '')),
+    addresses: readAddresses(listOf(addresses).map((entry) => textOf(fieldsOf(entry).address) ?? '')),
     internalAddresses: readAddresses(internal),
     podCidrs: readNetworks(podNetworks.length > 0 ? podNetworks : [textOf(podCIDR) ?? '']),
     isReady: listOf(conditions).some((condition) => {
@@ -49,7 +50,7 @@ export function parseNode({ metadata, spec, status }: KubeObject): NodeRecord {
       return type === 'Ready' && holds === 'True';
     }),
     isUnschedulable: unschedulable === true,
-    isDraining: Object.hasOwn(fieldsOf(metadata['annotations']), drainAnnotation),
-    labels: textMapOf(metadata['labels']),
+    isDraining: Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation),
+    labels: textMapOf(metadata.labels),
   };
 }

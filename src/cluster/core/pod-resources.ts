@@ -1,6 +1,6 @@
 import { parseQuantity } from './quantity.ts';
-import { fieldsOf, listOf, textOf } from '../read-fields.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import { asModel, fieldsOf, listOf, textOf, type Unchecked } from '../read-fields.ts';
+import type { KubeObject, V1Pod, V1ResourceRequirements } from '../../kube/index.ts';
 
 /** CPU and memory that are in force. A value is undefined if it is not set. */
 interface Bounds {
@@ -70,26 +70,27 @@ export class SharedResources {
 }
 
 /** The status has the resources in force. The spec differs while an in-place resize is pending. */
-function readResources({ metadata, spec, status }: KubeObject): PodResources {
+function readResources(object: KubeObject): PodResources {
+  const { metadata, spec, status } = asModel<V1Pod>(object);
   const { containers, initContainers, resources } = fieldsOf(spec);
   const { containerStatuses, initContainerStatuses, resources: enacted } = fieldsOf(status);
   const ofPod = readBounds(resources === undefined ? undefined : (enacted ?? resources));
   const statuses = [...listOf(containerStatuses), ...listOf(initContainerStatuses)].map(fieldsOf);
   // A native sidecar is an init container with `restartPolicy: Always` (KEP-753).
-  const sidecars = listOf(initContainers).filter((one) => fieldsOf(one)['restartPolicy'] === 'Always');
+  const sidecars = listOf(initContainers).filter((one) => fieldsOf(one).restartPolicy === 'Always');
   const all = [...listOf(containers), ...sidecars].map((entry): Container => {
     const { name, ports, resources: wanted } = fieldsOf(entry);
-    const own = readBounds(statuses.find((one) => one['name'] === name)?.['resources'] ?? wanted);
+    const own = readBounds(statuses.find((one) => one.name === name)?.resources ?? wanted);
     const declared = sidecars.includes(entry) ? [] : listOf(ports);
     return {
       container: textOf(name) ?? '',
-      ports: declared.map((port) => Number(fieldsOf(port)['containerPort'])),
+      ports: declared.map((port) => Number(fieldsOf(port).containerPort)),
       cpuLimit: lower(own.cpuLimit, ofPod.cpuLimit),
       cpuRequest: own.cpuRequest ?? ofPod.cpuRequest,
       memoryLimit: lower(own.memoryLimit, ofPod.memoryLimit),
     };
   });
-  const annotated = fieldsOf(metadata['annotations'])['kubectl.kubernetes.io/default-container'];
+  const annotated = fieldsOf(metadata.annotations)['kubectl.kubernetes.io/default-container'];
   const main = all.find(({ container }) => container === annotated) ?? all[0];
   const { cpuLimit, cpuRequest, memoryLimit } = main ?? ofPod;
   const bounds = { cpuLimit, cpuRequest, memoryLimit };
@@ -110,7 +111,7 @@ function sumOf(containers: readonly Bounds[], bound: keyof Bounds): number | und
   return Number.isNaN(sum) ? undefined : sum;
 }
 
-function readBounds(resources: unknown): Bounds {
+function readBounds(resources: Unchecked<V1ResourceRequirements>): Bounds {
   const read = (kind: 'limits' | 'requests', resource: string): number | undefined => {
     const value = parseQuantity(fieldsOf(fieldsOf(resources)[kind])[resource]);
     return value !== undefined && value > 0 ? value : undefined;

@@ -1,9 +1,9 @@
 import type { IpAddress } from '../../base/index.ts';
-import type { KubeObject, ListOptions } from '../../kube/index.ts';
+import type { KubeObject, ListOptions, V1Pod } from '../../kube/index.ts';
 import { readAddresses } from './networks.ts';
 import { drainAnnotation } from './node.ts';
 import { SharedResources, type PodResources } from './pod-resources.ts';
-import { fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -64,15 +64,15 @@ export function podParser(): (object: KubeObject) => PodRecord {
 }
 
 function parsePod(object: KubeObject, shared: SharedLabels, resources: SharedResources): PodRecord {
-  const { metadata, spec, status } = object;
+  const { metadata, spec, status } = asModel<V1Pod>(object);
   const { nodeName, hostNetwork } = fieldsOf(spec);
   const { phase, podIP, podIPs, conditions } = fieldsOf(status);
-  const addresses = listOf(podIPs).map((entry) => textOf(fieldsOf(entry)['ip']) ?? '');
+  const addresses = listOf(podIPs).map((entry) => textOf(fieldsOf(entry).ip) ?? '');
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    labels: shared.share(textMapOf(metadata['labels'])),
+    labels: shared.share(textMapOf(metadata.labels)),
     ips: readAddresses(addresses.length > 0 ? addresses : [textOf(podIP) ?? '']),
     nodeName: textOf(nodeName),
     isReady: listOf(conditions).some((condition) => {
@@ -80,8 +80,8 @@ function parsePod(object: KubeObject, shared: SharedLabels, resources: SharedRes
       return type === 'Ready' && value === 'True';
     }),
     phase: phases.find((known) => known === phase) ?? (phase === undefined ? 'Pending' : 'Unknown'),
-    deletionDeadlineMs: readTimeMs(metadata['deletionTimestamp']),
-    ...(Object.hasOwn(fieldsOf(metadata['annotations']), drainAnnotation) && { isDraining: true }),
+    deletionDeadlineMs: readTimeMs(metadata.deletionTimestamp),
+    ...(Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation) && { isDraining: true }),
     isHostNetwork: hostNetwork === true,
     resources: resources.read(object),
   };

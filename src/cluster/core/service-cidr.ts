@@ -1,7 +1,7 @@
 import type { Cidr } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import type { KubeObject, V1ServiceCIDR } from '../../kube/index.ts';
 import { readNetworks } from './networks.ts';
-import { fieldsOf, textsOf } from '../read-fields.ts';
+import { asModel, fieldsOf, textsOf } from '../read-fields.ts';
 
 /** A range that the cluster hands out to Services. */
 export interface ServiceCidrRecord {
@@ -9,6 +9,7 @@ export interface ServiceCidrRecord {
   readonly cidrs: readonly Cidr[];
 }
 
-export function parseServiceCidr({ metadata, spec }: KubeObject): ServiceCidrRecord {
-  return { name: metadata.name, cidrs: readNetworks(textsOf(fieldsOf(spec)['cidrs'])) };
+export function parseServiceCidr(object: KubeObject): ServiceCidrRecord {
+  const { metadata, spec } = asModel<V1ServiceCIDR>(object);
+  return { name: metadata.name, cidrs: readNetworks(textsOf(fieldsOf(spec).cidrs)) };
 }

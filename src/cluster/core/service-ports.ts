@@ -1,6 +1,6 @@
 import { tryParseIpAddress } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
-import { fieldsOf, listOf, textOf, textsOf } from '../read-fields.ts';
+import type { KubeObject, V1Service } from '../../kube/index.ts';
+import { asModel, fieldsOf, listOf, textOf, textsOf } from '../read-fields.ts';
 import { parseServicePort, type ServicePort } from './service.ts';
 
 /** The ports of a Service of any type, which give names to the ports of its pods. */
@@ -16,7 +16,8 @@ export interface ServicePortsRecord {
   readonly healthCheckNodePort?: number;
 }
 
-export function parseServicePorts({ metadata, spec }: KubeObject): ServicePortsRecord {
+export function parseServicePorts(object: KubeObject): ServicePortsRecord {
+  const { metadata, spec } = asModel<V1Service>(object);
   const { type, externalName, ports, externalIPs, healthCheckNodePort } = fieldsOf(spec);
   const externalIps = textsOf(externalIPs).map(canonicalAddress);
   return {

@@ -1,8 +1,14 @@
 import { apiGroup, type Condition } from '../../api/index.ts';
 import type { IpFamily } from '../../base/index.ts';
-import type { KubeObject, ListOptions } from '../../kube/index.ts';
+import type {
+  KubeObject,
+  ListOptions,
+  V1LoadBalancerIngress,
+  V1Service,
+  V1ServicePort,
+} from '../../kube/index.ts';
 import { conditionsOf } from '../read-conditions.ts';
-import { fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf, type Fields } from '../read-fields.ts';
 import { isRestored, parseAddressHints, type AddressHints } from './address-hints.ts';
 
 /** What the operator needs to know of a Service of type LoadBalancer. */
@@ -84,34 +90,35 @@ const ciliumNodeAnnotations = ['service.cilium.io/node-selector', 'service.ciliu
 /** The API server's default of `sessionAffinityConfig.clientIP.timeoutSeconds`. */
 const defaultAffinitySeconds = 10_800;
 
-export function parseService({ metadata, spec, status }: KubeObject): ServiceRecord {
+export function parseService(object: KubeObject): ServiceRecord {
+  const { metadata, spec, status } = asModel<V1Service>(object);
   const fields = fieldsOf(spec);
-  const annotations = textMapOf(metadata['annotations']);
-  const ranges = textsOf(fields['loadBalancerSourceRanges']);
-  const affinity = fieldsOf(fieldsOf(fields['sessionAffinityConfig'])['clientIP'])['timeoutSeconds'];
-  const policy = fields['ipFamilyPolicy'];
-  const named = textOf(fields['loadBalancerIP']);
-  const families = textsOf(fields['ipFamilies']).filter((family) => family === 'IPv4' || family === 'IPv6');
+  const annotations = textMapOf(metadata.annotations);
+  const ranges = textsOf(fields.loadBalancerSourceRanges);
+  const affinity = fieldsOf(fieldsOf(fields.sessionAffinityConfig).clientIP).timeoutSeconds;
+  const policy = fields.ipFamilyPolicy;
+  const named = textOf(fields.loadBalancerIP);
+  const families = textsOf(fields.ipFamilies).filter((family) => family === 'IPv4' || family === 'IPv6');
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    loadBalancerClass: textOf(fields['loadBalancerClass']),
-    isDeleting: typeof metadata['deletionTimestamp'] === 'string',
-    createdAt: textOf(metadata['creationTimestamp']) ?? '',
+    loadBalancerClass: textOf(fields.loadBalancerClass),
+    isDeleting: typeof metadata.deletionTimestamp === 'string',
+    createdAt: textOf(metadata.creationTimestamp) ?? '',
     isRestored: isRestored(metadata),
     hints: parseAddressHints(metadata),
     annotations: Object.fromEntries(
       Object.entries(annotations).filter(([key]) => key.startsWith(`${apiGroup}/`)),
     ),
-    ports: listOf(fields['ports']).map((port) => parseServicePort(fieldsOf(port))),
-    hasSelector: Object.keys(fieldsOf(fields['selector'])).length > 0,
+    ports: listOf(fields.ports).map((port) => parseServicePort(fieldsOf(port))),
+    hasSelector: Object.keys(fieldsOf(fields.selector)).length > 0,
     ipFamilies: families.length === 0 ? ['IPv4'] : families,
     ipFamilyPolicy: policy === 'PreferDualStack' || policy === 'RequireDualStack' ? policy : 'SingleStack',
-    externalTrafficPolicy: fields['externalTrafficPolicy'] === 'Local' ? 'Local' : 'Cluster',
-    healthCheckNodePort: Number(fields['healthCheckNodePort']) || undefined,
+    externalTrafficPolicy: fields.externalTrafficPolicy === 'Local' ? 'Local' : 'Cluster',
+    healthCheckNodePort: Number(fields.healthCheckNodePort) || undefined,
     affinitySeconds:
-      fields['sessionAffinity'] === 'ClientIP'
+      fields.sessionAffinity === 'ClientIP'
         ? typeof affinity === 'number'
           ? affinity
           : defaultAffinitySeconds
@@ -125,7 +132,7 @@ export function parseService({ metadata, spec, status }: KubeObject): ServiceRec
       ? { denyListAnnotation: rangesPolicyAnnotation }
       : {}),
     loadBalancerIP: named === '' || named === '0.0.0.0' ? undefined : named,
-    ingress: listOf(fieldsOf(fieldsOf(status)['loadBalancer'])['ingress']).map((entry) =>
+    ingress: listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).map((entry) =>
       parseIngress(fieldsOf(entry)),
     ),
     accepted: conditionsOf(status).find(({ type }) => type === acceptedCondition),
@@ -133,9 +140,9 @@ export function parseService({ metadata, spec, status }: KubeObject): ServiceRec
   };
 }
 
-export function parseServicePort(fields: Readonly<Record<string, unknown>>): ServicePort {
+export function parseServicePort(fields: Fields<V1ServicePort>): ServicePort {
   const { name, protocol, port, targetPort = port } = fields;
-  const appProtocol = textOf(fields['appProtocol']);
+  const appProtocol = textOf(fields.appProtocol);
   return {
     name: textOf(name) || undefined,
     protocol: textOf(protocol) ?? 'TCP',
@@ -145,10 +152,10 @@ export function parseServicePort(fields: Readonly<Record<string, unknown>>): Ser
   };
 }
 
-function parseIngress(entry: Readonly<Record<string, unknown>>): IngressRecord {
-  const ip = textOf(entry['ip']);
-  const hostname = textOf(entry['hostname']);
-  const ipMode = textOf(entry['ipMode']);
+function parseIngress(entry: Fields<V1LoadBalancerIngress>): IngressRecord {
+  const ip = textOf(entry.ip);
+  const hostname = textOf(entry.hostname);
+  const ipMode = textOf(entry.ipMode);
   return {
     ...(ip === undefined ? {} : { ip }),
     ...(hostname === undefined ? {} : { hostname }),

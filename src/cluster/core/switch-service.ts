@@ -1,6 +1,6 @@
 import { apiGroup } from '../../api/index.ts';
-import type { KubeObject, ListOptions } from '../../kube/index.ts';
-import { fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
+import type { KubeObject, ListOptions, V1Service } from '../../kube/index.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
 
 /**
  * The Service through which directors find the L7 switches for one Gateway. All Gateways share the addresses of the L7
@@ -55,16 +55,17 @@ export function switchServices(namespace: string): ListOptions {
   return { namespace, labelSelector };
 }
 
-export function parseSwitchService({ metadata, spec, status }: KubeObject): SwitchServiceRecord {
+export function parseSwitchService(object: KubeObject): SwitchServiceRecord {
+  const { metadata, spec, status } = asModel<V1Service>(object);
   const { ports, selector, externalTrafficPolicy, healthCheckNodePort } = fieldsOf(spec);
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    createdAt: textOf(metadata['creationTimestamp']) ?? '',
-    gateway: textOf(fieldsOf(metadata['annotations'])[gatewayAnnotation]) ?? '',
-    classUid: listOf(metadata['ownerReferences'])
-      .map((owner) => textOf(fieldsOf(owner)['uid']))
+    createdAt: textOf(metadata.creationTimestamp) ?? '',
+    gateway: textOf(fieldsOf(metadata.annotations)[gatewayAnnotation]) ?? '',
+    classUid: listOf(metadata.ownerReferences)
+      .map((owner) => textOf(fieldsOf(owner).uid))
       .at(0),
     ports: listOf(ports).flatMap((entry) => {
       const { port, targetPort } = fieldsOf(entry);
@@ -73,8 +74,8 @@ export function parseSwitchService({ metadata, spec, status }: KubeObject): Swit
     selector: textMapOf(selector),
     isToNodes: externalTrafficPolicy === 'Local',
     healthCheckNodePort: Number(healthCheckNodePort) || undefined,
-    ingress: listOf(fieldsOf(fieldsOf(status)['loadBalancer'])['ingress']).flatMap(
-      (entry) => textOf(fieldsOf(entry)['ip']) ?? [],
+    ingress: listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).flatMap(
+      (entry) => textOf(fieldsOf(entry).ip) ?? [],
     ),
   };
 }

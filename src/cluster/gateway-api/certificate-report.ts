@@ -1,7 +1,7 @@
 import { compareText, objectKey, parseObjectKey, type Logger } from '../../base/index.ts';
-import type { KubeObject, ListOptions } from '../../kube/index.ts';
+import type { KubeObject, ListOptions, V1ConfigMap } from '../../kube/index.ts';
 import { decodeDocument, stored, warnUnusable, type StoredFormat } from '../../runtime/index.ts';
-import { fieldsOf, textOf } from '../read-fields.ts';
+import { asModel, fieldsOf, textOf } from '../read-fields.ts';
 
 /**
  * The L7 switches' report on the certificates that Gateways refer to. It maps the `namespace/name` of each Secret to
@@ -88,10 +88,8 @@ function namespaceOf(secret: string): string {
 }
 
 /** Returns an empty report if the document is corrupt or has a newer version. */
-export function parseCertificateReport(
-  { metadata, data }: KubeObject,
-  logger: Pick<Logger, 'warn'>,
-): CertificateReport {
+export function parseCertificateReport(object: KubeObject, logger: Pick<Logger, 'warn'>): CertificateReport {
+  const { metadata, data } = asModel<V1ConfigMap>(object);
   const decoded = decodeDocument(certificateReportFormat, textOf(fieldsOf(data)[entry]) ?? '{}');
   if (decoded.ok) return new Map(Object.entries(decoded.value));
   const name = `${entry} in ConfigMap ${objectKey(metadata)}`;

@@ -1,8 +1,14 @@
 import { apiGroup as ownGroup, routeRangesAnnotation } from '../../api/index.ts';
 import { objectKey } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import type {
+  KubeObject,
+  V1Ingress,
+  V1IngressBackend,
+  V1IngressClass,
+  V1IngressRule,
+} from '../../kube/index.ts';
 import { gatewayObject, type GatewayObject } from '../gateway-api/gateway.ts';
-import { fieldsOf, listOf, textMapOf, textOf, textsOf, type Fields } from '../read-fields.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf, type Fields } from '../read-fields.ts';
 import { gatewayType } from '../resource-types.ts';
 
 export interface IngressClassRecord {
@@ -59,11 +65,13 @@ export interface IngressBackend {
 const ofControllers =
   /^(?:(?:[\w-]+\.)?ingress\.kubernetes\.io|haproxy\.(?:org|com)|haproxy-ingress\.github\.io|nginx\.(?:org|com))\//;
 
-export function parseIngressClass({ metadata, spec }: KubeObject): IngressClassRecord {
+export function parseIngressClass(object: KubeObject): IngressClassRecord {
+  const { metadata, spec } = asModel<V1IngressClass>(object);
   const { controller, parameters } = fieldsOf(spec);
-  const { apiGroup, kind, namespace, name } = textMapOf(parameters);
-  const annotations = textMapOf(metadata['annotations']);
-  const isGateway = apiGroup === gatewayType.group && kind === gatewayType.kind;
+  const reference = fieldsOf(parameters);
+  const [namespace, name] = [textOf(reference.namespace), textOf(reference.name)];
+  const annotations = textMapOf(metadata.annotations);
+  const isGateway = reference.apiGroup === gatewayType.group && reference.kind === gatewayType.kind;
   return {
     name: metadata.name,
     controller: textOf(controller) ?? '',
@@ -77,9 +85,10 @@ export function parseIngressClass({ metadata, spec }: KubeObject): IngressClassR
 }
 
 export function parseIngress(object: KubeObject): Ingress {
-  const { ingressClassName, rules, defaultBackend, tls } = fieldsOf(object['spec']);
-  const annotations = textMapOf(object.metadata['annotations']);
-  const published = listOf(fieldsOf(fieldsOf(object['status'])['loadBalancer'])['ingress']).map(fieldsOf);
+  const { metadata, spec, status } = asModel<V1Ingress>(object);
+  const { ingressClassName, rules, defaultBackend, tls } = fieldsOf(spec);
+  const annotations = textMapOf(metadata.annotations);
+  const published = listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).map(fieldsOf);
   return {
     ...gatewayObject(object),
     className: textOf(ingressClassName) ?? annotations['kubernetes.io/ingress.class'] ?? '',
@@ -98,10 +107,10 @@ export function parseIngress(object: KubeObject): Ingress {
   };
 }
 
-function parseRule({ host, http }: Fields): IngressRule {
+function parseRule({ host, http }: Fields<V1IngressRule>): IngressRule {
   return {
     host: textOf(host) || undefined,
-    paths: listOf(fieldsOf(http)['paths'])
+    paths: listOf(fieldsOf(http).paths)
       .map(fieldsOf)
       .map(({ path, pathType, backend }) => ({
         path: textOf(path) || '/',
@@ -111,10 +120,15 @@ function parseRule({ host, http }: Fields): IngressRule {
   };
 }
 
-function parseBackend({ service, resource }: Fields): IngressBackend {
+function parseBackend({ service, resource }: Fields<V1IngressBackend>): IngressBackend {
   if (resource) {
-    const { apiGroup = '', kind = '', name = '' } = textMapOf(resource);
-    return { group: apiGroup, kind, name, port: undefined };
+    const { apiGroup, kind, name } = fieldsOf(resource);
+    return {
+      group: textOf(apiGroup) ?? '',
+      kind: textOf(kind) ?? '',
+      name: textOf(name) ?? '',
+      port: undefined,
+    };
   }
   const { name, port } = fieldsOf(service);
   const { number, name: portName } = fieldsOf(port);
