@@ -285,6 +285,10 @@ spec:
                   required:
                     - sessions
                     - unannouncedPools
+                bgpEstablished:
+                  description: Established BGP sessions, out of all, such as "1/2". Absent while the director does not report.
+                  type: string
+                  maxLength: 32
                 endpoint:
                   description: HTTPS endpoint on which the director serves counters and metrics.
                   type: object
@@ -730,4 +734,17 @@ spec:
           type: string
           description: Kernel release.
           jsonPath: .status.kernel.release
+          priority: 1
+        - name: Master
+          type: string
+          description: Whether the director is a VRRP master. Empty without failover.
+          jsonPath: .status.conditions[?(@.type=="Owner")].status
+        - name: BGP
+          type: string
+          description: Established BGP sessions, out of all.
+          jsonPath: .status.bgpEstablished
+        - name: BGP-Down
+          type: string
+          description: The first BGPPeer without an established session.
+          jsonPath: .status.bgp.sessions[?(@.state!="Established")].peer
           priority: 1

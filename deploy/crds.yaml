@@ -2627,6 +2627,20 @@ spec:
                   description: Directors that have programmed the current spec, out of all, such as "2/2".
                   type: string
                   maxLength: 32
+                check:
+                  description: Types of the health checks of its real servers, such as "http" or "none".
+                  type: string
+                  maxLength: 256
+                weightPolicy:
+                  description: Type of the weight policy, or Static without one.
+                  type: string
+                  maxLength: 64
+                weightRange:
+                  description: Lowest and highest weight of the servers that get new connections, such as "50-150", or "0" if
+                    there are none. A director lowers them during a slow start, and gives the share of a
+                    failed server to its group.
+                  type: string
+                  maxLength: 32
               default:
                 conditions:
                   - type: Ready
@@ -2686,6 +2700,23 @@ spec:
           type: integer
           description: Persistence timeout in seconds.
           jsonPath: .spec.persistence.timeoutSeconds
+          priority: 1
+        - name: Check
+          type: string
+          description: Type of the health check.
+          jsonPath: .status.check
+        - name: Weight-Policy
+          type: string
+          description: How weights are computed.
+          jsonPath: .status.weightPolicy
+        - name: Weights
+          type: string
+          description: Lowest and highest weight of the servers that get new connections.
+          jsonPath: .status.weightRange
+        - name: Weight-Reason
+          type: string
+          description: Why the weights follow the load, or why not.
+          jsonPath: .status.conditions[?(@.type=="WeightsFromLoad")].reason
           priority: 1
 ---
 # Generated from src/api by "npm run generate". Do not edit.
@@ -3928,6 +3959,21 @@ spec:
                   description: Endpoints that get new connections, out of all, such as "2/3".
                   type: string
                   maxLength: 32
+                check:
+                  description: Type of its own or inherited health check, or "none".
+                  type: string
+                  maxLength: 32
+                weightRange:
+                  description: Lowest and highest weight of the servers that get new connections, such as "50-150", or "0" if
+                    there are none. A director lowers them during a slow start, and gives the share of a
+                    failed server to its group.
+                  type: string
+                  maxLength: 32
+                failingList:
+                  description: Summary that lists the first three pods or addresses that fail their health check on any
+                    director.
+                  type: string
+                  maxLength: 1024
                 endpoints:
                   description: The first 50 endpoints, starting with those that get no new connections. `counts` covers all
                     endpoints.
@@ -3945,7 +3991,8 @@ spec:
                             message: must be an IP address
                       phase:
                         description: A Serving endpoint gets new connections. A Draining endpoint only keeps its open connections. An
-                          Excluded endpoint is not used; see `reason`.
+                          Excluded endpoint is rejected, or fails its health check on every port and director;
+                          see `reason`.
                         type: string
                         enum:
                           - Serving
@@ -3955,6 +4002,10 @@ spec:
                         description: Machine-readable reason why the endpoint gets no new connections.
                         type: string
                         maxLength: 128
+                      checkFailure:
+                        description: The directors on which its health check fails and, for a pod of the same namespace, the result.
+                        type: string
+                        maxLength: 4096
                       nodeName:
                         description: Node that the pod runs on.
                         type: string
@@ -4010,7 +4061,7 @@ spec:
           jsonPath: .spec.virtualServiceRef.name
         - name: Weight
           type: integer
-          description: Weight of each of these servers.
+          description: Configured weight.
           jsonPath: .spec.weight
         - name: State
           type: string
@@ -4038,6 +4089,18 @@ spec:
           description: Endpoints that keep open connections and get no new ones.
           jsonPath: .status.counts.draining
           priority: 1
+        - name: Check
+          type: string
+          description: Type of the health check.
+          jsonPath: .status.check
+        - name: Weights
+          type: string
+          description: Lowest and highest weight of the servers that get new connections.
+          jsonPath: .status.weightRange
+        - name: Failing
+          type: string
+          description: Pods or addresses that fail their health check.
+          jsonPath: .status.failingList
       selectableFields:
         - jsonPath: .spec.virtualServiceRef.name
 ---
@@ -5270,6 +5333,10 @@ spec:
                   required:
                     - sessions
                     - unannouncedPools
+                bgpEstablished:
+                  description: Established BGP sessions, out of all, such as "1/2". Absent while the director does not report.
+                  type: string
+                  maxLength: 32
                 endpoint:
                   description: HTTPS endpoint on which the director serves counters and metrics.
                   type: object
@@ -5715,6 +5782,19 @@ spec:
           type: string
           description: Kernel release.
           jsonPath: .status.kernel.release
+          priority: 1
+        - name: Master
+          type: string
+          description: Whether the director is a VRRP master. Empty without failover.
+          jsonPath: .status.conditions[?(@.type=="Owner")].status
+        - name: BGP
+          type: string
+          description: Established BGP sessions, out of all.
+          jsonPath: .status.bgpEstablished
+        - name: BGP-Down
+          type: string
+          description: The first BGPPeer without an established session.
+          jsonPath: .status.bgp.sessions[?(@.state!="Established")].peer
           priority: 1
 ---
 # Generated from src/api by "npm run generate". Do not edit.

@@ -152,6 +152,7 @@ export {
   type HealthCheckBytes,
   type HealthCheckSpec,
   type HealthCheckTls,
+  healthCheckTypeOf,
 } from './virtual-service/health-check.ts';
 export { healthCheckTypes, type HealthCheckType } from './virtual-service/health-check-types.ts';
 export {
@@ -217,6 +218,7 @@ export {
 export { preferenceId, routedMasterId } from './director/router-ids.ts';
 export type { ParseOptions, ParseResult } from './schema/collect-problems.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
+export { firstOf, formatWeightRange } from './schema/column-texts.ts';
 export { customResourceDefinitions, type CustomResourceDefinition } from './custom-resource.ts';
 export { kindReferences, type KindReference } from './reference.ts';
 export type { OpenApiSchema } from './schema/open-api.ts';

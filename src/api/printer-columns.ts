@@ -1,4 +1,7 @@
-/** A column of `kubectl get`. Each kind lists its columns in display order. */
+/**
+ * A column of `kubectl get`. Each kind lists its columns in display order. Scripts count columns, also with `-o wide`,
+ * so a new one goes to the very end.
+ */
 export interface PrinterColumn {
   readonly name: string;
   readonly type: 'string' | 'integer' | 'boolean' | 'date';
@@ -9,7 +12,6 @@ export interface PrinterColumn {
   readonly priority?: 1;
 }
 
-/** The last column of every table. The columns of `-o wide` follow it. */
 const age: PrinterColumn = {
   name: 'Age',
   type: 'date',
@@ -30,6 +32,20 @@ const reason: PrinterColumn = {
   description: 'Reason of the Ready condition.',
   jsonPath: '.status.conditions[?(@.type=="Ready")].reason',
   priority: 1,
+};
+
+const check: PrinterColumn = {
+  name: 'Check',
+  type: 'string',
+  description: 'Type of the health check.',
+  jsonPath: '.status.check',
+};
+
+const weights: PrinterColumn = {
+  name: 'Weights',
+  type: 'string',
+  description: 'Lowest and highest weight of the servers that get new connections.',
+  jsonPath: '.status.weightRange',
 };
 
 export const virtualServiceColumns: readonly PrinterColumn[] = [
@@ -87,6 +103,21 @@ export const virtualServiceColumns: readonly PrinterColumn[] = [
     jsonPath: '.spec.persistence.timeoutSeconds',
     priority: 1,
   },
+  check,
+  {
+    name: 'Weight-Policy',
+    type: 'string',
+    description: 'How weights are computed.',
+    jsonPath: '.status.weightPolicy',
+  },
+  weights,
+  {
+    name: 'Weight-Reason',
+    type: 'string',
+    description: 'Why the weights follow the load, or why not.',
+    jsonPath: '.status.conditions[?(@.type=="WeightsFromLoad")].reason',
+    priority: 1,
+  },
 ];
 
 export const realServerColumns: readonly PrinterColumn[] = [
@@ -99,7 +130,7 @@ export const realServerColumns: readonly PrinterColumn[] = [
   {
     name: 'Weight',
     type: 'integer',
-    description: 'Weight of each of these servers.',
+    description: 'Configured weight.',
     jsonPath: '.spec.weight',
   },
   {
@@ -123,6 +154,14 @@ export const realServerColumns: readonly PrinterColumn[] = [
     description: 'Endpoints that keep open connections and get no new ones.',
     jsonPath: '.status.counts.draining',
     priority: 1,
+  },
+  check,
+  weights,
+  {
+    name: 'Failing',
+    type: 'string',
+    description: 'Pods or addresses that fail their health check.',
+    jsonPath: '.status.failingList',
   },
 ];
 
@@ -271,6 +310,25 @@ export const directorColumns: readonly PrinterColumn[] = [
     type: 'string',
     description: 'Kernel release.',
     jsonPath: '.status.kernel.release',
+    priority: 1,
+  },
+  {
+    name: 'Master',
+    type: 'string',
+    description: 'Whether the director is a VRRP master. Empty without failover.',
+    jsonPath: '.status.conditions[?(@.type=="Owner")].status',
+  },
+  {
+    name: 'BGP',
+    type: 'string',
+    description: 'Established BGP sessions, out of all.',
+    jsonPath: '.status.bgpEstablished',
+  },
+  {
+    name: 'BGP-Down',
+    type: 'string',
+    description: 'The first BGPPeer without an established session.',
+    jsonPath: '.status.bgp.sessions[?(@.state!="Established")].peer',
     priority: 1,
   },
 ];

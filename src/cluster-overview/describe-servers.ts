@@ -39,7 +39,7 @@ export function describeEndpoints(
     };
     const failed = failures.filter((one) => one.realServer.replace(/^\[?(.*?)\]?:\d+$/, '$1') === address);
     const [first] = failed;
-    if (first !== undefined && phase === 'Serving') {
+    if (first !== undefined && (phase === 'Serving' || endpoint.checkFailure !== undefined)) {
       const directors = [...new Set(failed.map(({ director }) => director))].join(', ');
       const cause = first.cause === undefined ? '' : `: ${first.cause}`;
       const message = `fails its health check on ${directors}${cause}`;

@@ -163,7 +163,7 @@ export function isResolved(drained: Drained, realServer: RealServerRecord): bool
   const own = endpoints.filter((one) => isMeant(drained, one));
   // Draining endpoints are listed first.
   const shown = own.length === 0 && isTruncated(realServer) ? endpoints.slice(-1) : own;
-  return shown.every(({ phase }) => phase !== 'Serving');
+  return shown.every(({ phase, checkFailure }) => phase !== 'Serving' && checkFailure === undefined);
 }
 
 /** @returns undefined if no director reports a drain of these addresses */

@@ -103,9 +103,10 @@ export class GatewayDetails {
         isOwnerOf(gatewayType, metadata.controller) &&
         focus.includes(objectKey({ namespace: metadata.namespace, name: metadata.controller.name }));
       if (!isOfGateway || !isSwitchServer(objectRefOf(realServer))) continue;
-      for (const { podName: name, phase } of status.endpoints) {
+      for (const { podName: name, phase, checkFailure } of status.endpoints) {
         const key = JSON.stringify([name, focus]);
-        if (name === undefined || phase === 'Excluded' || next.has(key)) continue;
+        if (name === undefined || (phase === 'Excluded' && checkFailure === undefined) || next.has(key))
+          continue;
         const sender = switchSender({ namespace, name }, focus);
         next.set(
           key,

@@ -1,5 +1,7 @@
 import {
+  healthCheckTypeOf,
   virtualServiceKeyOf,
+  type RealServerResource,
   type RealServerSliceResource,
   type VirtualServiceResource,
 } from '../api/index.ts';
@@ -32,6 +34,9 @@ import { storedStatus, type StoredStatus } from './addresses/stored-status.ts';
 export interface VirtualServiceDecision extends ServiceAssignment {
   readonly uid: string;
   readonly generation: number | undefined;
+  /** The types of its health checks. */
+  readonly check: string;
+  readonly weightPolicy: string;
   readonly programming: Programming;
   /** Director reports that other hosts use one of its addresses. */
   readonly addressesInUse: readonly AddressInUse[];
@@ -62,13 +67,17 @@ export function decide(
   nowMs: number,
   absent: readonly AbsentDirector[] = [],
 ): Decisions {
-  const assigned = assignAddresses(view, last, nowMs);
+  const health = new FleetHealth(workingDirectors(view.directors, absent));
+  const assigned = assignAddresses(view, last, nowMs, (key, server) => health.isDown(key, server));
   const { allocations, releases, claims, realServers, wakeAtMs } = assigned;
   const fleet = new DirectorFleet(view.directors, absent);
-  const health = new FleetHealth(workingDirectors(view.directors, absent));
   const unserved = findUnservedClients(workingDirectors(view.directors, absent));
   const inUse = reportsByAddress(view.directors);
   const versions = new NeededVersionsOfServices(view);
+  const behind = Map.groupBy(
+    view.realServers.map(({ specOnly }) => specOnly),
+    virtualServiceKeyOf,
+  );
   const virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
   const states = new Map<ObjectKey, ServiceState>();
   for (const seen of view.virtualServices) {
@@ -86,6 +95,8 @@ export function decide(
       uid,
       generation: object.metadata.generation,
       ...service,
+      check: describeChecks(object, behind.get(key) ?? []),
+      weightPolicy: object.spec.weightPolicy?.type ?? 'Static',
       programming: fleet.ask({
         object: `VirtualService ${key}`,
         needed,
@@ -111,6 +122,17 @@ export function decide(
     },
     wakeAtMs,
   };
+}
+
+/** Lists the types in use, because a RealServer may replace the check of its VirtualService. */
+function describeChecks(
+  { spec }: VirtualServiceResource,
+  realServers: readonly RealServerResource[],
+): string {
+  const types = realServers
+    .filter((one) => one.spec.refuse === undefined)
+    .map((one) => healthCheckTypeOf(one.spec.healthCheck ?? spec.healthCheck));
+  return [...new Set(types)].toSorted().join() || healthCheckTypeOf(spec.healthCheck);
 }
 
 /**

@@ -89,6 +89,7 @@ export class EndpointSession {
       healthOf: (key) => ({
         health: leader.decisions.health.realServerOf(key),
         directors: leader.decisions.health.directors,
+        changedWeights: leader.decisions.realServers.get(key)?.changedWeights,
         isWithdrawn: leader.isWithdrawn(),
       }),
       relist: (signal) => relist([kinds.pods, kinds.endpointSlices] as WatchedKind<unknown>[], signal),
@@ -162,20 +163,21 @@ export class EndpointSession {
 }
 
 /**
- * Yields the RealServers for which a decision changed the rejections or the health reports. Yields all RealServers when
- * the first director reports or the last one disappears.
+ * Yields the RealServers for which a decision changed the rejections, the weights or the health reports. Yields all
+ * RealServers when the first director reports or the last one disappears.
  */
 function* changedRealServers(
   last: Decisions | undefined,
   next: Decisions,
   all: Iterable<ObjectKey>,
 ): Generator<ObjectKey> {
-  for (const [key, { refusals }] of next.realServers) {
-    const known = last?.realServers.get(key)?.refusals ?? [];
-    if (!isEqualJson(known, refusals)) yield key;
+  for (const key of new Set([...next.realServers.keys(), ...(last?.realServers.keys() ?? [])])) {
+    const [known, now] = [last?.realServers.get(key), next.realServers.get(key)];
+    const isSame =
+      isEqualJson(known?.refusals ?? [], now?.refusals ?? []) &&
+      isEqualJson(known?.changedWeights ?? {}, now?.changedWeights ?? {});
+    if (!isSame) yield key;
   }
-  for (const [key, { refusals }] of last?.realServers ?? [])
-    if (refusals.length > 0 && !next.realServers.has(key)) yield key;
 
   const { directors } = next.health;
   const before = last?.health.directors ?? directors;

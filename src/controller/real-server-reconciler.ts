@@ -62,7 +62,9 @@ export interface RealServerReconcilerOptions {
   /** The rejections from `plan` for a RealServer (`namespace/name`). When they change, the caller enqueues it. */
   readonly rejectionsOf: (key: ObjectKey) => readonly Rejection[];
   /** The health reports of a RealServer. When they change, the caller enqueues that RealServer. @default unknown */
-  readonly healthOf?: (key: ObjectKey) => Pick<RealServerStatusInput, 'health' | 'directors' | 'isWithdrawn'>;
+  readonly healthOf?: (
+    key: ObjectKey,
+  ) => Pick<RealServerStatusInput, 'health' | 'directors' | 'changedWeights' | 'isWithdrawn'>;
   /** Lists pods and EndpointSlices again; resolves when both stores have received another complete list. */
   readonly relist: (signal: AbortSignal) => Promise<void>;
   /** Undefined disables load-based weights. */

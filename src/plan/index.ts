@@ -31,6 +31,7 @@ export {
   type DesiredSummary,
   type EndpointCounts,
   type EndpointState,
+  type IsDown,
   type RealServerSummary,
   type VirtualServiceSummary,
 } from './desired/describe-desired.ts';

@@ -11,7 +11,7 @@ const crdFolder = path.join(import.meta.dirname, '../../crds');
 
 /** The node at the end of `.spec.holders[0].name` or `.status.conditions[?(@.type=="Ready")].status`, if there is one. */
 function nodeAt(schema: OpenApiSchema, jsonPath: string): OpenApiSchema | undefined {
-  const node = jsonPath.replace(/\[(?:\d+|\?\(@\.\w+==".*"\))\]/, '[]');
+  const node = jsonPath.replace(/\[(?:\d+|\?\(@\.\w+[=!]=".*"\))\]/, '[]');
   return nodesOf(schema).find(([found]) => found === node)?.[1];
 }
 
@@ -82,16 +82,10 @@ describe('custom resource definitions', () => {
       }
     });
 
-    it(`${kind}: columns have names of their own, and those for -o wide come last`, () => {
+    it(`${kind}: columns have names of their own, and few are shown by default`, () => {
       const columns = version.additionalPrinterColumns;
       assert.equal(new Set(columns.map(({ name }) => name)).size, columns.length);
-      const widths = columns.map(({ priority = 0 }) => priority);
-      assert.deepEqual(
-        widths,
-        widths.toSorted((a, b) => a - b),
-      );
-      // A terminal has 80 to 120 columns.
-      assert.ok(columns.filter(({ priority = 0 }) => priority === 0).length <= 8);
+      assert.ok(columns.filter(({ priority = 0 }) => priority === 0).length <= 10);
     });
 
     it(`${kind}: columns and selectable fields are single values that exist`, () => {

@@ -101,9 +101,12 @@ ${extra}`;
         'examples/standalone/address-pool.yaml',
       );
       const [head, row] = (await good('get', 'lvsvs')).split('\n');
-      assert.match(head ?? '', /^NAME +VIP +PORTS +SCHEDULER +FORWARDING +REAL-SERVERS +READY +AGE$/);
-      assert.match(row ?? '', /^web +wlc +NAT +Unknown +\w+$/);
-      const wide = / AGE +REASON +DIRECTORS +GROUPING +PERSISTENCE\n.* Pending +Together +600$/m;
+      assert.match(
+        head ?? '',
+        /^NAME +VIP +PORTS +SCHEDULER +FORWARDING +REAL-SERVERS +READY +AGE +CHECK +WEIGHT-POLICY +WEIGHTS$/,
+      );
+      assert.match(row ?? '', /^web +wlc +NAT +Unknown +\w+ *$/);
+      const wide = / AGE +REASON +DIRECTORS +GROUPING +PERSISTENCE .*\n.* Pending +Together +600 *$/m;
       assert.match(await good('get', 'lvsvs', '-o', 'wide'), wide);
       const everything = await good('get', 'lvs');
       for (const kind of ['virtualservice', 'realserver', 'addresspool']) {

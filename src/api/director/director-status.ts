@@ -78,6 +78,11 @@ export const directorStatusSchema = lenientFields({
   })
     .optional()
     .describe('BGP on this node. Present only if BGPPeers are in use.'),
+  bgpEstablished: words('a share', 32)
+    .optional()
+    .describe(
+      'Established BGP sessions, out of all, such as "1/2". Absent while the director does not report.',
+    ),
   endpoint: lenientFields({
     port: integer(1, 65535).describe('Port on the node addresses.'),
     certificateSHA256: text('64 hexadecimal digits in lower case', /^[0-9a-f]{64}$/, 64).describe(

@@ -1,4 +1,5 @@
 import { choice, integer, ipAddress, lenientFields, list, objectName, words } from '../schema/fields.ts';
+import { weightRange } from '../schema/column-texts.ts';
 import type { RealServerResource } from './real-server.ts';
 import { maxAdvisedWeight } from './real-server-slice.ts';
 import {
@@ -38,16 +39,30 @@ export const realServerStatusSchema = lenientFields({
   endpointsReady: words('a share', 32)
     .optional()
     .describe('Endpoints that get new connections, out of all, such as "2/3".'),
+  check: words('a type of health check', 32)
+    .optional()
+    .describe('Type of its own or inherited health check, or "none".'),
+  weightRange: weightRange(),
+  failingList: words('names', 1024)
+    .optional()
+    .describe(
+      'Summary that lists the first three pods or addresses that fail their health check on any director.',
+    ),
   endpoints: list(
     lenientFields({
       address: ipAddress().describe('Address of the endpoint.'),
       phase: choice(['Serving', 'Draining', 'Excluded']).describe(
         'A Serving endpoint gets new connections. A Draining endpoint only keeps its open connections. An ' +
-          'Excluded endpoint is not used; see `reason`.',
+          'Excluded endpoint is rejected, or fails its health check on every port and director; see `reason`.',
       ),
       reason: words('a word in CamelCase', 128)
         .optional()
         .describe('Machine-readable reason why the endpoint gets no new connections.'),
+      checkFailure: words('a sentence', 4096)
+        .optional()
+        .describe(
+          'The directors on which its health check fails and, for a pod of the same namespace, the result.',
+        ),
       nodeName: objectName('the name of a node').optional().describe('Node that the pod runs on.'),
       podName: objectName('the name of a pod').optional().describe('Name of the pod with this address.'),
       configuredWeight: integer(0, 1000)

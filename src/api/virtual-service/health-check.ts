@@ -58,6 +58,10 @@ export type HealthCheckSpec = Immutable<z.output<typeof healthCheckSchema>>;
 export type HealthCheckTls = NonNullable<NonNullable<HealthCheckSpec['https']>['tls']>;
 export type HealthCheckBytes = NonNullable<NonNullable<HealthCheckSpec['udp']>['payload']>;
 
+export function healthCheckTypeOf(check: HealthCheckSpec | undefined): HealthCheckType {
+  return healthCheckTypes.find((type) => check?.[type] !== undefined) ?? 'none';
+}
+
 const oneType = `needs exactly one of ${healthCheckTypes.join(', ')}`;
 const throughMark = 'is not possible with icmp, script and none, because they connect to no port';
 const throughSilence = 'needs udp.expect: a packet that the server drops is silence, too';

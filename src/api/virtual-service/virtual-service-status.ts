@@ -10,6 +10,7 @@ import {
   timestamp,
   words,
 } from '../schema/fields.ts';
+import { firstOf, weightRange } from '../schema/column-texts.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import {
   commonStatus,
@@ -93,6 +94,13 @@ export const virtualServiceStatusSchema = lenientFields({
   directorsReady: words('a share', 32)
     .optional()
     .describe('Directors that have programmed the current spec, out of all, such as "2/2".'),
+  check: words('types of health checks', 256)
+    .optional()
+    .describe('Types of the health checks of its real servers, such as "http" or "none".'),
+  weightPolicy: words('a word in CamelCase', 64)
+    .optional()
+    .describe('Type of the weight policy, or Static without one.'),
+  weightRange: weightRange(),
 });
 
 /** The status of a VirtualService. `describeVirtualServiceStatus` adds the summaries for the printer columns. */
@@ -133,10 +141,4 @@ function formatPorts(ports: readonly VirtualServiceStatusPort[]): readonly strin
     const range = endPort === undefined || endPort === port ? `${port}` : `${port}-${endPort}`;
     return ports[index + 1]?.protocol === protocol ? range : `${range}/${protocol}`;
   });
-}
-
-/** Joins the first `most` entries and appends the number of the rest, so that the text fits into a column. */
-function firstOf(entries: readonly string[], most: number): string {
-  const more = entries.length - most;
-  return entries.slice(0, most).join(',') + (more > 0 ? ` +${more}` : '');
 }

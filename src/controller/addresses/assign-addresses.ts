@@ -1,4 +1,4 @@
-import { apiGroup, type VirtualServiceResource } from '../../api/index.ts';
+import { apiGroup, formatWeightRange, type VirtualServiceResource } from '../../api/index.ts';
 import { isEqualJson, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
 import {
   AddressWishes,
@@ -8,6 +8,7 @@ import {
   type Allocations,
   type DesiredState,
   type EndpointCounts,
+  type IsDown,
   type RealServerSummary,
   type Rejection,
   type VirtualServiceSummary,
@@ -38,6 +39,7 @@ export interface ServiceAssignment {
   readonly warnings: readonly Rejection[];
   /** The counts of its accepted endpoints. */
   readonly endpoints: EndpointCounts;
+  readonly weightRange: string;
 }
 
 export interface AssignedAddresses extends Pick<LeaderState, 'allocations' | 'releases' | 'claims'> {
@@ -55,12 +57,13 @@ export function assignAddresses(
   stored: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
+  isDown?: IsDown,
 ): AssignedAddresses {
   const { view, recalled, claims, origins, wakeAtMs: waitsUntilMs } = prepare(stored, last, nowMs);
   const releases = describeReleases(recalled.addresses, view, last?.releases, nowMs);
   const before = last?.virtualServices ?? recordedAssignments(recalled);
   const desired = computeDesired(view, { allocations: recalled, releases, claims, before });
-  const { virtualServices, realServers } = describeDesired(desired);
+  const { virtualServices, realServers } = describeDesired(desired, isDown);
   const acceptances = new Map(
     view.virtualServices.map(({ entry: { key } }) => [key, acceptanceOf(virtualServices.get(key)?.refusals)]),
   );
@@ -112,6 +115,7 @@ export function assignAddresses(
       assignment: isEqualJson(own, known) ? known : own,
       warnings: (summary?.refusals ?? []).filter((rejection) => !isError(rejection)),
       endpoints: summary?.counts ?? noEndpoints,
+      weightRange: formatWeightRange(summary?.weights ?? []),
     };
   };
   return {

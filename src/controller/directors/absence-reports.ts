@@ -54,7 +54,10 @@ export class AbsenceReports {
     const desired = absentConditions(conditions, found);
     const patch = {
       metadata: { uid: entry.uid, resourceVersion: entry.resourceVersion },
-      status: { conditions: mergeConditions(conditions, desired, formatTime(clock.wallMs())) },
+      status: {
+        conditions: mergeConditions(conditions, desired, formatTime(clock.wallMs())),
+        bgpEstablished: null,
+      },
     };
     try {
       await client.mergePatch(directorType, { name }, patch, { subresource: 'status', fieldManager, signal });

@@ -1,6 +1,6 @@
 import type { DirectorTroubledService } from '../../api/index.ts';
 import type { ObjectKey } from '../../base/index.ts';
-import { describeDirectors, severityOf, type LiveDirector } from './live-directors.ts';
+import { describeDirectors, severityOf, type FailedCheck, type LiveDirector } from './live-directors.ts';
 
 /** The failing real servers of a VirtualService as directors report them. Only exists if a director reports trouble. */
 export interface ServiceHealth {
@@ -17,6 +17,8 @@ export interface RealServerHealth {
   readonly failing: number;
   /** Directors that report trouble, by name. */
   readonly troubled: readonly string[];
+  /** It may be incomplete, because a director lists at most 200. */
+  readonly checks: readonly (FailedCheck & { readonly director: string })[];
 }
 
 /** The health reports of all serving directors, by object. */
@@ -31,13 +33,18 @@ export class FleetHealth {
       ({ isServing, isInMaintenance, through }) => isServing && !isInMaintenance && through !== undefined,
     );
     this.directors = serving.length;
-    for (const { name, troubledServices, troubledRealServers } of serving) {
+    for (const { name, troubledServices, troubledRealServers, failedChecks } of serving) {
+      const checks = Map.groupBy(
+        [...(failedChecks?.values() ?? [])].flat().map((one) => ({ ...one, director: name })),
+        ({ owner }) => owner,
+      );
       for (const [key, troubled] of troubledServices) this.#addService(key, name, troubled);
       for (const [key, failing] of troubledRealServers) {
         const known = this.#realServers.get(key);
         this.#realServers.set(key, {
           failing: Math.max(failing, known?.failing ?? 0),
           troubled: [...(known?.troubled ?? []), name],
+          checks: [...(known?.checks ?? []), ...(checks.get(key) ?? [])],
         });
       }
     }
@@ -49,6 +56,14 @@ export class FleetHealth {
 
   realServerOf(key: ObjectKey): RealServerHealth | undefined {
     return this.#realServers.get(key);
+  }
+
+  /** Whether no director sends clients to this address and port of a RealServer, because of its health check. */
+  isDown(key: ObjectKey, server: string): boolean {
+    const failed = this.#realServers
+      .get(key)
+      ?.checks.filter((one) => one.server === server && !one.isIgnored);
+    return failed !== undefined && new Set(failed.map(({ director }) => director)).size === this.directors;
   }
 
   /** Returns the RealServers that have failing addresses. */

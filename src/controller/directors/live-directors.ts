@@ -25,6 +25,17 @@ export function worstOf(
   return a === undefined || severityOf(b) > severityOf(a) ? b : a;
 }
 
+/** One port of a real server that fails its health check on one director. */
+export interface FailedCheck {
+  /** `namespace/name` of the RealServer. */
+  readonly owner: string;
+  /** The address and the port. */
+  readonly server: string;
+  readonly cause: string | undefined;
+  /** It gets clients all the same, because too few servers are up. */
+  readonly isIgnored: boolean;
+}
+
 /** The state of a director that exists, as far as the controller needs it. */
 export interface LiveDirector {
   readonly name: string;
@@ -48,6 +59,8 @@ export interface LiveDirector {
   readonly unservedServices?: ReadonlyMap<string, DirectorUnservedService> | undefined;
   /** Number of addresses that fail there, by RealServer (`namespace/name`). */
   readonly troubledRealServers: ReadonlyMap<string, number>;
+  /** By `namespace/name` of the VirtualService. @default none */
+  readonly failedChecks?: ReadonlyMap<string, readonly FailedCheck[]> | undefined;
   /** The routed pools for which it has no BGP session. @default none */
   readonly unannouncedPools?: readonly UnannouncedPool[] | undefined;
   /** Objects that it does not serve, or only in part, by `formatObjectRef`. */
@@ -142,6 +155,7 @@ function readDirector(director: DirectorResource): ReadDirector {
     isReleasingCut: (counts?.releasing ?? 0) > releasing.length,
     boundVips: counts && counts.vips + counts.releasing,
     ...readHealth(health),
+    ...(health.failing.length > 0 && { failedChecks: readFailedChecks(health) }),
     ...(unservedServices.length > 0 && {
       unservedServices: new Map(unservedServices.map((one) => [nameOf(one.object), one])),
     }),
@@ -168,6 +182,27 @@ function readHealth({
     troubledServices: services,
     troubledRealServers: new Map(failingRealServers.map(({ object, failing }) => [nameOf(object), failing])),
   };
+}
+
+function readFailedChecks({
+  failing,
+  failingServices,
+}: Pick<DirectorStatus, 'failing' | 'failingServices'>): ReadonlyMap<string, readonly FailedCheck[]> {
+  const byService = Map.groupBy(
+    failing.filter(({ object }) => object.startsWith('RealServer ')),
+    ({ service }) => service,
+  );
+  const checks = new Map<string, readonly FailedCheck[]>();
+  for (const { object, service, reason } of failingServices) {
+    const failed = (byService.get(service) ?? []).map((one) => ({
+      owner: nameOf(one.object),
+      server: one.realServer,
+      cause: one.reason === 'NotAskedYet' ? 'no probe has completed yet' : one.cause,
+      isIgnored: reason === 'HealthIgnored',
+    }));
+    checks.set(nameOf(object), [...(checks.get(nameOf(object)) ?? []), ...failed]);
+  }
+  return checks;
 }
 
 /** `namespace/name` of a reference that begins with the kind. */

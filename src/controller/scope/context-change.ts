@@ -53,6 +53,7 @@ export function changedReports(before: readonly LiveDirector[], after: readonly 
   return {
     services: pairs.flatMap(([a, b]) => [
       ...changedKeys(a.troubledServices, b.troubledServices),
+      ...changedKeys(a.failedChecks ?? none, b.failedChecks ?? none),
       ...changedKeys(a.unservedServices ?? none, b.unservedServices ?? none),
       ...changedKeys(a.refused, b.refused).flatMap((object) =>
         object.startsWith(prefix) ? object.slice(prefix.length) : [],

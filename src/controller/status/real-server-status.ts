@@ -1,6 +1,11 @@
 import {
   describeRealServerStatus,
+  drainsAddress,
+  firstOf,
+  formatWeightRange,
+  healthCheckTypeOf,
   readRealServerStatus,
+  type HealthCheckType,
   type Condition,
   type UndatedCondition,
   type RealServerConditionType,
@@ -9,7 +14,7 @@ import {
   type RealServerStatusEndpoint,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import type { Rejection } from '../../plan/index.ts';
+import type { RealServerSummary, Rejection } from '../../plan/index.ts';
 import type { RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import { uninstalled } from './uninstalled.ts';
@@ -25,6 +30,7 @@ export interface RealServerStatusInput {
   readonly resolution: Resolution;
   /** The load-based weights by address, if there are any. */
   readonly weights?: ReadonlyMap<string, EndpointWeight> | undefined;
+  readonly changedWeights?: RealServerSummary['changedWeights'] | undefined;
   /** Why the API server does not store the endpoints for the directors. */
   readonly writeRejection?: string | undefined;
   /** The rejections from `plan`, which considers all other objects too. */
@@ -66,6 +72,13 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
   const stored = lastConditions ?? storedConditions(realServer);
   const conditions = mergeConditions(stored, desired, now);
   const { refused, draining, serving } = found;
+  const failures = describeFailures(health);
+  const failing = serving.filter(({ address }) => failures.has(address));
+  const passing = serving.filter(({ address }) => !failures.has(address));
+  const podNames = new Map<string, string | undefined>(
+    failing.map(({ address, pod }) => [address, pod?.name]),
+  );
+  const failingNames = new Set([...failures.keys()].map((address) => podNames.get(address) ?? address));
   return describeRealServerStatus({
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     conditions: withProgress(conditions, findObstacle(conditions), { stored, now }),
@@ -78,9 +91,17 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     ...(health === undefined
       ? {}
       : { directorsHealthy: `${directors - health.troubled.length}/${directors}` }),
+    check: checkOf(input),
+    weightRange: describeWeights(
+      input,
+      accepted.holds || accepted.reason === 'TooManyEntries' ? serving : [],
+    ),
+    ...(failures.size > 0 && { failingList: firstOf([...failingNames].toSorted(), 3) }),
     endpoints: [
       ...refused.slice(0, mostEndpoints).map(describeRejected),
-      ...[...draining, ...serving].slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),
+      ...draining.slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),
+      ...failing.map((one) => describeFailing(one, failures.get(one.address), input)),
+      ...passing.slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),
     ].slice(0, mostEndpoints),
   });
 }
@@ -184,24 +205,23 @@ function resolvedEndpointsCondition(
   return { holds: true, reason: 'Resolved', message: 'All endpoints are known.' };
 }
 
-/** Whether it has a health check. */
-function isChecked({ realServer, virtualService }: RealServerStatusInput): boolean {
-  const check = realServer.spec.healthCheck ?? virtualService?.spec.healthCheck;
-  if (realServer.spec.refuse !== undefined) return false;
-  return check !== undefined && check.none === undefined;
+function checkOf({ realServer: { spec }, virtualService }: RealServerStatusInput): HealthCheckType {
+  return spec.refuse === undefined
+    ? healthCheckTypeOf(spec.healthCheck ?? virtualService?.spec.healthCheck)
+    : 'none';
 }
 
 /** Returns no condition if there is no health check, or no director has reported yet. */
 function healthConditions(input: RealServerStatusInput): readonly ConditionDraft[] {
   const { health, directors } = input;
-  if (!isChecked(input) || directors === 0) return [];
+  if (checkOf(input) === 'none' || directors === 0) return [];
   if (health === undefined)
     return [
       { holds: true, reason: 'Passing', message: 'All endpoints pass their checks on every director.' },
     ];
   const message =
     `Up to ${health.failing} endpoints fail their checks on ${describeDirectors(health.troubled)}; ` +
-    'see status.failing of the Director.';
+    'see status.endpoints.';
   return [{ holds: false, reason: 'Failing', message }];
 }
 
@@ -262,6 +282,48 @@ function desiredCondition(
     reason,
     message,
     ...(observedGeneration === undefined ? {} : { observedGeneration }),
+  };
+}
+
+/** Returns a sentence for each address that fails its check. With `deliverTo: Node`, these are addresses of nodes. */
+function describeFailures(health: RealServerHealth | undefined): ReadonlyMap<string, string> {
+  const byAddress = Map.groupBy(health?.checks ?? [], ({ server }) =>
+    server.replace(/^\[?(.*?)\]?:\d+$/, '$1'),
+  );
+  return new Map(
+    [...byAddress].map(([address, checks]) => {
+      const directors = describeDirectors([...new Set(checks.map(({ director }) => director))]);
+      const cause = checks[0]?.cause;
+      return [address, `Fails on ${directors}${cause === undefined ? '' : `: ${cause}`}.`];
+    }),
+  );
+}
+
+function describeWeights(
+  { realServer: { spec }, weights, changedWeights }: RealServerStatusInput,
+  serving: readonly ResolvedEndpoint[],
+): string {
+  return formatWeightRange(
+    serving.map(({ address }) => {
+      const planned = drainsAddress(spec, address) ? 0 : (changedWeights?.[address] ?? spec.weight);
+      // The plan learns of a new load-based weight only from the slice, which would cost a second write.
+      return planned === 0 ? 0 : (weights?.get(address)?.effectiveWeight ?? planned);
+    }),
+  );
+}
+
+function describeFailing(
+  endpoint: ResolvedEndpoint,
+  checkFailure: string | undefined,
+  { weights, changedWeights }: RealServerStatusInput,
+): RealServerStatusEndpoint {
+  const described = { ...describeEndpoint(endpoint, weights), checkFailure };
+  if (changedWeights?.[endpoint.address] !== 0) return described;
+  return {
+    ...described,
+    phase: 'Excluded',
+    reason: 'HealthCheckFailed',
+    ...(weights && { effectiveWeight: 0 }),
   };
 }
 

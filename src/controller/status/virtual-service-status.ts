@@ -35,7 +35,8 @@ export function virtualServiceStatus(
   now: string,
   { weights, sliceRejection }: KnownBeside = {},
 ): VirtualServiceStatus {
-  const { generation, assignment, endpoints, programming, health } = decision;
+  const { generation, assignment, endpoints, programming, health, check, weightPolicy, weightRange } =
+    decision;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
   const desired = [
     ...virtualServiceConditions(decision, sliceRejection),
@@ -50,6 +51,9 @@ export function virtualServiceStatus(
     conditions: withProgress(conditions, obstacle, { stored: stored.conditions, now }),
     addresses: assignment?.addresses ?? [],
     ports: assignment?.ports ?? [],
+    check,
+    weightPolicy,
+    weightRange,
     counts: {
       ...endpoints,
       failing: health?.failing ?? 0,

@@ -104,12 +104,16 @@ function describeSharing({ failover }: ReconcileResult): Pick<DirectorReport, 's
 }
 
 /** Absent without BGP, because the CRD of an earlier release refuses the field. */
-function describeSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp'> {
+function describeSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp' | 'bgpEstablished'> {
   if (bgp === undefined) return {};
   const unannouncedPools = bgp.unannounced
     .slice(0, maxDirectorExceptions)
     .map(({ name, family, message }) => ({ name, family, message }));
-  return { bgp: { sessions: bgp.sessions.slice(0, maxBgpSessions), unannouncedPools } };
+  const established = bgp.sessions.filter(({ state }) => state === 'Established');
+  return {
+    bgp: { sessions: bgp.sessions.slice(0, maxBgpSessions), unannouncedPools },
+    bgpEstablished: `${established.length}/${bgp.sessions.length}`,
+  };
 }
 
 /** Lists the worst services first, because the list is limited. */

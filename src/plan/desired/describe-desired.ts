@@ -1,4 +1,4 @@
-import { objectKey, type IpAddress } from '../../base/index.ts';
+import { objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
 import {
   formatObjectRef,
   type ObjectRef,
@@ -22,6 +22,8 @@ export interface VirtualServiceSummary {
   /** Errors and warnings about the object itself. */
   readonly refusals: readonly Rejection[];
   readonly counts: EndpointCounts;
+  /** The weights of its servers that are up. */
+  readonly weights: ReadonlySet<number>;
 }
 
 export interface RealServerSummary {
@@ -29,7 +31,12 @@ export interface RealServerSummary {
   readonly endpoints: ReadonlyMap<IpAddress, EndpointState>;
   readonly refusals: readonly Rejection[];
   readonly counts: EndpointCounts;
+  /** The weights of serving endpoints that differ from the configured one. 0 means down on every port. */
+  readonly changedWeights: Readonly<Record<string, number>>;
 }
+
+/** @param server the result of `formatRealServerKey` */
+export type IsDown = (realServer: ObjectKey, server: string) => boolean;
 
 /** `Idle` means in the kernel with a configured weight of 0. A last resort counts as `Serving`. */
 export type EndpointState = 'Serving' | 'Draining' | 'Idle';
@@ -42,7 +49,7 @@ export interface EndpointCounts {
 }
 
 /** Summarizes each object of the desired state. */
-export function describeDesired(desired: DesiredState): DesiredSummary {
+export function describeDesired(desired: DesiredState, isDown: IsDown = () => false): DesiredSummary {
   const refusals = Map.groupBy(desired.refusals, ({ object }) => formatObjectRef(object));
   const rejectionsOf: RejectionsOf = (ref) =>
     (refusals.size === 0 ? undefined : refusals.get(formatObjectRef(ref))) ?? noRejections;
@@ -51,7 +58,12 @@ export function describeDesired(desired: DesiredState): DesiredSummary {
   const realServers = new Map<string, RealServerSummary>();
   for (const [name, draft] of drafts) {
     const services = draft.services.map(({ key, service }) => desired.services.get(key) ?? service);
-    const described = describe(draft, poolNames.get(name) ?? [], statesByOwner(services), rejectionsOf);
+    const described = describe(
+      draft,
+      poolNames.get(name) ?? [],
+      statesByOwner(services, isDown),
+      rejectionsOf,
+    );
     virtualServices.set(name, described.virtualService);
     for (const [realServer, summary] of described.realServers) realServers.set(realServer, summary);
   }
@@ -75,11 +87,18 @@ export function describeDesired(desired: DesiredState): DesiredSummary {
 
 const noRejections: readonly Rejection[] = [];
 const noEndpoints: EndpointCounts = { realServers: 0, serving: 0, draining: 0 };
-const notServed = { resource: undefined, vips: [], ports: [], counts: noEndpoints } as const;
+const notServed = {
+  resource: undefined,
+  vips: [],
+  ports: [],
+  counts: noEndpoints,
+  weights: new Set<number>(),
+} as const;
 const withoutEndpoints: RealServerSummary = {
   endpoints: new Map(),
   refusals: noRejections,
   counts: noEndpoints,
+  changedWeights: {},
 };
 
 type RejectionsOf = (object: ObjectRef) => readonly Rejection[];
@@ -92,19 +111,27 @@ interface Described {
 interface OwnedStates {
   readonly owner: ObjectRef;
   readonly endpoints: Map<IpAddress, EndpointState>;
+  /** For each serving endpoint, the highest weight on any port. */
+  readonly weights: Map<IpAddress, { readonly weight: number; readonly configuredWeight: number }>;
 }
 
 /** The endpoints that each RealServer has in a VirtualService, by the name of the RealServer. */
-function statesByOwner(services: readonly DesiredVirtualService[]): ReadonlyMap<string, OwnedStates> {
+function statesByOwner(
+  services: readonly DesiredVirtualService[],
+  isDown: IsDown,
+): ReadonlyMap<string, OwnedStates> {
   const states = new Map<string, OwnedStates>();
   for (const { realServers } of services) {
-    for (const { key, config, isDrained, isSorry, refuses, owner } of realServers.values()) {
+    for (const [id, { key, config, configuredWeight, isDrained, isSorry, refuses, owner }] of realServers) {
       if (isSorry || refuses) continue;
       const name = objectKey(owner);
       let owned = states.get(name);
-      if (owned === undefined) states.set(name, (owned = { owner, endpoints: new Map() }));
+      if (owned === undefined)
+        states.set(name, (owned = { owner, endpoints: new Map(), weights: new Map() }));
       if (config.weight > 0) owned.endpoints.set(key.rip, 'Serving');
       else if (!owned.endpoints.has(key.rip)) owned.endpoints.set(key.rip, isDrained ? 'Draining' : 'Idle');
+      const weight = Math.max(isDown(name, id) ? 0 : config.weight, owned.weights.get(key.rip)?.weight ?? 0);
+      if (config.weight > 0) owned.weights.set(key.rip, { weight, configuredWeight });
     }
   }
   return states;
@@ -118,8 +145,19 @@ function describe(
 ): Described {
   const realServers = new Map<string, RealServerSummary>();
   const all = new Map<IpAddress, EndpointState>();
-  for (const [name, { owner, endpoints }] of states) {
-    realServers.set(name, { endpoints, refusals: rejectionsOf(owner), counts: countOf(endpoints) });
+  const allWeights = new Set<number>();
+  for (const [name, { owner, endpoints, weights }] of states) {
+    const changedWeights: Record<string, number> = {};
+    for (const [ip, { weight, configuredWeight }] of weights) {
+      if (weight > 0) allWeights.add(weight);
+      if (weight !== configuredWeight) changedWeights[ip] = weight;
+    }
+    realServers.set(name, {
+      endpoints,
+      refusals: rejectionsOf(owner),
+      counts: countOf(endpoints),
+      changedWeights,
+    });
     for (const [ip, state] of endpoints) if (state === 'Serving' || !all.has(ip)) all.set(ip, state);
   }
   return {
@@ -129,6 +167,7 @@ function describe(
       ports: draft.resource.spec.ports,
       refusals: rejectionsOf(draft.owner),
       counts: countOf(all),
+      weights: allWeights,
     },
     realServers,
   };

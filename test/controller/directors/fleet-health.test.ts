@@ -69,7 +69,7 @@ describe('health, as the directors of a cluster see it', () => {
   });
 
   it('counts the directors that see a RealServer whole', () => {
-    assert.deepEqual(fleet.realServerOf('shop/pods'), { failing: 3, troubled: ['a', 'b'] });
+    assert.deepEqual(fleet.realServerOf('shop/pods'), { failing: 3, troubled: ['a', 'b'], checks: [] });
     const status = (health: ReturnType<FleetHealth['realServerOf']>, spec: object, directors = 3) =>
       computeRealServerStatus({
         realServer: realServer({ addresses: ['10.0.0.1'] }),
@@ -98,6 +98,9 @@ describe('health, as the directors of a cluster see it', () => {
     acceptance: { kind: 'accepted' as const },
     assignment: undefined,
     warnings: [],
+    check: 'tcp',
+    weightPolicy: 'Static',
+    weightRange: '100',
     endpoints: { realServers: 4, serving: 4, draining: 0 },
     programming: { inMaintenance: [], directors: 1, programmed: 1, verdict: { kind: 'programmed' as const } },
     addressesInUse: [],

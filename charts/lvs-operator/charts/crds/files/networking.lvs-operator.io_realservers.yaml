@@ -1235,6 +1235,21 @@ spec:
                   description: Endpoints that get new connections, out of all, such as "2/3".
                   type: string
                   maxLength: 32
+                check:
+                  description: Type of its own or inherited health check, or "none".
+                  type: string
+                  maxLength: 32
+                weightRange:
+                  description: Lowest and highest weight of the servers that get new connections, such as "50-150", or "0" if
+                    there are none. A director lowers them during a slow start, and gives the share of a
+                    failed server to its group.
+                  type: string
+                  maxLength: 32
+                failingList:
+                  description: Summary that lists the first three pods or addresses that fail their health check on any
+                    director.
+                  type: string
+                  maxLength: 1024
                 endpoints:
                   description: The first 50 endpoints, starting with those that get no new connections. `counts` covers all
                     endpoints.
@@ -1252,7 +1267,8 @@ spec:
                             message: must be an IP address
                       phase:
                         description: A Serving endpoint gets new connections. A Draining endpoint only keeps its open connections. An
-                          Excluded endpoint is not used; see `reason`.
+                          Excluded endpoint is rejected, or fails its health check on every port and director;
+                          see `reason`.
                         type: string
                         enum:
                           - Serving
@@ -1262,6 +1278,10 @@ spec:
                         description: Machine-readable reason why the endpoint gets no new connections.
                         type: string
                         maxLength: 128
+                      checkFailure:
+                        description: The directors on which its health check fails and, for a pod of the same namespace, the result.
+                        type: string
+                        maxLength: 4096
                       nodeName:
                         description: Node that the pod runs on.
                         type: string
@@ -1317,7 +1337,7 @@ spec:
           jsonPath: .spec.virtualServiceRef.name
         - name: Weight
           type: integer
-          description: Weight of each of these servers.
+          description: Configured weight.
           jsonPath: .spec.weight
         - name: State
           type: string
@@ -1345,5 +1365,17 @@ spec:
           description: Endpoints that keep open connections and get no new ones.
           jsonPath: .status.counts.draining
           priority: 1
+        - name: Check
+          type: string
+          description: Type of the health check.
+          jsonPath: .status.check
+        - name: Weights
+          type: string
+          description: Lowest and highest weight of the servers that get new connections.
+          jsonPath: .status.weightRange
+        - name: Failing
+          type: string
+          description: Pods or addresses that fail their health check.
+          jsonPath: .status.failingList
       selectableFields:
         - jsonPath: .spec.virtualServiceRef.name

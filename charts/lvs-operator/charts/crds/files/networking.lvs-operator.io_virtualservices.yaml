@@ -2624,6 +2624,20 @@ spec:
                   description: Directors that have programmed the current spec, out of all, such as "2/2".
                   type: string
                   maxLength: 32
+                check:
+                  description: Types of the health checks of its real servers, such as "http" or "none".
+                  type: string
+                  maxLength: 256
+                weightPolicy:
+                  description: Type of the weight policy, or Static without one.
+                  type: string
+                  maxLength: 64
+                weightRange:
+                  description: Lowest and highest weight of the servers that get new connections, such as "50-150", or "0" if
+                    there are none. A director lowers them during a slow start, and gives the share of a
+                    failed server to its group.
+                  type: string
+                  maxLength: 32
               default:
                 conditions:
                   - type: Ready
@@ -2683,4 +2697,21 @@ spec:
           type: integer
           description: Persistence timeout in seconds.
           jsonPath: .spec.persistence.timeoutSeconds
+          priority: 1
+        - name: Check
+          type: string
+          description: Type of the health check.
+          jsonPath: .status.check
+        - name: Weight-Policy
+          type: string
+          description: How weights are computed.
+          jsonPath: .status.weightPolicy
+        - name: Weights
+          type: string
+          description: Lowest and highest weight of the servers that get new connections.
+          jsonPath: .status.weightRange
+        - name: Weight-Reason
+          type: string
+          description: Why the weights follow the load, or why not.
+          jsonPath: .status.conditions[?(@.type=="WeightsFromLoad")].reason
           priority: 1

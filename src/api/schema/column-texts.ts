@@ -1,0 +1,22 @@
+/** Summaries for the columns of `kubectl get`, which can show only one value each. */
+import { words } from './fields.ts';
+
+/** Joins the first `most` entries and appends the number of the rest, so that the text fits into a column. */
+export function firstOf(entries: readonly string[], most: number): string {
+  const more = entries.length - most;
+  return entries.slice(0, most).join(',') + (more > 0 ? ` +${more}` : '');
+}
+
+export function weightRange() {
+  return words('a range', 32)
+    .optional()
+    .describe(
+      'Lowest and highest weight of the servers that get new connections, such as "50-150", or "0" if there are ' +
+        'none. A director lowers them during a slow start, and gives the share of a failed server to its group.',
+    );
+}
+
+export function formatWeightRange(weights: Iterable<number>): string {
+  const sorted = [...new Set(weights)].filter((weight) => weight > 0).toSorted((a, b) => a - b);
+  return sorted.length > 1 ? `${sorted[0]}-${sorted.at(-1)}` : `${sorted[0] ?? 0}`;
+}
