@@ -92,8 +92,11 @@ suite('kernel tables', () => {
     const from = master.log.length;
     writeFileSync(limitFile, '50');
     assert.deepEqual(await holdersUnderPressure(30), [master.host.name]);
+    // A listing can skip an entry while others expire.
     for (const { host } of [master, backup])
-      assert.match(await host.check(['cat', '/proc/net/nf_conntrack']), /unknown +112 .*\[ASSURED\]/);
+      await until(`${host.name} has an assured entry for adverts`, async () =>
+        /unknown +112 .*\[ASSURED\]/.test(await host.check(['cat', '/proc/net/nf_conntrack'])),
+      );
     assert.equal(conditionOf(master, 'ClientsServed'), 'False ConntrackFull');
     assert.equal(syncWarning(backup), undefined);
     assert.doesNotMatch(master.log.slice(from), /ConnectTimeout/);

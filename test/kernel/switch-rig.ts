@@ -21,6 +21,7 @@ import { AccessLog, type AccessLogOptions } from '../../src/switch/access-log/ac
 import { folderOf, readAllocations } from '../../src/switch/haproxy/files.ts';
 import { HaproxyReconciler, type SwitchChange } from '../../src/switch/haproxy/haproxy-reconciler.ts';
 import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { askWorker, listWorkers } from '../../src/switch/haproxy/workers.ts';
 import { systemCaCertificates } from '../../src/switch/system-ca-certificates.ts';
 import { ownObject } from '../support/objects.ts';
 import { toParsed } from '../support/parsed.ts';
@@ -302,10 +303,23 @@ export class SwitchRig {
       configuration: { ...desired.configuration, backends: allocations },
     });
     if (keepsClients) return change;
+    if (change === 'Reload') await this.#untilOldWorkersStop();
     // The old worker answers one more request on each idle connection, by the old routes.
     this.#agent.destroy();
     this.#agent = new http.Agent({ keepAlive: true, maxSockets: 8 });
     return change;
+  }
+
+  /** Until an old worker has handled its signal, it accepts connections beside the new one. */
+  async #untilOldWorkersStop(): Promise<void> {
+    const { masterSocket } = this.#reconciler.process;
+    const haveStopped = async () => {
+      for (const worker of await listWorkers(masterSocket))
+        if (worker.isOld && !/^Stopping: 1$/m.test(await askWorker(masterSocket, worker, 'show info')))
+          return false;
+      return true;
+    };
+    await until('the old workers are stopping', haveStopped, { retriesErrors: true });
   }
 
   ask({

@@ -3,6 +3,7 @@ import type { Cluster } from './cluster.ts';
 export interface Pod {
   readonly name: string;
   readonly node: string | undefined;
+  readonly ip: string | undefined;
   readonly isReady: boolean;
   readonly image: string;
   /** Of all containers together. */
@@ -13,6 +14,7 @@ interface PodObject {
   readonly metadata: { readonly name: string; readonly deletionTimestamp?: string };
   readonly spec: { readonly nodeName?: string; readonly containers: readonly { readonly image: string }[] };
   readonly status: {
+    readonly podIP?: string;
     readonly conditions?: readonly { readonly type: string; readonly status: string }[];
     readonly containerStatuses?: readonly { readonly restartCount: number }[];
   };
@@ -26,9 +28,10 @@ export async function listPods(cluster: Cluster, selection: string): Promise<Pod
   const { items } = await cluster.get<{ items: PodObject[] }>(`pods ${selection}`);
   return items
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
-    .map(({ metadata, spec, status: { conditions = [], containerStatuses = [] } }) => ({
+    .map(({ metadata, spec, status: { podIP, conditions = [], containerStatuses = [] } }) => ({
       name: metadata.name,
       node: spec.nodeName,
+      ip: podIP,
       isReady: conditions.some(({ type, status }) => type === 'Ready' && status === 'True'),
       image: spec.containers[0]?.image ?? '',
       restarts: containerStatuses.reduce((sum, { restartCount }) => sum + restartCount, 0),

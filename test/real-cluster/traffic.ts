@@ -53,7 +53,9 @@ export class Traffic {
   get summary(): string {
     return (
       `${this.url}: ${this.failures.length} of ${this.requests.length} new connections failed, ` +
-      `${this.broken.length} of ${this.connections.length} open ones broke, slowest response ${this.#slowestMs} ms`
+      `${this.broken.length} of ${this.connections.length} open ones broke` +
+      this.broken.map(({ error }) => ` (${error})`).join('') +
+      `, slowest response ${this.#slowestMs} ms`
     );
   }
 

@@ -111,7 +111,7 @@ export async function reboot(cluster: Cluster, test: TestContext): Promise<void>
     for namespace in default lvs-system; do
       kubectl delete pods --namespace=$namespace --field-selector=spec.nodeName=${node.name} --force --wait=false
     done`);
-  await cluster.waitForRollout('--namespace=lvs-system deployment');
+  await untilPodsAreReplaced(cluster);
   for (const way of ['cluster', 'gateway'] as const) await untilRespondsAlone(cluster, way);
   const flows = await openConnections(cluster, test, ['cluster', 'local', 'checked', 'gateway']);
   const restarts = (await findDirectorPod(cluster, node))?.restarts ?? 0;
@@ -136,6 +136,25 @@ export async function reboot(cluster: Cluster, test: TestContext): Promise<void>
 
   await moveAddresses(cluster);
   await assertSurvived(flows, hasReturned ? 2 : 1);
+}
+
+/** The status of a Deployment may still count the deleted pods, and the leading controller may have been one of them. */
+async function untilPodsAreReplaced(cluster: Cluster): Promise<void> {
+  await untilPasses('the master sends the clients of the Gateway to two ready L7 switches', async () => {
+    const pods = await listPods(
+      cluster,
+      '--namespace=lvs-system --selector=app.kubernetes.io/component=switch',
+    );
+    const ready = pods.flatMap(({ ip, isReady }) => (isReady ? ip : []));
+    const tables: string[] = [];
+    for (const node of cluster.nodes)
+      if (await node.isOn())
+        tables.push(await node.run(`ipvsadm -Ln -t ${new URL(shop.gateway).hostname}:443`));
+    const servers = [...tables.join('').matchAll(/-> ([\d.]+):\d+ +\w+ +[1-9]/g)].map(([, ip]) => ip);
+    assert.deepEqual(new Set(servers), new Set(ready));
+    return ready.length === 2;
+  });
+  await cluster.waitForRollout('--namespace=lvs-system deployment');
 }
 
 async function findNodeThatIsOff(cluster: Cluster): Promise<ClusterNode> {
