@@ -139,3 +139,9 @@ it('validate rejects wrong values', async () => {
     assert.match(stderr, /values\.yaml:1: .*ingress\./);
   }
 });
+
+it('validate lists every Ingress of a large cluster', async () => {
+  const items = Array.from({ length: 120 }, (_, index) => ingress(`app-${index}`, { 'limit-rps': '5' }));
+  const { stdout } = await validate(items, {}, []);
+  assert.equal(stdout.match(/no rate limits/g)?.length, 120);
+});

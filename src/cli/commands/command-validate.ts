@@ -94,7 +94,13 @@ Exit status: 0 without errors, 1 with errors.`,
       io.out(`${formatPrintableJson(result, 2)}\n`);
       return Promise.resolve(status);
     }
-    io.out(formatProblems(problems, label, isQuiet ? { ...omitted, note: 0 } : omitted));
+    // One file often has all Ingresses of a cluster, and each needs its verdict.
+    const judged = new Set<unknown>(ingresses.map(({ object }) => object));
+    const lines = problems.map((one) => ({
+      ...one,
+      isAlwaysListed: 'object' in one && judged.has(one.object),
+    }));
+    io.out(formatProblems(lines, label, isQuiet ? { ...omitted, note: 0 } : omitted));
     const counts = [
       errors === 0 ? 'no errors' : formatCount(errors, 'error'),
       ...(warnings === 0 ? [] : [formatCount(warnings, 'warning')]),

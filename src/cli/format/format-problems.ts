@@ -5,13 +5,21 @@ import { formatOmitted, Shortlist, type Counts, type Severity } from '../../mani
  * @param omitted the problems that were left out before
  */
 export function formatProblems(
-  problems: readonly { readonly where: string; readonly severity: Severity; readonly message: string }[],
+  problems: readonly {
+    readonly where: string;
+    readonly severity: Severity;
+    readonly message: string;
+    readonly isAlwaysListed?: boolean;
+  }[],
   label: (severity: Severity) => string = () => '',
   omitted: Partial<Counts> = {},
 ): string {
   const lines = new Shortlist<string>();
   lines.addOmitted(omitted);
-  for (const { where, severity, message } of problems)
-    lines.add(severity, where.replace(/:\d+:\d+$/, ''), () => `${where}: ${label(severity)}${message}`);
+  for (const { where, severity, message, isAlwaysListed = false } of problems) {
+    const line = `${where}: ${label(severity)}${message}`;
+    if (isAlwaysListed) lines.listed.push(line);
+    else lines.add(severity, where.replace(/:\d+:\d+$/, ''), () => line);
+  }
   return [...lines.listed, ...formatOmitted(lines.omitted)].map((line) => `${line}\n`).join('');
 }
