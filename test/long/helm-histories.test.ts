@@ -97,6 +97,22 @@ for (const mode of ['--server-side=true', '--server-side=false']) {
     await cluster.expect({});
   });
 
+  history(`a pool that its user has marked to be kept, with ${mode}`, async (cluster) => {
+    await cluster.helm('install', withHook, values({ a: 1 }), mode);
+    await cluster.helm('upgrade', withHook, values({ a: 1, before: 2, after: 3, unmarked: 4 }));
+    for (const name of ['before', 'after'])
+      await cluster.client.mergePatch(
+        addressPoolType,
+        { name },
+        { metadata: { annotations: { 'helm.sh/resource-policy': 'keep' } } },
+      );
+    await cluster.helm('upgrade', withHook, values({ a: 1, after: 3, unmarked: 4 }));
+    await cluster.upgrade({ a: 1, after: 3, unmarked: 4 });
+    await cluster.expect({ a: 1, before: 2, after: 3, unmarked: 4 });
+    await cluster.helm('upgrade', today, values({ a: 1 }));
+    await cluster.expect({ a: 1, before: 2, after: 3 });
+  });
+
   history(`revision 1 of 0.3.0, with ${mode}`, async (cluster) => {
     await cluster.helm('install', withHook, values({ a: 1, b: 2 }), mode);
     await cluster.expect({ a: 1, b: 2 });

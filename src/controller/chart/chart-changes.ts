@@ -1,7 +1,14 @@
 import { apiGroup } from '../../api/index.ts';
 import { fieldsOf } from '../../cluster/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
-import { hasLostAnnotation, helmManager, isOfHelm, managedFieldsOf, uniteHelmFields } from './helm-fields.ts';
+import {
+  hasLostAnnotation,
+  helmManager,
+  isOfHelm,
+  managedFieldsOf,
+  ownsAnnotation,
+  uniteHelmFields,
+} from './helm-fields.ts';
 
 /** The AddressPools and BGPPeers in the values of a Helm revision, as `templates/pools-and-peers.yaml` lists them. */
 export interface ChartObjects {
@@ -26,19 +33,22 @@ export interface ChartChanges {
   readonly isWaiting: boolean;
 }
 
+const resourcePolicy = 'helm.sh/resource-policy';
 const fromValues = `${apiGroup}/from-values`;
 const checksum = `${apiGroup}/values-checksum`;
 
 /** A second owner keeps these annotations through a rollback to 0.3.0, which may be followed by one to revision 1. */
 const markManager = 'lvs-chart';
-const marks = { 'helm.sh/resource-policy': 'keep', [fromValues]: 'true' };
+const marks = { [resourcePolicy]: 'keep', [fromValues]: 'true' };
 
 /** What Helm leaves undone. An edit by hand stays until the values of its object change. Pure. */
 export function planChartChanges(chart: ChartObjects, stored: readonly KubeObject[]): ChartChanges {
   const listed = [...chart.byHelm, ...chart.byController];
   // Helm would fail if we created one of its objects first.
   const awaited = chart.byHelm.filter((object) => findIn(stored, object) === undefined);
-  const removed = stored.filter((object) => findIn(listed, object) === undefined && isOfChart(object, chart));
+  const removed = stored.filter(
+    (object) => findIn(listed, object) === undefined && isOfChart(object, chart) && !isKeptByUser(object),
+  );
   return {
     applies: listed
       .filter((object) => !awaited.includes(object))
@@ -72,6 +82,13 @@ function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
   return (
     (annotationOf(object, fromValues) === 'true' || fromHook.includes(String(object.metadata.uid))) &&
     (isMarked(object) || managedFieldsOf(object).some(isOfHelm))
+  );
+}
+
+/** The chart sets the same annotation, so only its field manager shows that a user has set it. */
+function isKeptByUser(object: KubeObject): boolean {
+  return managedFieldsOf(object).some(
+    (entry) => !isOfHelm(entry) && entry['manager'] !== markManager && ownsAnnotation(entry, resourcePolicy),
   );
 }
 

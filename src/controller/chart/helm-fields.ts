@@ -23,7 +23,11 @@ function isShared({ manager, operation }: Fields): boolean {
 /** Whether another manager has changed this annotation since `helmManager` applied it. */
 export function hasLostAnnotation(object: KubeObject, name: string): boolean {
   const shared = managedFieldsOf(object).find(isShared);
-  return shared !== undefined && !JSON.stringify(shared).includes(`"f:${name}"`);
+  return shared !== undefined && !ownsAnnotation(shared, name);
+}
+
+export function ownsAnnotation(entry: Fields, name: string): boolean {
+  return JSON.stringify(entry).includes(`"f:${name}"`);
 }
 
 /**
