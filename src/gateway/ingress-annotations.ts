@@ -32,6 +32,7 @@ export interface IngressSettings {
   verifiesServers: boolean;
   isCanary: boolean;
   hostClosure?: IngressOrigin['hostClosure'];
+  aliases?: readonly string[];
   readonly filters: HttpRouteFilter[];
   readonly responseHeaders: ResponseHeader[];
 }
@@ -168,7 +169,11 @@ const readers: Readonly<Record<string, Reader>> = {
     value === '0' ? undefined : { warns: 'has no effect: the L7 switch does not limit the size of a body' },
   affinity: ignored('set requests.persistence in the BalancingPolicy of the Gateway'),
   'load-balance': ignored('set the scheduler in the BalancingPolicy of the Gateway'),
-  'server-alias': ignored('add a rule for each host'),
+  'server-alias': (value, settings) => {
+    const names = splitList(value.toLowerCase().replaceAll(/\s/g, ','));
+    settings.aliases = names.filter((name) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,250}$/.test(name)).slice(0, 64);
+    return { warns: 'has no effect: add a rule for each host' };
+  },
 };
 
 /** For the annotations without a row above. The first match applies. They also cover other controllers. */
@@ -288,9 +293,11 @@ function readBasicAuth(...[type, settings, other]: Parameters<Reader>): Effect {
     return { closes: 'must be basic, with the name of a Secret in auth-secret' };
   const realm = (other('auth-realm') ?? '').replaceAll(/\p{Cc}/gu, ' ').slice(0, 256);
   settings.basicAuth = { namespace, name, realm };
-  // The server does not get the password. A login server may have replaced it already.
+  // The server gets the password only if a snippet sends it. A login server may have replaced it already.
   const copied = other('auth-url') ? splitList(other('auth-response-headers')?.toLowerCase() ?? '') : [];
-  if (!copied.includes('authorization'))
+  const snippet = readSnippet(other('configuration-snippet') ?? '', 'Server');
+  const passed = typeof snippet === 'string' ? [] : snippet.passedHeaders;
+  if (![...copied, ...passed].includes('authorization'))
     settings.filters.push(changeHeaders([{ name: 'Authorization', value: '' }]));
   return undefined;
 }

@@ -49,9 +49,8 @@ export function admitIngresses<Listener extends ListenerRoutes>(
   const owners = new HostOwners();
   for (const { at, route, host } of claims) {
     if (isOfIngress(route) && owners.isForeign(host, route.namespace)) {
-      const message = `An Ingress or route of another namespace has the requests for ${host === '*' ? 'unknown hosts' : host}.`;
       at.lost.add(route);
-      at.problems.set(route, { reason: 'HostTaken', message });
+      at.problems.set(route, describeLoss(route, host));
       continue;
     }
     owners.claim(host, route, route.hostnames.length === 0 && host.startsWith('*'));
@@ -69,6 +68,15 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     routes: attached.routes.filter((route) => !lost.has(route)),
     ingresses: { secrets, problems },
   }));
+}
+
+function describeLoss({ rules }: IngressRoute, host: string): Problem {
+  const message =
+    `An Ingress or route of another namespace has the requests for ${host === '*' ? 'unknown hosts' : host}.` +
+    (rules.some(({ isProtected }) => isProtected)
+      ? ' The protection of this Ingress does not apply to them.'
+      : '');
+  return { reason: 'HostTaken', message };
 }
 
 /**

@@ -7,6 +7,7 @@ import { ruleOf, type HttpRouteRuleRecord, type WrittenPath } from '../cluster/i
 import type { IngressRoute } from './attachment.ts';
 import { closedRule } from './closed-routes.ts';
 import { compareAge } from './compare-age.ts';
+import { closeAliases } from './ingress-aliases.ts';
 import { Locations } from './ingress-locations.ts';
 import { isAcmeChallenge, matchStart, type PathMatch } from './ingress-paths.ts';
 import { differs, hostConditions } from './ingress-routes.ts';
@@ -25,6 +26,7 @@ export function joinIngresses(routes: readonly IngressRoute[]): readonly Ingress
   const hosts = Map.groupBy(routes, ({ parentRefs, namespace, hostnames }) =>
     [...parentRefs.map(objectKey), namespace, ...hostnames].join(),
   );
+  const named = new Set(routes.flatMap(({ hostnames }) => hostnames));
   return [...hosts.values()].flatMap((unordered) => {
     const before = unordered.toSorted(compareAge);
     const [first] = before;
@@ -32,7 +34,8 @@ export function joinIngresses(routes: readonly IngressRoute[]): readonly Ingress
     const last = known.get(first);
     const after = last !== undefined && isSameList(last.before, before) ? last.after : joinHost(before);
     known.set(first, { before, after });
-    return after;
+    // As in ingress-nginx, a host wins against an alias.
+    return after.filter(({ ingress, hostnames }) => ingress.isAlias !== true || !named.has(hostnames.join()));
   });
 }
 
@@ -42,7 +45,7 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   const closers = routes.filter(({ ingress }) => ingress.hostClosure !== undefined);
   const isShared = new Set(routes.map(({ name }) => name)).size > 1;
   const withTls = routes.find(({ ingress }) => ingress.hasTls === true);
-  return routes.map((route) => {
+  const ranked = routes.map((route) => {
     const { ingress, hostnames } = route;
     const closed = (isShared ? (ingress.hostClosure?.starts ?? []) : []).flatMap((start) =>
       withCases({ ...matchStart(start), rank: ranks.closed }, host.ignoresCase),
@@ -64,6 +67,7 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
     ];
     return { ...route, rules, ingress: { ...ingress, problems } };
   });
+  return [...ranked, ...closeAliases(ranked)];
 }
 
 const appRoot: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };

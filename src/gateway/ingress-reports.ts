@@ -70,7 +70,7 @@ export function reportIngresses(
   };
   return new Map(
     [...Map.groupBy(routes.filter(isOfIngress), objectKey)].map(([key, own]) => {
-      const all = own.map(check);
+      const all = own.filter(({ ingress }) => ingress.isAlias !== true).map(check);
       const problems = new Map(all.flatMap((one) => one.problems).map((one) => [one.message, one]));
       const secrets = [...new Set(all.flatMap((one) => one.secrets))];
       return [

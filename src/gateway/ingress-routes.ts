@@ -134,9 +134,9 @@ class IngressTranslator {
   }
 
   #routesOf(host: string | undefined, paths: readonly Path[], place: IngressOrigin): readonly IngressRoute[] {
-    const { redirectsToHttps, hostClosure } = this.#settings;
+    const { redirectsToHttps, hostClosure, aliases } = this.#settings;
     const tls = this.#tlsOf(host);
-    const origin = { ...place, secretName: tls?.secretName, hasTls: tls !== undefined, hostClosure };
+    const origin = { ...place, secretName: tls?.secretName, hasTls: tls !== undefined, hostClosure, aliases };
     const headers = hostConditions(host);
     const own = paths.map((path) => this.#ruleOf(path, headers));
     if (this.#settings.isPassthrough === true && !this.#isClosed)

@@ -12,6 +12,8 @@ interface Directive {
 export interface Snippet {
   /** An empty value removes the header. */
   readonly requestHeaders: { readonly name: string; readonly value: string }[];
+  /** Those that it sets to their usual values, in lower case. */
+  readonly passedHeaders: string[];
   readonly responseHeaders: ResponseHeader[];
   /** The names of the harmless directives that have no effect. */
   readonly ignored: Set<string>;
@@ -60,13 +62,14 @@ const sentToLogins = new Map(
 export function readSnippet(text: string, receiver: 'Server' | 'Login'): Snippet | string {
   const directives = parseDirectives(text);
   if (directives === undefined) return 'is not valid configuration for nginx';
-  const snippet: Snippet = { requestHeaders: [], responseHeaders: [], ignored: new Set() };
+  const snippet: Snippet = { requestHeaders: [], passedHeaders: [], responseHeaders: [], ignored: new Set() };
   const sent = receiver === 'Login' ? sentToLogins : sentToServers;
   for (const directive of directives) {
     const { name, words, block } = directive;
     const [header = '', value = '-'] = words;
     const isSent =
       name === 'proxy_set_header' && words.length === 2 && sent.get(header.toLowerCase())?.test(value);
+    if (isSent === true) snippet.passedHeaders.push(header.toLowerCase());
     if (block === undefined && harmless.test(name)) snippet.ignored.add(name);
     else if (block !== undefined || !(isSent || (receiver === 'Server' && takeHeaders(directive, snippet))))
       return `has "${`${name} ${header}`.trim().slice(0, 60)}", which the L7 switch cannot follow, and which may protect something`;

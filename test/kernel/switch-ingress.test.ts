@@ -114,6 +114,19 @@ const objects = [
     { rules: [{ host: 'pathless' }] },
     { nginx: { 'permanent-redirect': 'https://new/x' } },
   ),
+  annotated('aliased', { 'server-alias': 'alias.foo.com, named.foo.com' }),
+  annotated('named.foo.com', {}, prefix('/', 2)),
+  ingress(
+    'sends-password',
+    { rules: [ruleFor('aliased', prefix('/admin', 2))] },
+    {
+      nginx: {
+        'auth-type': 'basic',
+        'auth-secret': 'auth-map',
+        'configuration-snippet': 'proxy_set_header Authorization $http_authorization;',
+      },
+    },
+  ),
   annotated('open', {}),
   ingress('admin', { rules: [ruleFor('open', prefix('/admin', 2))] }, { nginx: { 'auth-type': 'basic' } }),
 ];
@@ -212,6 +225,10 @@ describe('annotations', () => {
     'groups/app../x': 400,
     'next/': '302 https://sso/?to=http%3A%2F%2Fnext%2F',
     'pathless/a': '301 https://new/x',
+    'aliased/admin': 401,
+    'alias.foo.com/admin/users': 500,
+    'alias.foo.com/': 404,
+    'named.foo.com/admin': 2,
     'open/': 1,
     'open/admin/users': 500,
   });
@@ -244,6 +261,12 @@ describe('annotations', () => {
         }
     const { headers } = await rig.ask({ host: 'auth-file', path: '/' });
     assert.equal(headers['www-authenticate'], String.raw`Basic realm="The \"staff\" %[src]"`);
+  });
+
+  it('sends the password to the server if a snippet asks for that', async () => {
+    const authorization = `Basic ${Buffer.from(`sha1:${password}`).toString('base64')}`;
+    const { echo } = await rig.ask({ host: 'aliased', path: '/admin', headers: { authorization } });
+    assert.equal(echo.headers['authorization'], authorization);
   });
 
   it('applies the headers of a harmless snippet', async () => {

@@ -136,6 +136,7 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
       'text.org/admin.php': 200,
       'certificate.org/page': 200,
       'snippet.org/private': 200,
+      'alias.wild.org/': 200,
       passesForgedHeader: true,
     },
     ground: 'security fix',

@@ -38,6 +38,10 @@ export interface IngressOrigin {
   readonly lacksRedirect?: boolean;
   /** The beginnings of the paths that an annotation closes for all Ingresses of the host. */
   readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
+  /** The other names of its host in ingress-nginx. */
+  readonly aliases?: readonly string[] | undefined;
+  /** Whether it only closes the protected paths of such a name. */
+  readonly isAlias?: boolean;
   /** The backend that gets the TLS connections of its host, if the listener allows that. */
   readonly passthrough?: BackendRef | undefined;
   /** Those that depend on the other Ingresses of its host. */

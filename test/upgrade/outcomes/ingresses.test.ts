@@ -47,6 +47,8 @@ const objects = [
   ingress('admin', 'text.org', '/admin', login),
   ingress('certificate', 'certificate.org', '/api', { 'auth-tls-secret': 'default/ca' }),
   ingress('snippet', 'snippet.org', '/api', { 'server-snippet': 'location /private { deny all; }' }),
+  ingress('wildcard', '*.wild.org', '/'),
+  ingress('aliased', 'aliased.org', '/', { ...login, 'server-alias': 'alias.wild.org' }),
   ingress('harmless', 'harmless.org', '/', { 'configuration-snippet': 'proxy_buffering off;' }),
   ingress('moved', 'moved.org', '/', { 'rewrite-target': 'https://example.org/' }),
 ];
@@ -64,6 +66,8 @@ const statuses = {
   'certificate.org/page': 500,
   'snippet.org/page': 200,
   'snippet.org/private': 500,
+  'other.wild.org/': 200,
+  'alias.wild.org/': 500,
   'harmless.org/': 200,
   'moved.org/': 302,
 };
