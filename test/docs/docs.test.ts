@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { schedulerNames } from '../../src/api/index.ts';
@@ -10,6 +10,7 @@ const pages = [
   'ARCHITECTURE.md',
   'CONTRIBUTING.md',
   'CHANGELOG.md',
+  'SECURITY.md',
   'bench/README.md',
   ...globSync('docs/**/*.md', { cwd: root }),
 ];
@@ -30,9 +31,27 @@ describe('pages for people', () => {
     assert.deepEqual(dead, ['nothing.md', 'reference/api.md#no-such-head']);
   });
 
-  it('docs/reference/concepts.md says when to use each scheduler', () => {
+  it('the index lists every page', () => {
+    const listed = linksOf(read('docs/README.md')).map((link) => `docs/${link}`);
+    const missing = pages.filter((page) => page.startsWith('docs/') && !listed.includes(page));
+    assert.deepEqual(missing, ['docs/README.md']);
+  });
+
+  it('every page and example that a message, the chart or an example names exists', () => {
+    const folders = '{src,charts,crds,deploy,packaging,examples,demo,tools/release}/**';
+    const named = globSync(folders, { cwd: root })
+      .filter((file) => statSync(path.join(root, file)).isFile())
+      .flatMap((file) => read(file).match(/\b(?:docs|examples)\/[\w/-]+\.(?:md|yaml)(?:#[\w-]+)?/g) ?? []);
+    assert.ok(named.includes('docs/reference/commands.md'));
+    assert.deepEqual(
+      named.filter((link) => !leadsSomewhere('README.md', link)),
+      [],
+    );
+  });
+
+  it('docs/lvs.md says when to use each scheduler', () => {
     const missing = schedulerNames.filter(
-      (name) => !new RegExp(`^\\|[^|]*\`${name}\``, 'm').test(read('docs/reference/concepts.md')),
+      (name) => !new RegExp(`^\\|[^|]*\`${name}\``, 'm').test(read('docs/lvs.md')),
     );
     assert.deepEqual(missing, []);
   });

@@ -87,7 +87,7 @@ async function layOutHost(tree: FileTree, architecture: Architecture, interprete
   // The layout is that of the repository, so that the links between the pages work.
   const below = (folder: string): string[] =>
     listFiles(path.join(repository, folder)).map((file) => path.join(folder, file));
-  for (const file of ['README.md', 'CHANGELOG.md', ...below('docs'), ...below('examples')])
+  for (const file of ['README.md', 'CHANGELOG.md', 'SECURITY.md', ...below('docs'), ...below('examples')])
     tree.copy(path.join(repository, file), path.join(documentFolder, file));
 }
 

@@ -79,7 +79,7 @@ function formatOverviewPage(groups: Groups, date: string): string {
       item('/etc/lvs-operator/director.yaml', 'The settings of this host, such as failover.'),
       item('/etc/default/lvs-operator', 'Further flags for the systemd units.'),
       item('/var/lib/lvs-operator', 'The state of the director and of the L7 switch.'),
-      item(`${documentFolder}/README.md`, 'The first page of the guide.'),
+      item(`${documentFolder}/docs/README.md`, 'The index of the manual.'),
       item(`${documentFolder}/examples`, 'Commented manifests.'),
     ],
     'SEE ALSO': ['.BR ipvsadm (8),', '.BR keepalived (8),', '.BR haproxy (1)'],
