@@ -113,7 +113,7 @@ export class StatusWriter {
     { type, metadata }: StatusSubject,
     { status, version, signal }: { status: object; version: string; signal: AbortSignal },
   ): Promise<Pick<LastWrite, 'made' | 'stored'> | undefined> {
-    const { client, fieldManager, clock, timers, random } = this.#options;
+    const { clock, timers, random } = this.#options;
     const { name, namespace, uid } = metadata;
     const backoff = new Backoff({
       firstMs: 100,
@@ -130,7 +130,7 @@ export class StatusWriter {
         status,
       };
       try {
-        const written = await client.apply(type, object, { fieldManager, subresource: 'status', signal });
+        const written = await this.#applyDeclared(type, object, signal);
         const whole = await this.#removeForeign(type, written, { status, signal });
         return {
           made: whole.metadata.resourceVersion ?? resourceVersion,
@@ -146,6 +146,20 @@ export class StatusWriter {
       // The first conflict is retried at once, because the store was only behind and the newest version is known now.
       if (attempt > 1) await pause(timers, backoff.nextDelayMs(clock.monotonicMs()), signal);
       signal.throwIfAborted();
+    }
+  }
+
+  /** During an upgrade or a rollback, the CRD may be older than this program. An apply then rejects newer fields. */
+  async #applyDeclared(type: ResourceType, object: KubeObject, signal: AbortSignal): Promise<KubeObject> {
+    const { client, fieldManager } = this.#options;
+    try {
+      return await client.apply(type, object, { fieldManager, subresource: 'status', signal });
+    } catch (error) {
+      const [, path] = /\.status\.(\S+): field not declared in schema/.exec(String(error)) ?? [];
+      if (path === undefined) throw error;
+      const status = withoutField(object['status'], path.replaceAll(/\[[^\]]*\]/g, '').split('.'));
+      if (isEqualJson(status, object['status'])) throw error;
+      return this.#applyDeclared(type, { ...object, status }, signal);
     }
   }
 
@@ -197,6 +211,15 @@ function withoutEmptyObjects(value: unknown): unknown {
     if (field !== undefined && !(isRecord(field) && Object.keys(field).length === 0)) kept[name] = field;
   }
   return kept;
+}
+
+/** Removes a field, also from every entry of the lists on its path. */
+function withoutField(value: unknown, path: readonly string[]): unknown {
+  if (Array.isArray(value)) return value.map((entry) => withoutField(entry, path));
+  const [name = '', ...below] = path;
+  if (!isRecord(value) || !Object.hasOwn(value, name)) return value;
+  const { [name]: field, ...others } = value;
+  return below.length === 0 ? others : { ...others, [name]: withoutField(field, below) };
 }
 
 /** Returns one object for both if they are equal, to save memory. */

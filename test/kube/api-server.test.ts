@@ -147,6 +147,17 @@ onEveryServer('kube', (server) => {
     const seen = { type, metadata: current.metadata as StoredMeta, status: current['status'] };
     assert.equal(await writer.write(seen, status, never), 'unchanged');
     assert.equal(current.metadata['generation'], made.metadata['generation'], 'status is no new generation');
+    const newer = {
+      conditions: status.conditions.map((one) => ({ ...one, severity: 1 })),
+      ports: [{ protocol: 'TCP', port: 80, colour: 'red' }],
+      colour: 'red',
+      shape: 'round',
+    };
+    assert.equal(await writer.write(seen, newer, never), 'written', 'also if the CRD lacks some fields');
+    const pruned = await client.get(type, metadata);
+    assert.deepEqual(pruned['status'], { ...status, ports: [{ protocol: 'TCP', port: 80 }] });
+    const after = { type, metadata: pruned.metadata as StoredMeta, status: pruned['status'] };
+    assert.equal(await writer.write(after, newer, never), 'unchanged');
     const namesake = { type, metadata: { ...metadata, uid: 'another' }, status: undefined };
     assert.equal(await writer.write(namesake, status, never), 'gone');
 
