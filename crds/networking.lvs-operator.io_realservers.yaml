@@ -1148,7 +1148,7 @@ spec:
                     object is not ready, and may still become so by itself. Present only while true. Stalled:
                     the object needs a correction by a user. Present only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:

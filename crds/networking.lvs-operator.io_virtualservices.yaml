@@ -2439,11 +2439,12 @@ spec:
                     traffic or a probe through the VIP shows that they are not. AddressInUse: another host on
                     the network uses an address of the VirtualService. Present only while true.
                     WeightsFromLoad: weights are computed according to weightPolicy. Present only with a
-                    weightPolicy other than Static. Reconciling: the object is not ready, and may still become
-                    so by itself. Present only while true. Stalled: the object needs a correction by a user.
-                    Present only while true."
+                    weightPolicy other than Static. LoadSourcesAvailable: weightPolicy gets all its inputs.
+                    Present only while a source is missing, forbidden, stale or empty. Reconciling: the object
+                    is not ready, and may still become so by itself. Present only while true. Stalled: the
+                    object needs a correction by a user. Present only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:

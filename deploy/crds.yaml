@@ -2442,11 +2442,12 @@ spec:
                     traffic or a probe through the VIP shows that they are not. AddressInUse: another host on
                     the network uses an address of the VirtualService. Present only while true.
                     WeightsFromLoad: weights are computed according to weightPolicy. Present only with a
-                    weightPolicy other than Static. Reconciling: the object is not ready, and may still become
-                    so by itself. Present only while true. Stalled: the object needs a correction by a user.
-                    Present only while true."
+                    weightPolicy other than Static. LoadSourcesAvailable: weightPolicy gets all its inputs.
+                    Present only while a source is missing, forbidden, stale or empty. Reconciling: the object
+                    is not ready, and may still become so by itself. Present only while true. Stalled: the
+                    object needs a correction by a user. Present only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:
@@ -3872,7 +3873,7 @@ spec:
                     object is not ready, and may still become so by itself. Present only while true. Stalled:
                     the object needs a correction by a user. Present only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:
@@ -4705,7 +4706,7 @@ spec:
                     keep addresses from this pool that no pool offers to their namespace any more. Present
                     only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:
@@ -5135,9 +5136,11 @@ spec:
                     ignores health changes. ChecksRunning: health checks run on schedule. ClientsServed:
                     clients that arrive are served. Present only while the director sees that they are not.
                     CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
-                    Present only while one of them is short."
+                    Present only while one of them is short. Reconciling: the object is not ready, and may
+                    still become so by itself. Present only while true. Stalled: the object needs a correction
+                    by a user. Present only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:

@@ -219,6 +219,7 @@ export { preferenceId, routedMasterId } from './director/router-ids.ts';
 export type { ParseOptions, ParseResult } from './schema/collect-problems.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
 export { firstOf, formatWeightRange } from './schema/column-texts.ts';
+export { againAtDeadline, findObstacle, isProgress, withProgress, type Obstacle } from './schema/progress.ts';
 export { customResourceDefinitions, type CustomResourceDefinition } from './custom-resource.ts';
 export { kindReferences, type KindReference } from './reference.ts';
 export type { OpenApiSchema } from './schema/open-api.ts';

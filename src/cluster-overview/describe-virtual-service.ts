@@ -76,9 +76,9 @@ function problemsOf(
   // Directors report one after the other, and the first already serves.
   const isSpreading = programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0;
   const outside = conditions.filter(({ reason }) => reason === 'OutsidePool');
-  const blind = conditions.filter(
-    ({ type, reason }) => type === 'WeightsFromLoad' && withoutLoad.has(reason),
-  );
+  const blind =
+    conditionOf(conditions, 'LoadSourcesAvailable', 'False') ??
+    conditions.find(({ type, reason }) => type === 'WeightsFromLoad' && withoutLoad.has(reason));
   const clients = conditionOf(conditions, 'ClientsServed', 'False');
   const isOutage = clients !== undefined && blocksReady(clients, conditions);
   return [
@@ -89,11 +89,11 @@ function problemsOf(
       : [problemOf(isSpreading ? 'warning' : 'error', object, programmed)]),
     ...problemsOfServers(virtualService, around),
     ...(clients === undefined ? [] : [problemOf(isOutage ? 'error' : 'warning', object, clients)]),
-    ...[...outside, ...blind].map((one) => problemOf('warning', object, one)),
+    ...[...outside, ...(blind ? [blind] : [])].map((one) => problemOf('warning', object, one)),
   ];
 }
 
-/** The reasons for which weights do not follow the load until a user acts. */
+/** A controller before 0.4.0 has no LoadSourcesAvailable, and shows a failed source only by these reasons. */
 const withoutLoad: ReadonlySet<string> = new Set(['StaleMetrics', 'FewFreshMetrics', 'NoConnectionReadings']);
 
 /** The reasons that only say that RealServers give no endpoints. The RealServers say why. */

@@ -66,7 +66,8 @@ export class DirectorReconciler {
   }
 
   async reconcile(name: string, signal: AbortSignal): Promise<WorkResult> {
-    await this.#reports.write(name, signal);
-    return this.#garbage.collect(name);
+    const reported = await this.#reports.write(name, signal);
+    const collected = await this.#garbage.collect(name);
+    return collected.kind === 'done' ? reported : collected;
   }
 }

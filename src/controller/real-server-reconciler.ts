@@ -1,5 +1,6 @@
 import {
   virtualServiceKeyOf,
+  againAtDeadline,
   type Condition,
   type RealServerResource,
   type RealServerStatus,
@@ -44,7 +45,6 @@ import {
 import { endpointName, StartupHold, type RemovalCount } from './endpoints/startup-hold.ts';
 import { worldOf } from './endpoints/store-world.ts';
 import type { WeightLoop, WeightsOfRealServer } from './weights/weight-loop.ts';
-import { againAtDeadline } from './status/progress.ts';
 
 export interface RealServerReconcilerOptions {
   readonly stores: EndpointStores;

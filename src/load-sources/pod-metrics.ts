@@ -60,6 +60,8 @@ function describeTrouble(error: unknown): string | undefined {
   const remedy = 'check the server of the APIService v1beta1.metrics.k8s.io';
   if (isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
     return 'is not available: the cluster has no metrics API, install metrics-server';
+  if (error instanceof KubeError && error.status === 403)
+    return 'is forbidden; let the service account of the controller list pods.metrics.k8s.io';
   if (isKubeError(error, 'LVS_KUBE_TIMEOUT'))
     return `did not respond within ${timeoutMs / 1000} s; ${remedy}`;
   return error instanceof KubeError && error.status === 503 ? `is not available; ${remedy}` : undefined;

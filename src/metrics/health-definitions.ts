@@ -17,6 +17,11 @@ export const healthMetrics = {
       'no stranger can have faked that evidence, and otherwise 0.',
     labels: perService,
   },
+  lvs_director_load_source_failing: {
+    type: 'gauge',
+    help: 'Is 1 while a source of the weightPolicy is missing, forbidden, stale or empty. Standalone only.',
+    labels: ['virtual_service', 'reason'],
+  },
   lvs_director_conntrack_full: {
     type: 'gauge',
     help: 'Is 1 while the kernel drops new connections because the conntrack table is full.',

@@ -52,6 +52,11 @@ export const weightMetrics = {
       'condition.',
     labels: ['virtual_service', 'reason'],
   },
+  lvs_controller_load_source_failing: {
+    type: 'gauge',
+    help: 'Is 1 while a source of the weightPolicy is missing, forbidden, stale or empty. Otherwise absent.',
+    labels: ['virtual_service', 'reason'],
+  },
   lvs_controller_real_server_weight: {
     type: 'gauge',
     help: 'Weight that the controller sets, before health checks apply. 0 drains the server.',

@@ -70,7 +70,7 @@ export function explainPool(
       ...(trouble === undefined ? {} : { failure: trouble }),
     })),
     verdict: pool.verdict ?? nothingYet,
-    warnings: pool.advice?.warnings ?? [],
+    warnings: [...(pool.fault ? [pool.fault.message] : []), ...(pool.advice?.warnings ?? [])],
     servers: [...pool.realServerKeys].flatMap((key) =>
       pool.statesOf(key).map((state) => explainServer(pool, key, state)),
     ),

@@ -1,5 +1,5 @@
 import type { VirtualServiceSpec } from '../api/index.ts';
-import { isEqualJson } from '../base/index.ts';
+import { isEqualJson, type Problem } from '../base/index.ts';
 import type { ContainerResources } from '../cluster/index.ts';
 import { effectiveWeightOf, advisedWeightUnit } from '../plan/index.ts';
 import {
@@ -14,6 +14,7 @@ import {
   type WeightReason,
   type WeightBasis,
 } from '../weight/index.ts';
+import { firstSampleMs, SourceWatch } from './source-watch.ts';
 import { hasKernelChecks, weightPolicyOf } from './weight-policy-options.ts';
 import { withRemedies } from './weight-remedies.ts';
 
@@ -70,12 +71,15 @@ export class WeightPool {
   readonly #written = new Map<string, number>();
   #advice: WeightAdvice | undefined;
   #failure: string | undefined;
+  #countersFailure: string | undefined;
+  readonly #sources: SourceWatch;
   #countsWholePods = false;
 
   constructor(key: string, spec: VirtualServiceSpec, nowMs: number) {
     this.key = key;
     this.#spec = spec;
     this.createdMs = nowMs;
+    this.#sources = new SourceWatch(spec.weightPolicy);
     this.#controller = createWeightController({
       scheduler: spec.scheduler,
       policy: weightPolicyOf(spec),
@@ -156,8 +160,26 @@ export class WeightPool {
     return this.#failure;
   }
 
+  /** @param message whole sentences; undefined if every director reports its connections */
+  setCountersFailure(message: string | undefined): void {
+    this.#countersFailure = message;
+  }
+
+  /** What is wrong with the sources of load, and what to do. */
+  get fault(): Problem | undefined {
+    return this.#sources.fault;
+  }
+
+  /** Whether the pool is too new to tell if its missing inputs are only late. */
+  awaitsSources(nowMs: number): boolean {
+    return !this.#sources.isComplete && nowMs - this.createdMs < 2 * firstSampleMs;
+  }
+
   tick(nowMs: number): WeightAdvice {
     this.#advice = this.#controller.tick(nowMs);
+    const { missing, weights } = this.#advice;
+    const failures = { metricsFailure: this.#failure, countersFailure: this.#countersFailure };
+    this.#sources.update({ ...missing, ...failures, servers: weights.size }, nowMs);
     return this.#advice;
   }
 

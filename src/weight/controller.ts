@@ -156,12 +156,12 @@ class Controller implements WeightController {
         metricAgeMs: trace.metricAgeMs,
       });
     }
-    const { reason, isFromLoad, isPanic } = outcome;
+    const { reason, isFromLoad, isPanic, missing = {} } = outcome;
     const failure =
       this.#metricsFailure === undefined ? '' : ` The metric source failed: ${this.#metricsFailure}.`;
     const verdict = { isFromLoad, reason, message: outcome.message + failure };
     const warnings = this.#warnings(members);
-    return { weights, changes, isPanic, verdict, warnings, leftOut: countLeftOut(members) };
+    return { weights, changes, isPanic, verdict, missing, warnings, leftOut: countLeftOut(members) };
   }
 
   /** Repeats the weights between two steps. Only those that another program has changed since must be written. */
@@ -266,6 +266,7 @@ const nothing: WeightAdvice = {
   changes: 0,
   isPanic: false,
   verdict: { isFromLoad: false, reason: 'StartWeight', message: 'Nothing was observed yet.' },
+  missing: {},
   warnings: [],
   leftOut: none,
 };

@@ -29,6 +29,8 @@ export type {
   ExplanationStep,
   InputRejection,
   MetricSample,
+  MissingInputs,
+  UnreportedServer,
   WeightAdvice,
   WeightController,
   WeightControllerOptions,

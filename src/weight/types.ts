@@ -128,6 +128,23 @@ export interface WeightBasis {
   readonly message: string;
 }
 
+/** The inputs that the policy needs and does not have now. */
+export interface MissingInputs {
+  readonly connections?: boolean;
+  readonly responseTimes?: boolean;
+  readonly cpuLimits?: boolean;
+  /** The servers for which the source has no current and valid sample. */
+  readonly samples?: readonly UnreportedServer[];
+}
+
+export interface UnreportedServer {
+  readonly title: string;
+  /** Whether it has never had a sample. */
+  readonly isNew: boolean;
+  /** Why its last sample was left out, if it was. */
+  readonly rejection: string | undefined;
+}
+
 export interface WeightAdvice {
   /**
    * By name. Only servers that serve: drained and failed ones, and those with a configured weight of 0, are missing.
@@ -138,6 +155,7 @@ export interface WeightAdvice {
   /** Fewer than half of the servers have fresh metrics, and estimates are frozen. */
   readonly isPanic: boolean;
   readonly verdict: WeightBasis;
+  readonly missing: MissingInputs;
   /** Messages for users on why the weights have less effect than they could. */
   readonly warnings: readonly string[];
   /** The number of samples and readings rejected since the previous advice, by reason. */

@@ -21,7 +21,7 @@ describe('the conditions of a director', () => {
   }
 
   it('all fit into the status of a Director', () => {
-    const conditions = Object.keys(directorConditions)
+    const conditions = [...Object.keys(directorConditions), 'Stalled']
       .filter((type) => type !== 'ManifestsRead')
       .map((type) => ({
         type,

@@ -179,6 +179,18 @@ describe('the overview of a cluster', () => {
       'well; Degraded; warning StaleMetrics',
     ],
     [
+      'weights have never had metrics',
+      {
+        virtualServices: listing([
+          virtualService('web', [
+            'WeightsFromLoad False StartWeight',
+            'LoadSourcesAvailable False FewFreshMetrics',
+          ]),
+        ]),
+      },
+      'well; Degraded; warning FewFreshMetrics',
+    ],
+    [
       'weights wait for load',
       { virtualServices: listing([virtualService('web', ['WeightsFromLoad False LittleLoad'])]) },
       'well; Ready;',

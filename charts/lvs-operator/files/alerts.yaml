@@ -236,11 +236,11 @@
   summary: 'The controller repeatedly fails to reconcile {{ $labels.kind }} objects'
   description: 'The controller log shows the responses of the API server.'
 - alert: LvsWeightsFrozen
-  expr: max by (virtual_service) (lvs_controller_virtual_service_weights{reason=~"FewFreshMetrics|ReturningToStartWeight|NoConnectionReadings"}) == 1
+  expr: max by (virtual_service) (lvs_controller_load_source_failing or lvs_director_load_source_failing) == 1
   for: 5m
   severity: warning
-  summary: 'The weights of VirtualService {{ $labels.virtual_service }} no longer follow the load'
-  description: 'Metrics or connection counts have been missing for minutes. The weights are frozen and later return to the base weights. The WeightsFromLoad condition and "lvs-operator weights explain" show what is missing.'
+  summary: 'The weights of VirtualService {{ $labels.virtual_service }} lack a source of load'
+  description: 'Metrics, connection counts, response times or CPU limits are missing, so some or all weights do not follow the load. "lvs-operator status" and the condition LoadSourcesAvailable name the source and the remedy.'
 - alert: LvsPoolExhausted
   expr: max by (pool) (lvs_controller_pool_allocated_addresses + lvs_controller_pool_released_addresses) >= max by (pool) (lvs_controller_pool_addresses)
   for: 1m

@@ -13,7 +13,14 @@ import {
   timestamp,
   words,
 } from '../schema/fields.ts';
-import { commonStatus, count, readStatus, resourceVersion, type StatusOf } from '../schema/status-fields.ts';
+import {
+  commonStatus,
+  count,
+  readStatus,
+  resourceVersion,
+  progressConditionTypes,
+  type StatusOf,
+} from '../schema/status-fields.ts';
 
 /** The maximum length of each list of exceptions in the status. `counts` has the totals. */
 export const maxDirectorExceptions = 200;
@@ -36,9 +43,10 @@ const bgpSessionSchema = lenientFields({
 });
 
 export const directorStatusSchema = lenientFields({
-  ...commonStatus(
-    Object.fromEntries(Object.entries(directorConditions).map(([type, row]) => [type, row.meaning])),
-  ),
+  ...commonStatus({
+    ...Object.fromEntries(Object.entries(directorConditions).map(([type, row]) => [type, row.meaning])),
+    ...progressConditionTypes,
+  }),
   version: words('a version', 64).optional().describe('Version of lvs-operator on the node.'),
   nodeName: objectName('the name of a node').optional().describe('Node that the director runs on.'),
   kernel: lenientFields({

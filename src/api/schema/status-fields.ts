@@ -48,7 +48,7 @@ export function commonStatus(conditions: Readonly<Record<string, string>>) {
         'Generation of the spec that this status describes. If metadata.generation is higher, the latest change ' +
           'has not been reconciled yet.',
       ),
-    conditions: keyedList(conditionSchema, ['type'], 0, 16)
+    conditions: keyedList(conditionSchema, ['type'], 0, 32)
       .optional()
       .describe(`Conditions of the object, one for each type. ${meanings.join(' ')}`),
   };

@@ -41,6 +41,8 @@ const conditionTypes = {
   AddressInUse: 'another host on the network uses an address of the VirtualService. Present only while true',
   WeightsFromLoad:
     'weights are computed according to weightPolicy. Present only with a weightPolicy other than Static',
+  LoadSourcesAvailable:
+    'weightPolicy gets all its inputs. Present only while a source is missing, forbidden, stale or empty',
   ...progressConditionTypes,
 } as const;
 export type VirtualServiceConditionType = keyof typeof conditionTypes;

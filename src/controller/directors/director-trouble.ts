@@ -1,5 +1,6 @@
 import {
   readDirectorStatus,
+  isProgress,
   type Condition,
   type UndatedCondition,
   type DirectorResource,
@@ -71,7 +72,7 @@ export function absentConditions(
   { reason, message }: { readonly reason: string; readonly message: string },
 ): readonly UndatedCondition[] {
   const isKnown = reason !== 'NodeNotReady' && reason !== 'Silent';
-  const others = stored.filter(({ type }) => type !== 'Ready');
+  const others = stored.filter((one) => one.type !== 'Ready' && !isProgress(one));
   return [
     { type: 'Ready', status: isKnown ? 'False' : 'Unknown', reason, message },
     ...others.map((condition) => ({

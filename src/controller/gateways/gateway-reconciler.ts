@@ -55,6 +55,7 @@ import {
 } from '../../kube/index.ts';
 import {
   readVirtualServiceStatus,
+  againAtDeadline,
   type RealServerResource,
   type VirtualServiceResource,
   type VirtualServiceSpec,
@@ -113,7 +114,6 @@ import { SupersededServers } from './superseded-servers.ts';
 import { SwitchPorts } from './switch-ports.ts';
 import { SwitchServices } from './switch-services.ts';
 import { policyAncestors } from './tls-policy-status.ts';
-import { againAtDeadline } from '../status/progress.ts';
 
 export interface GatewayReconcilerOptions {
   readonly kinds: TrackedKinds;

@@ -1,7 +1,10 @@
 import {
   readVirtualServiceStatus,
+  isProgress,
+  withProgress,
   type VirtualServiceResource,
   type VirtualServiceStatus,
+  type Obstacle,
 } from '../../api/index.ts';
 import { isEqualJson, type Problem } from '../../base/index.ts';
 import type {
@@ -27,7 +30,6 @@ import {
 import { isToNodes } from './gateway-objects.ts';
 import { obstacleOf, type ClusterParts } from './listener-obstacles.ts';
 import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
-import { isProgress, withProgress, type Obstacle } from '../status/progress.ts';
 
 export interface GatewayStatusInput {
   readonly gateway: GatewayRecord;

@@ -1,8 +1,13 @@
-import type { AddressPoolConditionType, AddressPoolStatus, UndatedCondition } from '../../api/index.ts';
+import {
+  findObstacle,
+  withProgress,
+  type AddressPoolConditionType,
+  type AddressPoolStatus,
+  type UndatedCondition,
+} from '../../api/index.ts';
 import type { AddressPoolDecision } from '../addresses/address-pool-decision.ts';
 import { mergeConditions } from '../conditions.ts';
 import { uninstalled } from './uninstalled.ts';
-import { findObstacle, withProgress } from './progress.ts';
 
 const mostOutside = 20;
 

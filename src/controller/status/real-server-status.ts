@@ -5,6 +5,8 @@ import {
   formatWeightRange,
   healthCheckTypeOf,
   readRealServerStatus,
+  findObstacle,
+  withProgress,
   type HealthCheckType,
   type Condition,
   type UndatedCondition,
@@ -22,7 +24,6 @@ import type { RejectedEndpoint, Resolution, ResolvedEndpoint } from '../endpoint
 import type { EndpointWeight } from '../../weight-pools/index.ts';
 import { mergeConditions } from '../conditions.ts';
 import { hasServers } from '../endpoints/virtual-service-needs.ts';
-import { findObstacle, withProgress } from './progress.ts';
 
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;

@@ -2,6 +2,9 @@ import {
   apiVersion,
   hasAdvisedWeights,
   readAddressPoolStatus,
+  againAtDeadline,
+  findObstacle,
+  withProgress,
   type AddressPoolConditionType,
   type AddressPoolResource,
   type Condition,
@@ -18,7 +21,7 @@ import {
   virtualServiceType,
 } from '../../cluster/index.ts';
 import type { KubeObject, ResourceType, StatusWriter, StoreEntry, WorkResult } from '../../kube/index.ts';
-import type { WeightBasis } from '../../weight/index.ts';
+import type { WeightVerdict } from '../weights/weight-loop.ts';
 import { addressPoolStatus } from './address-pool-status.ts';
 import { mergeConditions } from '../conditions.ts';
 import type { ControllerKinds, UnreadableKinds } from '../stores/controller-stores.ts';
@@ -28,7 +31,6 @@ import { storedStatus } from '../addresses/stored-status.ts';
 import type { ConditionEvents } from './condition-events.ts';
 import { readStatus } from '../stores/unreadable-objects.ts';
 import { virtualServiceStatus } from './virtual-service-status.ts';
-import { againAtDeadline, findObstacle, withProgress } from './progress.ts';
 
 export interface StatusReconcilerOptions {
   readonly kinds: Pick<ControllerKinds, keyof UnreadableKinds>;
@@ -48,7 +50,7 @@ export interface StatusReconcilerOptions {
   /** Whether a VirtualService has endpoints, or may still get some from RealServers that were not reconciled yet. */
   readonly expectsEndpoints: (key: ObjectKey) => boolean;
   /** The condition WeightsFromLoad; undefined: the stored one stays. */
-  readonly weightBasis: (key: ObjectKey) => WeightBasis | undefined;
+  readonly weightBasis: (key: ObjectKey) => WeightVerdict | undefined;
 }
 
 type DesiredCondition<Type extends string> = Omit<UndatedCondition<Type>, 'observedGeneration'>;

@@ -71,6 +71,8 @@ function describeTurn(condition: Condition, last: Condition | undefined): readon
       return [{ type: 'Warning', reason: 'AddressInUse', action: 'Announce', note }];
     case 'WeightsFromLoad':
       return reason === 'SlowerThanBefore' ? [{ type: 'Warning', reason, action: 'Weigh', note }] : [];
+    case 'LoadSourcesAvailable':
+      return [{ type: 'Warning', reason, action: 'Weigh', note }];
     case 'OutsidePool':
       return [{ type: 'Warning', reason, action: 'Allocate', note }];
     case 'Ready':

@@ -1,13 +1,15 @@
 import {
   describeVirtualServiceStatus,
   noBgpSession,
+  findObstacle,
+  withProgress,
   type UndatedCondition,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
 } from '../../api/index.ts';
 import { directorLabel } from '../../cluster/index.ts';
 import { describeContestedVip } from '../../plan/index.ts';
-import type { WeightBasis } from '../../weight/index.ts';
+import type { WeightVerdict } from '../weights/weight-loop.ts';
 import { mergeConditions } from '../conditions.ts';
 import { endpointsNotStored } from './real-server-status.ts';
 import { uninstalled } from './uninstalled.ts';
@@ -17,13 +19,12 @@ import { describeUnservedClients } from '../directors/fleet-clients.ts';
 import { describeServiceHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import type { ProgrammingState } from '../directors/programming.ts';
-import { findObstacle, withProgress } from './progress.ts';
 
 type DesiredCondition = Omit<UndatedCondition<VirtualServiceConditionType>, 'observedGeneration'>;
 
 export interface KnownBeside {
   /** The state of load-based weights, or undefined if the VirtualService has none. */
-  readonly weights?: WeightBasis | 'unknown' | undefined;
+  readonly weights?: WeightVerdict | 'unknown' | undefined;
   /** Why the API server does not store endpoints of a RealServer. */
   readonly sliceRejection?: string | undefined;
 }
@@ -42,6 +43,10 @@ export function virtualServiceStatus(
     ...virtualServiceConditions(decision, sliceRejection),
     ...addressInUse(decision),
     ...weightConditions(weights, stored.conditions),
+    ...sourceConditions(
+      weights,
+      stored.conditions.filter((one) => one.observedGeneration === generation),
+    ),
   ].map((verdict) => ({ ...verdict, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
   const found = findObstacle(conditions);
@@ -247,7 +252,7 @@ function notStored(why: string): DesiredCondition {
 
 /** A new leader keeps the stored condition until it knows the load. */
 function weightConditions(
-  weights: WeightBasis | 'unknown' | undefined,
+  weights: WeightVerdict | 'unknown' | undefined,
   conditions: VirtualServiceStatus['conditions'],
 ): readonly DesiredCondition[] {
   const type = 'WeightsFromLoad';
@@ -261,6 +266,18 @@ function weightConditions(
     const { status, reason, message } = known;
     return [{ type, status, reason, message }];
   }
-  const message = 'The load is not known yet, so the configured weights are used.';
+  const message = 'The load is not known yet, so the start weights are used.';
   return [{ type, status: 'Unknown', reason: 'StartWeight', message }];
+}
+
+/** A new leader keeps a stored fault until it has heard from the sources itself. */
+function sourceConditions(
+  weights: KnownBeside['weights'],
+  stored: VirtualServiceStatus['conditions'],
+): readonly DesiredCondition[] {
+  const type = 'LoadSourcesAvailable';
+  const { fault, awaitsSources }: Partial<WeightVerdict> =
+    weights === 'unknown' ? { awaitsSources: true } : (weights ?? {});
+  const shown = fault ?? (awaitsSources === true ? stored.find((one) => one.type === type) : undefined);
+  return shown === undefined ? [] : [{ type, status: 'False', reason: shown.reason, message: shown.message }];
 }

@@ -10,7 +10,15 @@ import {
   type VirtualServiceResource,
   type DirectorResource,
 } from '../../api/index.ts';
-import { objectKey, type Clock, type Logger, type ObjectKey, type Timers } from '../../base/index.ts';
+import {
+  objectKey,
+  isEqualJson,
+  type Clock,
+  type Logger,
+  type ObjectKey,
+  type Timers,
+  type Problem,
+} from '../../base/index.ts';
 import type { KubeTransport, ReadableStore } from '../../kube/index.ts';
 import {
   DirectorPoller,
@@ -75,8 +83,15 @@ const reasonIntervalMs = 10_000;
 /** A new message with the same reason is written at most this often, because it counts servers. */
 const messageIntervalMs = 30_000;
 
+/** The content of the conditions WeightsFromLoad and LoadSourcesAvailable. */
+export interface WeightVerdict extends WeightBasis {
+  readonly fault?: Problem | undefined;
+  /** Whether it is too early to say that there is no fault. */
+  readonly awaitsSources?: boolean;
+}
+
 interface Published {
-  readonly verdict: WeightBasis;
+  readonly verdict: WeightVerdict;
   readonly atMs: number;
 }
 
@@ -150,8 +165,8 @@ export class WeightLoop {
     );
   }
 
-  /** Returns the WeightsFromLoad condition, or undefined to keep the stored one. */
-  basisOf(key: ObjectKey): WeightBasis | undefined {
+  /** Returns undefined to keep the stored conditions. */
+  basisOf(key: ObjectKey): WeightVerdict | undefined {
     return this.#published.get(key)?.verdict;
   }
 
@@ -213,7 +228,9 @@ export class WeightLoop {
     const isCounting = pools.some(({ spec }) => countsConnections(spec.weightPolicy));
     this.#poller.ask(isCounting ? polledDirectors(kinds.directors.store, kinds.nodes.store) : []);
     this.#metrics.ask(pools);
+    const countersFailure = describeCountersFailure(this.#poller);
     for (const pool of pools) {
+      if (countsConnections(pool.spec.weightPolicy)) pool.setCountersFailure(countersFailure);
       this.#tick(pool, nowMs);
       for (const key of pool.changedRealServers()) onRealServer(key);
       for (const key of pool.realServerKeys) if (this.#hasNewReasons(pool, key)) onRealServer(key);
@@ -239,12 +256,12 @@ export class WeightLoop {
 
   /** @returns whether the condition has to be written */
   #publish(pool: WeightPool, nowMs: number): boolean {
-    const verdict = this.#basisWithDirectors(pool);
+    const basis = this.#basisWithDirectors(pool);
+    if (basis === undefined) return false;
+    const verdict = { ...basis, fault: pool.fault, awaitsSources: pool.awaitsSources(nowMs) };
     const last = this.#published.get(pool.key);
-    if (verdict === undefined) return false;
-    const isSameReason =
-      last?.verdict.isFromLoad === verdict.isFromLoad && last.verdict.reason === verdict.reason;
-    if (isSameReason && (last.verdict.message === verdict.message || nowMs - last.atMs < messageIntervalMs))
+    const isSameReason = last !== undefined && withoutMessages(last.verdict) === withoutMessages(verdict);
+    if (isSameReason && (isEqualJson(last.verdict, verdict) || nowMs - last.atMs < messageIntervalMs))
       return false;
     if (last === undefined && !verdict.isFromLoad && nowMs - pool.createdMs < firstBasisMs) return false;
     this.#published.set(pool.key, { verdict, atMs: nowMs });
@@ -256,12 +273,7 @@ export class WeightLoop {
     if (verdict === undefined || verdict.isFromLoad || !countsConnections(spec.weightPolicy)) return verdict;
     const { directors, failures } = this.#poller;
     if (failures.size < directors.length) return verdict;
-    const [first] = directors.toSorted();
-    const cause =
-      first === undefined
-        ? 'No director on a ready node offers its counters; check `kubectl get lvsdir`.'
-        : `The controller must reach the directors: ${failures.get(first)}`;
-    return { ...verdict, message: `${verdict.message} ${cause}` };
+    return { ...verdict, message: `${verdict.message} ${describeCountersFailure(this.#poller)}` };
   }
 
   #hear(report: CountersReport): void {
@@ -365,6 +377,17 @@ function divideGroupWeight(
   if (weightOf === 'Server') return servers;
   const startWeight = weight / Math.max(1, servers.filter(({ isServing }) => isServing).length);
   return servers.map((server) => ({ ...server, startWeight }));
+}
+
+function describeCountersFailure({ directors, failures }: DirectorPoller): string | undefined {
+  if (directors.length === 0)
+    return 'No director on a ready node offers its counters; check `kubectl get lvsdir`.';
+  const [first] = [...failures.keys()].toSorted();
+  return first && `The controller must reach the directors: ${failures.get(first)}`;
+}
+
+function withoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightVerdict): string {
+  return [isFromLoad, reason, fault?.reason, awaitsSources].join();
 }
 
 function isAdaptive({ spec }: VirtualServiceResource): boolean {

@@ -27,6 +27,10 @@ export function provideWeightMetrics(metrics: ControllerMetrics, pools: () => re
       1,
     ]),
   );
+  metrics.provideSeries('lvs_controller_load_source_failing', function* (): Series {
+    for (const { key, fault } of pools())
+      if (fault !== undefined) yield [labels({ virtual_service: key, reason: fault.reason }), 1];
+  });
   const ofServers = function* (value: (state: ServerState) => number | undefined): Series {
     for (const pool of pools()) {
       for (const state of pool.states()) {

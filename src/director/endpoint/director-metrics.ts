@@ -5,6 +5,7 @@ import {
   directorMetrics,
   healthMetrics,
   processMetrics,
+  labels,
   type LabelText,
   type Metrics,
   type Series,
@@ -41,6 +42,7 @@ export function provideDirectorMetrics(metrics: DirectorMetrics, source: Directo
   metrics.provideValue('lvs_director_connection_table_buckets', () => director()?.kernel.connectionTableSize);
   provideReconcile(metrics, director);
   provideEvidence(metrics, director);
+  provideLoadFaults(metrics, director);
   provideBgp(metrics, director);
   provideHost(metrics, director);
   provideTraffic(metrics, director, clock);
@@ -117,6 +119,13 @@ function provideBgp(metrics: DirectorMetrics, director: DirectorMetricsSource['d
   metrics.provide('lvs_director_bgp_announced_prefixes', () =>
     sessions().map(({ peer, announced }) => [{ peer }, announced]),
   );
+}
+
+function provideLoadFaults(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
+  metrics.provideSeries('lvs_director_load_source_failing', function* (): Series {
+    for (const [key, { reason }] of director()?.snapshot().loadFaults ?? [])
+      yield [labels({ virtual_service: key, reason }), 1];
+  });
 }
 
 function provideEvidence(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {

@@ -1,3 +1,4 @@
+import type { Problem } from '../../base/index.ts';
 import type { HealthNumbers } from '../health/director-health.ts';
 import type { HostCounters, KernelFacts } from '../host/host-state.ts';
 import type { DirectorCondition } from '../status/director-status.ts';
@@ -37,4 +38,6 @@ export interface DirectorSnapshot {
   readonly conditions: readonly DirectorCondition[];
   readonly host: HostCounters;
   readonly ledgerWrites: number;
+  /** What is wrong with the sources of load, by VirtualService. Absent in a cluster. */
+  readonly loadFaults?: ReadonlyMap<string, Problem> | undefined;
 }

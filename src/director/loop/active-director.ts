@@ -111,9 +111,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const kernel = host.readKernelFacts();
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
     const transitionLog = new TransitionLog(logger, timers);
-    const statusReporter = openStatusReporter({ ...options, kernel, transitionLog, peers }, (key) =>
-      weights?.explain(key),
-    );
+    const statusReporter = openStatusReporter({ ...options, kernel, transitionLog, peers }, () => weights);
     const { health, scripts } = openChecks(options, () => agent.wake());
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
       onWeights: () => agent.wake(),
@@ -151,7 +149,12 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       get maintenance() {
         return agent.maintenance;
       },
-      snapshot: () => ({ ...statusReporter.current, host: host.counters, ledgerWrites: ledgerStore.writes }),
+      snapshot: () => ({
+        ...statusReporter.current,
+        host: host.counters,
+        ledgerWrites: ledgerStore.writes,
+        loadFaults: weights?.faults,
+      }),
       readHealth: () => health.numbers(),
       readTraffic: () => traffic.read(),
       readCounters: async () => {
@@ -242,7 +245,7 @@ function openWeights(
 function openStatusReporter(
   options: ActiveDirectorOptions &
     Required<Pick<StatusReporterOptions, 'kernel' | 'transitionLog'>> & { readonly peers: Peers },
-  explainWeights: ActiveDirector['explainWeights'],
+  weights: () => DirectorWeights | undefined,
 ): StatusReporter {
   const { stateDirectory, configuration, clock, logger, version, pid, kernel, peers } = options;
   const statusFile = new StatusFile(stateDirectory, logger, clock);
@@ -254,7 +257,8 @@ function openStatusReporter(
     write: (status) => statusFile.write(status),
     confirm: () => statusFile.confirm(),
     reconcileSeconds: configuration.driftCheckSeconds,
-    explainWeights,
+    explainWeights: (key) => weights()?.explain(key),
+    listLoadFaults: () => weights()?.faults,
     listPeerProblems: () =>
       peers.problems.map((problem) => ({ ...problem, object: undefined, severity: 'warning' })),
     transitionLog: options.transitionLog,

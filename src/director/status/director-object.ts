@@ -1,5 +1,5 @@
-import { apiVersion } from '../../api/index.ts';
-import { formatErrorForPeople, type Logger } from '../../base/index.ts';
+import { apiVersion, againAtDeadline, findObstacle, withProgress } from '../../api/index.ts';
+import { formatErrorForPeople, formatTime, type Logger } from '../../base/index.ts';
 import { directorType, type ClusterConnection, type WatchedKind } from '../../cluster/index.ts';
 import {
   isKubeError,
@@ -117,7 +117,9 @@ export class DirectorObject {
     const { metadata, status } = stored;
     const { uid = '', resourceVersion = '' } = metadata;
     const generation = report.observedGeneration ?? stored.own?.generation;
-    const conditions = carryConditions(stored.conditions, report.conditions, generation);
+    const now = formatTime(connection.clock.wallMs());
+    const carried = carryConditions(stored.conditions, report.conditions, generation);
+    const conditions = withProgress(carried, findObstacle(carried), { stored: stored.conditions, now });
     const observed = generation === undefined ? {} : { observedGeneration: generation };
     const outcome = await this.#writer.write(
       { type: directorType, metadata: { name: nodeName, uid, resourceVersion }, status },
@@ -127,7 +129,9 @@ export class DirectorObject {
     if (this.#lastFailure !== undefined)
       logger.info('the Director object can be written again', { director: nodeName });
     this.#lastFailure = undefined;
-    return outcome === 'gone' ? { kind: 'again', afterMs: leastIntervalMs } : { kind: 'done' };
+    return outcome === 'gone'
+      ? { kind: 'again', afterMs: leastIntervalMs }
+      : againAtDeadline(conditions, now);
   }
 
   async #create(signal: AbortSignal): Promise<void> {

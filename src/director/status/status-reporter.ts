@@ -4,7 +4,15 @@ import {
   type DirectorConditionType,
   type ObjectRef,
 } from '../../api/index.ts';
-import { formatErrorForPeople, formatTime, objectKey, summing, type Clock } from '../../base/index.ts';
+import {
+  formatErrorForPeople,
+  formatTime,
+  objectKey,
+  summing,
+  parseObjectKey,
+  type Clock,
+  type Problem,
+} from '../../base/index.ts';
 import type { OverviewEvent } from '../../overview/index.ts';
 import type { ObservedVirtualService } from '../../ipvs/pure.ts';
 import { hasOwnerFlag, isRepair } from '../../plan/index.ts';
@@ -53,6 +61,8 @@ export interface StatusReporterOptions {
   readonly answersForObjects?: boolean;
   /** Explains the load-based weights of a VirtualService, by `namespace/name`. @default there are none */
   readonly explainWeights?: (key: string) => WeightsExplanation | undefined;
+  /** Returns what is wrong with their sources of load, by `namespace/name`. @default nothing */
+  readonly listLoadFaults?: () => ReadonlyMap<string, Problem> | undefined;
   /** Returns what hinders the messages between directors. @default nothing */
   readonly listPeerProblems?: () => DirectorStatus['problems'];
   /** Returns what only a director without a cluster knows. @default nothing */
@@ -239,6 +249,9 @@ export class StatusReporter {
       ...ofHost,
       ...collectProblems(pass),
       ...listEvidenceProblems(pass),
+      ...[...(this.#options.listLoadFaults?.() ?? [])].map(([key, fault]) =>
+        describeLoadFault(key, fault, pass),
+      ),
       ...(this.#options.listPeerProblems?.() ?? []),
     ];
     const listed = view.resources.virtualServices.slice(0, cap);
@@ -282,6 +295,17 @@ export class StatusReporter {
       counters: this.#counters,
     };
   }
+}
+
+function describeLoadFault(
+  key: string,
+  fault: Problem,
+  { locate }: ReconcileResult,
+): DirectorStatus['problems'][number] {
+  const object = `VirtualService ${key}`;
+  const { namespace = '', name } = parseObjectKey(key);
+  const where = locate({ kind: 'VirtualService', namespace, name }, ['spec', 'weightPolicy']) ?? object;
+  return { where, object, severity: 'warning', ...fault };
 }
 
 /** Counts the IPVS services of other programs. */

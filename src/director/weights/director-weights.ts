@@ -1,4 +1,4 @@
-import type { Caches } from '../../base/index.ts';
+import type { Caches, Problem } from '../../base/index.ts';
 import { followsLoadWithoutCluster, type DesiredState } from '../../plan/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import type { WeightLoop, WeightLoopOptions } from './weight-loop.ts';
@@ -26,6 +26,11 @@ export class DirectorWeights {
   /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
   explain(key: string): WeightsExplanation | undefined {
     return this.#loop?.explain(key);
+  }
+
+  /** What is wrong with the sources of the weights that are computed here, by `namespace/name`. */
+  get faults(): ReadonlyMap<string, Problem> {
+    return this.#loop?.faults ?? new Map();
   }
 
   close(): void {

@@ -63,7 +63,12 @@ export class ServiceWeights {
 
   /** A text that changes whenever the reason for the weights does. */
   get summary(): string {
-    return this.#pool?.verdict?.message ?? `${this.#copied?.from} ${this.#copied?.reason}`;
+    return [
+      this.#pool?.verdict?.message,
+      this.#pool?.fault?.message,
+      this.#copied?.from,
+      this.#copied?.reason,
+    ].join();
   }
 
   /** When another director last sent weights, on the monotonic clock. */

@@ -1,4 +1,10 @@
-import { formatErrorForPeople, type Caches, type IpAddress, type Timers } from '../../base/index.ts';
+import {
+  formatErrorForPeople,
+  type Caches,
+  type IpAddress,
+  type Timers,
+  type Problem,
+} from '../../base/index.ts';
 import type { Failover } from '../../failover/index.ts';
 import type { Peers } from '../../peers/index.ts';
 import { applyAdvisedWeights, type DesiredState } from '../../plan/index.ts';
@@ -93,6 +99,12 @@ export class WeightLoop {
     ]);
   }
 
+  get faults(): ReadonlyMap<string, Problem> {
+    return new Map(
+      [...this.#services].flatMap(([key, { pool }]) => (pool?.fault ? [[key, pool.fault]] : [])),
+    );
+  }
+
   close(): void {
     this.#cancel?.();
     this.#cancel = undefined;
@@ -138,6 +150,7 @@ export class WeightLoop {
     const { memory } = health.numbers();
     for (const weights of all) {
       weights.update(weights.service, memory);
+      weights.pool?.setCountersFailure(this.#failure);
       if (!this.#isCopying(weights)) weights.compute(nowMs);
       this.#publish(weights);
       const message = this.#isMaster(weights) ? weights.toMessage() : undefined;

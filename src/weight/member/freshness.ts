@@ -5,6 +5,8 @@ export interface Freshness {
   readonly fresh: number;
   /** If most metrics are missing, the source has failed and not the servers. */
   readonly isPanic: boolean;
+  /** The servers without a current sample from the source. */
+  readonly unreported: readonly Member[];
 }
 
 /**
@@ -28,7 +30,10 @@ export function measureFreshness(members: readonly Member[], nowMs: number, sinc
     const past = ageMs - (isPanic ? panicHoldMs : holdMs);
     trace.fade = Math.min(1, Math.max(0, past / (isPanic ? panicFadeMs : fadeMs)));
   }
-  return { fresh, isPanic };
+  const unreported = members.filter(
+    ({ lastReport: last }) => last === undefined || nowMs - last.timestampMs > staleAfterMs + last.windowMs,
+  );
+  return { fresh, isPanic, unreported };
 }
 
 /** Added to the window, so that three scrapes of metrics-server may be missing. */

@@ -9,6 +9,7 @@ import type {
   MetricSample,
   WeightedRealServer,
   WeightReason,
+  MissingInputs,
 } from '../types.ts';
 
 /**
@@ -50,6 +51,8 @@ export class Member {
   badReadings = 0;
   lastSample: MetricSample | undefined;
   lastSampleEndMs = -Infinity;
+  /** The last valid sample, also if there were no connections to compare it with. */
+  lastReport: MetricSample | undefined;
   lastUtilisation: number | undefined;
   lastRejection: MetricRejection | undefined;
   /** The inputs rejected since the last count, without repeated samples. */
@@ -74,6 +77,7 @@ export interface PolicyOutcome {
   readonly reason: WeightReason;
   readonly isFromLoad: boolean;
   readonly isPanic: boolean;
+  readonly missing?: MissingInputs;
   readonly message: string;
 }
 

@@ -13,6 +13,11 @@ export const rejectionTexts: Readonly<Record<MetricRejection, string>> = {
   TooYoung: 'the server had just been added',
 };
 
+/** A valid sample is left out too, until the connections of a whole window are known. */
+export function isFaultOfSource(rejection: MetricRejection | undefined): boolean {
+  return rejection !== undefined && rejection !== 'NotWatched' && rejection !== 'TooYoung';
+}
+
 /**
  * Buffers the newest samples of one server until a tick takes them. A sample must be newer than the last one taken,
  * because metrics-server serves the same sample until the kubelet has a new one.

@@ -42,6 +42,7 @@ export class CpuLimitWeights implements PolicyEngine {
       reason,
       isFromLoad: isKnown,
       isPanic: false,
+      missing: { cpuLimits: !isKnown },
       message: `Weights: ${weightReasons[reason]}.${rest}`,
     };
   }

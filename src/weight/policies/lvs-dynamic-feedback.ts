@@ -68,6 +68,8 @@ export class LvsDynamicFeedback implements PolicyEngine {
       isUntested: false,
       isHarmful: false,
       hasMetrics: true,
+      lacksLimits:
+        this.#shares.cpu > 0 && members.some((one) => one.trace.isFresh && one.lastUtilisation === undefined),
     });
   }
 

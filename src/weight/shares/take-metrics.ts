@@ -1,4 +1,5 @@
 import type { Member, Pool } from '../member/member.ts';
+import { isFaultOfSource } from '../member/metric-intake.ts';
 import type { Flow } from '../member/server-connections.ts';
 import type { MetricRejection, MetricSample } from '../types.ts';
 
@@ -25,6 +26,7 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
       const rejection = fault ?? learnFrom(member, sample, comparison);
       if (rejection !== 'SeenBefore') member.lastRejection = rejection;
       if (rejection !== undefined && rejection !== 'SeenBefore') member.uncounted.push(rejection);
+      if (!isFaultOfSource(rejection)) member.lastReport = sample;
       if (rejection !== undefined) return;
       member.lastSample = sample;
       member.lastSampleEndMs = sample.timestampMs;

@@ -1,7 +1,7 @@
 import type { Freshness } from '../member/freshness.ts';
 import type { Member, PolicyOutcome } from '../member/member.ts';
-import { rejectionTexts } from '../member/metric-intake.ts';
-import type { WeightReason } from '../types.ts';
+import { isFaultOfSource, rejectionTexts } from '../member/metric-intake.ts';
+import type { UnreportedServer, WeightReason } from '../types.ts';
 
 /** The text that users see for each weight reason. */
 export const weightReasons: Readonly<Record<WeightReason, string>> = {
@@ -30,6 +30,8 @@ interface Circumstances extends Freshness {
   /** Whether computed weights made the pool slower. */
   readonly isHarmful: boolean;
   readonly hasMetrics: boolean;
+  /** Whether the policy ignores CPU usage, because no limit says how much is full. */
+  readonly lacksLimits?: boolean;
 }
 
 /** The reason of each member, and of the pool as a whole. */
@@ -41,7 +43,20 @@ export function explainOutcome(members: readonly Member[], facts: Circumstances)
     isFromLoad: reason === 'FromLoad' || reason === 'InFlight' || reason === 'LittleLoad',
     isPanic: facts.hasMetrics && facts.isPanic,
     message: describePool(members, reason, facts),
+    missing: {
+      connections: !facts.hasReadings,
+      responseTimes: facts.isUntested,
+      cpuLimits: facts.lacksLimits === true,
+      samples: facts.hasMetrics ? facts.unreported.map(describeUnreported) : [],
+    },
   };
+}
+
+function describeUnreported(member: Member): UnreportedServer {
+  const { lastReport, lastRejection } = member;
+  const rejection =
+    lastRejection && isFaultOfSource(lastRejection) ? rejectionTexts[lastRejection] : undefined;
+  return { title: titleOf(member), isNew: lastReport === undefined, rejection };
 }
 
 function reasonOf(

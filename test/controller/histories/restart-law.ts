@@ -8,7 +8,7 @@ import { objectKey } from '../../../src/base/index.ts';
 import * as types from '../../../src/cluster/index.ts';
 import { makeCertificate } from '../../../src/http-server/index.ts';
 import { isKubeError, type KubeObject, type ResourceType } from '../../../src/kube/index.ts';
-import { isProgress } from '../../../src/controller/status/progress.ts';
+import { isProgress } from '../../../src/api/index.ts';
 import { Environment } from '../../apiserver/environment.ts';
 import { sleep, time } from '../../kube/own-time.ts';
 import type { Raw, StartOptions } from '../cluster-rig.ts';

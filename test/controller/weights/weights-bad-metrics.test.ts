@@ -54,9 +54,9 @@ describe('weights and metrics that are bad', () => {
     await environment.close();
   });
 
-  const conditionOf = async (name: string) => {
+  const conditionOf = async (name: string, wanted = 'WeightsFromLoad') => {
     const { conditions } = await pools.rig.status(name);
-    const found = conditions.find(({ type }) => type === 'WeightsFromLoad');
+    const found = conditions.find(({ type }) => type === wanted);
     return { verdict: found && `${found.status} ${found.reason}`, message: found?.message ?? '' };
   };
 
@@ -90,6 +90,17 @@ describe('weights and metrics that are bad', () => {
     assert.match((await conditionOf('absent')).message, /the cluster has no metrics API/);
   });
 
+  it('are a warning with a remedy, also if they never were good', async () => {
+    for (const name of [...bad, 'absent']) {
+      const { verdict, message } = await conditionOf(name, 'LoadSourcesAvailable');
+      assert.equal(verdict, 'False FewFreshMetrics', name);
+      assert.match(message, name === 'absent' ? /install metrics-server/ : /Check the URL/, name);
+    }
+    assert.equal((await conditionOf('well', 'LoadSourcesAvailable')).verdict, undefined);
+    assert.doesNotMatch((await pools.rig.events('well')).join(), /Metrics|NoConnectionReadings/);
+    assert.match((await pools.rig.events('absent')).join(), /FewFreshMetrics/);
+  });
+
   it('are counted', async () => {
     let text = '';
     for await (const part of pools.metrics.text()) text += part;
@@ -103,6 +114,10 @@ describe('weights and metrics that are bad', () => {
     assert.equal(samples.get('lvs_controller_weight_source_errors_total{source="Directors"}'), 0);
     assert.equal(samples.get('lvs_controller_weight_pools{state="held"}'), bad.length);
     assert.equal(samples.get('lvs_controller_weight_pools{state="following"}'), 1);
+    const failing = [...samples.keys()].filter((name) =>
+      name.startsWith('lvs_controller_load_source_failing'),
+    );
+    assert.equal(failing.length, bad.length + 1);
   });
 
   it('return to the start weights in the end, and come back with the metrics', async () => {
@@ -120,6 +135,7 @@ describe('weights and metrics that are bad', () => {
     for (const name of bad) {
       const [quick = 0, late = 0] = await pools.weightsOf(name);
       assert.ok(quick > 120 && late < 80, `${name}: ${quick} and ${late}`);
+      assert.equal((await conditionOf(name, 'LoadSourcesAvailable')).verdict, undefined, name);
       assert.equal((await conditionOf(name)).verdict, 'True FromLoad', name);
     }
   });
@@ -245,6 +261,7 @@ describe('weights and pod metrics that are bad', () => {
     pools.director.answer = (response) => void response.writeHead(500).end();
     await pools.run(120);
     assert.match(String(await basisOf('well')), /^False (?:NoConnectionReadings|FewFreshMetrics)$/);
+    assert.equal(await pools.rig.condition('well', 'LoadSourcesAvailable'), 'False NoConnectionReadings');
     assert.deepEqual(await pools.weights(), learnt);
     pools.director.answer = undefined;
     await pools.run(60);

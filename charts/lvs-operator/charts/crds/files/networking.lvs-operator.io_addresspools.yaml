@@ -405,7 +405,7 @@ spec:
                     keep addresses from this pool that no pool offers to their namespace any more. Present
                     only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:

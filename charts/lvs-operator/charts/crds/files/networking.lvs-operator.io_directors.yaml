@@ -87,9 +87,11 @@ spec:
                     ignores health changes. ChecksRunning: health checks run on schedule. ClientsServed:
                     clients that arrive are served. Present only while the director sees that they are not.
                     CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
-                    Present only while one of them is short."
+                    Present only while one of them is short. Reconciling: the object is not ready, and may
+                    still become so by itself. Present only while true. Stalled: the object needs a correction
+                    by a user. Present only while true."
                   type: array
-                  maxItems: 16
+                  maxItems: 32
                   items:
                     type: object
                     properties:

@@ -1,7 +1,6 @@
 /** Reconciling and Stalled, for every kind. Tools that wait (kstatus) go on waiting for the first, and fail at the second. */
-import type { Condition } from '../../api/index.ts';
 import type { Problem } from '../../base/index.ts';
-import type { WorkResult } from '../../kube/index.ts';
+import type { Condition } from './conditions.ts';
 
 /** What keeps an object from being ready. */
 export interface Obstacle extends Problem {
@@ -17,7 +16,11 @@ const startMs = 600_000;
 
 const patience: readonly (readonly [ms: number, reasons: readonly string[]])[] = [
   [0, ['Invalid', 'DirectorsInMaintenance', 'Uninstalled', 'VirtualServiceMissing']],
-  [startMs, ['NoDirectors', 'DirectorAbsent']],
+  [0, ['Maintenance', 'Retired', 'Withdrawn']],
+  [
+    startMs,
+    ['NoDirectors', 'DirectorAbsent', 'NotStarted', 'NotScheduled', 'NodeNotReady', 'NoPod', 'Silent'],
+  ],
   [startMs, ['NoRealServers', 'NoneServing', 'NoneUp', 'QuorumLost', 'SorryServer']],
   [startMs, ['NoMatchingPods', 'NoEndpoints', 'NoEndpointServes', 'VirtualServiceNotAccepted']],
   [startMs, ['Pending', 'NoResources', 'AddressNotAssigned']],
@@ -59,7 +62,10 @@ export function findObstacle(conditions: readonly Condition[]): Obstacle | undef
 }
 
 /** Asks for another reconcile at the time when Reconciling turns into Stalled. */
-export function againAtDeadline(conditions: readonly Condition[], now: string): WorkResult {
+export function againAtDeadline(
+  conditions: readonly Condition[],
+  now: string,
+): { readonly kind: 'again'; readonly afterMs: number } | { readonly kind: 'done' } {
   const waiting = conditions.find(({ type }) => type === 'Reconciling');
   const atMs = waiting === undefined ? Infinity : deadlineMs(waiting.reason, waiting.lastTransitionTime);
   return Number.isFinite(atMs) ? { kind: 'again', afterMs: atMs - Date.parse(now) } : { kind: 'done' };

@@ -1,10 +1,9 @@
 // It moves the clock, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
-import type { Condition } from '../../../src/api/index.ts';
+import { againAtDeadline, withProgress, type Condition } from '../../../src/api/index.ts';
 import { formatTime } from '../../../src/base/index.ts';
 import { podType, realServerType } from '../../../src/cluster/index.ts';
-import { againAtDeadline, withProgress } from '../../../src/controller/status/progress.ts';
 import { Environment } from '../../apiserver/environment.ts';
 import type { KubeObject } from '../../apiserver/objects.ts';
 import { argoHealth, kstatus } from '../../chart/kstatus.ts';
