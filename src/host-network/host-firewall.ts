@@ -107,9 +107,9 @@ interface ForeignRule {
 type ForeignChains = ReadonlyMap<string, readonly ForeignRule[]>;
 
 const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
-const isTranslation = ({ target }: ForeignRule): boolean => /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
+export const isTranslation = ({ target }: ForeignRule): boolean => /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
 
-function parseRule(rule: string): ForeignRule[] {
+export function parseRule(rule: string): ForeignRule[] {
   const [, matches = '', target] = /^(.* )?-[jg] (\S+)/.exec(withoutTexts(rule)) ?? [];
   return target === undefined ? [] : [{ matches, target }];
 }

@@ -159,7 +159,7 @@ export function openLink(options: LinkOptions = {}): Link {
   const probe = openRuleChangeProbe({ ...socket, nftables });
   const bypass = new NatBypass(nftables);
   let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
-  const netfilter = openNetfilter(options, probe, answers !== undefined);
+  const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
   const announcer = new Announcer({
     libc,
     ...(options.startTimer === undefined ? {} : { startTimer: options.startTimer }),
@@ -271,14 +271,14 @@ function accessPacketRules(
 
 function openNetfilter(
   { holdsAnswers, runCommand: run, netfilterBackend = 'auto' }: LinkOptions,
-  probe: RuleChangeProbe,
+  kernel: { readonly probe: RuleChangeProbe; readonly nftables: NftablesClient },
   canHoldAnswers: boolean,
 ): Netfilter {
   return new Netfilter({
     holdsAnswers: holdsAnswers === true ? canHoldAnswers : undefined,
     run: run ?? runCommand,
     ...(run === undefined ? { start: startCommand } : {}),
-    probe,
+    ...kernel,
     backend: netfilterBackend,
   });
 }

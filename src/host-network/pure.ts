@@ -15,13 +15,24 @@ export {
   isSamePacketRules,
   isTracking,
   normalizePacketRules,
+  editPacketRules,
+  hasTrait,
+  listChangedAddresses,
+  rulesOfVip,
+  withHostWide,
 } from './rules/packet-rules.ts';
-export { passedPorts } from './rules/passing-rules.ts';
-export { clipToSpans, subtractPorts } from './rules/port-spans.ts';
+export {
+  joinAddressRules,
+  splitByAddress,
+  type AddressRules,
+  type HostWideRules,
+} from './rules/address-rules.ts';
+export { clipToSpans, passedPorts, subtractPorts } from './rules/port-spans.ts';
 export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
-export { renderRuleTables, serverNetworkBits, type RuleTables, type TableName } from './rules/rule-tables.ts';
-export type { Jump, RuleTable } from './rules/chain-parts.ts';
+export { renderRuleTables } from './rules/chain-layout.ts';
+export { serverNetworkBits } from './rules/rule-tables.ts';
+export type { Jump, RuleTable, RuleTables, TableName } from './rules/chain-parts.ts';
 export { fitToHost, formatRestore, isSameRuleTables, parseSavedRules } from './rules/saved-rules.ts';
 export {
   computeSysctlProfile,

@@ -108,13 +108,13 @@ export interface PacketRules {
   /** Whether packets for local pods arrive on a path that bypasses IPVS (`NodePaths`). @default false */
   readonly hasNodePaths?: boolean;
   /** The directors to which this one relays packets of unknown connections. @default none */
-  readonly passing?: Passing;
+  readonly passing?: Passing | undefined;
   /** The other directors, whose VRRP and sync traffic has to pass a firewall on this host. @default none */
   readonly peers?: readonly IpAddress[];
   /** The other directors. Where conntrack is in use, UDP messages to and from them bypass it. @default none */
   readonly untrackedPeers?: readonly IpAddress[];
   /** The only IPv4 addresses from which the kernel's sync daemon receives. @default any */
-  readonly syncSources?: readonly IpAddress[];
+  readonly syncSources?: readonly IpAddress[] | undefined;
   /** The VIPs that are themselves the source address of their TCP connections in `sourceNat`. @default none */
   readonly sourceVips?: readonly IpAddress[];
   /** The control ports of `ip_vs_ftp`. Their VIPs admit its data connections. @default none */

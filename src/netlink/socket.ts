@@ -41,6 +41,8 @@ export interface NetlinkSocketOptions {
   readonly netns?: string;
   /** Enables strict checking in rtnetlink: GET requests filter by their header, and unknown input is rejected. */
   readonly isStrict?: boolean;
+  /** @default 4 MiB */
+  readonly receiveQueueBytes?: number;
 }
 
 /** A bound netlink socket. It only turns errno values into errors, and never blocks. */
@@ -69,7 +71,7 @@ export class NetlinkSocket {
       const address = new Uint8Array(12);
       new DataView(address.buffer).setUint16(0, AF_NETLINK, isLittleEndianHost);
       check(libc, 'bind', libc.bind(fd, address, address.length));
-      socket.#setQueue(SO_RCVBUFFORCE, SO_RCVBUF, wantedReceiveQueueBytes);
+      socket.#setQueue(SO_RCVBUFFORCE, SO_RCVBUF, options.receiveQueueBytes ?? wantedReceiveQueueBytes);
       socket.#setQueue(SO_SNDBUFFORCE, SO_SNDBUF, wantedSendQueueBytes);
       // Both options only save bytes or add error text, so kernels without them still work.
       socket.#setOption(SOL_NETLINK, NETLINK_CAP_ACK, 1);

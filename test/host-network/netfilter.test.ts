@@ -28,6 +28,7 @@ function probeOf(host: { ipv4: FakeIptables; ipv6: FakeIptables }): RuleChangePr
   return {
     fingerprint: () => host.ipv4.save() + host.ipv6.save(),
     listKubeProxyTables: () => [],
+    countLegacyRules: () => 0,
     listFirewalls: () => [],
     listLegacyTables: (family: IpFamily) =>
       [...(family === 'IPv4' ? host.ipv4 : host.ipv6).tables.keys()] as ReturnType<
@@ -260,6 +261,7 @@ test('netfilter: without the command, nothing wanted is fine and something wante
     fingerprint: () => undefined,
     listLegacyTables: () => [],
     listKubeProxyTables: () => [],
+    countLegacyRules: () => 0,
     listFirewalls: () => [],
     close: () => {},
   };

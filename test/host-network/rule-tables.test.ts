@@ -397,7 +397,7 @@ test('guard: a thousand VIPs cost a packet a few dozen rules, and an established
   const costs = vips.map((destination) => walkGuard(table, { ...packet, destination }).rulesWalked);
   assert.ok(Math.max(...costs) <= 36, `${Math.max(...costs)} rules`);
   const other = walkGuard(table, { ...packet, destination: ip('10.0.0.2') });
-  assert.deepEqual(other, { verdict: 'passed', rulesWalked: 10 });
+  assert.deepEqual(other, { verdict: 'passed', rulesWalked: 4 });
   const established = walkGuard(table, { ...packet, destination: ip('198.51.100.9'), isOpening: false });
   assert.deepEqual(established, { verdict: 'passed', rulesWalked: 1 });
 });

@@ -6,6 +6,8 @@ import {
   type LvsError,
 } from '../../base/index.ts';
 import {
+  hasTrait,
+  withHostWide,
   isSamePacketRules,
   normalizePacketRules,
   type Link,
@@ -39,7 +41,6 @@ export class ConnectionPassing {
   #whole: PacketRules | undefined;
   /** Maps the host's rules to the same rules without the relay part, as the director sees them. */
   readonly #parts = new WeakMap<PacketRules, PacketRules>();
-  #composed: { readonly rules: PacketRules; readonly whole: PacketRules } | undefined;
   #next: string | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
   /** Whether the other directors have had time to reply to the first probe. */
@@ -79,7 +80,7 @@ export class ConnectionPassing {
   applyPacketRules(rules: PacketRules): void {
     this.#rules = rules;
     const whole = this.#withPassing(rules);
-    if (whole === rules) this.#iptables.applyPacketRules(rules);
+    if (!this.isInUse) this.#iptables.applyPacketRules(rules);
     else if (this.#tryWhole(whole) !== undefined) {
       // This kernel may lack a match that only the relay rules need, and the other rules matter more.
       this.#iptables.applyPacketRules(rules);
@@ -168,7 +169,7 @@ export class ConnectionPassing {
 
   #keepRoutes(whole: PacketRules): void {
     // `passing` is undefined if no service has connections to relay.
-    const { passing, servedHere } = normalizePacketRules(whole);
+    const { passing } = normalizePacketRules(whole);
     this.#link.keepPassingRoutes(
       passing && {
         device: passing.device,
@@ -177,7 +178,7 @@ export class ConnectionPassing {
         // An earlier process may have found the next director, and connections depend on it.
         ...(this.#hasAsked ? {} : { keepsNext: true }),
         ...(this.#whole?.hasLegacyMarks === true ? { hasLegacyMarks: true } : {}),
-        ...(servedHere === undefined ? {} : { hasOwnClients: true }),
+        ...(hasTrait(whole, 'servedHere') ? { hasOwnClients: true } : {}),
       },
     );
   }
@@ -194,12 +195,7 @@ export class ConnectionPassing {
 
   #withPassing(rules: PacketRules): PacketRules {
     const passing = this.#rejection === undefined ? this.#passing : undefined;
-    if (passing === undefined) return rules;
-    const last = this.#composed;
-    if (last?.rules === rules && last.whole.passing === passing) return last.whole;
-    const whole = { ...rules, passing };
-    this.#composed = { rules, whole };
-    return whole;
+    return passing === undefined ? rules : withHostWide(rules, { passing });
   }
 
   /** Strips the relay rules. Equal input yields the same object, because the director detects changes by identity. */
@@ -207,7 +203,7 @@ export class ConnectionPassing {
     if (whole.passing === undefined) return whole;
     const known = this.#parts.get(whole);
     if (known !== undefined) return known;
-    const { passing: _, ...rules } = whole;
+    const rules = withHostWide(whole, { passing: undefined });
     this.#parts.set(whole, rules);
     return rules;
   }

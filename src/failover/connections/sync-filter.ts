@@ -1,5 +1,5 @@
 import { isEqualJson, type IpAddress } from '../../base/index.ts';
-import { isSamePacketRules, type Link, type PacketRules } from '../../host-network/index.ts';
+import { isSamePacketRules, withHostWide, type Link, type PacketRules } from '../../host-network/index.ts';
 
 export type RulesLink = Pick<Link, 'applyPacketRules' | 'observePacketRules'>;
 
@@ -25,9 +25,12 @@ export class SyncFilter implements RulesLink {
     if (whole === this.#last?.whole) return this.#last?.others;
     this.#isCurrent = false;
     if (whole === undefined) return (this.#last = undefined);
-    const { syncSources, ...others } = whole;
+    const { syncSources } = whole;
     this.#sources ??= { ips: syncSources };
-    this.#last = { whole, others: syncSources === undefined ? whole : others };
+    this.#last = {
+      whole,
+      others: syncSources === undefined ? whole : withHostWide(whole, { syncSources: undefined }),
+    };
     return this.#last.others;
   }
 
@@ -50,6 +53,6 @@ export class SyncFilter implements RulesLink {
 
   #addFilter(others: PacketRules): PacketRules {
     const syncSources = this.#sources?.ips;
-    return syncSources === undefined ? others : { ...others, syncSources };
+    return syncSources === undefined ? others : withHostWide(others, { syncSources });
   }
 }

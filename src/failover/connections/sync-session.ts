@@ -1,6 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { inParts, isLvsError, type LvsError, type Clock, type IpAddress } from '../../base/index.ts';
-import { passedPorts, syncGroup, type PacketRules, type SourceNatEntry } from '../../host-network/index.ts';
+import {
+  hasTrait,
+  passedPorts,
+  rulesOfVip,
+  syncGroup,
+  type PacketRules,
+  type SourceNatEntry,
+} from '../../host-network/index.ts';
 import { encodeSyncMessage, readSyncId, type OpenConnection } from '../../ipvs/index.ts';
 import {
   beatMs,
@@ -75,7 +82,7 @@ export class SyncSession {
       this.#beatMs = clock.monotonicMs();
       this.#beat();
     }
-    if (role.rules?.sourceVips !== undefined)
+    if (role.rules !== undefined && hasTrait(role.rules, 'sourceVips'))
       void sourceNat?.collect(role.held, ({ young, others }) => {
         // IPVS must know a connection before conntrack does, or the host would reset it instead of relaying it.
         this.#sendConnections(young.map((entry) => ({ ...entry, protocol: 'TCP' })));
@@ -132,7 +139,7 @@ export class SyncSession {
   #replicate(entries: readonly SourceNatEntry[]): void {
     const { sourceNat, readIdleSeconds } = this.#options;
     const { held, rules } = this.#role;
-    const served = entries.filter(({ vip }) => rules?.sourceVips?.includes(vip) === true);
+    const served = entries.filter(({ vip }) => rulesOfVip(rules, vip).sourceVips.length > 0);
     try {
       sourceNat?.replicate(served, held, readIdleSeconds());
       this.#replicaProblem = undefined;

@@ -1,20 +1,15 @@
+import { setImmediate } from 'node:timers/promises';
 import { LvsError, type IpFamily } from '../../base/index.ts';
-import type { CommandResult, RunCommand, StartCommand } from './run-command.ts';
+import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { findDenyingChains, needsTrackedPeers } from '../host-firewall.ts';
-import type { HostChain } from '../types.ts';
-import { ownChainPattern, type RuleTables, type TableName } from '../rules/rule-tables.ts';
+import { cutChains, type SavedChains } from './saved-chains.ts';
+import type { RuleTables, TableName } from '../rules/chain-parts.ts';
 import { formatRestore, parseSavedRules } from '../rules/saved-rules.ts';
 
 export const ipFamilies = ['IPv4', 'IPv6'] as const;
 
 /** Our part of the tables of both families. */
-export interface FamilyTables extends Readonly<Record<IpFamily, RuleTables>> {
-  /** The chains in which foreign rules deny packets; undefined if that was not read. */
-  readonly denyingChains?: readonly HostChain[];
-  /** Whether foreign rules would reject VRRP or sync without conntrack; undefined if that was not read. */
-  readonly needsTrackedPeers?: boolean;
-}
+export type FamilyTables = Readonly<Record<IpFamily, RuleTables>>;
 
 export const noTables: FamilyTables = { IPv4: new Map(), IPv6: new Map() };
 
@@ -60,12 +55,8 @@ export class IptablesCommands {
 
   /** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
   read(backend: NetfilterBackend): FamilyTables {
-    const readFamily = (family: IpFamily): string => {
-      if (!this.#hasTables(backend, family)) return '';
-      const command = this.#command(backend, family, 'save');
-      return savedText(command, this.#run(command, []));
-    };
-    return this.#parse(readFamily('IPv4'), readFamily('IPv6'));
+    const { IPv4, IPv6 } = this.runNow(this.save(backend));
+    return { IPv4: parseSavedRules(IPv4), IPv6: parseSavedRules(IPv6) };
   }
 
   /**
@@ -82,14 +73,41 @@ export class IptablesCommands {
     return { IPv4: readFamily('IPv4'), IPv6: readFamily('IPv6') };
   }
 
-  /** Like `read`, but does not block the event loop. */
-  async fetch(backend: NetfilterBackend): Promise<FamilyTables> {
-    const fetchFamily = async (family: IpFamily): Promise<string> => {
-      if (!this.#hasTables(backend, family)) return '';
-      const command = this.#command(backend, family, 'save');
-      return savedText(command, await this.#start(command, []));
-    };
-    return this.#parse(...(await Promise.all([fetchFamily('IPv4'), fetchFamily('IPv6')])));
+  /** Runs `iptables-save`. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  *save(backend: NetfilterBackend): Steps<Record<IpFamily, string>> {
+    const families = ipFamilies.filter((family) => this.#hasTables(backend, family));
+    const results = yield families.map((family) => [this.#command(backend, family, 'save'), []]);
+    const textOf = (family: IpFamily): string =>
+      savedText(this.#command(backend, family, 'save'), results[families.indexOf(family)]);
+    return { IPv4: textOf('IPv4'), IPv6: textOf('IPv6') };
+  }
+
+  /**
+   * Reads some chains of the nft backend. `iptables-save` fetches every rule from the kernel, even for one table, and
+   * `iptables -S` takes only one chain. This commits nothing.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  *list(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+    if (names.length === 0) return new Map();
+    const command = this.#command('nft', family, 'restore');
+    const input = [`*${table}`, ...names.map((name) => `-S ${JSON.stringify(name)}`), 'COMMIT\n'].join('\n');
+    const [result] = yield [[command, ['--noflush'], input]];
+    const chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
+    if (chains?.size === names.length) return chains;
+    throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `${command} did not list the chains of ${table}.`);
+  }
+
+  runNow<Result>(steps: Steps<Result>): Result {
+    let step = steps.next();
+    while (step.done !== true) step = steps.next(step.value.map((command) => this.#run(...command)));
+    return step.value;
+  }
+
+  async runInBackground(steps: Steps<void>): Promise<void> {
+    for (let step = steps.next(); step.done !== true;) {
+      if (step.value.length === 0) await setImmediate();
+      step = steps.next(await Promise.all(step.value.map((command) => this.#start(...command))));
+    }
   }
 
   /**
@@ -115,19 +133,6 @@ export class IptablesCommands {
     return this.#run(`iptables-${backend}-restore`, ['--version']).status === 0;
   }
 
-  #parse(ipv4: string, ipv6: string): FamilyTables {
-    const isOwn = (chain: string): boolean => ownChainPattern.test(chain);
-    const denying = (family: IpFamily, text: string): readonly HostChain[] =>
-      findDenyingChains(text, isOwn).map((name) => `${family} ${name}` as const);
-    const proxied = this.#probe.listKubeProxyTables().map((family) => `${family} PREROUTING` as const);
-    return {
-      IPv4: parseSavedRules(ipv4),
-      IPv6: parseSavedRules(ipv6),
-      denyingChains: [...new Set([...denying('IPv4', ipv4), ...denying('IPv6', ipv6), ...proxied])],
-      needsTrackedPeers: [ipv4, ipv6].some((text) => needsTrackedPeers(text, isOwn)),
-    };
-  }
-
   /** The legacy `iptables-save` prints only tables that are in use, so without any it need not run. */
   #hasTables(backend: NetfilterBackend, family: IpFamily): boolean {
     return backend !== 'legacy' || this.#probe.listLegacyTables(family).length > 0;
@@ -141,9 +146,9 @@ export class IptablesCommands {
 }
 
 /** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
-function savedText(command: string, result: CommandResult): string {
+function savedText(command: string, result: CommandResult | undefined): string {
   // A command that does not exist cannot have written any rules.
-  if (result.status === undefined) return '';
+  if (result?.status === undefined) return '';
   if (result.status !== 0) throw netfilterError(command, result);
   return result.stdout;
 }

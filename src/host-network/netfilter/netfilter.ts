@@ -1,37 +1,30 @@
-import { compareText, isLvsError } from '../../base/index.ts';
+import { compareText, isLvsError, type IpFamily } from '../../base/index.ts';
 import { IptablesCommands, ipFamilies, noTables, type FamilyTables } from './iptables-commands.ts';
-import { emptyPacketRules, isSamePacketRules, normalizePacketRules } from '../rules/packet-rules.ts';
+import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
 import { readRuleTables } from '../rules/read-rules.ts';
 import type { RunCommand, StartCommand } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { renderRuleTables, type RuleTables } from '../rules/rule-tables.ts';
-import { fitToHost, forgiveOpenJump, isSameRuleTables, predictTables } from '../rules/saved-rules.ts';
+import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
+import { ChainLayout } from '../rules/chain-layout.ts';
+import type { RuleTables } from '../rules/chain-parts.ts';
+import { forgiveOpenJump, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, PacketRules } from '../types.ts';
 
 /** A chain that is created and deleted within one commit, to test a backend. */
 const probeChain = 'LVS-PROBE';
 
-/** The rules that were last written, and how iptables printed them at the next read. */
-interface Written {
-  readonly rules: PacketRules;
-  readonly desired: FamilyTables;
-  /** Another version of iptables may print a rule differently than we do. Its spelling is then stored here. */
-  spelling: 'unseen' | 'ours' | FamilyTables;
-}
-
-interface Seen {
-  readonly fingerprint: string;
-  /** The exact fingerprint. Undefined if the tables were not read, so that the next full read cannot be skipped. */
-  readonly exact: string | undefined;
-  readonly tables: FamilyTables;
-  readonly rules: PacketRules | undefined;
+/** The rendered and the observed tables, without the branches that are equal. */
+interface Difference {
+  readonly want: FamilyTables;
+  readonly have: FamilyTables;
 }
 
 export interface NetfilterOptions {
   readonly run: RunCommand;
-  /** Runs the commands of `reread`. @default run */
+  /** Runs the commands of background reads. @default run */
   readonly start?: StartCommand;
   readonly probe: RuleChangeProbe;
+  readonly nftables?: RuleMirrorOptions['nftables'];
   /** Whether an `AnswerQueue` issues verdicts; undefined if rules are only read. @default undefined */
   readonly holdsAnswers?: boolean | undefined;
   /** @default auto: the backend that has our rules, else one with foreign rules, else that of the host's `iptables` */
@@ -52,16 +45,22 @@ export class Netfilter {
   #backend: NetfilterBackend | undefined;
   /** Our leftover rules in the other backend, from when that one was in use. Undefined until first read. */
   #abandoned: FamilyTables | undefined;
-  /** The result of the last read, and the fingerprint at that time. */
-  #seen: Seen | undefined;
+  readonly #nftables: RuleMirrorOptions['nftables'];
+  #openMirror: RuleMirror | undefined;
+  #layouts = emptyLayouts();
+  /** What the layouts have rendered, if it was once in the kernel. */
+  #rendered: PacketRules | undefined;
+  /** The rules in the kernel, as of this many reads. */
+  #seen: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
   /** Fingerprint at the last poll. */
   #polled: string | undefined;
-  #written: Written | undefined;
+  /**
+   * Another version of iptables may print a rule differently than we do. So the first commit is read back, and a
+   * different spelling is stored here.
+   */
+  #spelling: 'unknown' | 'awaited' | 'ours' | FamilyTables = 'unknown';
   /** Whether the chosen backend has been tested, with either result. */
   #isProven = false;
-  #isRereading = false;
-  #denyingChains: readonly HostChain[] = [];
-  #needsTrackedPeers = false;
   /** Starts with the value of the option, and becomes false if the kernel rejects the NFQUEUE rules. */
   #holdsAnswers: boolean | undefined;
   /** Whether the kernel has accepted an NFQUEUE rule. */
@@ -69,21 +68,24 @@ export class Netfilter {
 
   constructor(options: NetfilterOptions) {
     const { run, probe } = options;
-    const start = options.start ?? ((command, args) => Promise.resolve(run(command, args)));
+    const start = options.start ?? ((...command) => Promise.resolve(run(...command)));
     this.#commands = new IptablesCommands({ run, start, probe });
     this.#probe = probe;
+    this.#nftables = options.nftables;
     this.#wanted = options.backend ?? 'auto';
     this.#holdsAnswers = options.holdsAnswers;
   }
 
   /** The chains in which foreign rules denied packets at the last read, in the backend that we use. */
   get denyingChains(): readonly HostChain[] {
-    return this.#denyingChains;
+    if (this.#openMirror === undefined) return [];
+    const proxied = this.#probe.listKubeProxyTables().map((family) => `${family} PREROUTING` as const);
+    return [...new Set([...this.#openMirror.denyingChains, ...proxied])];
   }
 
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
   get needsTrackedPeers(): boolean {
-    return this.#needsTrackedPeers;
+    return this.#openMirror?.needsTrackedPeers === true;
   }
 
   /** The backend that is in use, or that is tried first. */
@@ -102,58 +104,27 @@ export class Netfilter {
   /**
    * Returns the rules in our chains, in normal form. Returns undefined if no set of rules would render these chains:
    * another program has changed them, they are incomplete, or they are in the other backend.
+   * On a host with many rules, a change is read in the background, and a later call returns it.
    * @param isFull skip reading the tables only if an exact fingerprint shows that nothing has changed
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   observe(isFull = false): PacketRules | undefined {
-    const { rules, tables } = this.#read(isFull);
-    return this.#hasAbandoned() ? undefined : (rules ?? this.#moveBehindBans(tables));
+    if (isFull) this.#mirror.refresh(true);
+    else this.#mirror.poll();
+    if (this.#hasAbandoned()) return undefined;
+    if (this.#seen?.reads !== this.#mirror.reads) {
+      const rules = this.#interpret();
+      this.#seen = { reads: this.#mirror.reads, rules };
+    }
+    return this.#seen.rules;
   }
 
   /**
-   * A director that serves follows a new ban at once. That is no repair: none of our rules has changed, and repairs
-   * back off and raise an alert.
-   * @returns the rules, unless more is wrong with them
-   */
-  #moveBehindBans(tables: FamilyTables): PacketRules | undefined {
-    const [IPv4, IPv6] = ipFamilies.map((family) => forgiveOpenJump(tables[family]));
-    if (this.#holdsAnswers === undefined || (IPv4 ?? IPv6) === undefined) return undefined;
-    const rules = readRuleTables(
-      { IPv4: IPv4 ?? tables.IPv4, IPv6: IPv6 ?? tables.IPv6 },
-      this.#holdsAnswers,
-    );
-    if (rules === undefined || rules.hasLegacyMarks === true) return undefined;
-    this.#write(rules);
-    return this.#read(false).rules;
-  }
-
-  /**
-   * Rereads the tables unless an exact fingerprint shows no change. It runs in the background, because starting two
-   * programs takes tens of milliseconds or more. `observe` then returns the result. If the tables change meanwhile, the
-   * result is discarded, and the fingerprint shows the change. A call during a read returns at once.
+   * Looks in the background for changes that `observe` cannot see by itself. It then returns the result.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  async reread(): Promise<void> {
-    if (this.#isRereading) return;
-    this.#isRereading = true;
-    try {
-      const backend = this.#chooseBackend();
-      const fingerprint = this.#probe.fingerprint(backend);
-      const exact = this.#probe.fingerprint(backend, true);
-      const seen = this.#seen;
-      const isUnchanged = seen?.fingerprint === fingerprint && seen?.exact === exact;
-      if (fingerprint === undefined || (exact !== undefined && isUnchanged)) return;
-      const tables = await this.#commands.fetch(backend);
-      const isStillSo =
-        this.#seen === seen &&
-        this.#backend === backend &&
-        this.#probe.fingerprint(backend) === fingerprint &&
-        this.#probe.fingerprint(backend, true) === exact;
-      if (!isStillSo) return;
-      this.#seen = { fingerprint, exact, tables, rules: this.#interpret(tables) };
-    } finally {
-      this.#isRereading = false;
-    }
+  reread(): Promise<void> {
+    return this.#mirror.checkFully();
   }
 
   /**
@@ -162,75 +133,128 @@ export class Netfilter {
    */
   apply(rules: PacketRules): void {
     // The caller may pass rules that were read with legacy marks, but only current marks are written.
-    this.#write(
-      normalizePacketRules(rules.hasLegacyMarks === true ? { ...rules, hasLegacyMarks: false } : rules),
-    );
+    const normal = withHostWide(rules, { hasLegacyMarks: false });
+    const inForce = this.observe();
+    if (inForce === undefined || !isSamePacketRules(inForce, normal))
+      this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
+    else this.#adopt(normal);
     // The old backend is cleaned last, so that no packet passes while neither has our rules.
     if (this.#hasAbandoned()) this.#removeAbandoned();
   }
 
-  #write(normal: PacketRules): void {
-    let before = this.#read(false);
+  get #mirror(): RuleMirror {
+    const backend = this.#chooseBackend();
+    return (this.#openMirror ??= new RuleMirror({
+      backend,
+      commands: this.#commands,
+      probe: this.#probe,
+      nftables: backend === 'nft' ? this.#nftables : undefined,
+      onEdit: (family, table, chain) => this.#layouts[family].doubt(table, chain),
+    }));
+  }
+
+  /** Notes that the kernel has these rules. The caller's object is kept, because its next one will share most with it. */
+  #adopt(rules: PacketRules): void {
+    this.#render(rules);
+    this.#rendered = rules;
+    this.#seen = { reads: this.#mirror.reads, rules };
+  }
+
+  #render(rules: PacketRules): void {
+    this.#rendered = undefined;
+    for (const family of ipFamilies) this.#layouts[family].update(rules, this.#holdsAnswers === true);
+  }
+
+  #compare(): Difference {
+    const { tables } = this.#mirror;
+    const sides = byFamily((family) => this.#layouts[family].compare(tables[family]));
+    return { want: byFamily((family) => sides[family].want), have: byFamily((family) => sides[family].have) };
+  }
+
+  /**
+   * A director that serves follows a new ban at once, and replaces the layout of an earlier release. That is no repair:
+   * none of our rules has changed, and repairs back off and raise an alert.
+   */
+  #interpret(): PacketRules | undefined {
+    const isServing = this.#holdsAnswers !== undefined;
+    const forgive = (tables: FamilyTables): FamilyTables =>
+      isServing ? byFamily((family) => forgiveOpenJump(tables[family]) ?? tables[family]) : tables;
+    let rules = this.#rendered;
+    if (rules !== undefined) {
+      const { want, have } = this.#compare();
+      if (this.#isSpellingOf({ want, have })) return rules;
+      if (!isSameFamilyTables(want, forgive(have))) rules = undefined;
+      // Parsing all chains would block, only to find that they need a repair.
+      if (rules === undefined && this.#mirror.isLarge && isServing) return undefined;
+    }
+    rules ??= this.#parse(forgive(this.#mirror.tables));
+    if (rules === undefined || rules.hasLegacyMarks === true) return rules;
+    if (isServing) this.#write(rules, false);
+    else this.#rendered = rules;
+    return rules;
+  }
+
+  #isSpellingOf({ want, have }: Difference): boolean {
+    const isSame = isSameFamilyTables(want, have);
+    if (this.#spelling === 'awaited') this.#spelling = !isSame && hasSameShape(want, have) ? have : 'ours';
+    return isSame || (typeof this.#spelling === 'object' && isSameFamilyTables(this.#spelling, have));
+  }
+
+  #parse(tables: FamilyTables): PacketRules | undefined {
+    this.#rendered = undefined;
+    const rules = readRuleTables(tables, this.#holdsAnswers, (read, family, holdsAnswers = false) => {
+      this.#layouts[family].update(read, holdsAnswers);
+      return this.#layouts[family].tables;
+    });
+    if (rules !== undefined && hasTrait(rules, 'claims')) this.#spelling = 'ours';
+    return rules;
+  }
+
+  #write(rules: PacketRules, isReadBack: boolean): void {
     let retriesLeft = 3;
     /** The error of the host's own backend. It is the one to report, because that of the fallback would mislead. */
     let first: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
-    while (before.rules === undefined || !isSamePacketRules(before.rules, normal)) {
+    for (this.#seen = undefined; ;) {
+      const { want, have } = this.#prepare(rules);
+      if (isSameFamilyTables(want, have)) break;
+      if (this.#mayBeRejected()) continue;
       try {
-        const { tables } = before;
-        if (this.#mayBeRejected()) {
-          before = this.#read(true);
-          continue;
-        }
-        const desired = this.#render(normal, tables);
-        this.#commands.replace(this.#chooseBackend(), desired, tables);
-        const isKnownSpelling = before.rules !== undefined && this.#written?.spelling === 'ours';
-        this.#isQueueProven ||= this.#holdsAnswers === true && normal.claims.length > 0;
-        this.#written = { rules: normal, desired, spelling: isKnownSpelling ? 'ours' : 'unseen' };
-        this.#seen = isKnownSpelling ? this.#trustWrite(desired, tables, normal) : undefined;
-        return;
+        this.#mirror.write(want, have, isReadBack);
+        this.#isQueueProven ||= this.#holdsAnswers === true && hasTrait(rules, 'claims');
+        if (isReadBack) this.#spelling = 'awaited';
+        break;
       } catch (error) {
-        this.#seen = undefined;
         if (first !== undefined && first.backend !== this.#backend) {
           this.#use(first.backend);
           throw first.error;
         }
         if (retriesLeft-- === 0) throw error;
-        const after = this.#read(true);
         // The whole commit fails if another program changes the tables between our read and our write, so read again
         // and retry.
-        const isRace = !isSameFamilyTables(before.tables, after.tables);
-        if (isRace) before = after;
-        else if (this.#holdsAnswers === true && !this.#isQueueProven) {
+        this.#mirror.refresh(true);
+        if (!isSameFamilyTables(have, this.#compare().have)) continue;
+        if (this.#holdsAnswers === true && !this.#isQueueProven) {
           // The kernel may lack only xt_NFQUEUE. Retry without the queue, because the other rules matter more.
           this.#holdsAnswers = false;
         } else {
-          this.#seen = undefined;
           first = { backend: this.#chooseBackend(), error };
           if (!this.#switchBackend()) throw error;
-          before = this.#read(true);
         }
       }
     }
+    this.#rendered = rules;
+    this.#seen = { reads: this.#mirror.reads, rules };
   }
 
-  #render(rules: PacketRules, observed: FamilyTables): FamilyTables {
-    return {
-      IPv4: fitToHost(renderRuleTables(rules, 'IPv4', this.#holdsAnswers), observed.IPv4),
-      IPv6: fitToHost(renderRuleTables(rules, 'IPv6', this.#holdsAnswers), observed.IPv6),
-    };
-  }
-
-  /**
-   * Caches a successful commit as the observed state. Once this iptables is known to print rules as we do, commits are
-   * not read back until the next full read. A foreign change just before the fingerprint is taken goes unnoticed until
-   * then, too. The first commit is read back, so that a foreign edit is not mistaken for a different spelling.
-   */
-  #trustWrite(desired: FamilyTables, before: FamilyTables, rules: PacketRules): Seen | undefined {
-    const [IPv4, IPv6] = ipFamilies.map((family) => predictTables(desired[family], before[family]));
-    if (IPv4 === undefined || IPv6 === undefined) return undefined;
-    const tables = { IPv4, IPv6 };
-    const fingerprint = this.#probe.fingerprint(this.#chooseBackend());
-    return fingerprint === undefined ? undefined : { fingerprint, exact: undefined, tables, rules };
+  /** A chain of ours is written as a whole, so a stale copy does no harm. The place of a jump needs a current one. */
+  #prepare(rules: PacketRules): Difference {
+    this.#render(rules);
+    const difference = this.#compare();
+    const { want, have } = difference;
+    if (this.#mirror.reads > 0 && !ipFamilies.some((family) => movesJumps(want[family], have[family])))
+      return difference;
+    this.#mirror.refresh(false);
+    return this.#compare();
   }
 
   /**
@@ -250,34 +274,6 @@ export class Netfilter {
   /** Removes every chain of ours and every jump to it, and nothing else. */
   remove(): void {
     this.apply(emptyPacketRules);
-  }
-
-  #read(isFull: boolean): { tables: FamilyTables; rules: PacketRules | undefined } {
-    const fingerprint = this.#probe.fingerprint(this.#chooseBackend());
-    const seen = this.#seen;
-    if (!isFull && fingerprint !== undefined && fingerprint === seen?.fingerprint) return seen;
-    // The fingerprint is taken before reading, so that a change during the read is detected next time.
-    const exact = this.#probe.fingerprint(this.#chooseBackend(), true);
-    if (isFull && exact !== undefined && seen?.exact === exact && seen.fingerprint === fingerprint)
-      return seen;
-    const tables = this.#commands.read(this.#chooseBackend());
-    const rules = this.#interpret(tables);
-    this.#seen = fingerprint === undefined ? undefined : { fingerprint, exact, tables, rules };
-    return { tables, rules };
-  }
-
-  #interpret(tables: FamilyTables): PacketRules | undefined {
-    this.#denyingChains = tables.denyingChains ?? [];
-    this.#needsTrackedPeers = tables.needsTrackedPeers === true;
-    const rules = readRuleTables(tables, this.#holdsAnswers);
-    const written = this.#written;
-    if (written === undefined) return rules;
-    if (written.spelling === 'unseen') {
-      const isForeignSpelling = rules === undefined && hasSameShape(written.desired, tables);
-      written.spelling = isForeignSpelling ? tables : 'ours';
-    }
-    if (rules !== undefined || written.spelling === 'ours') return rules;
-    return isSameFamilyTables(written.spelling, tables) ? written.rules : undefined;
   }
 
   /**
@@ -337,8 +333,18 @@ export class Netfilter {
 
   #use(backend: NetfilterBackend): void {
     this.#backend = backend;
+    this.#openMirror = undefined;
+    this.#layouts = emptyLayouts();
     this.#abandoned = undefined;
   }
+}
+
+function byFamily<Value>(make: (family: IpFamily) => Value): Readonly<Record<IpFamily, Value>> {
+  return { IPv4: make('IPv4'), IPv6: make('IPv6') };
+}
+
+function emptyLayouts(): Readonly<Record<IpFamily, ChainLayout>> {
+  return byFamily((family) => new ChainLayout(family));
 }
 
 function isSameFamilyTables(a: FamilyTables, b: FamilyTables): boolean {

@@ -1,11 +1,21 @@
-import { keepIfEqual, type IpFamily } from '../../base/index.ts';
+import { compareText, keepIfEqual, type IpFamily } from '../../base/index.ts';
 import {
+  dumpInBackground,
   NetlinkConnection,
+  NetlinkMonitor,
   type Libc,
   type MessageReader,
   type NetlinkDebug,
   type NetlinkRequest,
 } from '../../netlink/index.ts';
+import {
+  ChangeLog,
+  familyNames,
+  formatChainName,
+  NFGENMSG_LENGTH,
+  type ChainChange,
+  type ChainName,
+} from './nftables-events.ts';
 
 // include/uapi/linux/netfilter/nfnetlink.h and nf_tables.h
 const NETLINK_NETFILTER = 12;
@@ -31,26 +41,24 @@ const NFTA_HOOK_PRIORITY = 2;
 const dnatHooks: readonly number[] = [0, 3];
 const NF_DROP = 0;
 const NFTA_GEN_ID = 1;
-/** struct nfgenmsg: family, version, resource id. */
-const NFGENMSG_LENGTH = 4;
+const NFNLGRP_NFTABLES = 7;
 /** NFPROTO_IPV4 and NFPROTO_IPV6. */
 const families: Readonly<Record<number, IpFamily>> = { 2: 'IPv4', 10: 'IPv6' };
 /** The table of kube-proxy in `nftables` mode, in both families. */
 const kubeProxyTable = 'kube-proxy';
 /** The chains of firewalld end with a reject rule, whatever their policy is. */
 const firewalldTable = 'firewalld';
-/** NFPROTO_INET and the two IP families, as nft names them. iptables-nft has its tables in `ip` and `ip6`. */
-const familyNames: Readonly<Record<number, string>> = { 1: 'inet', 2: 'ip', 10: 'ip6' };
+
+/** Holds what a sync of kube-proxy reports at 10,000 Services. It is a limit, and an empty queue takes no memory. */
+const eventQueueBytes = 32 * 1024 * 1024;
+/** About 10 ms of work. */
+const datagramsPerTurn = 500;
 
 /** In a kernel without nf_tables every query runs modprobe, so this many are skipped after one has failed. */
 const skippedQueries = 1000;
 
 /** A chain that is attached to a hook. */
-export interface BaseChain {
-  /** `ip`, `ip6` or `inet`. */
-  readonly family: string;
-  readonly table: string;
-  readonly name: string;
+export interface BaseChain extends ChainName {
   readonly priority: number;
   readonly ruleCount: number;
   /** Whether its policy is `drop`. */
@@ -73,7 +81,14 @@ export class NftablesClient {
   #connection: NetlinkConnection | undefined;
   #hasReplied = false;
   #queriesToSkip = 0;
-  #generation: string | undefined;
+  #monitor: NetlinkMonitor | undefined;
+  #nextTurn: NodeJS.Immediate | undefined;
+  readonly #log = new ChangeLog();
+  /** Undefined until the first dump. Notifications then keep it current, because a dump has every chain of kube-proxy. */
+  #baseChains: Map<string, BaseChain> | undefined;
+  readonly #staleChains = new Map<string, ChainName>();
+  #isOverrun = false;
+  #searches = 0;
   #chains: readonly BaseChain[] = [];
   #firewalls: readonly string[] = [];
 
@@ -95,14 +110,33 @@ export class NftablesClient {
 
   /** Returns the same array while nothing changes, and if the kernel cannot be asked. */
   listBaseChains(): readonly BaseChain[] {
-    const generation = this.readGeneration();
-    if (generation === undefined || generation === this.#generation) return this.#chains;
-    const request = nftablesRequest('NFT_MSG_GETCHAIN', NFT_MSG_GETCHAIN);
-    const chains = this.#ask((connection) => connection.dump(request, decodeBaseChain));
-    if (chains === undefined) return this.#chains;
-    this.#generation = generation;
-    this.#chains = keepIfEqual(this.#chains, chains);
+    if (!this.#readEvents()) this.#baseChains = undefined;
+    const known = (this.#baseChains ??= this.#dumpBaseChains());
+    if (known === undefined) return this.#chains;
+    for (const [key, name] of this.#staleChains) {
+      const [chain] = this.#getChain(name) ?? [];
+      if (chain === undefined) known.delete(key);
+      else known.set(key, chain);
+    }
+    this.#staleChains.clear();
+    const sorted = [...known].toSorted(([a], [b]) => compareText(a, b));
+    this.#chains = keepIfEqual(
+      this.#chains,
+      sorted.map(([, chain]) => chain),
+    );
     return this.#chains;
+  }
+
+  hasChain(chain: ChainName): boolean {
+    return this.#getChain(chain) !== undefined;
+  }
+
+  /**
+   * Returns the chains that any program has changed since the last call, or undefined if the kernel does not tell. The
+   * end of a large commit comes with a later call.
+   */
+  takeChanges(): readonly ChainChange[] | 'Lost' | undefined {
+    return this.#readEvents() ? this.#log.take() : undefined;
   }
 
   /**
@@ -123,18 +157,93 @@ export class NftablesClient {
     });
     const batch = [mark(NFNL_MSG_BATCH_BEGIN), ...requests, mark(NFNL_MSG_BATCH_END)];
     this.#ask((connection) => connection.batch(batch, batch.length));
+    this.#readEvents(Number.POSITIVE_INFINITY);
   }
 
   /** Idempotent. */
   close(): void {
     this.#connection?.close();
     this.#connection = undefined;
+    this.#monitor?.close();
+    this.#monitor = undefined;
+    this.#baseChains = undefined;
+    clearImmediate(this.#nextTurn);
+  }
+
+  get #socket() {
+    return { ...this.#options, protocol: NETLINK_NETFILTER };
+  }
+
+  /** @returns whether the kernel sends notifications */
+  #readEvents(datagramsMax = datagramsPerTurn): boolean {
+    if (this.#monitor === undefined && this.readGeneration() !== undefined)
+      this.#monitor = this.#ask(() =>
+        NetlinkMonitor.open({
+          ...this.#socket,
+          groups: [NFNLGRP_NFTABLES],
+          receiveQueueBytes: eventQueueBytes,
+        }),
+      );
+    const monitor = this.#monitor;
+    if (monitor === undefined) return false;
+    let events = 0;
+    const note = (message: MessageReader): void => {
+      events++;
+      const chain = this.#log.add(message);
+      if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
+        this.#staleChains.set(chain.key, chain);
+    };
+    const isComplete = this.#ask(() => monitor.drainEvents(note, datagramsMax)) === true;
+    const hasMore = events >= datagramsMax - 1;
+    clearImmediate(this.#nextTurn);
+    if (hasMore) this.#nextTurn = setImmediate(() => this.#readEvents());
+    // After an overrun, the kernel drops all events until the queue is empty.
+    this.#isOverrun ||= !isComplete;
+    if (this.#isOverrun) this.#log.lose();
+    if (this.#isOverrun && !hasMore) {
+      this.#isOverrun = false;
+      void this.#searchBaseChains();
+    }
+    return true;
+  }
+
+  #dumpBaseChains(): Map<string, BaseChain> | undefined {
+    const chains = this.#ask((connection) => connection.dump(chainsRequest, decodeBaseChain));
+    return chains && new Map(chains.map((chain) => [formatChainName(chain), chain]));
+  }
+
+  /** Finds the base chains again after lost notifications. A later search ends an earlier one. */
+  async #searchBaseChains(): Promise<void> {
+    const search = ++this.#searches;
+    for (const [key, chain] of this.#baseChains ?? []) this.#staleChains.set(key, chain);
+    try {
+      for await (const chains of dumpInBackground(this.#socket, chainsRequest, decodeBaseChain)) {
+        if (search !== this.#searches || this.#monitor === undefined) return;
+        for (const chain of chains) this.#staleChains.set(formatChainName(chain), chain);
+      }
+    } catch {
+      this.#baseChains = undefined;
+    }
+  }
+
+  /** Returns no entry for a chain without a hook, and undefined if there is no such chain. */
+  #getChain({ family, table, name }: ChainName): readonly BaseChain[] | undefined {
+    const [protocol] = Object.entries(familyNames).find(([, each]) => each === family) ?? [];
+    const request: NetlinkRequest = {
+      ...chainsRequest,
+      encode: (writer) => {
+        writer.raw(Uint8Array.of(Number(protocol), 0, 0, 0));
+        writer.attributeString(NFTA_CHAIN_TABLE, table);
+        writer.attributeString(NFTA_CHAIN_NAME, name);
+      },
+    };
+    return this.#ask((connection) => connection.request(request, decodeBaseChain));
   }
 
   #ask<Result>(query: (connection: NetlinkConnection) => Result): Result | undefined {
     if (this.#queriesToSkip-- > 0) return undefined;
     try {
-      this.#connection ??= NetlinkConnection.open({ ...this.#options, protocol: NETLINK_NETFILTER });
+      this.#connection ??= NetlinkConnection.open(this.#socket);
       const result = query(this.#connection);
       this.#hasReplied = true;
       return result;
@@ -144,6 +253,8 @@ export class NftablesClient {
     }
   }
 }
+
+const chainsRequest = nftablesRequest('NFT_MSG_GETCHAIN', NFT_MSG_GETCHAIN);
 
 export function nftablesRequest(operation: string, message: number): NetlinkRequest {
   const type = (NFNL_SUBSYS_NFTABLES << 8) | message;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { IpFamily } from '../../base/index.ts';
 import { isLittleEndianHost, type Libc, type NetlinkDebug } from '../../netlink/index.ts';
 import { NftablesClient } from './nftables-client.ts';
-import { tableNames, type TableName } from '../rules/rule-tables.ts';
+import { tableNames, type TableName } from '../rules/chain-parts.ts';
 
 /**
  * Detects changes to the iptables rules. It is called every second and therefore runs no command.
@@ -13,7 +13,6 @@ import { tableNames, type TableName } from '../rules/rule-tables.ts';
  *   and a hash of the rules themselves without their packet counters. In a table larger than `hashedBytesMax` an edit
  *   that keeps the numbers is detected only by a full read.
  * - nft: the generation number of nf_tables, which rises with every commit of any program.
- * - legacy beside kube-proxy in `nftables` mode: whether kube-proxy has its tables.
  *
  * A table that is not in use is not queried, because the query would load its module and, for `nat`, enable
  * connection tracking for the whole host (ip_tables.c, xt_request_find_table_lock).
@@ -52,6 +51,8 @@ export interface RuleChangeProbe {
   fingerprint(backend: NetfilterBackend, isExact?: boolean): string | undefined;
   /** Lists the legacy tables that are in use in this namespace, without loading any. */
   listLegacyTables(family: IpFamily): TableName[];
+  /** The number of rules in the legacy tables, as of the last fingerprint. */
+  countLegacyRules(): number;
   /** Lists the families in which kube-proxy has its own nftables tables, which iptables does not show. */
   listKubeProxyTables(): IpFamily[];
   /** Lists the firewalls that iptables does not show, by the names of their nftables tables. */
@@ -73,6 +74,7 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
   const sockets = new Map<IpFamily, number>();
   /** Kept, because mapping megabytes anew costs more than hashing them. */
   let buffer = Buffer.alloc(0);
+  let ruleCount = 0;
 
   const listLegacyTables = (family: IpFamily): TableName[] => {
     const path = join(procRoot, 'self/net', family === 'IPv4' ? 'ip_tables_names' : 'ip6_tables_names');
@@ -103,6 +105,7 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
     const level = family === 'IPv4' ? SOL_IP : SOL_IPV6;
     const result = libc.getsockopt(fd, level, IPT_SO_GET_INFO, info, length);
     if (result < 0) return undefined;
+    ruleCount += new DataView(info.buffer, info.byteOffset).getUint32(76, isLittleEndianHost);
     const hash = hashRules(fd, family, info, isExact);
     return hash === undefined ? undefined : `${info.subarray(32).toString('base64')} ${hash}`;
   };
@@ -129,11 +132,13 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
 
   return {
     listLegacyTables,
+    countLegacyRules: () => ruleCount,
     listKubeProxyTables: () => nftables.listKubeProxyTables(),
     listFirewalls: () => nftables.listFirewalls(),
     fingerprint: (backend, isExact = false) => {
       if (backend === 'nft') return nftables.readGeneration();
-      const parts: string[] = [nftables.listKubeProxyTables().join(' ')];
+      const parts: string[] = [];
+      ruleCount = 0;
       for (const family of ['IPv4', 'IPv6'] as const) {
         for (const table of listLegacyTables(family)) {
           const info = readLegacyInfo(family, table, isExact);

@@ -10,6 +10,12 @@ export interface CommandResult {
 /** Runs a command to completion. It is injected, so that tests need neither the command nor its permissions. */
 export type RunCommand = (command: string, args: readonly string[], input?: string) => CommandResult;
 
+/**
+ * Work that can run either at once or in the background. It yields the commands whose results it needs, or none to give
+ * the event loop a turn.
+ */
+export type Steps<Result> = Generator<readonly Parameters<RunCommand>[], Result, readonly CommandResult[]>;
+
 /** Services often run with a PATH that lacks the sbin directories. */
 const folders = ['', '/usr/sbin/', '/sbin/'];
 const timeoutMs = 20_000;
@@ -37,14 +43,14 @@ export const runCommand: RunCommand = (command, args, input) => {
 };
 
 /** Like `RunCommand`, but does not block the event loop. */
-export type StartCommand = (command: string, args: readonly string[]) => Promise<CommandResult>;
+export type StartCommand = (...command: Parameters<RunCommand>) => Promise<CommandResult>;
 
 /** Never rejects. Failures are reported in the result. */
-export const startCommand: StartCommand = async (command, args) => {
+export const startCommand: StartCommand = async (command, args, input) => {
   for (const folder of folders) {
     const result = await new Promise<CommandResult>((resolve) => {
       const limits = { encoding: 'utf8', timeout: timeoutMs, maxBuffer: outputBytesMax } as const;
-      execFile(`${folder}${command}`, args, limits, (error, stdout, stderr) => {
+      const { stdin } = execFile(`${folder}${command}`, args, limits, (error, stdout, stderr) => {
         if (error === null) resolve({ status: 0, stdout, stderr });
         else if (error.code === 'ENOENT') resolve({ status: undefined, stdout: '', stderr: '' });
         else {
@@ -53,7 +59,9 @@ export const startCommand: StartCommand = async (command, args) => {
           resolve({ status, stdout, stderr: status < 0 ? error.message : stderr });
         }
       });
-    });
+      // A command that ends without reading its input reports why.
+      stdin?.on('error', () => {}).end(input);
+    }).catch((error: unknown) => ({ status: -1, stdout: '', stderr: String(error) }));
     if (result.status !== undefined) return result;
   }
   return { status: undefined, stdout: '', stderr: '' };

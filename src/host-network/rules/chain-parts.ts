@@ -1,8 +1,16 @@
-import { formatCidr, ipBits, ipFamily, type Cidr, type IpAddress } from '../../base/index.ts';
-import { computeDispatchTree } from './dispatch-tree.ts';
-import type { PortSpan, VipClaim } from '../types.ts';
+import { createHash } from 'node:crypto';
+import { formatCidr, type IpFamily } from '../../base/index.ts';
+import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
+import { fanOut } from './address-map.ts';
+import type { AddressRules, HostWideRules } from './address-rules.ts';
 
-// The building blocks of our chains: dispatch from a packet's address to the rules of its VIP, and port lists.
+// The building blocks of our chains.
+
+export const tableNames = ['filter', 'mangle', 'nat', 'raw'] as const;
+export type TableName = (typeof tableNames)[number];
+
+/** Rules by chain, without the leading `-A CHAIN`. */
+export type Chains = ReadonlyMap<string, readonly string[]>;
 
 /** A rule in a chain that is not ours, which sends packets to ours. */
 export interface Jump {
@@ -20,13 +28,84 @@ export interface Jump {
 
 /** Our part of one table, without foreign chains and rules. */
 export interface RuleTable {
-  /** Rules by chain, without the leading `-A CHAIN`. */
-  readonly chains: ReadonlyMap<string, readonly string[]>;
+  readonly chains: Chains;
   readonly jumps: readonly Jump[];
   /** The position of the first foreign deny-all rule, by chain. */
   readonly ends?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
   readonly proxyJumps?: readonly string[];
+}
+
+export const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
+
+/** Our part of every table that has one. */
+export type RuleTables = ReadonlyMap<TableName, RuleTable>;
+
+/** A tree of chains that leads a packet to the rules of its address; see dispatch-tree.ts. */
+export interface Dispatch {
+  readonly table: TableName;
+  readonly root: string;
+  readonly by: 'destination' | 'source' | 'originalDestination';
+  /** Set if the addresses stand for networks. */
+  readonly prefixLengths?: Readonly<Record<IpFamily, number>>;
+  /** Whether a few addresses have their rules in the root chain itself. */
+  readonly isInline?: true;
+  /** Renders the rules of one address. Undefined keeps it out of the tree. */
+  leaf(rules: AddressRules, settings: LeafSettings): readonly string[] | undefined;
+}
+
+/** All that the rules of an address depend on besides it. A change renders every address again. */
+export interface LeafSettings {
+  readonly family: IpFamily;
+  /** See `PacketRules.acceptIn`. */
+  readonly accepts: Readonly<Record<HostChainName, boolean>>;
+  /** Whether an `AnswerQueue` issues verdicts. */
+  readonly holdsAnswers: boolean;
+  readonly isPassing: boolean;
+}
+
+/** What the fixed chains of one family are rendered from. */
+export interface FamilyRules extends LeafSettings {
+  readonly host: HostWideRules;
+  readonly hasTcp: boolean;
+  readonly isTracking: boolean;
+  /** Whether the tree has an address. */
+  readonly uses: (dispatch: Dispatch) => boolean;
+  /** Renders the root chain, which begins with the preamble. Returns undefined if the tree has no address. */
+  readonly enter: (
+    dispatch: Dispatch,
+    jumps: readonly Jump[],
+    preamble?: readonly string[],
+  ) => RuleTable | undefined;
+}
+
+export function unlessEmpty(rules: readonly string[]): readonly string[] | undefined {
+  return rules.length === 0 ? undefined : rules;
+}
+
+const digestLength = 16;
+
+/**
+ * Names a chain by a digest of what it matches, because a name has only 28 characters. The digest is decimal, so that
+ * earlier releases take the chain for one of their own, and a rollback removes it.
+ */
+export function nameChain(root: string, subject: string): string {
+  const digest = createHash('sha256').update(subject).digest().readBigUInt64BE();
+  return `${root}-${String(digest).padStart(digestLength, '0').slice(-digestLength)}`;
+}
+
+export const digestPattern = new RegExp(`-\\d{${digestLength}}$`);
+
+/** With more directors than this, the rules that list them get a chain that the packets of clients do not enter. */
+export const inlineDirectorsMax = fanOut;
+
+export type PortRange = Pick<PortSpan, 'port' | 'endPort'>;
+
+export function readPorts(list: string): readonly PortRange[] {
+  return list.split(',').map((item) => {
+    const [port = '', endPort = port] = item.split(':');
+    return { port: Number(port), endPort: Number(endPort) };
+  });
 }
 
 /** A match of multiport holds 15 ports, a range counting as two (xt_multiport.h, XT_MULTI_PORTS). */
@@ -37,35 +116,6 @@ export function matchPorts(spans: readonly PortSpan[]): string[] {
   return [...Map.groupBy(spans, ({ protocol }) => protocol)].flatMap(([protocol, group]) =>
     portLists(group).map((ports) => `-p ${protocol.toLowerCase()} -m multiport --dports ${ports}`),
   );
-}
-
-export function matchOriginalDestination({ address, prefixLength }: Cidr): string {
-  const suffix = prefixLength === ipBits(ipFamily(address)) ? '' : `/${prefixLength}`;
-  return `-m conntrack --ctorigdst ${address}${suffix}`;
-}
-
-interface Dispatched {
-  readonly root: string;
-  readonly vips: readonly IpAddress[];
-  /** First rules of the root chain. */
-  readonly preamble: readonly string[];
-  readonly matchPrefix: (cidr: Cidr) => string;
-  readonly leaf: (vip: IpAddress) => readonly string[];
-  readonly jumps: readonly Jump[];
-}
-
-export function renderDispatched(options: Dispatched): RuleTable | undefined {
-  if (options.vips.length === 0) return undefined;
-  const leaves = new Map(options.vips.map((vip) => [vip, options.leaf(vip)]));
-  const tree = computeDispatchTree(options.root, options.vips, (vip) => (leaves.get(vip) ?? []).join('\n'));
-  const chains = new Map<string, readonly string[]>();
-  for (const [name, entries] of tree.chains) {
-    // Goto is used instead of jump, so that RETURN in a VIP's chain leaves all our chains at once.
-    const rules = entries.map(({ cidr, target }) => `${options.matchPrefix(cidr)} -g ${target}`);
-    chains.set(name, name === options.root ? [...options.preamble, ...rules] : rules);
-  }
-  for (const [vip, name] of tree.leaves) chains.set(name, leaves.get(vip) ?? []);
-  return { chains, jumps: options.jumps };
 }
 
 /** One rule per list of ports and source range; claims that share their source ranges and target share rules. */
@@ -93,7 +143,7 @@ export function renderPortRules(
 }
 
 /** Formats ports as lists such as `80,443,8000:8100`, each as long as one multiport match allows. */
-export function portLists(ranges: readonly { readonly port: number; readonly endPort: number }[]): string[] {
+export function portLists(ranges: readonly PortRange[]): string[] {
   const lists: string[][] = [];
   let free = 0;
   for (const { port, endPort } of ranges) {

@@ -1,100 +1,122 @@
-import { ipBits, ipFamily, ipFromBigInt, ipToBigInt, type Cidr, type IpAddress } from '../../base/index.ts';
+import {
+  formatCidr,
+  ipBits,
+  ipFamily,
+  tryParseIpAddress,
+  type Cidr,
+  type IpAddress,
+} from '../../base/index.ts';
+import {
+  childTowards,
+  fanOut,
+  listLeaves,
+  prefixOf,
+  type AddressMap,
+  type AddressNode,
+} from './address-map.ts';
+import { nameChain, type Chains, type Dispatch } from './chain-parts.ts';
+import { splitByPort } from './port-tree.ts';
 
 /**
- * Dispatches a packet to the chain of its VIP in a few steps. With a flat list of a thousand VIPs, every packet for
- * another address would traverse all rules. A prefix tree takes at most `fanOut` rules per level.
+ * Dispatches a packet to the rules of its address, in at most `fanOut` rules per level.
  *
  * ```
- * LVS-GUARD ── 192.0.2.0/27 ──▶ LVS-GUARD-1 ── 192.0.2.1/32 ──▶ LVS-GUARD-2 (the VIP's own chain)
- *           └─ 192.0.2.32/27 ─▶ …
+ * LVS-GUARD ── 192.0.2.0/29 ──▶ LVS-GUARD-<digest> ── 192.0.2.1/32 ──▶ LVS-GUARD-<digest>1 (the VIP's rules)
+ *           └─ 192.0.2.8/29 ──▶ …
  * ```
+ *
+ * A chain is named after its prefix, so a new address renames no chain but those of its siblings. Siblings that are
+ * treated alike share a chain. Up to `fanOut` addresses give the same chains as in version 0.3.0.
  */
+export type DispatchTree = AddressMap<readonly string[]>;
+type Branch = NonNullable<DispatchTree>;
 
-/** Address bits that one level decides, and the number of VIPs up to which a chain just lists them. */
-const bitsPerLevel = 3;
-const fanOut = 1 << bitsPerLevel;
+const options = { destination: '-d', source: '-s', originalDestination: '-m conntrack --ctorigdst' } as const;
 
-export interface DispatchEntry {
-  readonly cidr: Cidr;
-  /** Chain to go to. */
-  readonly target: string;
+function matchPrefix({ by }: Dispatch, cidr: Cidr): string {
+  const isBare = by === 'originalDestination' && cidr.prefixLength === ipBits(ipFamily(cidr.address));
+  return `${options[by]} ${isBare ? cidr.address : formatCidr(cidr)}`;
 }
 
-export interface DispatchTree {
-  /** The root first; every inner chain with its entries, in address order. */
-  readonly chains: ReadonlyMap<string, readonly DispatchEntry[]>;
-  /** The chain of each VIP, in address order. VIPs that are treated alike share one. */
-  readonly leaves: ReadonlyMap<IpAddress, string>;
+function leafLength({ prefixLengths }: Dispatch, address: IpAddress): number {
+  return prefixLengths?.[ipFamily(address)] ?? ipBits(ipFamily(address));
 }
 
-/**
- * @param root name of the root chain; the others are called `root-1`, `root-2`, …
- * @param vips of one family, sorted, without duplicates
- * @param treatmentOf equal for VIPs that may share a chain
- */
-export function computeDispatchTree(
-  root: string,
-  vips: readonly IpAddress[],
-  treatmentOf: (vip: IpAddress) => string,
-): DispatchTree {
-  const chains = new Map<string, DispatchEntry[]>();
-  const leaves = new Map<IpAddress, string>();
-  const leafNames = new Map<string, string>();
-  let count = 0;
-  const nextName = () => `${root}-${++count}`;
-  const [first] = vips;
-  const family = first === undefined ? 'IPv4' : ipFamily(first);
-  const bits = ipBits(family);
+/** Renders the root chain, and the chains of the addresses that it lists itself. */
+export function renderRoot(dispatch: Dispatch, tree: Branch): Chains {
+  return renderBranch(dispatch, tree, dispatch.root);
+}
 
-  const addLeaf = (entries: DispatchEntry[], vip: IpAddress) => {
-    const treatment = treatmentOf(vip);
-    const target = leafNames.get(treatment) ?? nextName();
-    leafNames.set(treatment, target);
-    leaves.set(vip, target);
-    entries.push({ cidr: { address: vip, prefixLength: bits }, target });
-  };
-  const build = (name: string, members: readonly Member[]) => {
-    const entries: DispatchEntry[] = [];
-    chains.set(name, entries);
-    for (const { prefixLength, group } of split(members, bits)) {
-      const [only] = group;
-      if (only === undefined) continue;
-      if (group.length === 1) {
-        addLeaf(entries, only.vip);
-        continue;
-      }
-      const shift = BigInt(bits - prefixLength);
-      const address = ipFromBigInt((only.value >> shift) << shift, family);
-      const target = nextName();
-      entries.push({ cidr: { address, prefixLength }, target });
-      build(target, group);
-    }
-  };
-  build(
-    root,
-    vips.map((vip) => ({ vip, value: ipToBigInt(vip) })),
+/** Renders all other chains, without those that `except` shares. */
+export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: DispatchTree): Chains {
+  const listBelow = (node: Branch): readonly Branch[] =>
+    listEntries(node)
+      .filter((entry) => entry.size > 1 && !hasBranch(except, entry))
+      .flatMap((entry) => [entry, ...listBelow(entry)]);
+  return new Map(
+    (tree === undefined ? [] : listBelow(tree)).flatMap((node) => [
+      ...renderBranch(dispatch, node, nameChain(dispatch.root, node.digits)),
+    ]),
   );
-  return { chains, leaves };
 }
 
-interface Member {
-  readonly vip: IpAddress;
-  readonly value: bigint;
+function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
+  return node.size <= fanOut ? listLeaves(node) : node.children;
 }
 
-/** Groups members by the bits after their common prefix. In a short list, each member is its own group. */
-function split(
-  members: readonly Member[],
-  bits: number,
-): { prefixLength: number; group: readonly Member[] }[] {
-  if (members.length <= fanOut) return members.map((member) => ({ prefixLength: bits, group: [member] }));
-  const smallest = members[0]?.value ?? 0n;
-  const largest = members.at(-1)?.value ?? 0n;
-  const sharedLength = bits - (smallest ^ largest).toString(2).length;
-  const prefixLength = Math.min(bits, sharedLength + bitsPerLevel);
-  const shift = BigInt(bits - prefixLength);
-  return [...Map.groupBy(members, (member) => member.value >> shift).values()].map((group) => ({
-    prefixLength,
-    group,
-  }));
+function hasBranch(tree: DispatchTree, branch: Branch): boolean {
+  if (tree === undefined || tree.size <= fanOut) return false;
+  const child = childTowards(tree, branch.digits);
+  return child === branch || hasBranch(child, branch);
+}
+
+/** Goto is used instead of jump, so that RETURN in a VIP's chain leaves all our chains at once. */
+function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
+  const isRoot = name === dispatch.root;
+  const chains = new Map<string, readonly string[]>([[name, []]]);
+  const leafNames = new Map<string, string>();
+  const rules = listEntries(node).flatMap((entry) => {
+    const { address, digits, size, value } = entry;
+    if (size > 1) return `${matchPrefix(dispatch, prefixOf(entry))} -g ${nameChain(dispatch.root, digits)}`;
+    const match = matchPrefix(dispatch, { address, prefixLength: leafLength(dispatch, address) });
+    const leaf = splitByPort(dispatch, address, value);
+    for (const [chain, ofPorts] of leaf.chains) chains.set(chain, ofPorts);
+    if (dispatch.isInline === true && isRoot && node.size <= fanOut)
+      return leaf.rules.map((rule) => `${match} ${rule}`);
+    const treatment = leaf.rules.join('\n');
+    const target = leafNames.get(treatment) ?? `${name}${isRoot ? '-' : ''}${leafNames.size + 1}`;
+    leafNames.set(treatment, target);
+    chains.set(target, leaf.rules);
+    return `${match} -g ${target}`;
+  });
+  return chains.set(name, rules);
+}
+
+/** Reads the rules of each address, whatever the shape of the tree is. A rule may come more than once. */
+export function readDispatched(
+  dispatch: Dispatch,
+  chains: Chains | undefined,
+): ReadonlyMap<IpAddress, readonly string[]> {
+  const entry = new RegExp(`^${options[dispatch.by]} ([^/ ]+)(?:/(\\d+))? (.*)`);
+  const goto = new RegExp(`-g (${dispatch.root}-\\d+)$`);
+  const follow = (rule: string, seen: Set<string>): readonly string[] => {
+    const target = goto.exec(rule)?.[1];
+    if (target === undefined) return [rule];
+    if (seen.has(target)) return [];
+    seen.add(target);
+    return (chains?.get(target) ?? []).flatMap((next) => follow(next, seen));
+  };
+  const leaves = new Map<IpAddress, readonly string[]>();
+  const branches = new Set([dispatch.root]);
+  for (const branch of branches) {
+    for (const rule of chains?.get(branch) ?? []) {
+      const [, text = '', length, rest = ''] = entry.exec(rule) ?? [];
+      const address = tryParseIpAddress(text);
+      if (address === undefined) continue;
+      if (length === undefined || Number(length) === leafLength(dispatch, address))
+        leaves.set(address, [...(leaves.get(address) ?? []), ...follow(rest, new Set())]);
+      else branches.add(goto.exec(rest)?.[1] ?? branch);
+    }
+  }
+  return leaves;
 }

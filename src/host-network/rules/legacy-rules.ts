@@ -1,5 +1,5 @@
 import { formatMark, legacyMarks, legacyPassingMarks, passingMarks, serviceMarks } from '../marks.ts';
-import type { RuleTables } from './rule-tables.ts';
+import type { RuleTables } from './chain-parts.ts';
 import { isNotPassedOn } from './passing-rules.ts';
 
 /** The order matters, because the first pattern contains a mark that a later one replaces. */

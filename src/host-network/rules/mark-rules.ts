@@ -1,39 +1,42 @@
-import { formatCidr } from '../../base/index.ts';
 import { formatMark, isLegacyMark, legacyMarks, serviceMarks } from '../marks.ts';
-import type { VipClaim } from '../types.ts';
-import { renderDispatched, renderPortRules, type RuleTable } from './chain-parts.ts';
-
-export const marksChain = 'LVS-MARK';
+import {
+  renderPortRules,
+  unlessEmpty,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
 
 /**
  * Sets the whole mark, because IPVS compares all 32 bits with the service's mark (ip_vs_service_find). Marked packets
  * are accepted at once, because the host's rules for policy routing over several uplinks would set another mark.
  */
-export function renderMarks(claims: readonly VipClaim[], isPassing: boolean): RuleTable | undefined {
-  const claimsByVip = Map.groupBy(claims, (claim) => claim.vip);
-  return renderDispatched({
-    root: marksChain,
-    vips: [...claimsByVip.keys()],
-    preamble: [],
-    matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
-    leaf: (vip) => [
+export const markTree: Dispatch = {
+  table: 'mangle',
+  root: 'LVS-MARK',
+  by: 'destination',
+  leaf: ({ claims }) => {
+    const marked = claims.filter(({ mark }) => mark !== undefined);
+    return unlessEmpty([
       ...renderPortRules(
-        claimsByVip.get(vip) ?? [],
+        marked,
         '--dports',
-        (claim) => `-j MARK --set-xmark ${formatMark(claim.mark ?? 0)}/0xffffffff`,
+        ({ mark = 0 }) => `-j MARK --set-xmark ${formatMark(mark)}/0xffffffff`,
       ),
       ...new Set(
-        claimsByVip
-          .get(vip)
-          ?.map(
-            ({ mark = 0 }) => `-m mark --mark ${isLegacyMark(mark) ? legacyMarks : serviceMarks} -j ACCEPT`,
-          ),
+        marked.map(
+          ({ mark = 0 }) => `-m mark --mark ${isLegacyMark(mark) ? legacyMarks : serviceMarks} -j ACCEPT`,
+        ),
       ),
-    ],
-    // With relaying, PREROUTING reaches this chain through LVS-ENTER instead.
-    jumps: (isPassing ? ['OUTPUT'] : ['PREROUTING', 'OUTPUT']).map((chain) => ({
-      chain,
-      rule: `-j ${marksChain}`,
-    })),
-  });
+    ]);
+  },
+};
+
+export function renderMarks({ enter }: FamilyRules, isRelaying: boolean): RuleTable | undefined {
+  // With relaying, PREROUTING reaches this chain through LVS-ENTER instead.
+  const chains = isRelaying ? ['OUTPUT'] : ['PREROUTING', 'OUTPUT'];
+  return enter(
+    markTree,
+    chains.map((chain) => ({ chain, rule: `-j ${markTree.root}` })),
+  );
 }

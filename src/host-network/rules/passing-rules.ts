@@ -1,8 +1,18 @@
-import { formatCidr, ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
-import { matchPorts, mergeTables, renderDispatched, type RuleTable } from './chain-parts.ts';
+import {
+  inlineDirectorsMax,
+  matchPorts,
+  mergeTables,
+  nameChain,
+  unlessEmpty,
+  type Chains,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
 import { formatMark, legacyMarks, passingMarks } from '../marks.ts';
-import { subtractPorts } from './port-spans.ts';
-import type { PacketRules, Passing, PortSpan } from '../types.ts';
+import { markTree } from './mark-rules.ts';
+import { passedPorts } from './port-spans.ts';
+import type { Passing } from '../types.ts';
 
 /**
  * With `sourceNAT`, the SNAT state of a connection is in the conntrack table of one director only. When the VIP moves,
@@ -25,51 +35,28 @@ export const isNotPassedOn = `-m connmark ! --mark ${formatMark(passingMarks.onw
 export const classifyChain = 'LVS-JUDGE';
 export const enterChain = 'LVS-ENTER';
 
-/** Returns the ports on which connections are relayed. */
-export function passedPorts({
-  sourceNat,
-  mixed,
-}: Pick<PacketRules, 'sourceNat' | 'mixed'>): readonly PortSpan[] {
-  const spans = sourceNat.filter(({ protocol }) => protocol === 'TCP');
-  if (mixed === undefined) return spans;
-  const byVip = Map.groupBy(
-    mixed.filter(({ protocol }) => protocol === 'TCP'),
-    ({ vip }) => vip,
-  );
-  return spans.flatMap((span) => subtractPorts(span, byVip.get(span.vip) ?? []));
-}
+export const relayTree: Dispatch = {
+  table: 'mangle',
+  root: 'LVS-PASS',
+  by: 'destination',
+  leaf: (rules, { isPassing }) =>
+    isPassing
+      ? unlessEmpty(matchPorts(passedPorts(rules)).map((match) => `${match} -g ${classifyChain}`))
+      : undefined,
+};
 
 /**
- * Renders the relay rules for the table `mangle`.
- * @param rules in normal form
- * @param marksChain sets the service marks. It comes second, because a packet that is relayed must not get one. A
- * packet that is delivered locally gets its mark after routing.
+ * Renders the relay rules for the table `mangle`. The service marks come second, because a packet that is relayed must
+ * not get one. A packet that is delivered locally gets its mark after routing.
  */
-export function renderPassing(
-  rules: PacketRules,
-  family: IpFamily,
-  marksChain: string | undefined,
-): RuleTable | undefined {
-  const { passing } = rules;
-  if (passing === undefined) return undefined;
-  const portsByVip = Map.groupBy(
-    passedPorts(rules).filter(({ vip }) => ipFamily(vip) === family),
-    ({ vip }) => vip,
-  );
-  const dispatch = renderDispatched({
-    root: 'LVS-PASS',
-    vips: [...portsByVip.keys()],
-    preamble: [],
-    matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
-    leaf: (vip) => matchPorts(portsByVip.get(vip) ?? []).map((match) => `${match} -g ${classifyChain}`),
-    jumps: [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }],
-  });
-  if (dispatch === undefined) return undefined;
-  const toMarks = marksChain === undefined ? [] : [`-j ${marksChain}`];
+export function renderPassing({ host: { passing }, enter, uses }: FamilyRules): RuleTable | undefined {
+  const dispatch = enter(relayTree, [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }]);
+  if (passing === undefined || dispatch === undefined) return undefined;
+  const toMarks = uses(markTree) ? [`-j ${markTree.root}`] : [];
   return mergeTables(dispatch, {
     chains: new Map([
       [enterChain, [...inputDevices(passing).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...toMarks]],
-      [classifyChain, renderClassifyChain(passing.directors)],
+      ...renderClassifyChains(passing.directors),
     ]),
     jumps: toMarks.map((rule) => ({
       chain: 'INPUT',
@@ -83,17 +70,19 @@ export function renderPassing(
  * before the client sends anything but a SYN. A packet that cannot start a connection is INVALID. That counts as
  * unknown too, because a client's only packet after a failover may be the one that closes the connection.
  */
-function renderClassifyChain(directors: readonly string[]): readonly string[] {
+function renderClassifyChains(directors: readonly string[]): Chains {
   const { onward, here, lost } = passingMarks;
   const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
   const isOwner = '-m addrtype --dst-type LOCAL';
   const isStandby = '-m addrtype ! --dst-type LOCAL';
   const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
   const isFromDirector = directors.map((address) => `-m mac --mac-source ${address}`);
-  return [
+  const keepRelayedSyn = isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`);
+  const synChain = directors.length > inlineDirectorsMax ? nameChain(classifyChain, isSyn) : undefined;
+  const rules = [
     `${isKnown} ${isOwner} -j RETURN`,
     `${isKnown} -j ${setMark(here)}`,
-    ...isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`),
+    ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isStandby} -j ${synChain}`]),
     `-m mark --mark ${formatMark(here)} -j ACCEPT`,
     // conntrack may still have an untranslated entry for a relayed connection. If the client reuses the port, the new
     // connection has to take the same path.
@@ -105,36 +94,35 @@ function renderClassifyChain(directors: readonly string[]): readonly string[] {
     // Accept now, because foreign rules could set another mark.
     '-j ACCEPT',
   ];
+  const chains = new Map([[classifyChain, rules]]);
+  return synChain === undefined ? chains : chains.set(synChain, keepRelayedSyn);
 }
 
 /**
- * Renders rules for the table `raw` that hide packets from conntrack while this host does not have their VIP, except on
+ * Hides packets from conntrack while this host does not have their VIP, except on
  * relayed ports. During a failover no director may have the VIP, and they forward its packets to each other. A
  * conntrack entry from that moment has no translation, and persists: IPVS would accept the connection, but its
  * responses would get another port.
- * @param vips of this family
  */
-export function renderAway(
-  rules: PacketRules,
-  vips: readonly IpAddress[],
-  family: IpFamily,
-): RuleTable | undefined {
-  if (rules.passing === undefined) return undefined;
-  const portsByVip = Map.groupBy(passedPorts(rules), ({ vip }) => vip);
-  return renderDispatched({
-    root: 'LVS-AWAY',
-    vips,
-    preamble: [],
-    matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
-    leaf: (vip) => [
-      ...matchPorts(portsByVip.get(vip) ?? []).map((match) => `${match} -j ACCEPT`),
-      `! -p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j CT --notrack`,
-    ],
-    jumps: inputDevices(rules.passing).map((device) => ({
-      chain: 'PREROUTING',
-      rule: `-i ${device} -m addrtype ! --dst-type LOCAL -j LVS-AWAY`,
-    })),
-  });
+export const absentVipTree: Dispatch = {
+  table: 'raw',
+  root: 'LVS-AWAY',
+  by: 'destination',
+  leaf: (rules, { family, isPassing }) =>
+    isPassing && rules.vips.length > 0
+      ? [
+          ...matchPorts(passedPorts(rules)).map((match) => `${match} -j ACCEPT`),
+          `! -p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j CT --notrack`,
+        ]
+      : undefined,
+};
+
+export function renderAbsentVips({ host: { passing }, enter }: FamilyRules): RuleTable | undefined {
+  const jumps = (passing === undefined ? [] : inputDevices(passing)).map((device) => ({
+    chain: 'PREROUTING',
+    rule: `-i ${device} -m addrtype ! --dst-type LOCAL -j ${absentVipTree.root}`,
+  }));
+  return enter(absentVipTree, jumps);
 }
 
 /** Returns the devices on which packets for shared VIPs arrive, from clients or from other directors. */

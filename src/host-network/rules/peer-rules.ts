@@ -1,5 +1,5 @@
 import { formatCidr, ipBits, ipFamily, type IpAddress } from '../../base/index.ts';
-import type { RuleTable } from './chain-parts.ts';
+import { inlineDirectorsMax, nameChain, type Chains, type RuleTable } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
 
 export const peersChain = 'LVS-PEERS';
@@ -14,14 +14,26 @@ const toPeersChain = 'LVS-TELL';
  */
 export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined {
   if (peers.length === 0) return undefined;
-  const sync = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort} -j ACCEPT`;
+  const isSync = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort}`;
+  const matches = ['-p 112', isSync];
   const accept = (option: '-s' | '-d'): string[] =>
-    peers.flatMap((ip) => ['-p 112 -j ACCEPT', sync].map((rule) => `${option} ${formatHost(ip)} ${rule}`));
+    peers.flatMap((ip) => matches.map((match) => `${option} ${formatHost(ip)} ${match} -j ACCEPT`));
+  const place = (root: string, rules: readonly string[]): Chains => {
+    if (peers.length <= inlineDirectorsMax) return new Map([[root, rules]]);
+    const list = nameChain(root, isSync);
+    return new Map([
+      [root, matches.map((match) => `${match} -g ${list}`)],
+      [list, rules],
+    ]);
+  };
   const hasGroup = peers.some((ip) => ipFamily(ip) === ipFamily(syncGroup.address));
   return {
     chains: new Map([
-      [peersChain, accept('-s')],
-      [toPeersChain, [...accept('-d'), ...(hasGroup ? [`-d ${formatHost(syncGroup.address)} ${sync}`] : [])]],
+      ...place(peersChain, accept('-s')),
+      ...place(toPeersChain, [
+        ...accept('-d'),
+        ...(hasGroup ? [`-d ${formatHost(syncGroup.address)} ${isSync} -j ACCEPT`] : []),
+      ]),
     ]),
     jumps: [
       { chain: 'INPUT', rule: `-j ${peersChain}`, isLast: true },

@@ -1,4 +1,4 @@
-import type { PortSpan } from '../types.ts';
+import type { PacketRules, PortSpan } from '../types.ts';
 
 /** Returns the parts of the items that lie within the spans. */
 export function clipToSpans<Item extends PortSpan>(
@@ -31,4 +31,18 @@ export function subtractPorts(
   }
   if (port <= span.endPort) left.push({ vip, protocol, port, endPort: span.endPort });
   return left;
+}
+
+/** Returns the ports on which connections are relayed. */
+export function passedPorts({
+  sourceNat,
+  mixed,
+}: Pick<PacketRules, 'sourceNat' | 'mixed'>): readonly PortSpan[] {
+  const spans = sourceNat.filter(({ protocol }) => protocol === 'TCP');
+  if (mixed === undefined) return spans;
+  const byVip = Map.groupBy(
+    mixed.filter(({ protocol }) => protocol === 'TCP'),
+    ({ vip }) => vip,
+  );
+  return spans.flatMap((span) => subtractPorts(span, byVip.get(span.vip) ?? []));
 }

@@ -1,6 +1,6 @@
-import { formatCidr, type IpAddress } from '../../base/index.ts';
-import { nodePathDevices, type PortSpan } from '../types.ts';
-import { matchPorts, renderDispatched, type RuleTable } from './chain-parts.ts';
+import { nodePathDevices } from '../types.ts';
+import { matchPorts, unlessEmpty, type Dispatch, type FamilyRules, type RuleTable } from './chain-parts.ts';
+import { clipToSpans } from './port-spans.ts';
 
 /**
  * With `ipMode: VIP`, kube-proxy drops a new connection that it has not translated if the Service has source ranges, or
@@ -20,16 +20,22 @@ export function isProxyJump(rule: string): boolean {
 export const proxyBypassChain = 'LVS-KEEP';
 
 /** LVS-GUARD applies the source ranges, and then returns to the next rule of INPUT. */
-export function renderProxyBypass(ports: ReadonlyMap<IpAddress, readonly PortSpan[]>): RuleTable | undefined {
-  return renderDispatched({
-    root: proxyBypassChain,
-    vips: [...ports.keys()],
-    preamble: [],
-    matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
-    leaf: (vip) =>
-      matchPorts(ports.get(vip) ?? []).map((match) => `! -i ${nodePathDevices.in} ${match} -g LVS-GUARD`),
-    jumps: [{ chain: 'INPUT', rule: `-m conntrack --ctstate NEW -j ${proxyBypassChain}` }],
-  });
+export const proxyBypassTree: Dispatch = {
+  table: 'filter',
+  root: proxyBypassChain,
+  by: 'destination',
+  leaf: ({ claims, acceptedFirst }) =>
+    unlessEmpty(
+      matchPorts(clipToSpans(claims, acceptedFirst)).map(
+        (match) => `! -i ${nodePathDevices.in} ${match} -g LVS-GUARD`,
+      ),
+    ),
+};
+
+export function renderProxyBypass({ enter }: FamilyRules): RuleTable | undefined {
+  return enter(proxyBypassTree, [
+    { chain: 'INPUT', rule: `-m conntrack --ctstate NEW -j ${proxyBypassChain}` },
+  ]);
 }
 
 /** Adds the calls of kube-proxy's chains if the host has them. After a reboot, our rules are restored first. */

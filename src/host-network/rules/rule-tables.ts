@@ -1,31 +1,32 @@
-import { formatCidr, ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
+import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
   matchPorts,
   mergeTables,
   portLists,
-  renderDispatched,
   renderPortRules,
+  unlessEmpty,
+  type TableName,
+  type Dispatch,
+  type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
-import { renderEvasion, renderKept, type EvadingVips } from './evasion-rules.ts';
-import { admitRelatedRule, renderFtpHelper } from './ftp-rules.ts';
-import { isTracking, normalizePacketRules } from './packet-rules.ts';
-import { acceptPassedRule, renderAway, renderPassing, resetLostRules } from './passing-rules.ts';
-import { marksChain, renderMarks } from './mark-rules.ts';
-import { ownClientsChain, renderOwnClients, renderOwnRanges } from './own-client-rules.ts';
-import { renderSyncSources, renderPeers } from './peer-rules.ts';
-import { clipToSpans } from './port-spans.ts';
-import { renderProxyBypass } from './proxy-firewall.ts';
-import { renderMutedResets, renderSourceNat, unclaimedPorts } from './source-nat-rules.ts';
-import { renderUntrackedPeers } from './untracked-peers.ts';
+import { evasionTree, keptTree, renderEvasion, renderKept } from './evasion-rules.ts';
+import { admitRelatedRule, ftpTree, renderFtpHelper } from './ftp-rules.ts';
 import {
-  nodePathDevices,
-  type HostChainName,
-  type MssClamp,
-  type NatAnswer,
-  type PacketRules,
-  type VipClaim,
-} from '../types.ts';
+  absentVipTree,
+  acceptPassedRule,
+  relayTree,
+  renderAbsentVips,
+  renderPassing,
+  resetLostRules,
+} from './passing-rules.ts';
+import { markTree, renderMarks } from './mark-rules.ts';
+import { ownClientTree, ownRangeTree, renderOwnClients } from './own-client-rules.ts';
+import { renderSyncSources, renderPeers } from './peer-rules.ts';
+import { proxyBypassTree, renderProxyBypass } from './proxy-firewall.ts';
+import { droppedResetTree, renderDroppedResets, renderSourceNat, sourceNatTree } from './source-nat-rules.ts';
+import { renderUntrackedPeers } from './untracked-peers.ts';
+import { nodePathDevices, type NatAnswer } from '../types.ts';
 
 /** The queue of netfilter that `AnswerQueue` reads: "LV" in ASCII. */
 export const answerQueueNumber = 0x4c56;
@@ -68,109 +69,45 @@ export const answerQueueNumber = 0x4c56;
  * LOCAL_OUT at -98, after mangle OUTPUT at -150, and never pass LVS-GUARD on their way out.
  */
 
-export const tableNames = ['filter', 'mangle', 'nat', 'raw'] as const;
-export type TableName = (typeof tableNames)[number];
-
-/** Our part of every table that has one. */
-export type RuleTables = ReadonlyMap<TableName, RuleTable>;
-
 /** A chain of ours, in any table. */
 export const ownChainPattern =
   /^LVS-(?:ANSWER|AWAY|ENTER|EVADE|FTP|GUARD|HOLD|JUDGE|KEEP|MARK|MSS|MUTE|OPEN|OWN|PASS|PEERS|PROBES|REPLY|SENT|SNAT|STRAY|TELL)(?:-\d+)?$/;
 
 export const heldAnswersChain = 'LVS-HOLD';
 
-/**
- * Renders the tables of one family. A table that needs no rules is absent.
- * @param holdsAnswers whether an `AnswerQueue` issues verdicts
- */
-export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnswers = false): RuleTables {
-  const isOfFamily = ({ vip }: { readonly vip: IpAddress }) => ipFamily(vip) === family;
-  const normal = normalizePacketRules(rules);
-  const claims = normal.claims.filter(isOfFamily);
-  const tables = new Map<TableName, RuleTable>();
-  const vips = normal.vips.filter((vip) => ipFamily(vip) === family);
-  const acceptsIn = (name: HostChainName): boolean => normal.acceptIn?.includes(`${family} ${name}`) === true;
-  const answers = (normal.answers ?? []).filter(({ network }) => ipFamily(network) === family);
-  const claimsByVip = Map.groupBy(claims, (claim) => claim.vip);
-  const ftp = normal.ftp?.filter(isOfFamily) ?? [];
-  const ftpVips = ftp.map(({ vip }) => vip);
-  const guarded: GuardedVips = {
-    vips,
-    claimsByVip,
-    sharedVips: new Set(normal.sharedVips),
-    openVips: new Set(normal.openVips),
-    ftpVips: new Set(ftpVips),
+/** Renders the jumps, the roots of the trees and all chains outside them. A later jump ends up before an earlier one. */
+export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName, RuleTable | undefined>> {
+  const { family, host, accepts, holdsAnswers, enter, uses } = rules;
+  const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
+  return {
+    filter: [
+      renderGuard(rules),
+      enter(openTree, [{ chain: 'INPUT', rule: `-j ${openTree.root}`, isLast: true }]),
+      renderProxyBypass(rules),
+      accepts.INPUT ? renderReplies() : undefined,
+      accepts.FORWARD ? renderOpenForward(rules) : undefined,
+      accepts.OUTPUT ? renderOpenOutput(enter(ownRangeTree, [])) : undefined,
+      renderPeers(ofFamily(host.peers)),
+      family === 'IPv4' ? renderSyncSources(host.syncSources) : undefined,
+      renderHeldAnswers(rules),
+      host.hasNodePaths === true && uses(guardTree) ? renderStrays() : undefined,
+    ].reduce(mergeTables),
+    mangle: [
+      renderMarks(rules, uses(relayTree)),
+      enter(mssTree, [{ chain: 'FORWARD', rule: `${synAck} -j ${mssTree.root}` }]),
+      holdsAnswers && rules.hasTcp ? renderStrayResets() : undefined,
+      renderOwnClients(rules),
+      renderPassing(rules),
+    ].reduce(mergeTables),
+    nat: [renderSourceNat(rules), renderKept(rules)].reduce(mergeTables),
+    raw: [
+      renderEvasion(rules),
+      renderAbsentVips(rules),
+      renderDroppedResets(rules),
+      renderFtpHelper(rules),
+      renderUntrackedPeers(ofFamily(host.untrackedPeers)),
+    ].reduce(mergeTables),
   };
-  const bypassing = Map.groupBy(clipToSpans(claims, normal.acceptedFirst), ({ vip }) => vip);
-  const marked = claims.filter((claim) => claim.mark !== undefined);
-  const passing = renderPassing(normal, family, marked.length === 0 ? undefined : marksChain);
-  const filter = [
-    acceptsIn('INPUT') ? renderOpenInput(guarded, family) : undefined,
-    renderProxyBypass(bypassing),
-    acceptsIn('INPUT') ? renderReplies() : undefined,
-    acceptsIn('FORWARD') ? renderOpenForward(answers, family, passing !== undefined) : undefined,
-    acceptsIn('OUTPUT') ? renderOpenOutput(renderOwnRanges(bypassing)) : undefined,
-    renderPeers((normal.peers ?? []).filter((ip) => ipFamily(ip) === family)),
-    family === 'IPv4' ? renderSyncSources(normal.syncSources) : undefined,
-    holdsAnswers ? renderHeldAnswers(claims, family, isTracking(normal, family)) : undefined,
-    normal.hasNodePaths === true && vips.length > 0 ? renderStrays() : undefined,
-  ].reduce(mergeTables, renderGuard(guarded, family, acceptsIn('INPUT'), passing !== undefined));
-  const mangle = [
-    renderMssClamps(normal.mssClamps.filter(isOfFamily)),
-    holdsAnswers ? renderStrayResets(claims) : undefined,
-    renderOwnClients(normal.servedHere?.filter(isOfFamily) ?? []),
-    passing,
-  ].reduce(mergeTables, renderMarks(marked, passing !== undefined));
-  const tracked = normal.tracked?.filter(isOfFamily) ?? [];
-  const uplinks = normal.uplinks ?? [];
-  const withUnclaimed = (some: readonly IpAddress[] = []) =>
-    new Map(
-      some
-        .filter((vip) => ipFamily(vip) === family)
-        .map((vip) => [vip, unclaimedPorts(claimsByVip.get(vip) ?? [])] as const),
-    );
-  const sourceVips = withUnclaimed(normal.sourceVips);
-  const exempt = {
-    tracked,
-    unclaimed: acceptsIn('PREROUTING') ? new Map([...sourceVips, ...withUnclaimed(ftpVips)]) : new Map(),
-  };
-  const nat = mergeTables(
-    renderSourceNat(normal.sourceNat.filter(isOfFamily), normal.mixed?.filter(isOfFamily) ?? [], sourceVips),
-    renderKept(exempt, uplinks, passing !== undefined && bypassing.size > 0),
-  );
-  if (filter !== undefined) tables.set('filter', filter);
-  if (mangle !== undefined) tables.set('mangle', mangle);
-  if (nat !== undefined) tables.set('nat', nat);
-  const evasion = acceptsIn('PREROUTING')
-    ? renderEvasion(listEvading(guarded), exempt, uplinks, family)
-    : undefined;
-  const raw = [
-    renderAway(normal, vips, family),
-    renderMutedResets(sourceVips),
-    renderFtpHelper(ftp),
-    renderUntrackedPeers((normal.untrackedPeers ?? []).filter((ip) => ipFamily(ip) === family)),
-  ].reduce(mergeTables, evasion);
-  if (raw !== undefined) tables.set('raw', raw);
-  return tables;
-}
-
-/** The VIPs of one family that LVS-GUARD protects. */
-interface GuardedVips {
-  readonly vips: readonly IpAddress[];
-  readonly claimsByVip: ReadonlyMap<IpAddress, readonly VipClaim[]>;
-  readonly sharedVips: ReadonlySet<IpAddress>;
-  readonly openVips: ReadonlySet<IpAddress>;
-  readonly ftpVips: ReadonlySet<IpAddress>;
-}
-
-/** Returns the VIPs that foreign rules must not translate, each with its ports if the others are the host's. */
-function listEvading({ vips, claimsByVip, sharedVips, openVips }: GuardedVips): EvadingVips {
-  return new Map(
-    vips
-      .filter((vip) => (openVips.has(vip) ? claimsByVip.has(vip) : !sharedVips.has(vip)))
-      .map((vip) => [vip, openVips.has(vip) ? claimsByVip.get(vip) : undefined]),
-  );
 }
 
 /** It ends the rules of an open VIP, which tells it from a shared one when they are read back. */
@@ -189,48 +126,48 @@ export const leaveToHostRule = '-j RETURN';
  * Nothing is rejected on an address that other programs of the host use, because one could be its SSH server. On an
  * open VIP, only the clients that source ranges exclude are rejected.
  */
-function renderGuard(
-  { vips, claimsByVip, sharedVips, openVips, ftpVips }: GuardedVips,
-  family: IpFamily,
-  isInputDenied: boolean,
-  isPassing: boolean,
-): RuleTable | undefined {
-  const unreachable = `-j REJECT --reject-with ${family === 'IPv4' ? 'icmp-port-unreachable' : 'icmp6-port-unreachable'}`;
-  const reset = '-j REJECT --reject-with tcp-reset';
-  const leaveOthers = (vip: IpAddress): readonly string[] => [
-    ...matchPorts((claimsByVip.get(vip) ?? []).filter(({ sourceRanges }) => sourceRanges.length > 0)).map(
-      (match) => `${match} ${match.startsWith('-p tcp') ? reset : unreachable}`,
-    ),
-    leaveToHostRule,
-  ];
-  const refuseOthers = (vip: IpAddress): readonly string[] => [
-    ...(claimsByVip.get(vip)?.some(({ protocol }) => protocol === 'UDP') === true
-      ? [`-p udp -m udp --dport ${clientPorts} -j RETURN`]
-      : []),
-    ...(ftpVips.has(vip) ? [admitRelatedRule] : []),
-    `-p tcp ${reset}`,
-    unreachable,
-  ];
-  return renderDispatched({
-    root: 'LVS-GUARD',
-    vips,
-    preamble: [
-      ...(isPassing ? resetLostRules : []),
-      // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
-      // connections only in part.
-      ...(isInputDenied
-        ? [`-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j LVS-OPEN`, `${icmpErrors[family]} -j LVS-OPEN`]
+export const guardTree: Dispatch = {
+  table: 'filter',
+  root: 'LVS-GUARD',
+  by: 'destination',
+  leaf: ({ vips, claims, sharedVips, openVips, ftp }, { family }) => {
+    if (vips.length === 0) return undefined;
+    const admitted = renderPortRules(claims, '--dports', () => '-j RETURN');
+    if (sharedVips.length > 0) return admitted;
+    const unreachable = `-j REJECT --reject-with ${family === 'IPv4' ? 'icmp-port-unreachable' : 'icmp6-port-unreachable'}`;
+    const reset = '-j REJECT --reject-with tcp-reset';
+    if (openVips.length > 0) {
+      const restricted = matchPorts(claims.filter(({ sourceRanges }) => sourceRanges.length > 0));
+      return [
+        ...admitted,
+        ...restricted.map((match) => `${match} ${match.startsWith('-p tcp') ? reset : unreachable}`),
+        leaveToHostRule,
+      ];
+    }
+    return [
+      ...admitted,
+      ...(claims.some(({ protocol }) => protocol === 'UDP')
+        ? [`-p udp -m udp --dport ${clientPorts} -j RETURN`]
         : []),
-      '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j RETURN',
-      `-p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j RETURN`,
-    ],
-    matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
-    leaf: (vip) => [
-      ...renderPortRules(claimsByVip.get(vip) ?? [], '--dports', () => '-j RETURN'),
-      ...(sharedVips.has(vip) ? [] : openVips.has(vip) ? leaveOthers(vip) : refuseOthers(vip)),
-    ],
-    jumps: [{ chain: 'INPUT', rule: '-j LVS-GUARD' }],
-  });
+      ...(ftp.length > 0 ? [admitRelatedRule] : []),
+      `-p tcp ${reset}`,
+      unreachable,
+    ];
+  },
+};
+
+function renderGuard({ family, accepts, enter, uses }: FamilyRules): RuleTable | undefined {
+  const preamble = [
+    ...(uses(relayTree) ? resetLostRules : []),
+    // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
+    // connections only in part.
+    ...(accepts.INPUT
+      ? [`-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j LVS-OPEN`, `${icmpErrors[family]} -j LVS-OPEN`]
+      : []),
+    '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j RETURN',
+    `-p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j RETURN`,
+  ];
+  return enter(guardTree, [{ chain: 'INPUT', rule: `-j ${guardTree.root}` }], preamble);
 }
 
 /** The default of `net.ipv4.ip_local_port_range`. */
@@ -243,25 +180,19 @@ const icmpErrors: Readonly<Record<IpFamily, string>> = {
 };
 
 /** Accepts packets for VIPs after LVS-GUARD and the foreign rules, so that explicitly denied clients stay blocked. */
-function renderOpenInput(
-  { vips, claimsByVip, sharedVips, openVips }: GuardedVips,
-  family: IpFamily,
-): RuleTable | undefined {
-  const everyPort = [`! -p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j ACCEPT`];
-  return renderDispatched({
-    root: 'LVS-OPEN',
-    vips,
-    preamble: [],
-    matchPrefix: (cidr) => `-d ${formatCidr(cidr)}`,
-    leaf: (vip) => [
-      ...(sharedVips.has(vip) || openVips.has(vip)
-        ? renderPortRules(claimsByVip.get(vip) ?? [], '--dports', () => '-j ACCEPT')
-        : everyPort),
-      `${icmpErrors[family]} -j ACCEPT`,
-    ],
-    jumps: [{ chain: 'INPUT', rule: '-j LVS-OPEN', isLast: true }],
-  });
-}
+const openTree: Dispatch = {
+  table: 'filter',
+  root: 'LVS-OPEN',
+  by: 'destination',
+  leaf: ({ vips, claims, sharedVips, openVips }, { family, accepts }) => {
+    if (!accepts.INPUT || vips.length === 0) return undefined;
+    const ports =
+      sharedVips.length + openVips.length > 0
+        ? renderPortRules(claims, '--dports', () => '-j ACCEPT')
+        : [`! -p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j ACCEPT`];
+    return [...ports, `${icmpErrors[family]} -j ACCEPT`];
+  },
+};
 
 /** Accepts replies to the host's own connections. Otherwise health checks would mark every real server down. */
 function renderReplies(): RuleTable {
@@ -277,32 +208,39 @@ function renderReplies(): RuleTable {
   };
 }
 
-/**
- * Accepts responses of NAT real servers by source network and port. conntrack does not know them: IPVS keeps its
- * connections untracked, and a firewall may be newer than a connection.
- */
-function renderOpenForward(answers: readonly NatAnswer[], family: IpFamily, isPassing: boolean): RuleTable {
-  const rules = [...Map.groupBy(answers, ({ network }) => network)].flatMap(([network, ofNetwork]) => {
-    const source = `-s ${network}/${serverNetworkBits[family]}`;
-    return [
-      `${source} ${icmpErrors[family]} -j ACCEPT`,
-      ...[...Map.groupBy(ofNetwork, ({ protocol }) => protocol)].flatMap(([protocol, ports]) =>
-        portLists(ports).map(
-          (list) => `${source} ${answerMatches[protocol]} -m multiport --sports ${list} -j ACCEPT`,
-        ),
-      ),
-    ];
-  });
-  return {
-    chains: new Map([[answersChain, isPassing ? [acceptPassedRule, ...rules] : rules]]),
-    jumps: [{ chain: 'FORWARD', rule: `-j ${answersChain}` }],
-  };
-}
-
 export const answersChain = 'LVS-ANSWER';
 
 /** The prefix length of a real server's network in `NatAnswer`. */
 export const serverNetworkBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
+
+/**
+ * Accepts responses of NAT real servers by source network and port. conntrack does not know them: IPVS keeps its
+ * connections untracked, and a firewall may be newer than a connection.
+ */
+export const answerTree: Dispatch = {
+  table: 'filter',
+  root: answersChain,
+  by: 'source',
+  prefixLengths: serverNetworkBits,
+  isInline: true,
+  leaf: ({ answers }, { family }) =>
+    answers.length === 0
+      ? undefined
+      : [
+          `${icmpErrors[family]} -j ACCEPT`,
+          ...[...Map.groupBy(answers, ({ protocol }) => protocol)].flatMap(([protocol, ports]) =>
+            portLists(ports).map(
+              (list) => `${answerMatches[protocol]} -m multiport --sports ${list} -j ACCEPT`,
+            ),
+          ),
+        ],
+};
+
+function renderOpenForward({ enter, uses }: FamilyRules): RuleTable {
+  const jumps = [{ chain: 'FORWARD', rule: `-j ${answersChain}` }];
+  const preamble = uses(relayTree) ? [acceptPassedRule] : [];
+  return enter(answerTree, jumps, preamble) ?? { chains: new Map([[answersChain, preamble]]), jumps };
+}
 
 /** A real server opens no connection from its service's port. */
 const answerMatches: Readonly<Record<NatAnswer['protocol'], string>> = {
@@ -330,7 +268,7 @@ export const strayChain = 'LVS-STRAY';
 
 /** Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. */
 function renderOpenOutput(ownRanges: RuleTable | undefined): RuleTable {
-  const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownClientsChain}`;
+  const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownRangeTree.root}`;
   return {
     chains: new Map([
       ['LVS-SENT', [...(ownRanges === undefined ? [] : [toRanges]), '-j ACCEPT']],
@@ -348,8 +286,7 @@ const hold = `-j NFQUEUE --queue-num ${answerQueueNumber} --queue-bypass`;
  * not in the table `filter`, because packets that the queue accepts skip the rest of their table, and a firewall must
  * see them.
  */
-function renderStrayResets(claims: readonly VipClaim[]): RuleTable | undefined {
-  if (!claims.some(({ protocol }) => protocol === 'TCP')) return undefined;
+function renderStrayResets(): RuleTable {
   return {
     chains: new Map([[heldAnswersChain, [hold]]]),
     jumps: [{ chain: 'FORWARD', rule: `-p tcp -m tcp --tcp-flags RST,ACK RST -j ${heldAnswersChain}` }],
@@ -364,60 +301,76 @@ function renderStrayResets(claims: readonly VipClaim[]): RuleTable | undefined {
  * So are the ICMP errors of IPVS, and the resets of LVS-GUARD for connections that no director knows. conntrack
  * confirms a connection only after both, and a queue loses a response to an unconfirmed connection (nf_queue.c).
  */
-function renderHeldAnswers(
-  claims: readonly VipClaim[],
-  family: IpFamily,
-  isTracked: boolean,
-): RuleTable | undefined {
-  const held = claims.filter(({ protocol }) => protocol !== 'SCTP');
-  const claimsByVip = Map.groupBy(held, (claim) => claim.vip);
-  const unreachable =
-    family === 'IPv4' ? '-p icmp -m icmp --icmp-type 3/3' : '-p ipv6-icmp -m icmp6 --icmpv6-type 1/4';
-  return renderDispatched({
-    root: heldAnswersChain,
-    vips: [...claimsByVip.keys()],
-    preamble: isTracked ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : [],
-    matchPrefix: (cidr) => `-s ${formatCidr(cidr)}`,
-    leaf: (vip) => {
-      const own = claimsByVip.get(vip) ?? [];
-      const tcp = own.filter(({ protocol }) => protocol === 'TCP');
-      return [
-        ...portLists(tcp).map((ports) => `-p tcp -m multiport --sports ${ports} ${hold}`),
-        // The ICMP error for UDP is matched without a port, which is only in the embedded packet.
-        ...(tcp.length === own.length ? [] : [`${unreachable} ${hold}`]),
-      ];
-    },
-    jumps: [
-      { chain: 'OUTPUT', rule: `-p tcp -m tcp --tcp-flags RST,ACK RST -j ${heldAnswersChain}` },
-      {
-        chain: 'OUTPUT',
-        rule: `-p tcp -m tcp --tcp-flags RST,ACK RST,ACK -m owner --socket-exists -j ${heldAnswersChain}`,
-      },
-      { chain: 'OUTPUT', rule: `${unreachable} -j ${heldAnswersChain}` },
-    ],
-  });
+function renderHeldAnswers({ family, isTracking, enter }: FamilyRules): RuleTable | undefined {
+  const matches = [
+    '-p tcp -m tcp --tcp-flags RST,ACK RST',
+    '-p tcp -m tcp --tcp-flags RST,ACK RST,ACK -m owner --socket-exists',
+    portUnreachable[family],
+  ];
+  return enter(
+    heldAnswerTree,
+    matches.map((match) => ({ chain: 'OUTPUT', rule: `${match} -j ${heldAnswersChain}` })),
+    isTracking ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : [],
+  );
 }
+
+const portUnreachable: Readonly<Record<IpFamily, string>> = {
+  IPv4: '-p icmp -m icmp --icmp-type 3/3',
+  IPv6: '-p ipv6-icmp -m icmp6 --icmpv6-type 1/4',
+};
+
+const heldAnswerTree: Dispatch = {
+  table: 'filter',
+  root: heldAnswersChain,
+  by: 'source',
+  leaf: ({ claims }, { family, holdsAnswers }) => {
+    if (!holdsAnswers) return undefined;
+    const tcp = claims.filter(({ protocol }) => protocol === 'TCP');
+    return unlessEmpty([
+      ...portLists(tcp).map((ports) => `-p tcp -m multiport --sports ${ports} ${hold}`),
+      // The ICMP error for UDP is matched without a port, which is only in the embedded packet.
+      ...(claims.some(({ protocol }) => protocol === 'UDP') ? [`${portUnreachable[family]} ${hold}`] : []),
+    ]);
+  },
+};
+
+const synAck = '-p tcp -m tcp --tcp-flags SYN,RST,ACK SYN,ACK';
 
 /**
  * Clamps the MSS in the server's SYN-ACK, which limits what the client sends. The SYN-ACK crosses the director only if
  * that is the real servers' gateway. Otherwise it goes straight to the client, which then learns the tunnel's MTU from
  * the ICMP errors that IPVS sends (`pmtu_disc`).
  */
-function renderMssClamps(clamps: readonly MssClamp[]): RuleTable | undefined {
-  const clampsByVip = Map.groupBy(clamps, (clamp) => clamp.vip);
-  const synAck = '-p tcp -m tcp --tcp-flags SYN,RST,ACK SYN,ACK';
-  return renderDispatched({
-    root: 'LVS-MSS',
-    vips: [...clampsByVip.keys()],
-    preamble: [],
-    matchPrefix: (cidr) => `-s ${formatCidr(cidr)}`,
-    leaf: (vip) =>
-      [...Map.groupBy(clampsByVip.get(vip) ?? [], (clamp) => clamp.mss)].flatMap(([mss, group]) =>
+export const mssTree: Dispatch = {
+  table: 'mangle',
+  root: 'LVS-MSS',
+  by: 'source',
+  leaf: ({ mssClamps }) =>
+    unlessEmpty(
+      [...Map.groupBy(mssClamps, ({ mss }) => mss)].flatMap(([mss, group]) =>
+        // xt_TCPMSS rejects a rule that does not itself match on SYN (find_syn_match).
         portLists(group).map(
-          // xt_TCPMSS rejects a rule that does not itself match on SYN (find_syn_match).
           (ports) => `${synAck} -m multiport --sports ${ports} -j TCPMSS --set-mss ${mss}`,
         ),
       ),
-    jumps: [{ chain: 'FORWARD', rule: `${synAck} -j LVS-MSS` }],
-  });
-}
+    ),
+};
+
+export const dispatches: readonly Dispatch[] = [
+  guardTree,
+  openTree,
+  proxyBypassTree,
+  answerTree,
+  ownRangeTree,
+  heldAnswerTree,
+  markTree,
+  mssTree,
+  ownClientTree,
+  relayTree,
+  sourceNatTree,
+  keptTree,
+  evasionTree,
+  absentVipTree,
+  droppedResetTree,
+  ftpTree,
+];

@@ -1,22 +1,21 @@
 import { isSameList } from '../../base/index.ts';
 import { classifyRules, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
-import type { Jump, RuleTable } from './chain-parts.ts';
-import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
 import {
-  answersChain,
-  ownChainPattern,
-  strayChain,
+  emptyTable,
   tableNames,
+  type Jump,
+  type RuleTable,
   type RuleTables,
   type TableName,
-} from './rule-tables.ts';
+} from './chain-parts.ts';
+import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
+import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
 
 /**
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
  * rules only decide where our jumps go. None is named when writing, except the jumps of proxy-firewall.ts.
  */
 
-const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
 const openJump = '-j LVS-OPEN';
 
 /**
@@ -120,15 +119,11 @@ export function fitToHost(rendered: RuleTables, observed: RuleTables): RuleTable
   return new Map(rendered).set('filter', callProxyFirewall(filter, observed.get('filter') ?? emptyTable));
 }
 
-/** Returns the tables as they would be read after `formatRestore`, or undefined if it shifts foreign rules. */
-export function predictTables(desired: RuleTables, observed: RuleTables): RuleTables | undefined {
-  const tables = new Map(observed);
-  for (const name of tableNames) {
-    const [want, have] = [desired.get(name) ?? emptyTable, observed.get(name) ?? emptyTable];
-    if (!hasSameJumps(want, have)) return undefined;
-    tables.set(name, { ...have, chains: want.chains });
-  }
-  return tables;
+/** Whether `formatRestore` would change a foreign chain, and so depends on the positions of its rules. */
+export function movesJumps(desired: RuleTables, observed: RuleTables): boolean {
+  return tableNames.some(
+    (name) => !hasSameJumps(desired.get(name) ?? emptyTable, observed.get(name) ?? emptyTable),
+  );
 }
 
 /** Marks the jumps that must come before kube-proxy's firewall and do not. See `PacketRules.acceptedFirst`. */
@@ -149,16 +144,22 @@ function hideBehindProxy(filter: TableDraft): void {
   }
 }
 
+/** Versions of iptables name a protocol if /etc/protocols has it, and differ in the case of MAC addresses. */
+export function respell(printed: string): string {
+  return printed
+    .replace(/(?<=^| )-p vrrp /, '-p 112 ')
+    .replace(/ --mac-source \S+/, (mac) => mac.toLowerCase());
+}
+
 /** `-A CHAIN matches -j TARGET`, with packet counters in front where the save was asked for them. */
 function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
   const match = /^(?:\[\d+:\d+\] )?-A (\S+) (.*\S)\s*$/.exec(line);
   const [, chain, printed] = match ?? [];
   if (chain === undefined || printed === undefined) return;
-  // Versions of iptables name a protocol if /etc/protocols has it, and differ in the case of MAC addresses.
-  const rule = printed.replace(/(?<=^| )-p vrrp /, '-p 112 ');
+  const rule = respell(printed);
   const own = table.chains.get(chain);
   if (own !== undefined) {
-    own.push(rule.replace(/ --mac-source \S+/, (mac) => mac.toLowerCase()));
+    own.push(rule);
     return;
   }
   if (chain === 'INPUT') table.input.push(rule);

@@ -1,9 +1,13 @@
-import { formatCidr, ipFamily, type IpAddress } from '../../base/index.ts';
-import { matchOriginalDestination, matchPorts, renderDispatched, type RuleTable } from './chain-parts.ts';
+import { ipFamily, type IpAddress } from '../../base/index.ts';
+import {
+  matchPorts,
+  type PortRange,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
 import { formatMark, passingMarks, sourceNatMarks } from '../marks.ts';
 import type { PortSpan, VipClaim } from '../types.ts';
-
-export type PortRange = Pick<PortSpan, 'port' | 'endPort'>;
 
 const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
 const unprivilegedPorts: PortRange = { port: 1024, endPort: 65535 };
@@ -48,35 +52,27 @@ export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: 
  * Renders SNAT (full NAT) with netfilter's ipvs match. It needs `net.ipv4.vs.conntrack` = 1: otherwise IPVS marks its
  * packets as untracked and the nat table never sees them. The match takes one virtual port or all, so a range is
  * matched by the connection's original destination port.
- * @param mixed see `PacketRules.mixed`. Their rules end a chain and so have no effect, but can be read back.
- * @param sourceVips the VIPs that are themselves the source of their TCP connections, with their unclaimed ports
  */
-export function renderSourceNat(
-  rules: readonly PortSpan[],
-  mixed: readonly PortSpan[],
-  sourceVips: ReadonlyMap<IpAddress, readonly PortRange[]>,
-): RuleTable | undefined {
-  const rulesByVip = Map.groupBy(rules, (rule) => rule.vip);
-  const mixedByVip = Map.groupBy(mixed, (span) => span.vip);
-  return renderDispatched({
-    root: 'LVS-SNAT',
-    vips: [...rulesByVip.keys()],
-    preamble: [],
-    matchPrefix: matchOriginalDestination,
-    leaf: (vip) => {
-      const spans = rulesByVip.get(vip) ?? [];
-      const unclaimed = sourceVips.get(vip);
-      return [
-        ...(unclaimed === undefined ? [] : renderVipSource(vip, spans, unclaimed)),
-        ...spans.map((span) => {
-          const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
-          return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
-        }),
-        ...matchPorts(mixedByVip.get(vip) ?? []).map((match) => `${match} -j RETURN`),
-      ];
-    },
-    jumps: [{ chain: 'POSTROUTING', rule: '-m ipvs --ipvs -j LVS-SNAT' }],
-  });
+export const sourceNatTree: Dispatch = {
+  table: 'nat',
+  root: 'LVS-SNAT',
+  by: 'originalDestination',
+  leaf: ({ claims, sourceNat, sourceVips, mixed }) =>
+    sourceNat.length === 0
+      ? undefined
+      : [
+          ...sourceVips.flatMap((vip) => renderVipSource(vip, sourceNat, unclaimedPorts(claims))),
+          ...sourceNat.map((span) => {
+            const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
+            return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
+          }),
+          // These end the chain and so have no effect, but can be read back.
+          ...matchPorts(mixed).map((match) => `${match} -j RETURN`),
+        ],
+};
+
+export function renderSourceNat({ enter }: FamilyRules): RuleTable | undefined {
+  return enter(sourceNatTree, [{ chain: 'POSTROUTING', rule: `-m ipvs --ipvs -j ${sourceNatTree.root}` }]);
 }
 
 function matchService({ vip, protocol, port, endPort }: PortSpan): string {
@@ -110,18 +106,21 @@ function renderVipSource(
 }
 
 /**
- * Renders rules for the table `raw` that drop the host's resets for unknown responses. After a planned move, a response
+ * Drops the host's resets for unknown responses. After a planned move, a response
  * can arrive before the SNAT state of its connection, and the real server then sends it again.
  */
-export function renderMutedResets(
-  sourceVips: ReadonlyMap<IpAddress, readonly PortRange[]>,
-): RuleTable | undefined {
-  return renderDispatched({
-    root: 'LVS-MUTE',
-    vips: [...sourceVips.keys()],
-    preamble: [],
-    matchPrefix: (cidr) => `-s ${formatCidr(cidr)}`,
-    leaf: (vip) => (sourceVips.get(vip) ?? []).map((range) => `${matchTcpRange('--sport', range)} -j DROP`),
-    jumps: [{ chain: 'OUTPUT', rule: '-p tcp -m tcp --tcp-flags RST,ACK RST -j LVS-MUTE' }],
-  });
+export const droppedResetTree: Dispatch = {
+  table: 'raw',
+  root: 'LVS-MUTE',
+  by: 'source',
+  leaf: ({ claims, sourceVips }) =>
+    sourceVips.length === 0
+      ? undefined
+      : unclaimedPorts(claims).map((range) => `${matchTcpRange('--sport', range)} -j DROP`),
+};
+
+export function renderDroppedResets({ enter }: FamilyRules): RuleTable | undefined {
+  return enter(droppedResetTree, [
+    { chain: 'OUTPUT', rule: `-p tcp -m tcp --tcp-flags RST,ACK RST -j ${droppedResetTree.root}` },
+  ]);
 }

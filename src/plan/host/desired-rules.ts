@@ -1,5 +1,5 @@
 import { ipFamily, isInCidr, type Cidr, type IpAddress } from '../../base/index.ts';
-import type { MssClamp, PacketRules, PortSpan, VipClaim } from '../../host-network/pure.ts';
+import type { HostWideRules, MssClamp, PacketRules, PortSpan, VipClaim } from '../../host-network/pure.ts';
 import type { RealServerConfig } from '../../ipvs/pure.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { segmentSize, tunnelMtu } from './tunnel-mtu.ts';
@@ -121,17 +121,23 @@ export function computePacketRules(
     sourceNat: parts.flatMap(({ sourceNat }) => sourceNat),
     mssClamps: parts.flatMap(({ mssClamps }) => mssClamps),
     tracked,
-    acceptIn: facts.denyingChains ?? [],
-    uplinks: clientDevices(facts),
-    hasNodePaths,
+    ...hostWideRules(facts, hasNodePaths),
     ftp: ftpControlPorts(tracked, facts),
-    peers: firewalledPeers(facts),
-    untrackedPeers: untrackedPeers(facts),
     // Routers would send the responses for a routed VIP to any director.
     sourceVips:
       facts.synchronizesSourceNat === true
         ? bindings.flatMap(({ vip, announce, isDual }) => (announce && isDual !== true ? [vip] : []))
         : [],
+  };
+}
+
+export function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRules {
+  return {
+    acceptIn: facts.denyingChains ?? [],
+    uplinks: clientDevices(facts),
+    hasNodePaths,
+    peers: firewalledPeers(facts),
+    untrackedPeers: untrackedPeers(facts),
   };
 }
 

@@ -1,0 +1,99 @@
+import { isTranslation, parseRule } from '../host-firewall.ts';
+import type { Steps } from './run-command.ts';
+
+/** A chain as iptables prints it. */
+export interface SavedChain {
+  /** `-` unless the chain is built in. */
+  readonly policy: string;
+  /** Its `-A` lines, each with a line break. */
+  readonly text: string;
+}
+
+export type SavedChains = Map<string, SavedChain>;
+
+const linesPerStep = 10_000;
+
+/** Cuts the output of `iptables-save`, or of `iptables -S` behind a line `*TABLE`, into tables and chains. */
+export function* cutChains(text: string): Steps<{ tables: ReadonlyMap<string, SavedChains>; lines: number }> {
+  const tables = new Map<string, SavedChains>();
+  let chains: SavedChains = new Map();
+  let lines = 0;
+  const nextLine = (start: number): number => {
+    lines++;
+    return text.indexOf('\n', start) + 1 || text.length;
+  };
+  for (let start = 0, pausedAt = 0; start < text.length;) {
+    let end = nextLine(start);
+    const [, verb, name = '', policy = '-'] =
+      /^(\*|:|-[ANP] )(\S+)(?: (\S+))?/.exec(text.slice(start, end)) ?? [];
+    if (verb === '*') tables.set(name, (chains = new Map()));
+    else if (verb === '-A ') {
+      // The rules of a chain are adjacent.
+      while (text.startsWith(`-A ${name} `, end)) end = nextLine(end);
+      chains.set(name, { policy: chains.get(name)?.policy ?? '-', text: text.slice(start, end) });
+    } else if (verb !== undefined) chains.set(name, { policy, text: '' });
+    start = end;
+    if (lines - pausedAt < linesPerStep) continue;
+    pausedAt = lines;
+    yield [];
+  }
+  return { tables, lines };
+}
+
+/** Formats one table as `iptables-save` does. */
+export function formatChains(table: string, chains: SavedChains): string {
+  const declarations = [...chains].map(([name, { policy }]) => `:${name} ${policy}\n`);
+  return [`*${table}\n`, ...declarations, ...[...chains.values()].map(({ text }) => text), 'COMMIT\n'].join(
+    '',
+  );
+}
+
+export function listLines(chain: SavedChain | undefined): readonly string[] {
+  return chain?.text.split('\n').slice(0, -1) ?? [];
+}
+
+/** Copies a part of a long text, which it would otherwise keep in memory. */
+export function detach(text: string): string {
+  return Buffer.from(text).toString();
+}
+
+/**
+ * Reduces the foreign chains of `nat` to those that decide whether a rule of PREROUTING leads to a translation. If it
+ * does, one path to one DNAT rule is kept. So of all the chains of kube-proxy, only three are read and watched.
+ * @param read returns undefined for a target that is no foreign chain
+ */
+export function* traceTranslations(
+  prerouting: SavedChain | undefined,
+  read: (chain: string) => Steps<SavedChain | undefined>,
+): Steps<SavedChains> {
+  const traces = new Map<string, Trace>();
+  function* traceRule(line: string): Steps<Trace> {
+    const [rule] = parseRule(line);
+    if (rule === undefined || isTranslation(rule))
+      return { translates: rule !== undefined, chains: new Map() };
+    const trace = traces.get(rule.target) ?? (yield* traceChain(rule.target));
+    traces.set(rule.target, trace);
+    return trace;
+  }
+  function* traceChain(name: string): Steps<Trace> {
+    const chain = yield* read(name);
+    const chains: SavedChains = new Map(chain && [[name, { ...chain, text: '' }]]);
+    for (const line of listLines(chain)) {
+      const below = yield* traceRule(line);
+      if (below.translates)
+        return { ...below, chains: new Map(below.chains).set(name, { policy: '-', text: `${line}\n` }) };
+      for (const entry of below.chains) chains.set(...entry);
+    }
+    return { translates: false, chains };
+  }
+  const kept: SavedChains = new Map();
+  for (const line of listLines(prerouting))
+    for (const entry of (yield* traceRule(line)).chains) kept.set(...entry);
+  return kept;
+}
+
+interface Trace {
+  readonly translates: boolean;
+  /** The chains that prove it. */
+  readonly chains: SavedChains;
+}
