@@ -33,7 +33,9 @@ export class FamilyMirror {
   readonly #foreign = byTable((): SavedChains => new Map());
   /** Our chains that were written during a read, whose result is then older. */
   #overwritten = byTable(() => new Set<string>());
+  /** The result of `traceTranslations`, and its PREROUTING. */
   #traced: SavedChains = new Map();
+  #tracedFrom: SavedChain | undefined;
   /** Our jumps, and their places among the foreign rules. */
   #jumps: RuleTables = new Map();
   #isAnalysed = false;
@@ -95,7 +97,10 @@ export class FamilyMirror {
   /** Reads some chains of a table again. */
   *update(table: TableName, names: readonly string[], read: ReadChains): Steps<void> {
     yield* this.#store(table, names, yield* read(table, names));
-    if (table === 'nat' && !names.every(isOwn)) yield* this.#trace(read);
+    const isTraceStale =
+      this.#tracedFrom !== this.#foreign.nat.get('PREROUTING') ||
+      names.some((name) => this.#traced.has(name));
+    if (table === 'nat' && isTraceStale) yield* this.#trace(read);
   }
 
   /**
@@ -172,6 +177,7 @@ export class FamilyMirror {
     const traced = yield* traceTranslations(this.#foreign.nat.get('PREROUTING'), function* (name) {
       return isOwn(name) ? undefined : (yield* read('nat', [name])).get(name);
     });
+    this.#tracedFrom = this.#foreign.nat.get('PREROUTING');
     this.#isAnalysed &&= isEqualJson([...traced], [...this.#traced]);
     this.#traced = new Map([...traced].map(([name, chain]) => [detach(name), detachChain(chain)]));
   }

@@ -97,8 +97,9 @@ const tooLongForCi = [
   'weights-open-connections',
 ];
 
-/** HTTP semantics, which need only HAProxy and loopback. A test of a timeout stays in a lab, for its virtual clock. */
+/** These need no IPVS, and at most HAProxy and loopback. A test of a timeout stays in a lab, for its virtual clock. */
 const onLoopback = [
+  'foreign-commits',
   'switch-access-log',
   'switch-backend-tls',
   'switch-client-certificates',

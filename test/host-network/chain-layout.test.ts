@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import fc from 'fast-check';
+import { parseIpAddress } from '../../src/base/index.ts';
+import {
+  editPacketRules,
+  emptyPacketRules,
+  formatRestore,
+  isSameRuleTables,
+  normalizePacketRules,
+  parseSavedRules,
+  readRuleTables,
+  renderRuleTables,
+  splitByAddress,
+  type PacketRules,
+} from '../../src/host-network/index.ts';
+import { ChainLayout } from '../../src/host-network/rules/chain-layout.ts';
+import { readPortRule, splitByPort } from '../../src/host-network/rules/port-tree.ts';
+import { dispatches, guardTree } from '../../src/host-network/rules/rule-tables.ts';
+import { FakeIptables } from '../fakes/fake-iptables.ts';
+import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
+import { range, rulesOnNode, vipOf } from './many-rules.ts';
+
+function withEveryTree(rules: PacketRules): PacketRules {
+  const { claims } = rules;
+  return {
+    ...rules,
+    claims: claims.map((claim) => ({ ...claim, mark: 0x40000001 })),
+    sourceNat: claims,
+    servedHere: claims,
+    ftp: claims,
+    sourceVips: claims.map(({ vip }) => vip),
+    mssClamps: claims.map((claim) => ({ ...claim, mss: 1400 })),
+    acceptIn: [...rules.acceptIn, 'IPv4 OUTPUT'],
+    passing: { device: 'eth0', directors: ['02:00:5e:10:00:0a'] },
+  };
+}
+
+describe('the layout of chains', () => {
+  it('after any history, the kernel has what a new director would write', () => {
+    const services = fc.uniqueArray(fc.oneof(fc.nat(20), fc.nat(80), fc.nat(65_535)), {
+      maxLength: 40,
+      size: 'max',
+    });
+    // Prefixes of one list share most of their trees.
+    const growing = fc
+      .tuple(services, fc.array(fc.nat(40)))
+      .map(([all, sizes]) => sizes.map((size) => rulesOnNode(all.slice(0, size))));
+    fc.assert(
+      fc.property(fc.oneof(growing, fc.array(arbitraryPacketRules, { maxLength: 4 })), (history) => {
+        const [layout, kernel] = [new ChainLayout('IPv4'), new FakeIptables()];
+        for (const rules of [...history, emptyPacketRules]) {
+          layout.update(rules, true);
+          const { want, have } = layout.compare(parseSavedRules(kernel.save()));
+          assert.equal(kernel.restore(formatRestore(want, have) ?? ''), undefined);
+          assert.ok(isSameRuleTables(parseSavedRules(kernel.save()), renderRuleTables(rules, 'IPv4', true)));
+        }
+      }),
+      { numRuns: 40 },
+    );
+  });
+
+  it('a new VIP renders one address, and writes no more lines among 1,000 than among 100', (context) => {
+    const leaf = context.mock.method(guardTree, 'leaf');
+    const [few, many] = [100, 1000].map((count) => {
+      const layout = new ChainLayout('IPv4');
+      let rules = withEveryTree(rulesOnNode(range(count).filter((index) => index !== 3)));
+      layout.update(rules, true);
+      // One fills a gap, and the other gives each tree a new root.
+      return [3, 60_000].map((added) => {
+        const before = layout.tables;
+        layout.compare(before);
+        leaf.mock.resetCalls();
+        const part = withEveryTree(rulesOnNode([added]));
+        rules = editPacketRules(rules, part, splitByAddress(part));
+        layout.update(rules, true);
+        assert.equal(leaf.mock.callCount(), 2, 'the VIP and the network of its servers');
+        const { want, have } = layout.compare(before);
+        assert.ok(want.get('filter').chains.size < 40);
+        return formatRestore(want, have).split('\n').length;
+      });
+    });
+    assert.equal(many[0], few[0]);
+    // A root lists two to eight prefixes.
+    assert.ok(many[1] <= few[1] + 8 && many[1] < 12 * dispatches.length, `${few} and ${many}`);
+  });
+
+  const one = rulesOnNode([0]);
+  const onPorts = <Span>(span: Span) =>
+    range(1000).map((index) => ({ ...span, port: 2 * index + 1, endPort: 2 * index + 1 }));
+  const claims = onPorts(one.claims[0]);
+  for (const [what, rules] of [
+    ['1,000 VIPs and networks of servers', rulesOnNode(range(1000))],
+    [
+      '1,000 services on one VIP',
+      { ...one, claims, tracked: claims, acceptedFirst: claims, answers: onPorts(one.answers[0]) },
+    ],
+  ] as const) {
+    it(`no chain is long with ${what}`, () => {
+      const all = withEveryTree(rules);
+      const tables = renderRuleTables(all, 'IPv4', true);
+      for (const { table, root } of dispatches) assert.ok(tables.get(table).chains.has(root), root);
+      for (const [name, { length }] of [...tables.values()].flatMap(({ chains }) => [...chains]))
+        assert.ok(length <= 34 && name.length <= 28, `${name} has ${length} rules`);
+      assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(all));
+    });
+  }
+
+  it('the packets of clients pass no rule for each of 50 directors', () => {
+    const directors = range(50).map((index) => `02:00:5e:10:00:${10 + index}`);
+    const peers = range(50).map((index) => parseIpAddress(`192.0.2.${index + 1}`));
+    const rules = { ...withEveryTree(one), peers, passing: { device: 'eth0', directors } };
+    const tables = renderRuleTables(rules, 'IPv4');
+    for (const name of ['LVS-PEERS', 'LVS-TELL'])
+      assert.equal(tables.get('filter').chains.get(name).length, 2);
+    assert.equal(
+      tables
+        .get('mangle')
+        .chains.get('LVS-JUDGE')
+        .findLastIndex((rule) => rule.endsWith('RETURN')),
+      4,
+    );
+    assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(rules));
+  });
+
+  it('a list that is split by port gives each packet the same rules in the same order', () => {
+    const ports = fc
+      .array(fc.tuple(fc.nat(90), fc.nat(9)), { minLength: 1, maxLength: 3 })
+      .map((list) => list.map(([port, more]) => `${port}:${port + more}`));
+    const match = fc.option(
+      fc
+        .tuple(fc.constantFrom('tcp', 'udp'), ports)
+        .map(([name, list]) => `-p ${name} -m multiport --dports ${list} `),
+      { nil: '' },
+    );
+    fc.assert(
+      fc.property(fc.array(match, { minLength: 30, maxLength: 150 }), (matches) => {
+        const all = matches.map((each, index) => `${each}-j TARGET${index}`);
+        const { rules, chains } = splitByPort(guardTree, vipOf(0), all);
+        const walk = (list: readonly string[], port: number): readonly string[] => {
+          const matching = list
+            .map(readPortRule)
+            .filter(
+              (rule) =>
+                rule.protocol === undefined ||
+                (rule.protocol === 'tcp' &&
+                  rule.ports.some((span) => span.port <= port && port <= span.endPort)),
+            )
+            .map(({ rule }) => rule);
+          const next = chains.get(matching[0]?.split(' -g ')[1]);
+          return next === undefined ? matching : walk(next, port);
+        };
+        for (const port of range(101)) assert.deepEqual(walk(rules, port), walk(all, port));
+      }),
+      { numRuns: 20 },
+    );
+  });
+});

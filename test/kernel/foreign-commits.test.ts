@@ -1,0 +1,188 @@
+/**
+ * What the commits of other programs cost on a node with many rules. In namespaces this tests iptables-nft, which tells
+ * what has changed. A lab has only iptables-legacy, where all is read, but also in the background.
+ */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { after, before, describe, it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { inParts } from '../../src/base/index.ts';
+import { isSamePacketRules } from '../../src/host-network/index.ts';
+import { Netfilter } from '../../src/host-network/netfilter/netfilter.ts';
+import { NftablesClient } from '../../src/host-network/netfilter/nftables-client.ts';
+import { openRuleChangeProbe } from '../../src/host-network/netfilter/rule-change-probe.ts';
+import { runCommand, startCommand } from '../../src/host-network/netfilter/run-command.ts';
+import { loadLibc } from '../../src/netlink/index.ts';
+import { range, rulesOnNode } from '../host-network/many-rules.ts';
+import { until } from '../support/until.ts';
+
+assert.deepEqual(
+  execFileSync('ip', ['route'], { encoding: 'utf8' }),
+  '',
+  'This test needs a network namespace of its own.',
+);
+const backend = spawnSync('iptables-nft', ['-t', 'nat', '-N', 'PROBE']).status === 0 ? 'nft' : 'legacy';
+
+function commit(table: string, ...lines: readonly string[]): string {
+  const input = [`*${table}`, ...lines, 'COMMIT\n'].join('\n');
+  return execFileSync(`iptables-${backend}-restore`, ['--noflush'], { input, encoding: 'utf8' });
+}
+
+const dnat = '-p tcp -j DNAT --to-destination 198.51.100.1:8080';
+const proxyService = (index: number): readonly string[] => [
+  `-N KUBE-SVC-${index}`,
+  `-N KUBE-SEP-${index}`,
+  `-A KUBE-SERVICES -d 198.19.${index >> 8}.${index & 255} -j KUBE-SVC-${index}`,
+  `-A KUBE-SVC-${index} -j KUBE-SEP-${index}`,
+  `-A KUBE-SEP-${index} ${dnat}`,
+];
+
+for (const count of [200, 1000]) {
+  describe(`iptables-${backend} with ${count} services of ours and of kube-proxy`, () => {
+    const cost = { blockingReads: 0, read: 0, written: 0 };
+    let running = 0;
+    let nftables: NftablesClient;
+    let netfilter: Netfilter;
+    let rules = rulesOnNode(range(count).slice(1));
+    const linesOf = (text = ''): number => text.split('\n').length - 1;
+    const isInForce = (): boolean => isSamePacketRules(netfilter.observe() ?? rulesOnNode([]), rules);
+
+    /** Runs drift checks until they start no more commands. */
+    async function settle(): Promise<void> {
+      for (let quietTurns = 0; quietTurns < 100; quietTurns++) {
+        netfilter.observe();
+        if (running > 0) quietTurns = 0;
+        await until('the commands have ended', () => running === 0);
+        await setImmediate();
+      }
+    }
+
+    async function expectCost(event: () => unknown, most: { read: number; written: number }): Promise<void> {
+      Object.assign(cost, { blockingReads: 0, read: 0, written: 0 });
+      await event();
+      await settle();
+      assert.equal(cost.blockingReads, 0);
+      assert.ok(
+        cost.written <= most.written && (backend === 'legacy' || cost.read <= most.read),
+        JSON.stringify(cost),
+      );
+    }
+
+    before(async () => {
+      commit(
+        'filter',
+        '-N KUBE-FORWARD',
+        '-A FORWARD -j KUBE-FORWARD',
+        '-A KUBE-FORWARD -m conntrack --ctstate INVALID -j DROP',
+        '-P INPUT DROP',
+      );
+      commit('nat', '-N KUBE-SERVICES', '-A PREROUTING -j KUBE-SERVICES');
+      const libc = loadLibc();
+      nftables = new NftablesClient({ libc });
+      netfilter = new Netfilter({
+        backend,
+        nftables,
+        holdsAnswers: false,
+        probe: openRuleChangeProbe({ libc, nftables }),
+        run: (command, args, input) => {
+          const result = runCommand(command, args, input);
+          if (result.stdout === '') cost.written += linesOf(input);
+          else cost.blockingReads++;
+          return result;
+        },
+        start: async (...command) => {
+          running++;
+          const result = await startCommand(...command);
+          cost.read += linesOf(result.stdout);
+          running--;
+          return result;
+        },
+      });
+      // In a user namespace, a commit must fit the default buffer of a socket.
+      for (const part of inParts(range(count), 50)) {
+        commit('nat', ...part.flatMap(proxyService));
+        netfilter.apply(rulesOnNode(range(part.at(-1) + 1).slice(1)));
+      }
+      await settle();
+    });
+    after(() => {
+      nftables.close();
+      const input = ['filter\n:INPUT ACCEPT', 'nat', 'raw'].map((table) => `*${table}\nCOMMIT\n`).join('');
+      execFileSync(`iptables-${backend}-restore`, { input });
+    });
+
+    it('a new VIP is not read back', async () => {
+      await expectCost(() => netfilter.apply((rules = rulesOnNode(range(count)))), { read: 0, written: 70 });
+      assert.ok(isInForce());
+    });
+
+    it('a new Service or endpoint of kube-proxy is not read', async () => {
+      await expectCost(() => commit('nat', ...proxyService(count), `-R KUBE-SEP-7 1 ${dnat}`), {
+        read: 0,
+        written: 0,
+      });
+      await expectCost(() => netfilter.reread(), { read: 10, written: 0 });
+      assert.deepEqual(netfilter.denyingChains, rules.acceptIn);
+    });
+
+    it('a firewall that comes and goes is noticed', async () => {
+      await expectCost(
+        () => commit('filter', '-N WALL', '-A WALL -d 192.0.2.9 -j DROP', '-A OUTPUT -j WALL'),
+        { read: 4, written: 0 },
+      );
+      assert.ok(netfilter.denyingChains.includes('IPv4 OUTPUT'));
+      await expectCost(() => commit('filter', '-F OUTPUT', '-F WALL', '-X WALL'), { read: 1, written: 0 });
+      assert.deepEqual(netfilter.denyingChains, rules.acceptIn);
+    });
+
+    it('LVS-OPEN follows an appended ban', async () => {
+      await expectCost(() => commit('filter', '-A INPUT -s 192.0.2.9 -j DROP'), { read: 12, written: 4 });
+      assert.match(commit('filter', '-S INPUT'), /-j DROP\n-A INPUT -j LVS-OPEN\n$/);
+      assert.ok(isInForce());
+    });
+
+    const branch = (): string => /LVS-GUARD-\d+/.exec(commit('filter', '-S LVS-GUARD'))[0];
+    for (const [what, edit] of [
+      ['a flushed chain', () => commit('filter', `-F ${branch()}`)],
+      ['a surplus chain', () => commit('filter', '-N LVS-GUARD-99')],
+      ['a deleted jump', () => commit('filter', '-D INPUT -j LVS-GUARD')],
+      ['a renamed chain', () => commit('filter', '-E LVS-REPLY RENAMED')],
+    ] as const) {
+      it(`${what} is repaired alone`, async () => {
+        await expectCost(edit, { read: 10, written: 0 });
+        await expectCost(() => netfilter.reread(), { read: 20, written: 0 });
+        assert.equal(netfilter.observe(), undefined);
+        await expectCost(() => netfilter.apply(rules), { read: 12, written: 12 });
+        assert.ok(isInForce());
+      });
+    }
+
+    it('a translation before our jump moves it', async () => {
+      // kube-proxy's list is read too, to find one of its translations again.
+      const traced = { read: count + 20, written: 4 };
+      await expectCost(() => commit('nat', '-N DOCKER', '-I PREROUTING 1 -j DOCKER'), traced);
+      assert.ok(isInForce());
+      await expectCost(() => commit('nat', `-A DOCKER ${dnat}`), traced);
+      assert.equal(netfilter.observe(), undefined);
+      await expectCost(() => netfilter.apply(rules), traced);
+      assert.match(commit('nat', '-S PREROUTING'), /ACCEPT\n.* -j LVS-KEEP\n/);
+    });
+
+    it('a write during a read is not undone by it', async () => {
+      commit('filter', '-A LVS-GUARD -j RETURN');
+      netfilter.observe();
+      netfilter.apply((rules = rulesOnNode([...range(count), 60_000])));
+      await settle();
+      assert.ok(isInForce());
+      assert.ok(isSamePacketRules(netfilter.observe(true), rules));
+    });
+
+    it('the end of the last translation is noticed', async () => {
+      await expectCost(() => commit('nat', '-F DOCKER', '-F KUBE-SERVICES', '-F KUBE-SVC-0'), {
+        read: 10,
+        written: 0,
+      });
+      assert.ok(!netfilter.denyingChains.includes('IPv4 PREROUTING'));
+    });
+  });
+}
