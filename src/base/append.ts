@@ -6,3 +6,10 @@
 export function append<Element>(list: Element[], more: readonly Element[]): void {
   for (let index = 0; index < more.length; index++) list.push(more[index] as Element);
 }
+
+/** Joins the lists of a map. */
+export function flatten<Item>(lists: ReadonlyMap<unknown, readonly Item[]>): readonly Item[] {
+  const items: Item[] = [];
+  lists.forEach((list) => append(items, list));
+  return items;
+}

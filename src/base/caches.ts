@@ -1,139 +1,259 @@
-import { SeriesMemory, sumEntries } from './edited-map.ts';
+import { diffLists } from './diff-lists.ts';
+import { emptyMap, listEdits, withEdits, type Edit } from './edited-map.ts';
 import { isSameList } from './same.ts';
 
-/**
- * An input of `Caches.memo` that is too large to compare, or changes too often. Only the answers that the computation
- * has asked for are compared, so its result must not keep the lookup.
- */
-export class Lookup<Key, Value> {
-  readonly get: (key: Key) => Value;
-
-  constructor(get: (key: Key) => Value) {
-    this.get = get;
-  }
-}
-
 type Inputs = Readonly<Record<string, unknown>>;
-/** For each lookup among the inputs, its keys and values in turn. */
-type Answers = Record<string, unknown[]>;
-
-interface Memo {
-  inputs: Inputs;
-  readonly answers: Answers | undefined;
-  readonly result: unknown;
-}
 
 /**
- * The caches of pure functions. The owner passes this object down, and a new one means a fresh computation.
+ * What pure functions keep between calls. The owner passes this object down, and a new one means a fresh computation.
  *
- * A result is stored by its function and its subject, and lives as long as the subject. A closure is a new function at
- * each call and never finds a result, so a function cannot depend on a value that is not compared.
+ * Most methods derive a map from a map. They visit only the keys that were edited since their last call, and in the
+ * first call that is every key, so there is no second path. A result keeps its identity while its entries do.
+ *
+ * A result is stored by its function, so each use needs its own. That must not be a closure, which would never find
+ * its result again.
  */
 export class Caches {
-  readonly #stores = new WeakMap<object, unknown>();
+  /** How many keys were visited. The tests of cost read it. */
+  readonly visits: { count: number };
+  readonly #memos: WeakMap<object, WeakMap<object, { readonly inputs: object; readonly result: unknown }>>;
+  readonly #slots = new Map<object, { last: unknown }>();
 
-  /**
-   * Returns the last result for this subject if every input is the same: identical, or a list of identical elements.
-   * @param kept how many results to keep for one subject
-   */
+  /** @param origin the caches to continue from, for a second line of inputs. They do not change */
+  constructor(origin?: Caches) {
+    this.visits = origin?.visits ?? { count: 0 };
+    this.#memos = origin === undefined ? new WeakMap() : origin.#memos;
+    if (origin !== undefined) for (const [owner, slot] of origin.#slots) this.#slots.set(owner, { ...slot });
+  }
+
+  /** The place where a step keeps its last state. The step must replace that state, and never change it. */
+  slot<State>(step: object): { last: State | undefined } {
+    if (!this.#slots.has(step)) this.#slots.set(step, { last: undefined });
+    return this.#slots.get(step) as { last: State | undefined };
+  }
+
+  /** Returns the last result for this subject if every input is the same. It lives as long as the subject. */
   memo<Subject extends object, In extends object, Result>(
     compute: (subject: Subject, inputs: In, caches: Caches) => Result,
     subject: Subject,
     inputs: In,
-    kept = 1,
   ): Result {
-    const table = this.#table<readonly Memo[]>(compute);
-    const memos = table.get(subject) ?? [];
-    for (const memo of memos) {
-      if (!isSameInputs(memo.inputs, inputs, memo.answers)) continue;
-      memo.inputs = inputs as Inputs;
-      if (memo !== memos[0]) table.set(subject, [memo, ...memos.filter((other) => other !== memo)]);
-      return memo.result as Result;
-    }
-    const { recording, answers } = recordLookups(inputs as Inputs);
-    const result = compute(subject, recording as In, this);
-    table.set(subject, [{ inputs: inputs as Inputs, answers, result }, ...memos].slice(0, kept));
+    let memos = this.#memos.get(compute);
+    if (memos === undefined) this.#memos.set(compute, (memos = new WeakMap()));
+    const last = memos.get(subject);
+    if (last !== undefined && isSameInputs(last.inputs, inputs)) return last.result as Result;
+    const result = compute(subject, inputs, this);
+    memos.set(subject, { inputs, result });
     return result;
   }
 
-  /** Returns the last value of this subject if the new one equals it, so that later steps recognise it by identity. */
-  reuse<Value>(isEqual: (a: Value, b: Value) => boolean, subject: object, value: Value): Value {
-    const table = this.#table<Value>(isEqual);
-    const last = table.get(subject);
-    if (last !== undefined && isEqual(last, value)) return last;
-    table.set(subject, value);
-    return value;
+  /** Returns the last value of a step if the new one equals it, so that later steps recognise it by identity. */
+  keep<Value extends object>(
+    step: object,
+    value: Value,
+    isEqual: (a: Value, b: Value) => boolean = isSameInputs,
+  ): Value {
+    const slot = this.slot<Value>(step);
+    if (slot.last === undefined || !isEqual(slot.last, value)) slot.last = value;
+    return slot.last;
   }
 
-  /** Runs a step that can update its last result for this subject, instead of starting anew. */
-  update<Subject extends object, In, Result>(
-    step: (subject: Subject, inputs: In, last: Result | undefined) => Result,
-    subject: Subject,
-    inputs: In,
-  ): Result {
-    const table = this.#table<Result>(step);
-    const result = step(subject, inputs, table.get(subject));
-    table.set(subject, result);
-    return result;
+  /** Turns a list into a map. No two items may have the same key. */
+  keyed<Key, Item>(keyOf: (item: Item) => Key, list: readonly Item[]): ReadonlyMap<Key, Item> {
+    const slot = this.slot<{ list: readonly Item[]; result: ReadonlyMap<Key, Item> }>(keyOf);
+    const { list: before = [], result = emptyMap } = slot.last ?? {};
+    if (before === list) return result;
+    const { removed, added } = diffLists(before, list);
+    const edits = new Map<Key, Item | undefined>();
+    for (const item of removed) edits.set(keyOf(item), undefined);
+    for (const item of added) edits.set(keyOf(item), item);
+    this.visits.count += edits.size;
+    return (slot.last = { list, result: withEdits(result, edits) }).result;
   }
 
-  /** The results of a function for series of edited maps. */
-  series<Key, Value extends object, Result>(owner: object): SeriesMemory<Key, Value, Result> {
-    if (!this.#stores.has(owner)) this.#stores.set(owner, new SeriesMemory());
-    return this.#stores.get(owner) as SeriesMemory<Key, Value, Result>;
-  }
-
-  /** Adds up a whole number for each entry of a map. After edits, it visits only those entries. */
-  sum<Key, Value extends object>(
-    count: (value: Value, key: Key) => number | boolean,
+  /**
+   * Computes a value for each key, and leaves out undefined. Other `inputs` make it visit all keys.
+   * @param compute also gets its last result, which it may return instead of an equal one
+   */
+  map<Key, Value, Result, In extends object = object>(
+    compute: (value: Value, key: Key, inputs: In, last: NoInfer<Result> | undefined) => Result | undefined,
     map: ReadonlyMap<Key, Value>,
-  ): number {
-    return sumEntries(count, map, this.series(count));
+    inputs = {} as In,
+  ): ReadonlyMap<Key, Result> {
+    return this.#derive(compute, [map], inputs, (key, last: Result | undefined) => {
+      const value = map.get(key);
+      return value === undefined ? undefined : compute(value, key, inputs, last);
+    });
   }
 
-  #table<Entry>(owner: object): WeakMap<object, Entry> {
-    let table = this.#stores.get(owner);
-    if (table === undefined) this.#stores.set(owner, (table = new WeakMap()));
-    return table as WeakMap<object, Entry>;
+  /** Like `map`, for each key that either of two maps has. */
+  join<Key, A, B, Result, In extends object = object>(
+    compute: (
+      a: A | undefined,
+      b: B | undefined,
+      inputs: In,
+      last: NoInfer<Result> | undefined,
+    ) => Result | undefined,
+    [a, b]: readonly [ReadonlyMap<Key, A>, ReadonlyMap<Key, B>],
+    inputs = {} as In,
+  ): ReadonlyMap<Key, Result> {
+    return this.#derive(compute, [a, b], inputs, (key, last: Result | undefined) =>
+      a.has(key) || b.has(key) ? compute(a.get(key), b.get(key), inputs, last) : undefined,
+    );
+  }
+
+  /** Collects the entries that the values have. No two values may have the same one. */
+  flatMap<Value, Name, Item>(
+    entriesOf: (value: Value) => Iterable<readonly [Name, Item]>,
+    map: ReadonlyMap<unknown, Value>,
+  ): ReadonlyMap<Name, Item> {
+    return this.#follow(entriesOf, map, (edits, last: ReadonlyMap<Name, Item> = emptyMap) => {
+      const items = new Map<Name, Item | undefined>();
+      for (const { was } of edits) for (const [name] of listOf(entriesOf, was)) items.set(name, undefined);
+      for (const { is } of edits) for (const [name, item] of listOf(entriesOf, is)) items.set(name, item);
+      return withEdits(last, items);
+    });
+  }
+
+  /** A counted set: it has each name, as key and as value, as long as any value of the map has it. */
+  tally<Value, Name>(
+    namesOf: (value: Value) => Iterable<Name>,
+    map: ReadonlyMap<unknown, Value>,
+  ): ReadonlyMap<Name, Name> {
+    type Tally = { readonly counts: ReadonlyMap<Name, number>; readonly names: ReadonlyMap<Name, Name> };
+    return this.#follow(namesOf, map, (edits, last: Tally = { counts: emptyMap, names: emptyMap }) => {
+      const counts = new Map<Name, number | undefined>();
+      const names = new Map<Name, Name | undefined>();
+      const add = (name: Name, step: number): void => {
+        const count = ((counts.has(name) ? counts : last.counts).get(name) ?? 0) + step;
+        counts.set(name, count === 0 ? undefined : count);
+        names.set(name, count === 0 ? undefined : name);
+      };
+      for (const { was, is } of edits) {
+        for (const name of listOf(namesOf, was)) add(name, -1);
+        for (const name of listOf(namesOf, is)) add(name, 1);
+      }
+      return { counts: withEdits(last.counts, counts), names: withEdits(last.names, names) };
+    }).names;
+  }
+
+  /** Finds the keys whose values have a name. */
+  index<Key, Value, Name>(
+    namesOf: (value: Value) => Iterable<Name>,
+    map: ReadonlyMap<Key, Value>,
+  ): ReadonlyMap<Name, readonly Key[]> {
+    return this.#follow(namesOf, map, (edits, last: ReadonlyMap<Name, readonly Key[]> = emptyMap) => {
+      const lists = new Map<Name, readonly Key[] | undefined>();
+      const sets = new Map<Name, Set<Key>>();
+      const keysOf = (name: Name): Set<Key> => {
+        let keys = sets.get(name);
+        if (keys === undefined) sets.set(name, (keys = new Set(lists.get(name) ?? last.get(name))));
+        return keys;
+      };
+      for (const { key, was, is } of edits) {
+        // Most names have one key, such as the address of a pod, and all of those share a list.
+        const alone = [key];
+        const gone = new Set(listOf(namesOf, was));
+        for (const name of new Set(listOf(namesOf, is))) {
+          if (gone.delete(name)) continue;
+          if (lists.has(name) || last.has(name)) keysOf(name).add(key);
+          else lists.set(name, alone);
+        }
+        for (const name of gone) keysOf(name).delete(key);
+      }
+      sets.forEach((keys, name) => lists.set(name, keys.size === 0 ? undefined : [...keys]));
+      return withEdits(last, lists);
+    });
+  }
+
+  /** Groups the values by name, and leaves out those without one. An edited value keeps its place in its group. */
+  group<Value extends object>(
+    nameOf: (value: NoInfer<Value>) => string | undefined,
+    map: ReadonlyMap<unknown, Value>,
+  ): ReadonlyMap<string, readonly Value[]> {
+    return this.#follow(nameOf, map, (edits, last: ReadonlyMap<string, readonly Value[]> = emptyMap) => {
+      const groups = new Map<string, Value[] | undefined>();
+      const successors = new Map<Value, Value | []>();
+      for (const { was, is } of edits) {
+        const [from, to] = [was && nameOf(was), is && nameOf(is)];
+        for (const name of [from, to])
+          if (name !== undefined && !groups.has(name)) groups.set(name, [...(last.get(name) ?? [])]);
+        if (was !== undefined) successors.set(was, from === to ? (is ?? []) : []);
+        if (is !== undefined && to !== undefined && to !== from) groups.get(to)?.push(is);
+      }
+      groups.forEach((values = [], name) => {
+        const kept = values.flatMap((value) => successors.get(value) ?? value);
+        groups.set(name, kept.length === 0 ? undefined : kept.slice());
+      });
+      return withEdits<string, readonly Value[]>(last, groups);
+    });
+  }
+
+  /** Adds up a whole number for each entry. */
+  sum<Key, Value>(count: (value: Value, key: Key) => number | boolean, map: ReadonlyMap<Key, Value>): number {
+    const countOf = (value: Value | undefined, key: Key) =>
+      value === undefined ? 0 : Number(count(value, key));
+    return this.#follow(count, map, (edits, last: number = 0) =>
+      edits.reduce((sum, { key, was, is }) => sum + countOf(is, key) - countOf(was, key), last),
+    );
+  }
+
+  #follow<Key, Value, Result>(
+    step: object,
+    map: ReadonlyMap<Key, Value>,
+    update: (edits: readonly Edit<Key, Value>[], last: Result | undefined) => Result,
+  ): Result {
+    const slot = this.slot<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
+    if (slot.last?.map === map) return slot.last.result;
+    const edits = listEdits(slot.last?.map, map);
+    this.visits.count += edits.length;
+    return (slot.last = { map, result: update(edits, slot.last?.result) }).result;
+  }
+
+  #derive<Key, Result>(
+    step: object,
+    maps: readonly ReadonlyMap<Key, unknown>[],
+    inputs: object,
+    compute: (key: Key, last: Result | undefined) => Result | undefined,
+  ): ReadonlyMap<Key, Result> {
+    const slot = this.slot<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(step);
+    const { last } = slot;
+    const hasSameInputs = last === undefined || isSameInputs(last.inputs, inputs);
+    if (last !== undefined && hasSameInputs && isSameList(last.maps, maps)) return last.result;
+    const edits = new Map<Key, Result | undefined>();
+    const visit = (key: Key) => edits.has(key) || edits.set(key, compute(key, last?.result.get(key)));
+    maps.forEach((map, at) => {
+      for (const { key } of listEdits(last?.maps[at], map)) visit(key);
+      if (!hasSameInputs) for (const key of map.keys()) visit(key);
+    });
+    this.visits.count += edits.size;
+    return (slot.last = { maps, inputs, result: withEdits(last?.result ?? emptyMap, edits) }).result;
   }
 }
 
+/** `Caches.sum` for a caller without caches. */
+export function summing<Key, Value>(
+  count: (value: Value, key: Key) => number | boolean,
+): (map: ReadonlyMap<Key, Value>) => number {
+  const caches = new Caches();
+  return (map) => caches.sum(count, map);
+}
+
+function listOf<Value, Item>(
+  list: (value: Value) => Iterable<Item>,
+  value: Value | undefined,
+): Iterable<Item> {
+  return value === undefined ? [] : list(value);
+}
+
 /** Whether two records have the same fields: identical values, or lists of identical elements. */
-export function isSameInputs(a: object, b: object, answers?: Answers): boolean {
+export function isSameInputs(a: object, b: object): boolean {
   if (a === b) return true;
-  for (const name in b) {
-    const was = (a as Inputs)[name];
-    const is = (b as Inputs)[name];
-    if (isSame(was, is)) continue;
-    const asked = answers?.[name];
-    if (asked === undefined || !(is instanceof Lookup)) return false;
-    for (let index = 0; index < asked.length; index += 2)
-      if (!isSame(asked[index + 1], is.get(asked[index]))) return false;
-  }
+  for (const name in b) if (!isSame((a as Inputs)[name], (b as Inputs)[name])) return false;
   for (const name in a) if (!(name in b)) return false;
   return true;
 }
 
 function isSame(a: unknown, b: unknown): boolean {
   return Object.is(a, b) || (Array.isArray(a) && Array.isArray(b) && isSameList(a, b));
-}
-
-function recordLookups(inputs: Inputs): {
-  readonly recording: Inputs;
-  readonly answers: Answers | undefined;
-} {
-  let recording = inputs;
-  let answers: Answers | undefined;
-  for (const name in inputs) {
-    const input = inputs[name];
-    if (!(input instanceof Lookup)) continue;
-    const asked: unknown[] = ((answers ??= {})[name] = []);
-    const get = (key: unknown): unknown => {
-      const value: unknown = input.get(key);
-      asked.push(key, value);
-      return value;
-    };
-    recording = { ...recording, [name]: new Lookup(get) };
-  }
-  return { recording, answers };
 }

@@ -1,147 +1,125 @@
 /**
  * Immutable maps that share their unchanged parts. An edit costs what it touches, and so does finding it again, which
- * lets each step of a reconcile update its last result.
+ * lets each step of a reconcile visit only the keys that have changed.
  */
-import { assert } from './assert.ts';
 
 /** With 10,000 entries, an edit copies one page and a list of 79 pages. */
 const pageSize = 128;
 
+/** A map of at most this many entries is simply copied. */
+const mostCopied = 32;
+
+/** Undefined stands for a missing key. */
 export interface Edit<Key, Value> {
   readonly key: Key;
-  readonly was: Value;
-  readonly is: Value;
+  readonly was: Value | undefined;
+  readonly is: Value | undefined;
 }
 
+export const emptyMap: ReadonlyMap<never, never> = new Map<never, never>();
+
 /**
- * Returns a map with new values for some of its keys, in the same order. The given map does not change.
- * @param edits only keys that the map has
+ * Returns a map with these values, or the same map if it has them already. New keys come last, but one that was
+ * deleted may return to its old place.
+ * @param edits undefined deletes a key
  */
-export function withEdits<Key, Value extends object>(
+export function withEdits<Key, Value>(
   map: ReadonlyMap<Key, Value>,
-  edits: ReadonlyMap<Key, Value>,
+  edits: ReadonlyMap<Key, Value | undefined>,
 ): ReadonlyMap<Key, Value> {
-  if (edits.size === 0) return map;
-  const { keyOrder, pages: before } = isEdited(map) ? map : splitIntoPages(map);
-  const pages = [...before];
-  for (const [key, value] of edits) {
-    const position = keyOrder.positions.get(key);
-    assert(position !== undefined, 'an edit adds a key to a map');
-    const number = Math.floor(position / pageSize);
-    pages[number] = pages[number]?.with(position % pageSize, value) ?? [];
-  }
-  return new EditedMap(keyOrder, pages);
+  if ([...edits.keys()].every((key) => map.get(key) === edits.get(key))) return map;
+  if (isEdited(map) && !map.isMostlyDeleted) return map.with(edits);
+  if (map.size + edits.size > mostCopied)
+    return new EditedMap<Key, Value>({ keys: [], positions: new Map() }, [], 0).with(map).with(edits);
+  const copy = new Map(map);
+  edits.forEach((value, key) => (value === undefined ? copy.delete(key) : copy.set(key, value)));
+  return copy;
 }
 
-/**
- * Returns the differences between two maps, in the order of their keys.
- * @returns undefined unless both are the same map, or results of one series of `withEdits`
- */
-export function listEdits<Key, Value extends object>(
-  before: ReadonlyMap<Key, Value>,
+/** Returns the keys whose values differ by identity. Unless `withEdits` relates the maps, it compares all keys. */
+export function listEdits<Key, Value>(
+  before: ReadonlyMap<Key, Value> | undefined,
   after: ReadonlyMap<Key, Value>,
-): readonly Edit<Key, Value>[] | undefined {
-  if (before === after) return [];
-  if (!isEdited(before) || !isEdited(after) || before.keyOrder !== after.keyOrder) return undefined;
+): readonly Edit<Key, Value>[] {
   const edits: Edit<Key, Value>[] = [];
-  after.pages.forEach((page, number) => {
+  if (before === after) return edits;
+  const compare = (key: Key, was: Value | undefined, is: Value | undefined): void => {
+    if (was !== is) edits.push({ key, was, is });
+  };
+  if (!isEdited(before) || !isEdited(after) || before.keyOrder !== after.keyOrder) {
+    after.forEach((is, key) => compare(key, before?.get(key), is));
+    before?.forEach((was, key) => after.has(key) || compare(key, was, undefined));
+    return edits;
+  }
+  const { keys } = after.keyOrder;
+  for (let number = 0; number * pageSize < keys.length; number++) {
     const old = before.pages[number];
-    if (old === page) return;
-    page.forEach((is, index) => {
-      const [key, was] = [after.keyOrder.keys[number * pageSize + index] as Key, old?.[index] as Value];
-      if (was !== is) edits.push({ key, was, is });
-    });
-  });
+    const page = after.pages[number];
+    if (old === page) continue;
+    for (let index = 0; index < pageSize; index++)
+      compare(keys[number * pageSize + index] as Key, old?.[index], page?.[index]);
+  }
   return edits;
 }
 
 /** Sorts keys of a map into its order. */
-export function inOrderOf<Key, Value extends object>(
-  map: ReadonlyMap<Key, Value>,
-  keys: ReadonlySet<Key>,
+export function inOrderOf<Key>(
+  map: ReadonlyMap<Key, unknown>,
+  keys: ReadonlyMap<Key, unknown>,
 ): readonly Key[] {
+  if (keys.size === 0) return [];
   if (!isEdited(map)) return [...map.keys()].filter((key) => keys.has(key));
   const { positions } = map.keyOrder;
-  return [...keys].toSorted((a, b) => (positions.get(a) ?? 0) - (positions.get(b) ?? 0));
+  return [...keys.keys()].toSorted((a, b) => (positions.get(a) ?? 0) - (positions.get(b) ?? 0));
 }
 
-/** Keeps one result for each series of edited maps, as long as a map of the series is alive. */
-export class SeriesMemory<Key, Value extends object, Result> {
-  readonly #last = new WeakMap<object, { readonly map: ReadonlyMap<Key, Value>; readonly result: Result }>();
-
-  /** Returns the result for the last map of the same series, and the edits that lead from that map to this one. */
-  recall(
-    map: ReadonlyMap<Key, Value>,
-  ): { readonly result: Result; readonly edits: readonly Edit<Key, Value>[] } | undefined {
-    const last = isEdited(map) ? this.#last.get(map.keyOrder) : undefined;
-    const edits = last && listEdits(last.map, map);
-    return last && edits && { result: last.result, edits };
-  }
-
-  remember(map: ReadonlyMap<Key, Value>, result: Result): void {
-    if (isEdited(map)) this.#last.set(map.keyOrder, { map, result });
-  }
-}
-
-/**
- * Returns a function that adds up a whole number for each entry of a map. After edits, it visits only those entries.
- * @param count a pure function
- */
-export function summing<Key, Value extends object>(
-  count: (value: Value, key: Key) => number | boolean,
-): (map: ReadonlyMap<Key, Value>) => number {
-  const memory = new SeriesMemory<Key, Value, number>();
-  return (map) => sumEntries(count, map, memory);
-}
-
-export function sumEntries<Key, Value extends object>(
-  count: (value: Value, key: Key) => number | boolean,
-  map: ReadonlyMap<Key, Value>,
-  memory: SeriesMemory<Key, Value, number>,
-): number {
-  const last = memory.recall(map);
-  let sum = last?.result ?? 0;
-  if (last === undefined) map.forEach((value, key) => (sum += Number(count(value, key))));
-  else for (const { key, was, is } of last.edits) sum += Number(count(is, key)) - Number(count(was, key));
-  memory.remember(map, sum);
-  return sum;
-}
-
-/** What all maps of a series share. */
+/** What all related maps share. It only grows, so a position means the same key in each of them. */
 interface KeyOrder<Key> {
-  readonly keys: readonly Key[];
-  readonly positions: ReadonlyMap<Key, number>;
+  readonly keys: Key[];
+  readonly positions: Map<Key, number>;
 }
 
-function isEdited<Key, Value>(map: ReadonlyMap<Key, Value>): map is EditedMap<Key, Value> {
+type Page<Value> = (Value | undefined)[] | undefined;
+
+function isEdited<Key, Value>(map: ReadonlyMap<Key, Value> | undefined): map is EditedMap<Key, Value> {
   return map instanceof EditedMap;
-}
-
-function splitIntoPages<Key, Value>(map: ReadonlyMap<Key, Value>): EditedMap<Key, Value> {
-  const [keys, values] = [[...map.keys()], [...map.values()]];
-  const positions = new Map<Key, number>();
-  keys.forEach((key, position) => positions.set(key, position));
-  const pages = Array.from({ length: Math.ceil(map.size / pageSize) }, (_, number) =>
-    values.slice(number * pageSize, (number + 1) * pageSize),
-  );
-  return new EditedMap({ keys, positions }, pages);
 }
 
 class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
   readonly keyOrder: KeyOrder<Key>;
-  readonly pages: readonly (readonly Value[])[];
+  readonly pages: readonly Page<Value>[];
+  readonly size: number;
 
-  constructor(keyOrder: KeyOrder<Key>, pages: readonly (readonly Value[])[]) {
+  constructor(keyOrder: KeyOrder<Key>, pages: readonly Page<Value>[], size: number) {
     this.keyOrder = keyOrder;
     this.pages = pages;
+    this.size = size;
   }
 
-  get size(): number {
-    return this.keyOrder.keys.length;
+  get isMostlyDeleted(): boolean {
+    return this.keyOrder.keys.length > 2 * this.size + pageSize;
+  }
+
+  with(edits: ReadonlyMap<Key, Value | undefined>): EditedMap<Key, Value> {
+    const { keys, positions } = this.keyOrder;
+    const pages = [...this.pages];
+    let { size } = this;
+    edits.forEach((value, key) => {
+      let position = positions.get(key);
+      const was = position === undefined ? undefined : this.#valueAt(position);
+      if (was === value) return;
+      if (position === undefined) positions.set(key, (position = keys.push(key) - 1));
+      const number = Math.floor(position / pageSize);
+      let page = pages[number];
+      if (page === undefined || page === this.pages[number]) page = pages[number] = page?.slice() ?? [];
+      page[position % pageSize] = value;
+      size += Number(was === undefined) - Number(value === undefined);
+    });
+    return new EditedMap(this.keyOrder, pages, size);
   }
 
   has(key: Key): boolean {
-    return this.keyOrder.positions.has(key);
+    return this.get(key) !== undefined;
   }
 
   get(key: Key): Value | undefined {
@@ -150,26 +128,35 @@ class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
   }
 
   forEach(visit: (value: Value, key: Key, map: ReadonlyMap<Key, Value>) => void): void {
-    this.keyOrder.keys.forEach((key, position) => visit(this.#valueAt(position), key, this));
+    this.keyOrder.keys.forEach((key, position) => {
+      const value = this.#valueAt(position);
+      if (value !== undefined) visit(value, key, this);
+    });
   }
 
   keys(): MapIterator<Key> {
-    return this.keyOrder.positions.keys();
+    return this.#list((_value, key) => key);
   }
 
   values(): MapIterator<Value> {
-    return this.keyOrder.keys.map((_, position) => this.#valueAt(position)).values();
+    return this.#list((value) => value);
   }
 
   entries(): MapIterator<[Key, Value]> {
-    return this.keyOrder.keys.map((key, position): [Key, Value] => [key, this.#valueAt(position)]).values();
+    return this.#list((value, key) => [key, value]);
   }
 
   [Symbol.iterator](): MapIterator<[Key, Value]> {
     return this.entries();
   }
 
-  #valueAt(position: number): Value {
-    return this.pages[Math.floor(position / pageSize)]?.[position % pageSize] as Value;
+  #list<Item>(itemOf: (value: Value, key: Key) => Item): MapIterator<Item> {
+    const items: Item[] = [];
+    this.forEach((value, key) => items.push(itemOf(value, key)));
+    return items.values();
+  }
+
+  #valueAt(position: number): Value | undefined {
+    return this.pages[Math.floor(position / pageSize)]?.[position % pageSize];
   }
 }

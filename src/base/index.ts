@@ -5,12 +5,12 @@
  * two folders need (equality, order, a heap). Promises purity: no timers, no sockets, no process. Refuses what belongs
  * to a domain and what only one folder uses.
  */
-export { append } from './append.ts';
+export { append, flatten } from './append.ts';
 export { assert, unreachable } from './assert.ts';
-export { Caches, isSameInputs, Lookup } from './caches.ts';
+export { Caches, isSameInputs, summing } from './caches.ts';
 export { formatTime, pause, type Clock, type Timers } from './clock.ts';
 export { diffLists, type ListChanges } from './diff-lists.ts';
-export { inOrderOf, listEdits, summing, withEdits } from './edited-map.ts';
+export { emptyMap, inOrderOf, listEdits, withEdits } from './edited-map.ts';
 export {
   LvsError,
   errorCodes,
@@ -56,3 +56,4 @@ export { objectKey, parseObjectKey, type ObjectKey, type ObjectName } from './ob
 export type { Problem } from './problem.ts';
 export { isSameList, isSameMap } from './same.ts';
 export { compareText, formatCount, formatNumber } from './text.ts';
+export { runAtOnce, type Sliced } from './sliced.ts';

@@ -136,8 +136,7 @@ export class FolderSource {
   #holdMassRemoval(before: Objects, read: Objects, askedMs: number): Objects {
     const { clock, logger, removalLimits } = this.#options;
     const last = this.#held;
-    // Edits remove no name.
-    if (last === undefined && listEdits(before, read) !== undefined) return read;
+    if (last === undefined && listEdits(before, read).every(({ is }) => is !== undefined)) return read;
     const list = compareNames(before, read);
     const held = evaluateRemoval({ ...list, askedMs, nowMs: clock.monotonicMs() }, last, removalLimits);
     const { removed, knownCount } = list;

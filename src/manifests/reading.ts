@@ -139,10 +139,11 @@ export function regroupResources(
   before: ReadonlyMap<string, ManifestObject>,
   after: ReadonlyMap<string, ManifestObject>,
 ): GroupedResources | undefined {
-  const edits = listEdits(before, after)?.filter(({ was, is }) => was.resource !== is.resource);
-  if (edits === undefined || edits.length > mostRegrouped) return undefined;
+  const edits = listEdits(before, after).filter(({ was, is }) => was?.resource !== is?.resource);
+  if (edits.length > mostRegrouped) return undefined;
   let result = grouped;
   for (const { was, is } of edits) {
+    if (was === undefined || is === undefined) return undefined;
     const name = listOfKind[is.resource.kind];
     if (name === undefined) return undefined;
     const list: readonly Resource[] = result[name];

@@ -166,6 +166,10 @@ export const directorMetrics = {
     type: 'counter',
     help: 'Repairs of entries that another program modified.',
   },
+  lvs_director_resync_repairs_total: {
+    type: 'counter',
+    help: 'Changes of the desired state that only the periodic resync caused. Each repairs one that the director had missed.',
+  },
   lvs_director_netlink_requests_total: {
     type: 'counter',
     help: 'IPVS requests to the kernel. Each change counts as one, and so does each service that is read.',

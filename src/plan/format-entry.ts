@@ -2,3 +2,7 @@
 export function formatEntry(service: string, realServer: string): string {
   return `${service} ${realServer}`;
 }
+
+export function serviceOfEntry(entry: string): string {
+  return entry.slice(0, entry.lastIndexOf(' '));
+}

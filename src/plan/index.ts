@@ -10,13 +10,10 @@
  */
 export { reservedReason } from './addresses/reserved-addresses.ts';
 export { compareByAge } from './age.ts';
-export { computeDesiredState } from './desired/desired.ts';
+export { computeDesiredState, planServices } from './desired/desired.ts';
+export { keyResources, listLazily } from './desired/keyed-resources.ts';
 export { computeChanges } from './changes/changes.ts';
-export {
-  effectiveVirtualService,
-  EffectiveVirtualServices,
-  type EffectiveList,
-} from './services/effective-virtual-service.ts';
+export { effectiveVirtualService } from './services/effective-virtual-service.ts';
 export { adoptFromStatuses } from './addresses/adopt-from-statuses.ts';
 export { doPortsOverlap } from './addresses/claims.ts';
 export { AddressWishes } from './addresses/match-requests.ts';
@@ -69,7 +66,7 @@ export { effectiveWeightOf, advisedWeightUnit, sharedWeights } from './real-serv
 export { addVipProbes } from './checks/vip-probes.ts';
 export type { VipProbe } from './types.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';
-export { applyHealth, noHealthMemory, updateHealth, type AppliedHealth } from './health/apply-health.ts';
+export { applyHealth, noHealthMemory } from './health/apply-health.ts';
 export {
   describeFailure,
   describeHealth,
@@ -84,7 +81,6 @@ export { quorumOf } from './checks/health-policy.ts';
 export { checkProblem, serverCheck } from './checks/server-check.ts';
 export {
   describeChecks,
-  isEditWithSameChecks,
   isSameChecks,
   listCheckedServers,
   type CheckedServer,
@@ -101,7 +97,7 @@ export {
   withdrawRoutedVips,
   withdrawUnservedVips,
 } from './health/withdrawal.ts';
-export { formatEntry } from './format-entry.ts';
+export { formatEntry, serviceOfEntry } from './format-entry.ts';
 export { defaultDrainSettings, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
@@ -143,7 +139,9 @@ export {
   type DrainRecord,
   type DrainSettings,
   type HealthPolicy,
+  type KeyedResources,
   type MarkAllocation,
+  type PlanInput,
   type NamespaceLabels,
   type ObservedState,
   type Rejection,

@@ -55,6 +55,28 @@ export interface Resources {
   readonly unreadableVirtualServices?: readonly string[] | undefined;
 }
 
+/** The kinds of which there can be thousands, by `namespace/name`. The plan visits the keys that were edited. */
+export interface KeyedResources {
+  readonly virtualServices: ReadonlyMap<string, VirtualServiceResource>;
+  readonly realServers: ReadonlyMap<string, RealServerResource>;
+  readonly realServerSlices: ReadonlyMap<string, RealServerSliceResource> | undefined;
+  readonly pendingVirtualServices: ReadonlyMap<string, VirtualServiceResource>;
+  /** The place of each RealServer in its list, which some schedulers follow. @default the order of their arrival */
+  readonly serverOrder?: ReadonlyMap<string, number>;
+  /** By address. */
+  readonly addressRecords: ReadonlyMap<string, VirtualAddressSpec>;
+}
+
+/** The version in effect of each object that can fall back to an older one. */
+export type AcceptedVersions = Pick<KeyedResources, 'virtualServices' | 'realServers'>;
+
+export interface PlanInput
+  extends KeyedResources, Omit<DesiredStateInput, keyof KeyedResources | 'lastAccepted'> {
+  readonly lastAccepted?: AcceptedVersions | undefined;
+  /** The VirtualServices to plan again although nothing has changed. @default none */
+  readonly resync?: readonly string[] | undefined;
+}
+
 export type NamespaceLabels = ReadonlyMap<string, Readonly<Record<string, string>>>;
 
 /** What a director knows about its host. `director` reads it, and it changes rarely. */
@@ -368,8 +390,8 @@ export interface VirtualServiceDraft {
 export interface AcceptedServices {
   /** The services without their real servers, by `namespace/name`. */
   readonly drafts: ReadonlyMap<string, VirtualServiceDraft>;
-  /** The resources of `drafts`. */
-  readonly resources: readonly VirtualServiceResource[];
+  /** The VIPs of `drafts`. */
+  readonly vips: ReadonlyMap<IpAddress, IpAddress>;
   /** The pool of each VIP of a draft; undefined if no pool that admits the namespace has it any more. */
   readonly poolNames: ReadonlyMap<string, readonly (string | undefined)[]>;
   readonly bindings: readonly VipBinding[];
@@ -402,6 +424,7 @@ export interface DesiredState {
   readonly allocations: Allocations;
   /** The version in effect of every object. Pass it as `lastAccepted` to the next call. */
   readonly accepted: Pick<Resources, 'virtualServices' | 'realServers' | 'addressPools'>;
+  readonly acceptedVersions: AcceptedVersions;
 }
 
 /** One draining real server. Times are wall-clock milliseconds, because the state file keeps them across restarts. */

@@ -51,15 +51,45 @@ describe('a map with edits', () => {
             expected.filter(({ was, is }) => was !== is),
           );
           assert.equal(sum(after), sum(new Map(after)));
-          assert.equal(listEdits(new Map(before), after), undefined);
-          assert.deepEqual(inOrderOf(after, new Set([200, 3, 17])), [3, 17, 200]);
+          assert.deepEqual(listEdits(new Map(before), after), listEdits(before, after));
+          assert.deepEqual(inOrderOf(after, new Map([200, 3, 17].map((key) => [key, true]))), [3, 17, 200]);
         }
       }),
       { numRuns: 10 },
     );
   });
 
-  it('refuses a new key, which would have no place in the order', () => {
-    assert.throws(() => withEdits(new Map([[1, {}]]), new Map([[2, {}]])), /adds a key/);
+  it('gains and loses keys, and forgets those that it has lost', () => {
+    let map: ReadonlyMap<number, number> = new Map();
+    for (let key = 0; key < 1000; key++) {
+      const before = map;
+      map = withEdits(
+        map,
+        new Map([
+          [key, key],
+          [key - 50, undefined],
+        ]),
+      );
+      const gone = key < 50 ? [] : [{ key: key - 50, was: key - 50, is: undefined }];
+      assert.deepEqual(
+        listEdits(before, map).toSorted((a, b) => a.key - b.key),
+        [...gone, { key, was: undefined, is: key }],
+      );
+      assert.deepEqual(
+        [before.has(key), map.size, [...map].length],
+        [false, Math.min(key + 1, 50), map.size],
+      );
+    }
+    assert.ok(JSON.stringify(map).length < 3000);
+    assert.equal(
+      withEdits(
+        map,
+        new Map([
+          [999, 999],
+          [0, undefined],
+        ]),
+      ),
+      map,
+    );
   });
 });

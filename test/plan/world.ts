@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import {
-  type AddressPoolResource,
-  type RealServerResource,
-  type RealServerSliceResource,
-  type VirtualServiceResource,
+import type {
+  AddressPoolResource,
+  RealServerResource,
+  RealServerSliceResource,
+  VirtualServiceResource,
 } from '../../src/api/index.ts';
 import { Caches, ipFamily, isSameList, parseCidr, withEdits, type IpAddress } from '../../src/base/index.ts';
 import {
@@ -137,9 +137,22 @@ export function desire(input: Partial<DesiredStateInput>, caches = sharedCaches)
   );
 }
 
-/** Makes a desired state comparable with `deepEqual`, whether or not its services are an edit of earlier ones. */
-export function withPlainMap(state: DesiredState): DesiredState {
-  return { ...state, services: new Map(state.services) };
+const texts = new WeakMap<object, string>();
+
+/** Makes immutable results comparable, in whatever order their parts have appeared. */
+export function inAnyOrder(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  const known = texts.get(value);
+  if (known !== undefined) return known;
+  const parts =
+    Symbol.iterator in value
+      ? Array.from(value as Iterable<unknown>, inAnyOrder)
+      : Object.entries(value).flatMap(([name, field]) =>
+          field === undefined ? [] : `${name}: ${inAnyOrder(field)}`,
+        );
+  const text = `{${parts.toSorted().join('\n')}}`;
+  texts.set(value, text);
+  return text;
 }
 
 /** `reason object path` of every error, for tables. */

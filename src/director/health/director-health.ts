@@ -1,5 +1,14 @@
-import { Caches, isEqualJson, type Clock, type Logger, type Timers } from '../../base/index.ts';
-import { formatObjectRef, type ObjectRef, type ScriptSpec } from '../../api/index.ts';
+import {
+  Caches,
+  emptyMap,
+  isEqualJson,
+  keepIfEqual,
+  listEdits,
+  type Clock,
+  type Logger,
+  type Timers,
+} from '../../base/index.ts';
+import type { ObjectRef, ScriptSpec } from '../../api/index.ts';
 import {
   beginningFrom,
   Checker,
@@ -9,25 +18,24 @@ import {
   tlsReferences,
   type Beginning,
   type Check,
+  type CheckState,
   type Probe,
   type ProbeRecord,
-  type ProbeTotals,
   type ProberHealth,
-  type CheckState,
+  type ProbeTotals,
 } from '../../health/index.ts';
 import type { IpvsTable } from '../../ipvs/index.ts';
 import {
   applyHealth,
   describeChecks,
   hasProbeRoute,
-  isEditWithSameChecks,
   isSameChecks,
   listCheckedServers,
   noHealthMemory,
-  updateHealth,
+  serviceOfEntry,
   type CheckedServer,
   type DesiredState,
-  type AppliedHealth,
+  type DesiredVirtualService,
   type HealthMemory,
   type HealthView,
 } from '../../plan/index.ts';
@@ -61,10 +69,13 @@ export const noHealth: HealthState = {
 };
 
 /** The part of a `Checker` that this class needs. */
-export type HealthChecker = Pick<
+export interface HealthChecker extends Pick<
   Checker,
-  'setChecks' | 'stateOf' | 'statesVersion' | 'recordOf' | 'totals' | 'proberHealth' | 'close'
->;
+  'setChecks' | 'stateOf' | 'recordOf' | 'totals' | 'proberHealth' | 'close'
+> {
+  /** @returns undefined if any check state may have changed */
+  takeChanged(): readonly string[] | undefined;
+}
 
 /** The figures for the metrics, as of the last reconcile and the prober's last report. */
 export interface HealthNumbers {
@@ -85,11 +96,7 @@ export interface DirectorHealthOptions {
   readonly references?: CheckReferences | undefined;
 }
 
-interface HealthInputs {
-  /** The desired state before health checks are applied. */
-  readonly desired: DesiredState;
-  readonly isUplinkDown: boolean;
-}
+type Table = Pick<IpvsTable, 'get'>;
 
 interface Unasked {
   readonly check: CheckedServer['check'];
@@ -104,21 +111,20 @@ const latenessIntervalMs = 1000;
  */
 export class DirectorHealth {
   readonly #options: DirectorHealthOptions;
-  #checked: readonly CheckedServer[] = [];
+
   #services: DesiredState['services'] | undefined;
   #state: HealthState = noHealth;
-  /** The last result, if it left the health memory unchanged, and its inputs other than time. */
-  #stable: (HealthInputs & { readonly statesVersion: number; readonly answer: AppliedHealth }) | undefined;
   #lateness = { atMs: Number.NEGATIVE_INFINITY, isLate: false };
   /**
    * The check states of servers that cannot be probed yet because the kernel lacks the route for the probe, keyed by
    * `formatEntry`.
    */
-  #waiting: ReadonlyMap<string, CheckState> = new Map();
+  readonly #waiting = new Map<string, CheckState>();
+  #uses: ReadonlyMap<string, readonly ReferenceUse[]> = emptyMap;
   #referencesVersion = 0;
   readonly #filled = new WeakMap<Probe, Probe>();
   /** The initial state of checks that could not run yet, as of when they were added, keyed by `formatEntry`. */
-  #unasked = new Map<string, Unasked>();
+  readonly #unasked = new Map<string, Unasked>();
   readonly #transitions = new TransitionCounter();
 
   constructor(options: DirectorHealthOptions) {
@@ -132,14 +138,21 @@ export class DirectorHealth {
    */
   evaluate(
     desired: DesiredState,
-    table: IpvsTable,
+    table: Table,
     isUplinkDown: boolean,
     caches = new Caches(),
   ): StateWithHealth {
-    const { nowMs, wallMs } = this.#options;
-    this.#ask(desired.services, table, caches);
+    const { checkStates, nowMs, wallMs } = this.#options;
+    const reported = checkStates.takeChanged()?.map(serviceOfEntry);
+    const asked = this.#updateChecks(desired.services, table, caches);
     const now = nowMs();
-    const answer = this.#apply({ desired, isUplinkDown }, table, now, caches);
+    const view: HealthView = {
+      stateOf: (entry) => this.#waiting.get(entry) ?? checkStates.stateOf(entry),
+      weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
+      isUplinkDown,
+    };
+    const changed = reported && new Set([...reported, ...asked]);
+    const answer = applyHealth({ desired, view, memory: this.#state.memory, changed, nowMs: now }, caches);
     const { memory } = answer;
     const isProberLate = this.#isProberLate(now);
     this.#transitions.compare(this.#state.memory, memory);
@@ -152,35 +165,6 @@ export class DirectorHealth {
       health: this.#state,
       wakeInMs: answer.wakeAtMs === undefined ? undefined : Math.max(0, answer.wakeAtMs - now),
     };
-  }
-
-  /** Reuses the last result unless an input has changed, because there may be thousands of check states to compare. */
-  #apply(
-    { desired, isUplinkDown }: HealthInputs,
-    table: IpvsTable,
-    nowMs: number,
-    caches: Caches,
-  ): AppliedHealth {
-    const { checkStates } = this.#options;
-    const { statesVersion } = checkStates;
-    const { memory } = this.#state;
-    const last = this.#stable;
-    const isCurrent =
-      last?.isUplinkDown === isUplinkDown &&
-      last.statesVersion === statesVersion &&
-      nowMs < (last.answer.wakeAtMs ?? Infinity);
-    if (isCurrent && last.desired === desired) return last.answer;
-    const view: HealthView = {
-      stateOf: (entry) => this.#waiting.get(entry) ?? checkStates.stateOf(entry),
-      weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
-      isUplinkDown,
-    };
-    const updated = isCurrent ? updateHealth(last, { desired, view, nowMs }, caches) : undefined;
-    const answer = updated ?? applyHealth({ desired, view, memory, nowMs }, caches);
-    // After `applyHealth`, a changed memory can lead to a different result, so it is not cached.
-    const isStable = updated !== undefined || answer.memory === memory;
-    this.#stable = isStable ? { desired, isUplinkDown, statesVersion, answer } : undefined;
-    return answer;
   }
 
   /** Recomputed at most once a second, because it iterates over all probes. */
@@ -206,69 +190,74 @@ export class DirectorHealth {
     await this.#options.checkStates.close();
   }
 
-  #ask(services: DesiredState['services'], table: IpvsTable, caches: Caches): void {
-    const { references, checkStates } = this.#options;
-    const hasNews = this.#referencesVersion !== (references?.version ?? 0);
+  /** Tells the prober about the services whose checks may have changed. @returns their keys */
+  #updateChecks(services: DesiredState['services'], table: Table, caches: Caches): ReadonlySet<string> {
     const last = this.#services;
-    const isFirst = last === undefined;
     this.#services = services;
-    if (!isFirst && this.#waiting.size === 0 && !hasNews && isEditWithSameChecks(last, services)) return;
-    const checked = listCheckedServers(services, caches);
-    const isSame = isSameChecks(checked, this.#checked);
-    this.#checked = checked;
-    if (isSame && this.#waiting.size === 0 && !hasNews) return;
-    const checks = this.#withProbeWay(describeChecks(checked, table, isFirst), table);
-    checkStates.setChecks(references === undefined ? checks : this.#fill(checks, services, references));
+    const edited = listEdits(last, services).filter(
+      ({ key, was, is }) => !isSameChecks(listCheckedServers(key, was), listCheckedServers(key, is)),
+    );
+    const keys = new Set([
+      ...edited.map(({ key }) => key),
+      ...[...this.#waiting.keys()].map(serviceOfEntry),
+      ...this.#followReferences(caches.map(usesOf, services)),
+    ]);
+    if (keys.size === 0) return keys;
+    const listIn = (map: typeof last) => [...keys].flatMap((key) => listCheckedServers(key, map?.get(key)));
+    const checked = new Map(listIn(services).map((one) => [one.entry, one]));
+    const gone = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
+    for (const entry of gone) {
+      this.#waiting.delete(entry);
+      this.#unasked.delete(entry);
+    }
+    const checks = describeChecks([...checked.values()], table, last === undefined).flatMap((described) => {
+      const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
+      return one === undefined || check === undefined ? [] : this.#fill(check, one);
+    });
+    this.#options.checkStates.setChecks(checks, [...gone, ...this.#waiting.keys()]);
+    return keys;
+  }
+
+  /** @returns the services whose references may have new contents */
+  #followReferences(uses: ReadonlyMap<string, readonly ReferenceUse[]>): Iterable<string> {
+    const { references } = this.#options;
+    if (references === undefined) return [];
+    const hasNews = this.#referencesVersion !== references.version;
+    if (uses !== this.#uses) references.want(distinct([...uses.values()].flat()));
+    this.#uses = uses;
+    this.#referencesVersion = references.version;
+    return hasNews ? uses.keys() : [];
   }
 
   /**
-   * Returns the checks that can run now. If a probe has no route in the kernel yet, its server keeps its last or
-   * initial check state, and the check later resumes from that.
+   * While a probe has no route in the kernel, its server keeps its last or initial check state, and the check later
+   * resumes from that.
    */
-  #withProbeWay(checks: readonly Check[], table: IpvsTable): readonly Check[] {
+  #unlessWaiting(check: Check, table: Table): Check | undefined {
     const { checkStates, nowMs } = this.#options;
-    const waiting = new Map<string, CheckState>();
-    const askable = checks.flatMap((check, index) => {
-      const held = this.#waiting.get(check.id);
-      const asked = this.#checked[index];
-      if (asked === undefined || hasProbeRoute(asked.check, table))
-        return held === undefined ? [check] : [{ ...check, beginning: beginningFrom(held) }];
-      waiting.set(
+    const held = this.#waiting.get(check.id);
+    if (!hasProbeRoute(check, table)) {
+      this.#waiting.set(
         check.id,
         held ?? checkStates.stateOf(check.id) ?? firstCheckState(check.beginning, nowMs()),
       );
-      return [];
-    });
-    this.#waiting = waiting;
-    return askable;
+      return undefined;
+    }
+    this.#waiting.delete(check.id);
+    return held === undefined ? check : { ...check, beginning: beginningFrom(held) };
   }
 
   /** Adds the contents of references. Most checks have none and stay unchanged. */
-  #fill(
-    checks: readonly Check[],
-    services: DesiredState['services'],
-    references: CheckReferences,
-  ): readonly Check[] {
-    const referring = new Map(
-      this.#checked.flatMap((one) =>
-        tlsReferences(one.check.probe.spec.tls) === undefined ? [] : [[one.entry, one] as const],
-      ),
-    );
-    references.want(usesOf([...referring.values()], services));
-    this.#referencesVersion = references.version;
-    const unasked = new Map<string, Unasked>();
-    const filled = checks.map((check) => {
-      const one = referring.get(check.id);
-      if (one === undefined) return check;
-      const probe = this.#fillProbe(check.probe, one, references);
-      const before = this.#unasked.get(check.id);
-      const beginning =
-        before !== undefined && isEqualJson(before.check, one.check) ? before.beginning : check.beginning;
-      if (probe === check.probe) unasked.set(check.id, { check: one.check, beginning });
-      return { ...check, probe, beginning };
-    });
-    this.#unasked = unasked;
-    return filled;
+  #fill(check: Check, one: CheckedServer): Check {
+    const { references } = this.#options;
+    const before = this.#unasked.get(check.id);
+    this.#unasked.delete(check.id);
+    if (references === undefined || tlsReferences(check.probe.spec.tls) === undefined) return check;
+    const probe = this.#fillProbe(check.probe, one, references);
+    const beginning =
+      before !== undefined && isEqualJson(before.check, one.check) ? before.beginning : check.beginning;
+    if (probe === check.probe) this.#unasked.set(check.id, { check: one.check, beginning });
+    return { ...check, probe, beginning };
   }
 
   /** Returns the same object for the same probe, because probes are compared by identity. */
@@ -283,20 +272,21 @@ export class DirectorHealth {
   }
 }
 
-/** Lists the distinct references of each VirtualService. */
 function usesOf(
-  referring: readonly CheckedServer[],
-  services: DesiredState['services'],
-): readonly ReferenceUse[] {
-  const uses = new Map<string, ReferenceUse>();
-  for (const { serviceKey, server, check } of referring) {
-    const object = services.get(serviceKey)?.owner;
-    const references = tlsReferences(check.probe.spec.tls);
-    if (object === undefined || references === undefined) continue;
-    const id = `${formatObjectRef(object)} ${JSON.stringify(references)}`;
-    if (!uses.has(id)) uses.set(id, { object, namespace: namespaceOf(server.owner), references });
-  }
-  return [...uses.values()];
+  { owner: object, realServers }: DesiredVirtualService,
+  _key: string,
+  _inputs: object,
+  last: readonly ReferenceUse[] | undefined,
+): readonly ReferenceUse[] | undefined {
+  const uses = [...realServers.values()].flatMap(({ owner, check }) => {
+    const references = tlsReferences(check?.probe.spec.tls);
+    return references === undefined ? [] : { object, namespace: namespaceOf(owner), references };
+  });
+  return uses.length === 0 ? undefined : keepIfEqual(last, distinct(uses));
+}
+
+function distinct(uses: readonly ReferenceUse[]): readonly ReferenceUse[] {
+  return [...new Map(uses.map((use) => [JSON.stringify(use), use])).values()];
 }
 
 function namespaceOf({ namespace }: ObjectRef): string {
@@ -308,8 +298,7 @@ export function knownStates(stateOf: (entry: string) => CheckState | undefined):
   const punctuality = { delayMs: 0, missed: 0, heldUpMs: 0 };
   return {
     stateOf,
-    // NaN equals no version, so every reconcile reads the check states again.
-    statesVersion: NaN,
+    takeChanged: () => undefined,
     setChecks: () => {},
     recordOf: () => undefined,
     totals: () => [],
@@ -320,11 +309,11 @@ export function knownStates(stateOf: (entry: string) => CheckState | undefined):
 
 /** Returns the initial check states, derived from the weights in the kernel. No probe changes them. */
 export function firstCheckStates(nowMs: () => number): HealthChecker {
-  let checkStates: ReadonlyMap<string, CheckState> = new Map();
+  const checkStates = new Map<string, CheckState>();
   return {
     ...knownStates((entry) => checkStates.get(entry)),
     setChecks: (checks) => {
-      checkStates = new Map(checks.map(({ id, beginning }) => [id, firstCheckState(beginning, nowMs())]));
+      for (const { id, beginning } of checks) checkStates.set(id, firstCheckState(beginning, nowMs()));
     },
   };
 }

@@ -28,11 +28,8 @@ export class TransitionCounter {
   }
 
   compare(before: HealthMemory, after: HealthMemory): void {
-    if (before === after) return;
-    const edited = listEdits(before.services, after.services)?.map(({ key, is }) => [key, is] as const);
-    for (const [key, health] of edited ?? after.services) {
-      const last = before.services.get(key);
-      if (last === undefined || last === health) continue;
+    for (const { was: last, is: health } of listEdits(before.services, after.services)) {
+      if (last === undefined || health === undefined) continue;
       for (const [serverKey, server] of health.servers) {
         const was = last.servers.get(serverKey);
         if (was !== undefined && was.isUp !== server.isUp) this.#count(server);

@@ -41,10 +41,8 @@ export class HealthTransitions {
     this.#last = memory;
     if (before === services) return;
     for (const key of this.#withoutQuorum) if (!services.has(key)) this.#withoutQuorum.delete(key);
-    const edited = listEdits(before, services)?.map(({ key, is }) => [key, is] as const);
-    for (const [key, health] of edited ?? services) {
-      const last = before.get(key);
-      if (health === undefined || last === health) continue;
+    for (const { key, was: last, is: health } of listEdits(before, services)) {
+      if (health === undefined) continue;
       yield* compareServers(key, last, health);
       yield* this.#compareQuorum(key, last, health);
     }

@@ -58,7 +58,7 @@ export interface ApplyResult {
  * object drains is removed regardless.
  */
 export async function applyChanges(changes: readonly Change[], options: ApplyOptions): Promise<ApplyResult> {
-  const { host: hands, gate, nowMs, desired } = options;
+  const { host, gate, nowMs, desired } = options;
   const applied: Change[] = [];
   const failures: ChangeFailure[] = [];
   const recordOutcome = (change: Change, outcome: OperationOutcome): void => {
@@ -87,7 +87,7 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
         !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired),
     );
     waiting += run.length - ready.length;
-    const outcomes = await applyRun(ready, hands);
+    const outcomes = await applyRun(ready, host);
     ready.forEach((change, index) => {
       const outcome = outcomes[index];
       if (outcome === undefined) return;
@@ -151,26 +151,26 @@ function selectOpen(
   });
 }
 
-async function applyRun(run: readonly Change[], hands: HostWriter): Promise<readonly OperationOutcome[]> {
+async function applyRun(run: readonly Change[], host: HostWriter): Promise<readonly OperationOutcome[]> {
   const [first] = run;
   if (first === undefined) return [];
   switch (first.type) {
     case 'setSysctl':
-      return hands.writeSysctls(
+      return host.writeSysctls(
         new Map(run.flatMap((change) => (change.type === 'setSysctl' ? [[change.path, change.value]] : []))),
       );
     case 'setPacketRules':
       return run.map((change) =>
-        attempt(() => change.type === 'setPacketRules' && hands.applyPacketRules(change.rules)),
+        attempt(() => change.type === 'setPacketRules' && host.applyPacketRules(change.rules)),
       );
     case 'bindVip':
-      return hands.bindVips(run.flatMap((change) => (change.type === 'bindVip' ? [change.binding] : [])));
+      return host.bindVips(run.flatMap((change) => (change.type === 'bindVip' ? [change.binding] : [])));
     case 'releaseVip':
-      return hands.releaseVips(
+      return host.releaseVips(
         run.flatMap((change) => (change.type === 'releaseVip' ? [change.binding] : [])),
       );
     case 'ipvs':
-      return hands.applyOperations(
+      return host.applyOperations(
         run.flatMap((change) => (change.type === 'ipvs' ? [change.operation] : [])),
       );
     default:

@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/index.ts';
+import type { Clock, Sliced } from '../../base/index.ts';
 
 /** The longest time for which other work in the process has to wait. */
 const sliceMs = 4;
@@ -11,6 +11,14 @@ export class EventLoopYield {
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
     this.#beganMs = clock.monotonicMs();
+  }
+
+  async run<Result>(work: Sliced<Result>): Promise<Result> {
+    for (;;) {
+      const step = work.next();
+      if (step.done === true) return step.value;
+      await this.yieldWhenDue();
+    }
   }
 
   async yieldWhenDue(): Promise<void> {

@@ -52,15 +52,24 @@ export interface FactsInput extends Pick<
 export function computeFacts(input: FactsInput): DirectorFacts {
   const { addresses, links, ownedVips, configuration } = input;
   // An address in the ledger remains a VIP even if it was re-added manually, because it may be serving.
-  const isOurs = (address: ObservedAddress): boolean =>
-    address.protocol === vipAddressProtocol ||
-    ownedVips.some((vip) => vip.vip === address.ip && vip.device === address.device);
+  const unmarked = new Set(
+    addresses.filter(({ protocol }) => protocol !== vipAddressProtocol).map(({ ip }) => ip),
+  );
+  const listed = new Set(
+    ownedVips.filter(({ vip }) => unmarked.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
+  );
+  const isOurs = ({ ip, device, protocol }: ObservedAddress): boolean =>
+    protocol === vipAddressProtocol || listed.has(`${ip} ${device}`);
   const hostAddresses = withoutAdoptable(addresses, configuration.failover).filter(
     (address) => !isOurs(address),
   );
   const uplinks = computeUplinks(links, hostAddresses, configuration);
+  // The interface of each pod has a link-local address, which can be neither a VIP nor a real server.
+  const usable = hostAddresses.filter(
+    ({ ip, device }) => !isLinkLocal(ip) || uplinks.some(({ name }) => name === device),
+  );
   return {
-    ownAddresses: [...new Set(hostAddresses.map((address) => address.ip))].toSorted(),
+    ownAddresses: [...new Set(usable.map((address) => address.ip))].toSorted(),
     additionalAddresses: input.cluster === undefined ? listAdditional(hostAddresses, uplinks) : [],
     directReturnAddresses:
       configuration.failover?.directors === undefined ? [] : listDirectReturn(hostAddresses, uplinks),
@@ -227,6 +236,6 @@ export function readFtpPorts(): readonly number[] {
   }
 }
 
-function isLinkLocal(ip: IpAddress): boolean {
+export function isLinkLocal(ip: IpAddress): boolean {
   return isInCidr(ip, linkLocal4) || isInCidr(ip, linkLocal6);
 }

@@ -311,7 +311,11 @@ export class Host implements HostWriter {
       this.#version++;
     }
     if (!isEqualJson(addresses, this.#addresses)) {
-      this.#addresses = addresses;
+      // Unchanged addresses keep their identity, so that the plan skips them.
+      const known = Map.groupBy(this.#addresses, ({ ip }) => ip);
+      this.#addresses = addresses.map(
+        (address) => known.get(address.ip)?.find((old) => isEqualJson(old, address)) ?? address,
+      );
       this.#version++;
     }
   }

@@ -1,4 +1,11 @@
-import { isLvsError, withEdits, type IpFamily, type LvsError } from '../../base/index.ts';
+import {
+  isEqualJson,
+  isLvsError,
+  listEdits,
+  withEdits,
+  type IpFamily,
+  type LvsError,
+} from '../../base/index.ts';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
@@ -100,11 +107,16 @@ export class KernelTable {
     this.#isLoaded = false;
     this.#fingerprint = this.#readFingerprint();
     const before = this.#table;
-    this.#table = new Map(this.#client.observeTable({ stats: false }));
-    const lost = [...before].filter(([key, { config }]) => hasOwnerFlag(config) && !this.#table.has(key));
+    const edits = listEdits(before, this.#client.observeTable({ stats: false })).filter(
+      ({ was, is }) => !isSameReading(was, is),
+    );
+    this.#table = withEdits(before, new Map(edits.map(({ key, is }) => [key, is])));
+    const lost = edits.filter(
+      ({ was, is }) => is === undefined && was !== undefined && hasOwnerFlag(was.config),
+    );
     if (lost.length > 0) {
       this.#losses++;
-      this.#missing = [...this.#missing, ...lost.map(([key]) => key)];
+      this.#missing = [...this.#missing, ...lost.map(({ key }) => key)];
     }
     this.#isLoaded = true;
     this.#unswept = [];
@@ -249,6 +261,18 @@ export class KernelTable {
   }
 }
 
+/** An unchanged service keeps its identity when the table is read again, so that no later step visits it. */
+function isSameReading(a?: ObservedVirtualService, b?: ObservedVirtualService): boolean {
+  if (a === undefined || b === undefined) return false;
+  return (
+    isSameVirtualServiceConfig(a.config, b.config) &&
+    isSameRealServers(a.realServers, b.realServers) &&
+    [...a.realServers].every(([key, { connections }]) =>
+      isEqualJson(connections, b.realServers.get(key)?.connections),
+    )
+  );
+}
+
 /** Tables up to this many services are read at once, which takes a few milliseconds. */
 const mostAtOnce = 64;
 
@@ -274,15 +298,7 @@ class TableDraft {
 
   /** Returns the table after all operations. */
   finish(): IpvsTable {
-    const edits = new Map<string, ObservedVirtualService>();
-    for (const [key, { was, is }] of this.#touched) if (was && is) edits.set(key, is);
-    if (edits.size === this.#touched.size) return withEdits(this.#table, edits);
-    const table = new Map(this.#table);
-    for (const [key, { is }] of this.#touched) {
-      if (is === undefined) table.delete(key);
-      else table.set(key, is);
-    }
-    return table;
+    return withEdits(this.#table, new Map([...this.#touched].map(([key, { is }]) => [key, is])));
   }
 
   fold(operation: IpvsOperation): void {

@@ -16,7 +16,7 @@ import { isDrained, type Maintenance, type MaintenanceProgress } from '../state/
 /** How often connections are counted while some are left. */
 const recheckMs = 1000;
 /** Timers may fire this much early. */
-const timerSlackMs = 20;
+export const timerSlackMs = 20;
 
 type MaintainedHost = Pick<Host, 'state' | 'traffic' | 'failover'>;
 
@@ -121,7 +121,7 @@ export function tableForHealth(
   table: IpvsTable,
   wanted: DesiredState,
   { drains }: Pick<Ledger, 'drains'>,
-): IpvsTable {
+): Pick<IpvsTable, 'get'> {
   const leaving = new Set(drains.map((drain) => formatEntry(drain.service, drain.realServer)));
   return tableWithoutMaintenance(table, wanted, (entry) => leaving.has(entry));
 }

@@ -1,4 +1,4 @@
-import { schedulerNames, type VirtualServiceResource } from '../../api/index.ts';
+import { schedulerNames } from '../../api/index.ts';
 
 /** Queries the kernel for a scheduler. If the module has to be loaded, the call takes tens of milliseconds. */
 export interface SchedulerProbe {
@@ -14,22 +14,17 @@ export class SchedulerCatalogue {
   readonly #probe: SchedulerProbe;
   readonly #isAvailable = new Map<string, boolean>();
   #named: ReadonlySet<string> = new Set();
-  #namedBy: readonly VirtualServiceResource[] = [];
 
   constructor(probe: SchedulerProbe) {
     this.#probe = probe;
   }
 
   /**
-   * Empty if the kernel has the schedulers of these objects. Otherwise all that it lacks, so that a message can offer
+   * Empty if the kernel has the schedulers that are in use. Otherwise all that it lacks, so that a message can offer
    * the others.
    */
-  unavailable(virtualServices: readonly VirtualServiceResource[]): readonly string[] {
-    const named =
-      virtualServices === this.#namedBy
-        ? this.#named
-        : new Set<string>(virtualServices.map(({ spec }) => spec.scheduler));
-    this.#namedBy = virtualServices;
+  unavailable(inUse: Iterable<string>): readonly string[] {
+    const named = new Set(inUse);
     for (const name of named) if (!this.#named.has(name)) this.#forgetMiss(name);
     this.#named = named;
     if ([...named].every((name) => this.#has(name))) return [];

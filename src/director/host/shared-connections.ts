@@ -2,6 +2,12 @@ import type { IpAddress } from '../../base/index.ts';
 import type { VirtualServiceKey } from '../../ipvs/index.ts';
 import { vipsByMark, type DesiredState } from '../../plan/index.ts';
 import type { Host } from './host.ts';
+import type { FailoverState } from '../../failover/index.ts';
+
+export interface SharingState extends FailoverState {
+  /** The number of known active connections to shared VIPs, or undefined if no other director shares them. */
+  readonly knownConnections: number | undefined;
+}
 
 /** How often the connections are counted. */
 const countMs = 30_000;

@@ -9,7 +9,7 @@ import { Peers, readKeyFile, type KeyReading } from '../../peers/index.ts';
 import { TransitionLog } from '../../runtime/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { DirectorAgent } from './agent.ts';
-import { BgpWatch } from './bgp-watch.ts';
+import { BgpFollower } from './bgp-follower.ts';
 import type { DirectorReadings } from '../endpoint/director-readings.ts';
 import { EvidenceWatch } from '../evidence/evidence-watch.ts';
 import { openConnectionFiles } from '../host/connection-files.ts';
@@ -32,6 +32,8 @@ import { startStats } from '../stats/start-stats.ts';
 import { TrafficReader } from '../endpoint/traffic-reader.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
 import type { WeightLoopOptions } from '../weights/weight-loop.ts';
+import { FailoverFollower } from './failover-follower.ts';
+import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
 /** Options of every director, with manifests and in a cluster. */
 export interface DirectorOptions {
@@ -117,7 +119,9 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       onWeights: () => agent.wake(),
       onBasisChange: () => statusReporter.refresh(),
     });
-    const bgp = new BgpWatch(options, host, () => agent.wake());
+    const bgp = new BgpFollower(options, () => agent.wake());
+    const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
+    const { evidence, follower } = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     const agent: DirectorAgent = new DirectorAgent({
       ...options,
       host,
@@ -125,8 +129,8 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       tableStore: openTableStore(options, backendOf(configuration)),
       health,
       weights,
-      scripts,
-      bgp,
+      // The election needs the state of BGP, and hooks need that of the election.
+      followers: [bgp, failover, scripts && runHooks(scripts), follower].filter((one) => one !== undefined),
       statusReporter,
     });
     const traffic = new TrafficReader({
@@ -134,7 +138,6 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       clock,
       current: () => ({ table: host.state.table, desired: agent.desired }),
     });
-    const evidence = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     let stopFiltering: (() => void) | undefined;
     const reports = new ReportPoller({ clock, logger });
     return {
@@ -226,6 +229,15 @@ function openChecks(
   };
 }
 
+function runHooks(scripts: DirectorScripts): Follower {
+  return {
+    follow({ declared, health }, { failover }) {
+      scripts.observe(declared, health.memory, failover);
+      return { problems: scripts.problems };
+    },
+  };
+}
+
 function openPeers(options: ActiveDirectorOptions): Peers {
   const { directors, keyFile, ttlCheck } = options.configuration.failover ?? {};
   const readKeys = (keyFile === undefined ? options.readKeys : undefined) ?? (() => readKeyFile(keyFile));
@@ -273,9 +285,10 @@ function openEvidenceWatch(
     readonly statusReporter: StatusReporter;
     readonly transitionLog: TransitionLog;
   },
-): EvidenceWatch {
+): { readonly evidence: EvidenceWatch; readonly follower: Follower } {
   const { host, statusReporter, transitionLog } = parts;
-  return new EvidenceWatch({
+  let last: Reconciled | undefined;
+  const evidence = new EvidenceWatch({
     traffic: host.traffic,
     files: openConnectionFiles(),
     conntrackLimit: new ConntrackLimit(configuration, logger),
@@ -283,10 +296,12 @@ function openEvidenceWatch(
     timers,
     logger,
     transitionLog,
-    current: () => {
-      const desired = statusReporter.current.lastReconcile?.desired;
-      return desired && { desired, host: host.state };
-    },
-    onEvidence: (evidence) => statusReporter.recordEvidence(evidence),
+    current: () => last,
+    onEvidence: (found) => statusReporter.recordEvidence(found),
   });
+  const follow = (reconciled: Reconciled): FollowerReport => {
+    last = reconciled;
+    return {};
+  };
+  return { evidence, follower: { follow } };
 }

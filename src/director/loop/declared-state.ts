@@ -1,18 +1,21 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { isEqualJson, isSameInputs, type Caches } from '../../base/index.ts';
+import type { DirectorConfiguration, VirtualServiceResource } from '../../api/index.ts';
+import { Caches, isEqualJson, isSameInputs, runAtOnce, type Clock } from '../../base/index.ts';
 import {
   addProbeServices,
   addVipProbes,
-  computeDesiredState,
   countServerEntries,
   forgetIdleLegacyMarks,
+  keyResources,
   listServedBefore,
   noteServedAddresses,
+  planServices,
   recallServedAddresses,
   type Allocations,
   type DesiredState,
-  type DesiredStateInput,
   type DirectorFacts,
+  type KeyedResources,
+  type PlanInput,
+  type Resources,
 } from '../../plan/index.ts';
 import { listAcceptingLocal } from '../host/accept-local.ts';
 import { computeFacts, readFtpPorts, type FactsInput } from '../host/facts.ts';
@@ -23,16 +26,17 @@ import { SchedulerCatalogue } from '../host/scheduler-catalogue.ts';
 import type { DesiredView } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { Ledger } from '../state/ledger.ts';
+import { EventLoopYield } from '../host/event-loop-yield.ts';
 
 export interface DeclaredStateOptions {
   readonly host: Host;
   readonly lastGood: Pick<LastGoodStore, 'load'>;
   readonly configuration: DirectorConfiguration;
+  readonly clock: Clock;
 }
 
-interface Inputs extends Pick<DesiredStateInput, 'facts' | 'allocations'> {
-  readonly resources: DesiredView['resources'];
-}
+/** A resync reaches each VirtualService within this time. */
+const resyncSeconds = 600;
 
 /** The desired state as the objects declare it. It keeps its identity until an input changes. */
 export class DeclaredState {
@@ -45,7 +49,9 @@ export class DeclaredState {
   #vrrpRole: DirectorFacts['vrrpRole'];
   /** What an earlier process left in the kernel. */
   #inherited: Pick<DirectorFacts, 'servedBefore' | 'entriesBefore'> | undefined;
-  #last: { readonly inputs: Inputs; readonly state: DesiredState } | undefined;
+  #last:
+    { readonly input: PlanInput; readonly planned: DesiredState; readonly state: DesiredState } | undefined;
+  #unsynced: string[] = [];
 
   constructor(options: DeclaredStateOptions, caches: Caches) {
     this.#options = options;
@@ -59,7 +65,7 @@ export class DeclaredState {
   }
 
   get uplinks(): DirectorFacts['uplinks'] {
-    return this.#last?.inputs.facts.uplinks ?? [];
+    return this.#last?.input.facts.uplinks ?? [];
   }
 
   /** Reads what changes too rarely for each reconcile: the kernel's memory reserve, and missing schedulers. */
@@ -68,32 +74,75 @@ export class DeclaredState {
     this.#schedulers.forgetMisses();
   }
 
-  compute(view: DesiredView, ledger: Ledger): DesiredState {
-    const { host, lastGood } = this.#options;
+  async compute(view: DesiredView, ledger: Ledger): Promise<DesiredState> {
+    const { host } = this.#options;
     const caches = this.#caches;
     // In a cluster, the controller notes which addresses were served.
     const allocations =
       view.cluster === undefined
         ? caches.memo(noteServed, ledger.allocations, { addresses: host.state.addresses })
         : ledger.allocations;
-    const inputs: Inputs = { resources: view.resources, facts: this.#readFacts(view, ledger), allocations };
+    const objects = view.objects ?? keyResources(view.resources, caches);
+    const { addressPools, namespaceLabels, unreadableVirtualServices } = view.resources;
+    const facts = this.#readFacts(view, objects, ledger);
+    const input = {
+      ...objects,
+      addressPools,
+      namespaceLabels,
+      unreadableVirtualServices,
+      facts,
+      allocations,
+    };
     const last = this.#last;
-    if (last !== undefined && isSameInputs(last.inputs, inputs)) return last.state;
-    const { resources, ...others } = inputs;
-    const state =
-      last === undefined
-        ? computeFirstState({ ...resources, ...others }, lastGood, host.state, caches)
-        : computeState({ ...resources, ...others, lastAccepted: last.state.accepted }, caches);
-    this.#last = { inputs, state };
+    if (last === undefined) return this.#planFirst(input, view.resources);
+    if (isSameInputs(last.input, { ...input, lastAccepted: last.input.lastAccepted })) return last.state;
+    return this.#plan({ ...input, lastAccepted: last.state.acceptedVersions });
+  }
+
+  /**
+   * Plans the next few VirtualServices again, from the same input, in case the plan has missed a change.
+   * @returns their names if the result differs, which is a bug
+   */
+  async resync(): Promise<readonly string[]> {
+    if (this.#last === undefined) return [];
+    const { input, planned } = this.#last;
+    if (this.#unsynced.length === 0) this.#unsynced = [...input.virtualServices.keys()];
+    const share = this.#options.configuration.driftCheckSeconds / resyncSeconds;
+    const names = this.#unsynced.splice(-Math.ceil(input.virtualServices.size * share));
+    await this.#plan(input, names);
+    return this.#last.planned === planned ? [] : names;
+  }
+
+  /**
+   * If objects are rejected, the versions that an earlier process accepted are read from disk, so that a bad edit does
+   * not stop a service. Services in the kernel keep their addresses, even if the ledger was lost.
+   */
+  async #planFirst({ allocations, ...others }: PlanInput, resources: Resources): Promise<DesiredState> {
+    const { host, lastGood } = this.#options;
+    const recalled = {
+      addresses: recallServedAddresses(allocations.addresses, resources, host.state),
+      marks: forgetIdleLegacyMarks(allocations.marks, resources.virtualServices, host.state.table),
+    };
+    const input = { ...others, allocations: isSameInputs(allocations, recalled) ? allocations : recalled };
+    const { refusals } = runAtOnce(planServices(input, this.#caches));
+    const hasErrors = refusals.some(({ severity }) => severity === 'error');
+    return this.#plan({
+      ...input,
+      lastAccepted: hasErrors ? keyResources(lastGood.load().resources, new Caches()) : undefined,
+    });
+  }
+
+  /** Plans the services of the objects, and adds those that this director's probes need. */
+  async #plan(input: PlanInput, resync?: readonly string[]): Promise<DesiredState> {
+    const planned = await new EventLoopYield(this.#options.clock).run(
+      planServices({ ...input, resync }, this.#caches),
+    );
+    const state = this.#caches.memo(addProbes, planned, { facts: input.facts });
+    this.#last = { input, planned, state };
     return state;
   }
 
-  /** Records that these allocations came from the last desired state, so that they do not trigger a recomputation. */
-  adoptAllocations(allocations: Allocations): void {
-    this.#last &&= { ...this.#last, inputs: { ...this.#last.inputs, allocations } };
-  }
-
-  #readFacts(view: DesiredView, ledger: Ledger): DirectorFacts {
+  #readFacts(view: DesiredView, { virtualServices }: KeyedResources, ledger: Ledger): DirectorFacts {
     const { host, configuration } = this.#options;
     const { state, failover } = host;
     const facts = this.#caches.memo(computeHostFacts, configuration, {
@@ -112,7 +161,9 @@ export class DeclaredState {
       synchronizesConnections: failover?.synchronizesConnections === true,
       ftpPorts: readFtpPorts(),
       vrrpPeers: failover?.peers,
-      unavailableSchedulers: this.#schedulers.unavailable(view.resources.virtualServices),
+      unavailableSchedulers: this.#schedulers.unavailable(
+        this.#caches.tally(schedulerOf, virtualServices).keys(),
+      ),
       cluster: view.cluster?.facts,
     });
     this.#inherited ??= { servedBefore: listServedBefore(state), entriesBefore: countServerEntries(state) };
@@ -133,10 +184,10 @@ function computeHostFacts(
   input: Omit<FactsInput, 'configuration'>,
   caches: Caches,
 ): DirectorFacts {
-  return caches.reuse(isSameFacts, configuration, computeFacts({ ...input, configuration }));
+  return caches.keep(computeFacts, computeFacts({ ...input, configuration }), isEqualJson);
 }
 
-const isSameFacts = (a: DirectorFacts, b: DirectorFacts): boolean => isEqualJson(a, b);
+const schedulerOf = ({ spec }: VirtualServiceResource) => [spec.scheduler];
 const extendFacts = (facts: DirectorFacts, more: Partial<DirectorFacts>): DirectorFacts => ({
   ...facts,
   ...more,
@@ -148,28 +199,6 @@ function noteServed(allocations: Allocations, { addresses }: Pick<HostState, 'ad
   return records === allocations.addresses ? allocations : { ...allocations, addresses: records };
 }
 
-/**
- * Computes the first desired state of a process. If objects are rejected, the versions that an earlier process accepted
- * are read from disk, so that a bad edit does not stop a service. Services in the kernel keep their addresses, even if
- * the ledger was lost.
- */
-function computeFirstState(
-  { allocations, ...resources }: Omit<DesiredStateInput, 'lastAccepted'>,
-  lastGood: Pick<LastGoodStore, 'load'>,
-  observed: Pick<HostState, 'table' | 'packetRules'>,
-  caches: Caches,
-): DesiredState {
-  const addresses = recallServedAddresses(allocations.addresses, resources, observed);
-  const marks = forgetIdleLegacyMarks(allocations.marks, resources.virtualServices, observed.table);
-  const isSame = addresses === allocations.addresses && marks === allocations.marks;
-  const input = { ...resources, allocations: isSame ? allocations : { addresses, marks } };
-  const declared = computeState(input, caches);
-  if (!declared.refusals.some((rejection) => rejection.severity === 'error')) return declared;
-  return computeState({ ...input, lastAccepted: lastGood.load().resources }, caches);
-}
-
-/** Computes one director's desired state: the services of the objects, plus those that its own probes need. */
-function computeState(input: DesiredStateInput, caches: Caches): DesiredState {
-  const probed = addProbeServices(computeDesiredState(input, caches), input.facts, caches);
-  return addVipProbes(probed, input.facts, caches);
+function addProbes(planned: DesiredState, { facts }: Pick<PlanInput, 'facts'>, caches: Caches): DesiredState {
+  return addVipProbes(addProbeServices(planned, facts, caches), facts, caches);
 }

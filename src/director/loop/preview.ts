@@ -1,5 +1,5 @@
 import type { DirectorConfiguration } from '../../api/index.ts';
-import { assert, LvsError, type Clock, type Logger, type Timers } from '../../base/index.ts';
+import { LvsError, type Clock, type Logger, type Timers } from '../../base/index.ts';
 import { connectCluster, type ConnectClusterOptions } from '../../cluster/index.ts';
 import { DrainedServers, openManifestFolder } from '../../manifests/index.ts';
 import { formatPlan } from '../../plan/index.ts';
@@ -127,7 +127,6 @@ async function previewReconcile(
     const { ledger, damage } = readLedgerOnly(options.stateDirectory);
     if (damage !== undefined) warnUnusable(options.logger, damage);
     const pass = await planner.plan(ledger, { isFull: true, isDriftCheck: true });
-    assert(pass.plan !== undefined, 'the first pass has a plan');
     return {
       lines: formatPlan(pass.plan),
       hasChanges: pass.plan.changes.length > 0,

@@ -1,16 +1,16 @@
-import { Caches, type Clock } from '../../base/index.ts';
+import { Caches } from '../../base/index.ts';
 import {
   computeChanges,
   findLostVips,
+  formatEntry,
   hasRoutedVips,
   quiesceDirector,
   withdrawRoutedVips,
   withdrawUnservedVips,
-  formatEntry,
   type ChangePlan,
   type DesiredState,
-  type PeerFacts,
   type DrainRecord,
+  type PeerFacts,
 } from '../../plan/index.ts';
 import { noHealth, type DirectorHealth, type HealthState } from '../health/director-health.ts';
 import { MaintenanceWatch, tableForHealth } from '../host/maintenance-watch.ts';
@@ -53,7 +53,8 @@ export interface ReconcilePlannerOptions extends DeclaredStateOptions {
   readonly health?: DirectorHealth | undefined;
   /** Undefined in a cluster, where the controller computes weights. */
   readonly weights?: Pick<DirectorWeights, 'apply'> | undefined;
-  readonly clock: Clock;
+  /** Everything that `plan` keeps between reconciles. @default new ones */
+  readonly caches?: Caches;
 }
 
 export interface HostCheck {
@@ -66,6 +67,8 @@ export interface HostCheck {
 /** What a reconcile has read, and what it will change. */
 export interface PlannedReconcile {
   readonly view: DesiredView;
+  /** The desired state as the objects describe it. */
+  readonly declared: DesiredState;
   /** The desired state of the kernel, with health checks and maintenance applied. */
   readonly desired: DesiredState;
   readonly health: HealthState;
@@ -74,8 +77,7 @@ export interface PlannedReconcile {
   /** The current maintenance, if any. */
   readonly maintenance: Maintenance | undefined;
   readonly progress: MaintenanceProgress | undefined;
-  /** Undefined if nothing has changed since a reconcile that left nothing to do. */
-  readonly plan: ChangePlan | undefined;
+  readonly plan: ChangePlan;
 }
 
 /** An election takes up to four adverts, and routers and neighbours need a few seconds to follow it. */
@@ -84,38 +86,26 @@ function computeHandOverMs(advertMilliseconds = 0): number {
 }
 const noDirectors: readonly PeerFacts[] = [];
 
-/** The result of applying a plan. */
-export interface ReconcileOutcome {
-  readonly ledger: Ledger;
-  /** Whether the kernel has accepted all changes. */
-  readonly isWithoutFailure: boolean;
-  /** Whether nothing is left to do before `wakeAtMs`. */
-  readonly isDone: boolean;
-  /** The wall-clock time at which the next reconcile is due, if any. */
-  readonly wakeAtMs: number | undefined;
-}
-
 /**
  * The read-only half of a reconcile: it reads the host and the objects, and computes the changes. The director and
  * `lvs-operator plan` share it, so `plan` prints exactly what the director does.
  */
 export class ReconcilePlanner {
   readonly #options: ReconcilePlannerOptions;
-  /** Everything that `plan` keeps between reconciles. */
-  readonly #caches = new Caches();
+  readonly #caches: Caches;
   readonly #declared: DeclaredState;
   readonly #uplinks = new UplinkWatch();
   readonly #drainCounts = new DrainCounts();
   readonly #maintenance: MaintenanceWatch;
-  /** The last reconcile that left nothing to do until `untilMs`. */
-  #idle:
-    (PlannedReconcile & { readonly hostVersion: number; readonly untilMs: number | undefined }) | undefined;
+  /** When the drains of the last plan need new connection counts, in wall-clock time. */
+  #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
   #previous: ({ readonly desired: DesiredState } & Pick<ChangePlan, 'packetRules' | 'sysctls'>) | undefined;
   #healthWakeAtMs: number | undefined;
 
   constructor(options: ReconcilePlannerOptions) {
     this.#options = options;
+    this.#caches = options.caches ?? new Caches();
     this.#declared = new DeclaredState(options, this.#caches);
     this.#maintenance = new MaintenanceWatch(options.host);
   }
@@ -147,31 +137,20 @@ export class ReconcilePlanner {
       isComplete: view.isComplete,
     });
     if (sharing !== undefined) host.conflicts.followSharing(sharing, startMs);
-    // Connection counts decide when a drain ends. They are read once a second, and whenever drains may have changed.
-    const mustCount =
-      check.isDriftCheck ||
-      this.#idle?.view.resources !== view.resources ||
-      clock.wallMs() >= (this.#idle.untilMs ?? Number.POSITIVE_INFINITY);
     host.observe(check);
-    if (mustCount) await host.countDraining(this.#drainCounts.take(ledger.drains, true));
+    const isCountDue = check.isDriftCheck || clock.wallMs() >= this.#countAtMs;
+    await host.countDraining(this.#drainCounts.take(ledger.drains, isCountDue));
     const nowMs = clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
-    const declared = this.#declared.compute(view, ledger);
-    const { desired, health, hasHealthyServers } = this.#evaluate(
+    const declared = await this.#declared.compute(view, ledger);
+    const { health, hasHealthyServers, ...evaluated } = this.#evaluate(
       weights === undefined ? declared : await weights.apply(declared, this.#caches),
       ledger,
       maintenance,
     );
+    const desired = this.#caches.keep(ReconcilePlanner, evaluated.desired);
     const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
-    const planned = { view, desired, health, hasHealthyServers, maintenance, progress, plan: undefined };
-    if (this.#idle !== undefined && this.#isIdle(planned) && !(mustCount && ledger.drains.length > 0)) {
-      this.#idle = { ...this.#idle, view };
-      return planned;
-    }
-
-    // A server that was quiesced a moment ago has connections that were not counted yet.
-    if (!mustCount) await host.countDraining(this.#drainCounts.take(ledger.drains, false));
     // With thousands of servers the steps before and after this line take tens of milliseconds each.
     await new Promise((resolve) => setImmediate(resolve));
     const plan = computeChanges(
@@ -189,36 +168,18 @@ export class ReconcilePlanner {
       ledger.sysctlsBefore,
       this.#caches,
     );
-    return { ...planned, plan };
+    this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
+    return { view, declared, desired, health, hasHealthyServers, maintenance, progress, plan };
   }
 
-  /** Must be called after the changes of a plan were applied. The next plan starts from it. */
-  finish(planned: PlannedReconcile, { ledger, isWithoutFailure, isDone, wakeAtMs }: ReconcileOutcome): void {
-    const { plan, desired } = planned;
-    if (plan === undefined) return;
-    this.#declared.adoptAllocations(ledger.allocations);
-    if (isWithoutFailure) this.#previous = { desired, packetRules: plan.packetRules, sysctls: plan.sysctls };
-    const hostVersion = this.#options.host.state.version;
-    this.#idle = isDone ? { ...planned, hostVersion, untilMs: wakeAtMs } : undefined;
+  /** Must be called when the kernel has accepted a plan. Later differences from it count as drift. */
+  noteApplied({ desired, plan: { packetRules, sysctls } }: PlannedReconcile): void {
+    this.#previous = { desired, packetRules, sysctls };
   }
 
-  /** Forces the next reconcile to compute a plan, even if nothing has changed. */
-  forgetIdle(): void {
-    this.#idle = undefined;
-  }
-
-  /** Whether nothing has changed since the last reconcile that left nothing to do. */
-  #isIdle({ view, desired, health, maintenance }: PlannedReconcile): boolean {
-    const last = this.#idle;
-    return (
-      last !== undefined &&
-      last.desired === desired &&
-      last.health === health &&
-      last.maintenance === maintenance &&
-      // While lists are incomplete nothing is removed, so completion can lead to changes.
-      last.view.isComplete === view.isComplete &&
-      last.hostVersion === this.#options.host.state.version
-    );
+  /** See `DeclaredState.resync`. */
+  resync(): Promise<readonly string[]> {
+    return this.#declared.resync();
   }
 
   /** Whether maintenance has only just begun. Clients need this director until they move to another. */

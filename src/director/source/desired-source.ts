@@ -1,6 +1,6 @@
-import type { UndatedCondition, ObjectRef } from '../../api/index.ts';
+import type { ObjectRef, UndatedCondition } from '../../api/index.ts';
 import type { Problem } from '../../base/index.ts';
-import type { ClusterFacts, Resources } from '../../plan/index.ts';
+import type { ClusterFacts, KeyedResources, Resources } from '../../plan/index.ts';
 import type { OwnDirector } from '../state/maintenance.ts';
 
 /**
@@ -21,6 +21,8 @@ export interface DesiredSource {
 
 export interface DesiredView {
   readonly resources: Resources;
+  /** The same objects by key. @default the keys are found by comparing the lists with the last ones */
+  readonly objects?: KeyedResources;
   readonly problems: readonly ProblemStatus[];
   readonly status: SourceStatus;
   /** The condition of the source itself. */

@@ -1,35 +1,24 @@
+import { formatObjectRef } from '../../api/index.ts';
 import {
-  addressOfName,
-  formatObjectRef,
-  type VirtualAddressResource,
-  type VirtualServiceResource,
-} from '../../api/index.ts';
-import {
+  Caches,
   formatTime,
   isEqualJson,
-  keepIfEqual,
   parseObjectKey,
   type Clock,
   type IpAddress,
   type Timers,
 } from '../../base/index.ts';
 import { computeClusterFacts, type WatchedKind } from '../../cluster/index.ts';
-import {
-  EffectiveVirtualServices,
-  type AddressRecords,
-  type ClusterFacts,
-  type NamespaceLabels,
-  type Resources,
-} from '../../plan/index.ts';
-import { isRead, conditionOfCluster, type KindHealth } from './cluster-health.ts';
+import type { ClusterFacts, NamespaceLabels, Resources } from '../../plan/index.ts';
+import { conditionOfCluster, isRead, type KindHealth } from './cluster-health.ts';
 import type { ControllerWatch } from './controller-watch.ts';
 import { clusterKindList, type ClusterKinds } from './cluster-kinds.ts';
 import type { DesiredSource, DesiredView, ProblemStatus } from './desired-source.ts';
 import type { OwnDirector } from '../state/maintenance.ts';
-import { KnownAddresses } from './known-addresses.ts';
 import type { LastGood } from '../state/last-good.ts';
 import type { StoredDirector } from './own-director.ts';
 import type { StoreChange } from '../../kube/index.ts';
+import { ClusterObjects, listResources } from './cluster-objects.ts';
 
 export interface KubeSourceOptions {
   readonly kinds: ClusterKinds;
@@ -67,14 +56,10 @@ const patienceMs = 3000;
  */
 export class KubeSource implements DesiredSource {
   readonly #options: KubeSourceOptions;
-  readonly #effective = new EffectiveVirtualServices();
-  readonly #knownAddresses: KnownAddresses;
+  readonly #objects: ClusterObjects;
+  readonly #caches = new Caches();
   readonly #subscriptions: readonly (() => void)[];
   #serverAddresses: readonly IpAddress[] = [];
-  #resources: Resources;
-  #stored: readonly VirtualServiceResource[] = [];
-  /** Derived from the stored VirtualAddresses. Undefined when it has to be rebuilt. */
-  #addressRecords: AddressRecords | undefined;
   #facts: ClusterFacts;
   #labels: NamespaceLabels;
   #view: DesiredView;
@@ -84,8 +69,6 @@ export class KubeSource implements DesiredSource {
   #lists = 0;
   #isStale = false;
   #areFactsStale = true;
-  /** The kinds whose lists in `#resources` may be outdated. */
-  readonly #staleKinds: Set<WatchedKind<unknown>>;
   /** The callbacks that wait for the first complete view. */
   readonly #waiters = new Set<() => void>();
   #burst: { readonly dueMs: number; readonly cancel: () => void } | undefined;
@@ -95,11 +78,9 @@ export class KubeSource implements DesiredSource {
   constructor(options: KubeSourceOptions) {
     this.#options = options;
     const { resources, cluster } = options.remembered;
-    this.#knownAddresses = new KnownAddresses(resources.virtualServices);
-    this.#staleKinds = new Set(clusterKindList(options.kinds));
+    this.#objects = new ClusterObjects(options.kinds, resources);
     this.#facts = cluster ?? noFacts;
     this.#labels = resources.namespaceLabels ?? new Map();
-    this.#resources = this.#rememberedResources();
     this.#view = this.#compute();
     this.#lastPublished = this.#view;
     const { nodes, namespaces, serviceCidrs, apiServerSlices } = options.kinds;
@@ -176,9 +157,8 @@ export class KubeSource implements DesiredSource {
       this.#readAt = formatTime(this.#options.clock.wallMs());
       this.#lists++;
     }
-    if (isRecord && !isEcho) this.#addressRecords = undefined;
     this.#areFactsStale ||= isOfFacts;
-    if (!isEcho) this.#staleKinds.add(kind);
+    if (!isEcho && change.kind !== 'listed') this.#objects.note(kind, change.key);
     this.#touch(isEcho || isRecord ? echoMs : burstMs);
   }
 
@@ -219,11 +199,12 @@ export class KubeSource implements DesiredSource {
     const watched = [virtualServices, realServers, realServerSlices, addressPools] as const;
     const isLive = watched.every(isSynced);
     if (this.#areFactsStale) this.#computeFacts();
-    this.#resources = isLive ? this.#storedResources() : this.#resources;
+    if (isLive) this.#objects.update();
     const health = this.#kindHealths();
     const isComplete = health.every(isRead);
     return {
-      resources: this.#resources,
+      resources: this.#listResources(isLive),
+      objects: this.#objects.current,
       problems: describeClusterProblems([...watched, kinds.bgpPeers]),
       status: { description, isComplete, readAt: this.#readAt, listNumber: this.#lists },
       condition: this.#conditionWithController(
@@ -263,42 +244,19 @@ export class KubeSource implements DesiredSource {
     return message === undefined ? condition : { ...condition, reason: 'ControllerSilent', message };
   }
 
-  #rememberedResources(): Resources {
-    const { resources } = this.#options.remembered;
-    return {
-      ...this.#effective.take(resources.virtualServices),
-      realServers: resources.realServers,
-      addressPools: resources.addressPools,
-      bgpPeers: resources.bgpPeers ?? [],
-      realServerSlices: resources.realServerSlices ?? [],
-      namespaceLabels: this.#labels,
-    };
-  }
-
-  /** Returns the stored objects. The result and its lists keep their identity while their contents are unchanged. */
-  #storedResources(): Resources {
-    const { kinds } = this.#options;
-    const last = this.#resources;
-    if (this.#staleKinds.size === 0) return last;
-    const list = <Item>(kind: WatchedKind<Item>, before: readonly Item[]): readonly Item[] =>
-      this.#staleKinds.has(kind) ? keepIfEqual(before, [...kind.store.values()]) : before;
-    if (this.#staleKinds.has(kinds.virtualServices))
-      this.#stored = keepIfEqual(
-        this.#stored,
-        this.#knownAddresses.take([...kinds.virtualServices.store.values()]),
-      );
-    const resources: Resources = {
-      ...this.#effective.take(this.#stored),
-      realServers: list(kinds.realServers, last.realServers),
-      addressPools: list(kinds.addressPools, last.addressPools),
-      bgpPeers: isSynced(kinds.bgpPeers) ? list(kinds.bgpPeers, last.bgpPeers ?? []) : last.bgpPeers,
-      realServerSlices: list(kinds.realServerSlices, last.realServerSlices ?? []),
-      addressRecords: (this.#addressRecords ??= readAddressRecords(kinds.virtualAddresses.store.values())),
-      namespaceLabels: this.#labels,
-    };
-    this.#staleKinds.clear();
-    const names = Object.keys(resources) as (keyof Resources)[];
-    return names.every((name) => last[name] === resources[name]) ? last : resources;
+  /** The result and its lists keep their identity while their contents are unchanged. */
+  #listResources(isLive: boolean): Resources {
+    const {
+      kinds,
+      remembered: { resources },
+    } = this.#options;
+    const list = <Item>(kind: WatchedKind<Item>, known: readonly Item[] = []): readonly Item[] =>
+      this.#caches.keep(kind, isLive && isSynced(kind) ? [...kind.store.values()] : known, isEqualJson);
+    return this.#caches.memo(listResources, this.#objects.current, {
+      addressPools: list(kinds.addressPools, resources.addressPools),
+      bgpPeers: list(kinds.bgpPeers, resources.bgpPeers),
+      namespaceLabels: isLive ? this.#labels : resources.namespaceLabels,
+    });
   }
 
   /** Uses each kind from its first list on, and the last good state until then. */
@@ -353,15 +311,6 @@ const noFacts: ClusterFacts = {
 
 function isSynced({ store }: Pick<WatchedKind<unknown>, 'store'>): boolean {
   return store.state.kind === 'synced';
-}
-
-function readAddressRecords(objects: Iterable<VirtualAddressResource>): AddressRecords {
-  return Object.fromEntries(
-    [...objects].flatMap(({ metadata, spec }) => {
-      const ip = addressOfName(metadata.name);
-      return ip === undefined ? [] : [[ip, spec] as const];
-    }),
-  );
 }
 
 function isSameView(a: DesiredView, b: DesiredView): boolean {

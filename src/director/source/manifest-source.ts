@@ -16,10 +16,9 @@ import {
   groupResources,
   regroupResources,
   type DrainedServers,
-  type GroupedResources,
   type FolderState,
+  type GroupedResources,
   type ManifestFolder,
-  type ManifestObject,
   type ManifestProblem,
   type Severity,
 } from '../../manifests/index.ts';
@@ -39,8 +38,6 @@ export interface ManifestSourceOptions {
   readonly timers: Timers;
   readonly logger: Logger;
 }
-
-type Objects = ReadonlyMap<string, ManifestObject>;
 
 /** Provides the objects in a folder of manifests, and reports their problems in the status and the log. */
 export class ManifestSource implements DesiredSource {
@@ -159,7 +156,6 @@ export class ManifestSource implements DesiredSource {
     if (last !== undefined && isSameList([...last.brokenObjects.keys()], [...broken.keys()])) {
       const edited = regroupResources(this.#resources, last.objects, objects);
       if (edited !== undefined) return edited;
-      if (holdsSameResources(last.objects, objects)) return this.#resources;
     }
     return groupResources(objects.values(), broken.values());
   }
@@ -205,12 +201,6 @@ function conditionOfReading(
   const [held] = problems;
   if (held !== undefined) return { type, status: 'False', reason: held.reason, message: held.message };
   return { type, status: 'True', reason: 'Read', message: 'All manifests were read.' };
-}
-
-function holdsSameResources(a: Objects, b: Objects): boolean {
-  let isSame = a.size === b.size;
-  a.forEach(({ resource }, key) => (isSame &&= b.get(key)?.resource === resource));
-  return isSame;
 }
 
 /** A problem, or a note that is only logged. */

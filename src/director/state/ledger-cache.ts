@@ -55,9 +55,8 @@ export class LedgerCache {
       hasPacketRules,
       maintenance,
     });
-    if (this.#isBehind || !isSameProperty(before, this.#current)) this.#write();
-    else if (before !== this.#current || store.isMissing())
-      store.writeSoon(this.#current, (error) => this.#note(error));
+    if (this.#isBehind || store.isMissing() || !isSameProperty(before, this.#current)) this.#write();
+    else if (before !== this.#current) store.writeSoon(this.#current, (error) => this.#note(error));
   }
 
   /**
@@ -69,11 +68,6 @@ export class LedgerCache {
     if (drains.length === 0) return;
     this.#current = { ...this.#current, drains: drains.map((drain) => moveDrain(drain, byMs)) };
     this.#options.store.writeSoon(this.#current, (error) => this.#note(error));
-  }
-
-  /** Writes the ledger if the last write failed or the file is gone. */
-  ensureWritten(): void {
-    if (this.#isBehind || this.#options.store.isMissing()) this.#write();
   }
 
   /** Resolves when no write is running or pending. */

@@ -89,14 +89,9 @@ function isSameTable(a: KernelState, b: KernelState): boolean {
 }
 
 function hasSameServices(a: IpvsTable, b: IpvsTable): boolean {
-  const edits = listEdits(a, b);
-  if (edits !== undefined)
-    return edits.every(
-      ({ was, is }) => isSameService(was, is) || ![was, is].some(({ config }) => hasOwnerFlag(config)),
-    );
-  const [before, after] = [listOwn(a), listOwn(b)];
-  return (
-    before.length === after.length && before.every((service, index) => isSameService(service, after[index]))
+  const isOwn = (service?: ObservedVirtualService) => service !== undefined && hasOwnerFlag(service.config);
+  return listEdits(a, b).every(
+    ({ was, is }) => (was !== undefined && isSameService(was, is)) || ![was, is].some(isOwn),
   );
 }
 

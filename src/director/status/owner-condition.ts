@@ -1,7 +1,7 @@
 import type { UndatedCondition } from '../../api/index.ts';
 import { formatErrorForPeople, type IpAddress } from '../../base/index.ts';
 import { formatVips } from '../../failover/index.ts';
-import type { SharingState } from '../host/failover-watch.ts';
+import type { SharingState } from '../host/shared-connections.ts';
 import { listContestedGateways, type ReconcileResult } from './status-parts.ts';
 
 type ReasonAndMessage = readonly [reason: string, message: string];

@@ -17,7 +17,7 @@ import type {
 } from '../source/desired-source.ts';
 import type { Evidence } from '../evidence/evidence.ts';
 import type { HealthState } from '../health/director-health.ts';
-import type { SharingState } from '../host/failover-watch.ts';
+import type { SharingState } from '../host/shared-connections.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { Ledger } from '../state/ledger.ts';
 import type { MaintenanceProgress } from '../state/maintenance.ts';

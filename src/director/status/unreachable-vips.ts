@@ -1,5 +1,5 @@
 import { findUnannouncedVips, reportVipFaults, type DesiredState, type Rejection } from '../../plan/index.ts';
-import type { SharingState } from '../host/failover-watch.ts';
+import type { SharingState } from '../host/shared-connections.ts';
 
 /** Reports the VirtualServices with a VIP for which no director replies to ARP or neighbour solicitations. */
 export function rejectUnreachableVips(

@@ -12,10 +12,10 @@ import { longestTurnMs } from '../probe-spec.ts';
 import type { ProbeWorker, WorkerEvents, WorkerSettings } from './worker-thread.ts';
 import type {
   CounterStart,
+  ProberReport,
   ProbeSample,
   ProbeStart,
   ProbeTotals,
-  ProberReport,
   Punctuality,
 } from './worker-protocol.ts';
 
@@ -77,8 +77,8 @@ interface ProbeState {
 const punctual: Punctuality = { delayMs: 0, missed: 0, heldUpMs: 0 };
 
 /**
- * Runs checks with a prober on a dedicated thread, and keeps their states. `setChecks` takes all checks that should
- * run, and applies only the difference. If the thread exits, the next one continues from the check states kept here.
+ * Runs checks with a prober on a dedicated thread, and keeps their states. If the thread exits, the next one
+ * continues from the check states kept here.
  */
 export class Checker {
   readonly #options: CheckerOptions;
@@ -92,7 +92,8 @@ export class Checker {
   #pastPunctuality = punctual;
   #sharing: Sharing = noSharing;
   #worker: ProbeWorker | undefined;
-  #statesVersion = 0;
+  /** The counters with a new state since `takeChanged`. */
+  readonly #changed = new Set<number>();
   #nextOrdinal = 0;
   #restarts = 0;
   #restartDelayMs = restartDelayMs;
@@ -104,12 +105,15 @@ export class Checker {
     this.#options = options;
   }
 
-  /** Sets all checks that should run from now on. Unchanged ones are not interrupted. */
-  setChecks(checks: readonly Check[]): void {
+  /**
+   * Starts or edits these checks. Unchanged ones are not interrupted.
+   * @param removed the ids of the checks that end; by default all others
+   */
+  setChecks(checks: readonly Check[], removed?: readonly string[]): void {
     const nowMs = this.#options.nowMs();
-    const change = shareProbes(this.#sharing, checks, ({ id }) => this.#checkStates.get(id));
+    const change = shareProbes(this.#sharing, checks, ({ id }) => this.#checkStates.get(id), removed);
     this.#sharing = change.sharing;
-    this.#statesVersion++;
+    for (const id of change.removedCounters) this.#changed.delete(id);
     for (const id of change.removedCounters) this.#checkStates.delete(id);
     for (const id of change.removedProbes) this.#probes.delete(id);
     for (const { counter, beginning } of change.addedCounters)
@@ -126,9 +130,11 @@ export class Checker {
     else if (this.#sharing.probes.size > 0) this.#start();
   }
 
-  /** Grows with every change of a check state. */
-  get statesVersion(): number {
-    return this.#statesVersion;
+  /** Returns the ids of the checks whose state the prober has changed since the last call. */
+  takeChanged(): readonly string[] {
+    const ids = [...this.#changed].flatMap((id) => this.#sharing.checksOf.get(id) ?? []);
+    this.#changed.clear();
+    return ids;
   }
 
   /** Returns undefined for an unknown check. */
@@ -248,7 +254,9 @@ export class Checker {
   #takeReport({ checkStates, samples, totals, punctuality }: ProberReport): void {
     for (const { counterId, checkState } of checkStates) {
       // The counter may have been removed since the report was sent.
-      if (this.#checkStates.has(counterId)) this.#checkStates.set(counterId, checkState);
+      if (!this.#checkStates.has(counterId)) continue;
+      this.#checkStates.set(counterId, checkState);
+      this.#changed.add(counterId);
     }
     for (const sample of samples) {
       const state = this.#probes.get(sample.probeId);
@@ -264,7 +272,6 @@ export class Checker {
       this.#restartDelayMs = restartDelayMs;
     }
     if (checkStates.length === 0) return;
-    this.#statesVersion++;
     this.#options.onCheckStates();
   }
 }

@@ -1,5 +1,6 @@
 import { probeKey, type Probe } from '../probe-spec.ts';
 import { beginningFrom, type Beginning, type CheckState, type Thresholds } from '../policy/verdict.ts';
+import { listEdits, withEdits } from '../../base/index.ts';
 
 /** The health check of one real server of one service. */
 export interface Check {
@@ -34,10 +35,12 @@ export interface Sharing {
   readonly probes: ReadonlyMap<string, SharedProbe>;
   /** The counter of a check, by id of the check. */
   readonly counterOf: ReadonlyMap<string, HealthCounter>;
+  /** The ids of the checks of a counter, by its id. */
+  readonly checksOf: ReadonlyMap<number, readonly string[]>;
   readonly nextId: number;
 }
 
-export const noSharing: Sharing = { probes: new Map(), counterOf: new Map(), nextId: 1 };
+export const noSharing: Sharing = { probes: new Map(), counterOf: new Map(), checksOf: new Map(), nextId: 1 };
 
 export interface AddedCounter {
   readonly counter: HealthCounter;
@@ -57,58 +60,73 @@ export interface SharingChange {
  * Computes the probes for a list of checks. Checks with the same target, spec and interval share a probe; those that
  * also have the same thresholds share a counter.
  * @param stateOf the check state of a running counter, from which an edited check continues
+ * @param removed the ids of the checks that end; by default all that are not in `checks`
  */
 export function shareProbes(
   previous: Sharing,
   checks: readonly Check[],
   stateOf: (counter: HealthCounter) => CheckState | undefined,
+  removed: Iterable<string> = previous.counterOf.keys(),
 ): SharingChange {
-  let nextId = previous.nextId;
-  const desired = new Map<string, HealthCounter[]>();
-  const probeOf = new Map<string, Pick<Check, 'probe' | 'tenant'>>();
-  const counterOf = new Map<string, HealthCounter>();
+  let { nextId } = previous;
+  const probes = new Map<string, SharedProbe | undefined>();
+  const probeAt = (key: string) => probes.get(key) ?? previous.probes.get(key);
+  const counterOf = new Map<string, HealthCounter | undefined>(Array.from(removed, (id) => [id, undefined]));
   const addedCounters: AddedCounter[] = [];
   for (const check of checks) {
     const key = cachedProbeKey(check.probe);
-    if (!probeOf.has(key)) probeOf.set(key, previous.probes.get(key) ?? check);
-    const counters = desired.get(key) ?? [];
-    desired.set(key, counters);
-    let counter = findCounter(counters, check.policy);
+    const running = probeAt(key);
+    let counter = findCounter(running?.counters ?? [], check.policy);
     if (counter === undefined) {
-      counter = findCounter(previous.probes.get(key)?.counters ?? [], check.policy);
-      if (counter === undefined) {
-        counter = { id: nextId++, probeKey: key, policy: check.policy };
-        addedCounters.push({ counter, beginning: beginningOf(check, previous, stateOf) });
-      }
-      counters.push(counter);
+      counter = { id: nextId++, probeKey: key, policy: check.policy };
+      addedCounters.push({ counter, beginning: beginningOf(check, previous, stateOf) });
+      const shared = running ?? { id: nextId++, probe: check.probe, tenant: check.tenant, counters: [] };
+      probes.set(key, { ...shared, counters: shared.counters.concat(counter) });
     }
     counterOf.set(check.id, counter);
   }
-
-  const probes = new Map<string, SharedProbe>();
-  const addedProbes: SharedProbe[] = [];
-  for (const [key, counters] of desired) {
-    const running = previous.probes.get(key);
-    const asked = probeOf.get(key);
-    if (running !== undefined && haveSameCounters(running.counters, counters)) probes.set(key, running);
-    else if (running !== undefined) probes.set(key, { ...running, counters });
-    else if (asked !== undefined) {
-      const added = { id: nextId++, probe: asked.probe, tenant: asked.tenant, counters };
-      probes.set(key, added);
-      addedProbes.push(added);
-    }
+  const checksOf = new Map<number, readonly string[] | undefined>();
+  for (const [counter, ids] of moveChecks(previous, counterOf)) {
+    checksOf.set(counter.id, ids.size === 0 ? undefined : [...ids]);
+    const shared = probeAt(counter.probeKey);
+    if (ids.size > 0 || shared === undefined) continue;
+    const counters = shared.counters.filter((other) => other !== counter);
+    probes.set(counter.probeKey, counters.length === 0 ? undefined : { ...shared, counters });
   }
-  const kept = new Set([...desired.values()].flat().map(({ id }) => id));
-  const before = [...previous.probes.values()];
-  return {
-    sharing: { probes, counterOf, nextId },
-    addedProbes,
-    removedProbes: [...previous.probes].filter(([key]) => !probes.has(key)).map(([, { id }]) => id),
-    addedCounters,
-    removedCounters: before
-      .flatMap(({ counters }) => counters.map(({ id }) => id))
-      .filter((id) => !kept.has(id)),
+  const sharing = {
+    probes: withEdits(previous.probes, probes),
+    counterOf: withEdits(previous.counterOf, counterOf),
+    checksOf: withEdits(previous.checksOf, checksOf),
+    nextId,
   };
+  const edits = listEdits(previous.probes, sharing.probes);
+  return {
+    sharing,
+    addedProbes: edits.flatMap(({ was, is }) => (was === undefined ? (is ?? []) : [])),
+    removedProbes: edits.flatMap(({ was, is }) => (is === undefined ? (was?.id ?? []) : [])),
+    addedCounters,
+    removedCounters: [...checksOf].flatMap(([id, ids]) => (ids === undefined ? id : [])),
+  };
+}
+
+/** Returns the checks of each counter that gains or loses one. */
+function moveChecks(
+  previous: Sharing,
+  counterOf: ReadonlyMap<string, HealthCounter | undefined>,
+): ReadonlyMap<HealthCounter, ReadonlySet<string>> {
+  const moved = new Map<HealthCounter, Set<string>>();
+  const checksOf = (counter: HealthCounter | undefined) => {
+    if (counter !== undefined && !moved.has(counter))
+      moved.set(counter, new Set(previous.checksOf.get(counter.id)));
+    return counter && moved.get(counter);
+  };
+  for (const [id, counter] of counterOf) {
+    const before = previous.counterOf.get(id);
+    if (before === counter) continue;
+    checksOf(before)?.delete(id);
+    checksOf(counter)?.add(id);
+  }
+  return moved;
 }
 
 /** An edited check keeps its check state: its server is not new because the path of the check changed. */
@@ -129,10 +147,6 @@ function findCounter(counters: readonly HealthCounter[], policy: Thresholds): He
       counter.policy.failureThreshold === policy.failureThreshold &&
       counter.policy.refusalThreshold === policy.refusalThreshold,
   );
-}
-
-function haveSameCounters(a: readonly HealthCounter[], b: readonly HealthCounter[]): boolean {
-  return a.length === b.length && b.every((counter) => a.includes(counter));
 }
 
 /** The director passes the same Probe objects in each reconcile, so each key is computed once. */

@@ -1,10 +1,51 @@
 import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '../../api/index.ts';
-import { objectKey, type IpAddress } from '../../base/index.ts';
+import {
+  emptyMap,
+  isEqualJson,
+  objectKey,
+  withEdits,
+  type Caches,
+  type IpAddress,
+} from '../../base/index.ts';
 import type { AddressRecords } from '../types.ts';
 
 /** Returns `namespace/name`. */
 export function ownerName({ metadata }: VirtualServiceResource): string {
   return objectKey(metadata);
+}
+
+/** Returns the keys that differ between two parts of the state file. */
+export function listChangedKeys<Value>(
+  before: Readonly<Record<string, Value>>,
+  after: Readonly<Record<string, Value>>,
+): readonly string[] {
+  if (before === after) return [];
+  const changed = Object.keys(after).filter((key) => !isEqualJson(before[key], after[key]));
+  return [...changed, ...Object.keys(before).filter((key) => after[key] === undefined)];
+}
+
+type KeyedRecords = ReadonlyMap<string, VirtualAddressSpec>;
+
+/** The records of the state file as a map, whose edits other steps can follow. */
+export function keyRecords(records: AddressRecords, caches: Caches): KeyedRecords {
+  const slot = caches.slot<{ records: AddressRecords; keyed: KeyedRecords }>(keyRecords);
+  const edits = new Map(listChangedKeys(slot.last?.records ?? {}, records).map((ip) => [ip, records[ip]]));
+  return (slot.last = { records, keyed: withEdits(slot.last?.keyed ?? emptyMap, edits) }).keyed;
+}
+
+/** Returns the same object if the edits change nothing. @param edits undefined deletes a record */
+export function editRecords(
+  records: AddressRecords,
+  edits: ReadonlyMap<string, VirtualAddressSpec | undefined>,
+  caches: Caches,
+): AddressRecords {
+  const changed = new Map([...edits].filter(([ip, record]) => !isEqualJson(records[ip], record)));
+  if (changed.size === 0) return records;
+  const keyed = withEdits(keyRecords(records, caches), changed);
+  const edited: Record<string, VirtualAddressSpec> = {};
+  keyed.forEach((record, ip) => (edited[ip] = record));
+  caches.slot(keyRecords).last = { records: edited, keyed };
+  return edited;
 }
 
 /** An address for a VirtualService, and the AddressPool that contains it. */

@@ -1,6 +1,6 @@
 import { ipFamily, type IpAddress } from '../../base/index.ts';
 import type { VirtualServiceResource } from '../../api/index.ts';
-import { formatVirtualServiceKey, type IpvsTable } from '../../ipvs/pure.ts';
+import { formatVirtualServiceKey, type IpvsTable, type VirtualServiceKey } from '../../ipvs/pure.ts';
 import { isLegacyMark, serviceMark, serviceMarkCount } from '../../host-network/pure.ts';
 import type { MarkAllocation } from '../types.ts';
 import { ownerName } from './address-records.ts';
@@ -84,6 +84,22 @@ export function forgetIdleLegacyMarks(
     );
   });
   return kept.length === Object.keys(marks).length ? marks : Object.fromEntries(kept);
+}
+
+/** What leads packets to an IPVS service: its VIP, or its mark. */
+export type Entrance = IpAddress | number;
+
+export function entranceOf({ key }: { readonly key: VirtualServiceKey }): Entrance {
+  return key.kind === 'address' ? key.vip : key.mark;
+}
+
+/** Returns a test of whether a VIP leads to any of these entrances. */
+export function leadsTo(
+  entrances: ReadonlyMap<Entrance, unknown>,
+  marks: Readonly<Record<string, MarkAllocation>>,
+): (vip: IpAddress) => boolean {
+  const marked = new Set(Object.values(marks).flatMap(({ mark, vip }) => (entrances.has(mark) ? vip : [])));
+  return (vip) => entrances.has(vip) || marked.has(vip);
 }
 
 /** The VIPs of each mark. */

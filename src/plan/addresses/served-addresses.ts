@@ -155,7 +155,7 @@ export function countServerEntries({ table }: Pick<ObservedState, 'table'>): num
   return entries;
 }
 
-function namedAddresses({ spec }: VirtualServiceResource): readonly IpAddress[] {
+export function namedAddresses({ spec }: VirtualServiceResource): readonly IpAddress[] {
   return (spec.addresses ?? []).flatMap(({ ip }) => ip ?? []);
 }
 

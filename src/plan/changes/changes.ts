@@ -1,5 +1,5 @@
 import { Caches } from '../../base/index.ts';
-import type { IpvsTable } from '../../ipvs/pure.ts';
+import type { ObservedVirtualService } from '../../ipvs/pure.ts';
 import {
   expireNodestConnPath,
   expireQuiescentTemplatePath,
@@ -8,17 +8,18 @@ import {
   type SysctlProfile,
 } from '../../host-network/pure.ts';
 import { formatEntry } from '../format-entry.ts';
-import { compareTables } from './compare-tables.ts';
+import { compareTables, type TableComparison } from './compare-tables.ts';
 import { nextDrainCheckMs } from './drain.ts';
 import { computeDesiredRules } from './leftover-rules.ts';
 import { isKeepingClients } from './kept-clients.ts';
 import { emptyPhases, inOrder, type Phases } from './order.ts';
 import { holdBackOwnPods } from './own-pods.ts';
-import { computeVipOwnership, formatBinding, leftoverServices, type VipOwnership } from './ownership.ts';
+import { computeVipOwnership, formatBinding, type VipOwnership } from './ownership.ts';
 import { pruneAllocations } from './prune-allocations.ts';
 import { addService, editService, removeService, type DiffContext } from './service-diff.ts';
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
-import type { AcceptedServices, ChangePlan, ChangesInput } from '../types.ts';
+import type { ChangePlan, ChangesInput } from '../types.ts';
+import { entranceOf, leadsTo } from '../addresses/mark-allocation.ts';
 
 /**
  * Computes the changes of one reconcile in a safe order (see `Phases`), and what the state file must contain before the
@@ -48,15 +49,16 @@ export function computeChanges(
     isKeepingClients: isKeepingClients(input, caches),
     keepsClientsAfter: false,
   };
-  const { outdated, undesired } = compareTables(input.desired.services, input.observed.table, caches);
-  const leftover = leftoverServices(input.observed.table, undesired);
-  diffTable(context, outdated, leftover);
-
-  const vips = caches.memo(computeVipOwnership, input.observed.addresses, {
-    wanted: input.desired.vips,
-    ownedVips: input.ownedVips,
-  });
-  const { bound } = vips;
+  const services = compareTables(input.desired.services, input.observed.table, caches);
+  diffTable(context, services);
+  const vips = computeVipOwnership(input, caches);
+  const bound = vips.stray;
+  const leftover = new Map(
+    services.leftover.flatMap((key) => {
+      const there = input.observed.table.get(key);
+      return there === undefined ? [] : [[key, there] as const];
+    }),
+  );
   const rules = computeDesiredRules(
     {
       desired: input.desired.packetRules,
@@ -72,7 +74,7 @@ export function computeChanges(
   const sysctls = desiredSysctls(context, sysctlsBefore);
   diffSysctls(sysctls, context);
   diffPacketRules(rules, input, phases);
-  const hasMovedVip = diffVips(input, vips, phases);
+  const hasMovedVip = diffVips(context, vips, caches);
   const mayFreeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
   return {
@@ -85,29 +87,13 @@ export function computeChanges(
     // address.
     isFollowedUp:
       phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip || mayFreeOwnPods,
-    allocations: pruneAllocations(input, bound, caches),
-    ownedServices: listOwnedServices(input, leftover, caches),
+    allocations: pruneAllocations(input, vips, caches),
+    ownedServices: services.owned,
     ownedVips: vips.owned,
   };
 }
 
-/** Returns the sorted keys, as the same array in every reconcile while the content is unchanged. */
-function listOwnedServices(
-  { desired }: ChangesInput,
-  leftover: IpvsTable,
-  caches: Caches,
-): readonly string[] {
-  const accepted = caches.memo(listServiceKeys, desired.acceptedServices, {});
-  // Later steps only add services, for probes.
-  if (accepted.length === desired.services.size && leftover.size === 0) return accepted;
-  return [...new Set([...desired.services.keys(), ...leftover.keys()])].toSorted();
-}
-
-function listServiceKeys({ drafts }: AcceptedServices): readonly string[] {
-  return [...drafts.values()].flatMap(({ services }) => services.map(({ key }) => key)).toSorted();
-}
-
-function diffTable(context: DiffContext, outdated: readonly string[], leftover: IpvsTable): void {
+function diffTable(context: DiffContext, { outdated, leftover }: TableComparison): void {
   const { desired, observed } = context.input;
   for (const key of outdated) {
     const service = desired.services.get(key);
@@ -116,7 +102,10 @@ function diffTable(context: DiffContext, outdated: readonly string[], leftover: 
     if (there === undefined) addService(key, service, context);
     else editService(key, holdBackOwnPods(service, there, desired.nodePaths), there, context);
   }
-  for (const [key, there] of leftover) removeService(key, there, context);
+  for (const key of leftover) {
+    const there = observed.table.get(key);
+    if (there !== undefined) removeService(key, there, context);
+  }
 }
 
 function diffSysctls(profile: SysctlProfile, { input, phases, hasCutConnections }: DiffContext): void {
@@ -157,46 +146,27 @@ function diffPacketRules(
 }
 
 /** @returns whether a VIP moves to another device; the next reconcile removes the old binding. */
-function diffVips(input: ChangesInput, { bound, isUpToDate }: VipOwnership, phases: Phases): boolean {
-  if (isUpToDate) return false;
-  const { desired, observed } = input;
-  const present = new Set(observed.addresses.map(({ ip, device }) => formatBinding({ vip: ip, device })));
-  const before = new Set(input.previous?.vips.map(formatBinding));
-  const missing = new Set<string>();
-  for (const binding of desired.vips) {
-    if (present.has(formatBinding(binding))) continue;
-    missing.add(binding.vip);
+function diffVips(
+  { input, phases }: DiffContext,
+  { missing, stray, desiredVips }: VipOwnership,
+  caches: Caches,
+): boolean {
+  const before = caches.keyed(formatBinding, input.previous?.vips ?? []);
+  const entrances = caches.tally(entrancesOf, input.observed.table);
+  for (const binding of missing)
     phases.bindVips.push({ type: 'bindVip', binding, isRepair: before.has(formatBinding(binding)) });
+  if (!input.isComplete || stray.length === 0) return false;
+  const unbound = new Set(missing.map(({ vip }) => vip));
+  // An address stays while any service in the kernel uses it, even a foreign one.
+  const isUsed = leadsTo(entrances, input.desired.allocations.marks);
+  for (const binding of stray) {
+    const isNeeded = desiredVips.has(binding.vip) ? unbound.has(binding.vip) : isUsed(binding.vip);
+    if (!isNeeded) phases.releasedVips.push({ type: 'releaseVip', binding });
   }
-  if (!input.isComplete) return false;
-
-  const wanted = new Set(desired.vips.map(formatBinding));
-  const wantedVips = new Set(desired.vips.map(({ vip }) => vip));
-  const used = vipsInUse(input);
-  let hasMovedVip = false;
-  for (const binding of bound) {
-    if (wanted.has(formatBinding(binding))) continue;
-    const isMoving = wantedVips.has(binding.vip);
-    if (isMoving ? missing.has(binding.vip) : used.has(binding.vip)) {
-      hasMovedVip ||= isMoving;
-      continue;
-    }
-    phases.releasedVips.push({ type: 'releaseVip', binding });
-  }
-  return hasMovedVip;
+  return stray.some(({ vip }) => unbound.has(vip));
 }
 
-/** VIPs of every service in the kernel, including foreign ones. An address in use is not removed. */
-function vipsInUse({ observed, desired }: ChangesInput): ReadonlySet<string> {
-  const used = new Set<string>();
-  const marks = new Set<number>();
-  for (const { key } of observed.table.values()) {
-    if (key.kind === 'address') used.add(key.vip);
-    else marks.add(key.mark);
-  }
-  for (const { mark, vip } of Object.values(desired.allocations.marks)) if (marks.has(mark)) used.add(vip);
-  return used;
-}
+const entrancesOf = (service: ObservedVirtualService) => [entranceOf(service)];
 
 function earliest(times: readonly (number | undefined)[]): number | undefined {
   let first: number | undefined;

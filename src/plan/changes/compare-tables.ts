@@ -1,5 +1,5 @@
-import { inOrderOf, listEdits, type Caches } from '../../base/index.ts';
-import type { IpvsTable } from '../../ipvs/pure.ts';
+import { inOrderOf, type Caches } from '../../base/index.ts';
+import { hasOwnerFlag, type IpvsTable, type ObservedVirtualService } from '../../ipvs/pure.ts';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
 import { isUpToDate } from './service-diff.ts';
 
@@ -7,42 +7,39 @@ import { isUpToDate } from './service-diff.ts';
 export interface TableComparison {
   /** The keys of the desired services that the kernel lacks or has in another form, in their order. */
   readonly outdated: readonly string[];
-  /** The keys of the kernel's services that are not desired, in the order of its table. */
-  readonly undesired: readonly string[];
+  /** The keys of our services that are no longer desired, in the order of the table. */
+  readonly leftover: readonly string[];
+  /** The keys of all services that are ours or are about to be, sorted. */
+  readonly owned: readonly string[];
 }
 
-/** After edits of either side, only the edited services and those that differed before are compared. */
+type Desired = DesiredVirtualService | undefined;
+type Observed = ObservedVirtualService | undefined;
+
 export function compareTables(
   services: DesiredState['services'],
   table: IpvsTable,
   caches: Caches,
 ): TableComparison {
-  const memory = caches.series<
-    string,
-    DesiredVirtualService,
-    TableComparison & { readonly table: IpvsTable }
-  >(compareTables);
-  const isOutdated = (key: string): boolean => {
-    const desired = services.get(key);
-    const there = table.get(key);
-    return desired !== undefined && (there === undefined || !caches.memo(isUpToDate, there, { desired }));
+  return {
+    outdated: inOrderOf(services, caches.join(ifOutdated, [services, table])),
+    leftover: inOrderOf(table, caches.join(ifLeftover, [services, table])),
+    owned: caches.memo(sortKeys, caches.join(ifOwned, [services, table]), {}),
   };
-  const last = memory.recall(services);
-  const tableEdits = last && listEdits(last.result.table, table);
-  let comparison: TableComparison;
-  if (last === undefined || tableEdits === undefined) {
-    comparison = {
-      outdated: [...services.keys()].filter(isOutdated),
-      undesired: [...table.keys()].filter((key) => !services.has(key)),
-    };
-  } else {
-    const { outdated, undesired } = last.result;
-    const edited = [...last.edits, ...tableEdits].map(({ key }) => key);
-    comparison = {
-      outdated: inOrderOf(services, new Set([...outdated, ...edited].filter(isOutdated))),
-      undesired,
-    };
-  }
-  memory.remember(services, { ...comparison, table });
-  return comparison;
 }
+
+function ifOutdated(desired: Desired, there: Observed): true | undefined {
+  return desired && (there === undefined || !isUpToDate(there, desired) || undefined);
+}
+
+/**
+ * Only the flag in the kernel proves ownership: after a reboot, another program may have created a service that our
+ * state file still lists.
+ */
+function ifLeftover(desired: Desired, there: Observed): true | undefined {
+  return there && ((desired === undefined && hasOwnerFlag(there.config)) || undefined);
+}
+
+const ifOwned = (desired: Desired, there: Observed) => desired !== undefined || ifLeftover(desired, there);
+
+const sortKeys = (map: ReadonlyMap<string, unknown>): readonly string[] => [...map.keys()].toSorted();

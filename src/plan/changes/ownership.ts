@@ -1,63 +1,58 @@
-import { keepIfEqual } from '../../base/index.ts';
-import type { IpvsTable, ObservedVirtualService } from '../../ipvs/pure.ts';
-import { isOwnAddress, type VipBinding } from '../../host-network/pure.ts';
-import { hasOwnerFlag, type ChangesInput } from '../types.ts';
-
-/**
- * Returns our services that are in the kernel but not in the desired state, by key. Only the flag in the kernel proves
- * ownership: after a reboot, another program may have created a service that our state file still lists.
- */
-export function leftoverServices(table: IpvsTable, undesired: readonly string[]): IpvsTable {
-  const leftover = new Map<string, ObservedVirtualService>();
-  for (const key of undesired) {
-    const service = table.get(key);
-    if (service !== undefined && hasOwnerFlag(service.config)) leftover.set(key, service);
-  }
-  return leftover;
-}
+import { keepIfEqual, type Caches, type IpAddress } from '../../base/index.ts';
+import { isOwnAddress, type ObservedAddress, type VipBinding } from '../../host-network/pure.ts';
+import type { ChangesInput } from '../types.ts';
 
 /** Our addresses in the kernel, compared with the desired ones. */
 export interface VipOwnership {
-  /** Our addresses that are bound now. */
-  readonly bound: readonly VipBinding[];
-  /** The union of the bound and the desired addresses. It is the input array itself if the content is the same. */
+  /** The desired bindings that the host lacks. One that it has is used, no matter which program added it. */
+  readonly missing: readonly VipBinding[];
+  /** Our bindings that are no longer desired. */
+  readonly stray: readonly VipBinding[];
+  /** The desired and the stray bindings. */
   readonly owned: readonly VipBinding[];
-  /** Whether exactly the desired addresses are bound. */
-  readonly isUpToDate: boolean;
+  readonly desiredVips: ReadonlyMap<IpAddress, unknown>;
 }
 
-type Addresses = ChangesInput['observed']['addresses'];
-
-interface VipInput extends Pick<ChangesInput, 'ownedVips'> {
-  readonly wanted: readonly VipBinding[];
-}
-
-export function computeVipOwnership(addresses: Addresses, { wanted, ownedVips }: VipInput): VipOwnership {
-  const bound = boundVips(addresses, { wanted, ownedVips });
-  const desiredKeys = new Set(wanted.map(formatBinding));
-  const boundKeys = new Set(bound.map(formatBinding));
-  const owned = [
-    ...new Map([...wanted, ...bound].map((binding) => [formatBinding(binding), binding])).values(),
-  ];
+export function computeVipOwnership(
+  { desired, observed, ownedVips }: ChangesInput,
+  caches: Caches,
+): VipOwnership {
+  const wanted = caches.keyed(keyOfDesired, desired.vips);
+  // A device can have one address with several prefixes.
+  const present = caches.group(placeOf, caches.keyed(itself, observed.addresses));
+  const unwanted = caches.join(ifUnwanted, [present, wanted]);
+  const missing = new Set(caches.join(ifMissing, [wanted, present]).values());
+  const own = caches.join(ifOwn, [unwanted, caches.keyed(keyOfOwned, ownedVips)]);
+  const stray = [...own.keys()].toSorted().flatMap((key) => own.get(key) ?? []);
   return {
-    bound,
-    owned: keepIfEqual(ownedVips, owned),
-    isUpToDate: desiredKeys.size === boundKeys.size && [...desiredKeys].every((key) => boundKeys.has(key)),
+    missing: missing.size === 0 ? [] : desired.vips.filter((binding) => missing.has(binding)),
+    stray,
+    owned: caches.memo(listOwned, desired.vips, { stray, ownedVips }),
+    desiredVips: caches.tally(vipOf, wanted),
   };
 }
 
-function boundVips(addresses: Addresses, { wanted, ownedVips }: VipInput): readonly VipBinding[] {
-  const desired = new Map(wanted.map((binding) => [formatBinding(binding), binding]));
-  const listed = new Map(ownedVips.map((binding) => [formatBinding(binding), binding]));
-  return addresses.flatMap((address) => {
-    const { ip: vip, device } = address;
-    const place = formatBinding({ vip, device });
-    const binding = desired.get(place);
-    // A desired address is used no matter which program added it.
-    if (binding !== undefined) return [binding];
-    if (!isOwnAddress(address, listed.has(place))) return [];
-    return [listed.get(place) ?? { vip, device, announce: false }];
-  });
+type Addresses = readonly ObservedAddress[] | undefined;
+
+const keyOfDesired = (binding: VipBinding) => formatBinding(binding);
+const keyOfOwned = (binding: VipBinding) => formatBinding(binding);
+const itself = (address: ObservedAddress) => address;
+const placeOf = ({ ip, device }: ObservedAddress) => formatBinding({ vip: ip, device });
+const vipOf = ({ vip }: VipBinding) => [vip];
+const ifUnwanted = (present: Addresses, wanted: unknown) => (wanted === undefined ? present : undefined);
+const ifMissing = (wanted: VipBinding | undefined, present: Addresses) =>
+  present === undefined ? wanted : undefined;
+
+function ifOwn(present: Addresses, listed: VipBinding | undefined): VipBinding | undefined {
+  const own = present?.find((address) => isOwnAddress(address, listed !== undefined));
+  return own && (listed ?? { vip: own.ip, device: own.device, announce: false });
+}
+
+function listOwned(
+  wanted: readonly VipBinding[],
+  { stray, ownedVips }: Pick<VipOwnership, 'stray'> & Pick<ChangesInput, 'ownedVips'>,
+): readonly VipBinding[] {
+  return keepIfEqual(ownedVips, [...wanted, ...stray]);
 }
 
 /** `192.0.2.1@eth0`: one address on one device. */

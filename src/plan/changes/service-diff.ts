@@ -79,7 +79,7 @@ export function editService(
   observed: ObservedVirtualService,
   context: DiffContext,
 ): void {
-  if (isUpToDate(observed, { desired })) return;
+  if (isUpToDate(observed, desired)) return;
   // If this process has served the service, another program cleared our flag. Any other service without it is adopted.
   const isAdopted = !hasOwnerFlag(observed.config) && context.input.previous?.services.has(key) !== true;
   let hasQuiesced = false;
@@ -97,10 +97,7 @@ export function editService(
 }
 
 /** Whether the kernel has exactly the desired service, so that there is nothing to add, edit or drain. */
-export function isUpToDate(
-  observed: ObservedVirtualService,
-  { desired }: { readonly desired: DesiredVirtualService },
-): boolean {
+export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVirtualService): boolean {
   let hasQuiesced = false;
   let expected = 0;
   for (const [key, server] of desired.realServers) {

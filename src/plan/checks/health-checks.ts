@@ -1,8 +1,8 @@
-import { append, Caches, isEqualJson, listEdits } from '../../base/index.ts';
+import { isEqualJson } from '../../base/index.ts';
 import type { Beginning, Check } from '../../health/pure.ts';
 import type { IpvsTable, ObservedVirtualService } from '../../ipvs/pure.ts';
 import { formatEntry } from '../format-entry.ts';
-import type { ServerCheck, DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
+import type { DesiredRealServer, DesiredVirtualService, ServerCheck } from '../types.ts';
 
 /** A real server that is checked, and the name of its check. */
 export interface CheckedServer {
@@ -15,36 +15,16 @@ export interface CheckedServer {
 }
 
 /** The checked real servers of a service. They include draining ones, because these may be needed again at once. */
-function checkedOf(
-  service: DesiredVirtualService,
-  { serviceKey }: { readonly serviceKey: string },
+export function listCheckedServers(
+  serviceKey: string,
+  service: DesiredVirtualService | undefined,
 ): readonly CheckedServer[] {
-  return [...service.realServers].flatMap(([serverKey, server]) => {
+  return [...(service?.realServers ?? [])].flatMap(([serverKey, server]) => {
     const { check } = server;
     return check === undefined
       ? []
       : [{ entry: formatEntry(serviceKey, serverKey), serviceKey, serverKey, check, server }];
   });
-}
-
-export function listCheckedServers(
-  services: DesiredState['services'],
-  caches = new Caches(),
-): readonly CheckedServer[] {
-  const list: CheckedServer[] = [];
-  services.forEach((service, serviceKey) => append(list, caches.memo(checkedOf, service, { serviceKey })));
-  return list;
-}
-
-/** Whether services are known to be an edit of earlier ones that changed no check. */
-export function isEditWithSameChecks(
-  before: DesiredState['services'],
-  after: DesiredState['services'],
-): boolean {
-  const isSame = listEdits(before, after)?.every(({ key: serviceKey, was, is }) =>
-    isSameChecks(checkedOf(was, { serviceKey }), checkedOf(is, { serviceKey })),
-  );
-  return isSame === true;
 }
 
 /** Whether two lists contain the same checks of the same servers. Other fields of the servers may differ. */
@@ -63,7 +43,7 @@ export function isSameChecks(a: readonly CheckedServer[], b: readonly CheckedSer
  */
 export function describeChecks(
   checked: readonly CheckedServer[],
-  table: IpvsTable,
+  table: Pick<IpvsTable, 'get'>,
   isFirst: boolean,
 ): readonly Check[] {
   return checked.map((one) => ({

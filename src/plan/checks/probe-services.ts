@@ -1,8 +1,10 @@
 import {
   Caches,
+  compareText,
   ipFamily,
+  isEqualJson,
   isInCidr,
-  Lookup,
+  isSameMap,
   type Cidr,
   type IpAddress,
   type IpFamily,
@@ -20,12 +22,13 @@ import { MarkAllocator } from '../addresses/mark-allocation.ts';
 import { RejectionList } from '../rejections.ts';
 import {
   ownerFlag,
-  type ServerCheck,
+  type Allocations,
   type DesiredRealServer,
   type DesiredState,
   type DesiredVirtualService,
   type DirectorFacts,
   type MarkAllocation,
+  type ServerCheck,
   type Uplink,
 } from '../types.ts';
 
@@ -50,40 +53,73 @@ export function addProbeServices(
   facts: DirectorFacts,
   caches = new Caches(),
 ): DesiredState {
-  if (caches.sum(hasServersProbedThrough, desired.services) === 0) return desired;
-  const marks = new ProbeMarks(desired.allocations.marks);
-  const inputs: RouteInputs = {
-    sources: caches.memo(findProbeSources, facts, {}),
-    marks: new Lookup(({ name, vip }) => marks.get(name, vip)),
-  };
-  const routed = [...desired.services].map(
-    ([key, service]) => [key, caches.memo(routeService, service, inputs)] as const,
-  );
+  const probed = caches.map(ifProbedThrough, desired.services);
+  if (probed.size === 0) return desired;
+  const sources = caches.keep(ProbeSources, new ProbeSources(facts), isEqualJson);
+  const { services, marks, uplinks, warnings } = caches.memo(routeServices, probed, {
+    sources,
+    marks: desired.allocations.marks,
+  });
   return {
     ...desired,
+    services: caches.join(preferRouted, [desired.services, services]),
+    allocations: marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all },
+    sysctls: caches.keep(acceptLocal, acceptLocal(desired.sysctls, uplinks), isSameMap),
+    refusals: [...desired.refusals, ...warnings],
+  };
+}
+
+const preferRouted = (service?: DesiredVirtualService, routed?: DesiredVirtualService) => routed ?? service;
+
+/** Services with the same address and forwarding share a route and its mark, so they are routed together. */
+function routeServices(
+  probed: DesiredState['services'],
+  { sources, marks: known }: Pick<RouteInputs, 'sources'> & Pick<Allocations, 'marks'>,
+  caches: Caches,
+) {
+  const marks = new ProbeMarks(known);
+  const routed = sortByKey(probed).map(([key, service]) => {
+    const own = caches
+      .memo(nameRoutes, service, { sources })
+      .map((route) => route && marks.get(route.name, route.vip));
+    return [key, caches.memo(routeService, service, { sources, marks: own })] as const;
+  });
+  return {
     services: new Map([
       ...routed.map(([key, { service }]) => [key, service] as const),
       ...routed.flatMap(([, { probeServices }]) => probeServices),
     ]),
-    allocations: marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all },
-    sysctls: acceptLocal(desired.sysctls, new Set(routed.flatMap(([, { uplinks }]) => uplinks))),
-    refusals: [...desired.refusals, ...routed.flatMap(([, { warnings }]) => warnings)],
+    marks,
+    uplinks: new Set(routed.flatMap(([, { uplinks }]) => uplinks)),
+    warnings: routed.flatMap(([, { warnings }]) => warnings),
   };
+}
+
+/** New marks must not depend on the order in which the services have appeared. */
+export function sortByKey(services: DesiredState['services']): readonly [string, DesiredVirtualService][] {
+  return [...services].toSorted(([a], [b]) => compareText(a, b));
+}
+
+function nameRoutes({ realServers }: DesiredVirtualService, { sources }: Pick<RouteInputs, 'sources'>) {
+  return [...realServers.values()].map((server) => {
+    const vip = isProbedThrough(server) ? server.check?.probe.target.ip : undefined;
+    const hasRoute = vip !== undefined && sources.nearest(server.key.rip, ipFamily(vip)) !== undefined;
+    return hasRoute ? { name: nameProbeRoute(vip, server), vip } : undefined;
+  });
 }
 
 /**
  * Whether the kernel has the mark service and the rules for a probe. Without them, another real server could respond.
  */
-export function hasProbeRoute({ probe }: Pick<ServerCheck, 'probe'>, table: IpvsTable): boolean {
+export function hasProbeRoute({ probe }: Pick<ServerCheck, 'probe'>, table: Pick<IpvsTable, 'get'>): boolean {
   const { ip, route } = probe.target;
   if (route === undefined) return true;
   const key = formatVirtualServiceKey({ kind: 'mark', family: ipFamily(ip), mark: route.mark });
   return (table.get(key)?.realServers.size ?? 0) > 0;
 }
 
-function hasServersProbedThrough({ realServers }: DesiredVirtualService): boolean {
-  for (const server of realServers.values()) if (isProbedThrough(server)) return true;
-  return false;
+function ifProbedThrough(service: DesiredVirtualService): DesiredVirtualService | undefined {
+  return [...service.realServers.values()].some(isProbedThrough) ? service : undefined;
 }
 
 function isProbedThrough({ check }: DesiredRealServer): boolean {
@@ -108,22 +144,21 @@ interface RoutedService {
 
 interface RouteInputs {
   readonly sources: ProbeSources;
-  /** Allocates the mark of a route. Services with the same address and forwarding share the route and its name. */
-  readonly marks: Lookup<{ readonly name: string; readonly vip: IpAddress }, number | undefined>;
+  /** The mark for each real server, in their order. */
+  readonly marks: readonly (number | undefined)[];
 }
 
-function routeService(service: DesiredVirtualService, inputs: RouteInputs): RoutedService {
-  if (!hasServersProbedThrough(service)) return { service, probeServices: [], uplinks: [], warnings: [] };
+function routeService(service: DesiredVirtualService, { sources, marks }: RouteInputs): RoutedService {
   const warnings = new RejectionList();
   const routes: ProbeRoute[] = [];
   const probeServices: (readonly [string, DesiredVirtualService])[] = [];
   const realServers = new Map<string, DesiredRealServer>();
-  for (const [serverKey, server] of service.realServers) {
+  for (const [index, [serverKey, server]] of [...service.realServers].entries()) {
     if (!isProbedThrough(server)) {
       realServers.set(serverKey, server);
       continue;
     }
-    const route = findRoute(server, inputs, warnings);
+    const route = findRoute(server, { sources, mark: marks[index] }, warnings);
     const check = server.check && route && routedCheck(server.check, route);
     realServers.set(serverKey, { ...server, check });
     if (route === undefined) continue;
@@ -142,7 +177,7 @@ function routeService(service: DesiredVirtualService, inputs: RouteInputs): Rout
 /** Returns undefined, and records a warning with the reason, if there is no route. */
 function findRoute(
   server: DesiredRealServer,
-  { sources, marks }: RouteInputs,
+  { sources, mark }: { readonly sources: ProbeSources; readonly mark: number | undefined },
   warnings: RejectionList,
 ): ProbeRoute | undefined {
   const { rip } = server.key;
@@ -159,7 +194,6 @@ function findRoute(
   };
   const start = sources.nearest(rip, family);
   if (start === undefined) return warn('NoProbeSource', `has no ${family} address to send probes from`);
-  const mark = marks.get({ name: nameProbeRoute(vip, server), vip });
   if (mark === undefined) return warn('MarksExhausted', 'has no firewall mark left for its probes');
   return { key: { kind: 'mark', family, mark }, source: start.source, uplink: start.uplink.name };
 }
@@ -203,10 +237,10 @@ interface ProbeSource {
 
 /** The addresses of the director that can be the source of a probe. */
 export class ProbeSources {
-  readonly #sources: readonly (ProbeSource & { readonly subnets: readonly Cidr[] })[];
+  readonly all: readonly (ProbeSource & { readonly subnets: readonly Cidr[] })[];
 
   constructor({ ownAddresses, uplinks }: DirectorFacts) {
-    this.#sources = uplinks.flatMap((uplink) =>
+    this.all = uplinks.flatMap((uplink) =>
       ownAddresses.flatMap((source) => {
         const subnets = uplink.subnets.filter((subnet) => isInCidr(source, subnet));
         return subnets.length === 0 ? [] : [{ source, uplink, subnets }];
@@ -216,12 +250,10 @@ export class ProbeSources {
 
   /** An address in the network of the real server, or else in any network. */
   nearest(rip: IpAddress, family: IpFamily): ProbeSource | undefined {
-    const candidates = this.#sources.filter(({ source }) => ipFamily(source) === family);
+    const candidates = this.all.filter(({ source }) => ipFamily(source) === family);
     return candidates.find(({ subnets }) => subnets.some((subnet) => isInCidr(rip, subnet))) ?? candidates[0];
   }
 }
-
-const findProbeSources = (facts: DirectorFacts): ProbeSources => new ProbeSources(facts);
 
 function describeForwarding({ forwarding, tunnel }: RealServerConfig): string {
   return tunnel === undefined ? forwarding : `${forwarding} ${tunnel.type} ${tunnel.port} ${tunnel.checksum}`;

@@ -2,13 +2,14 @@ import { Caches, ipFamily, unreachable, type IpAddress, type IpFamily } from '..
 import { tlsReferences, type Probe, type ProbeSpec } from '../../health/pure.ts';
 import { formatVirtualServiceKey, virtualServiceFamily, type Protocol } from '../../ipvs/pure.ts';
 import type {
+  Allocations,
   DesiredRealServer,
   DesiredState,
   DesiredVirtualService,
   DirectorFacts,
   VipProbe,
 } from '../types.ts';
-import { nameProbeRoute, ProbeMarks, probeService, ProbeSources } from './probe-services.ts';
+import { nameProbeRoute, ProbeMarks, probeService, ProbeSources, sortByKey } from './probe-services.ts';
 
 /** Each needs a mark and a service in the kernel. Traffic alone speaks for further servers. */
 const mostProbes = 256;
@@ -22,23 +23,42 @@ export function addVipProbes(
   facts: DirectorFacts,
   caches = new Caches(),
 ): DesiredState {
-  const families = (['IPv4', 'IPv6'] as const).filter(
-    (family) => canReceiveReplies(family, facts) && caches.sum(hasCandidate[family], desired.services) > 0,
-  );
-  if (families.length === 0) return desired;
-  const marks = new ProbeMarks(desired.allocations.marks);
+  const families = (['IPv4', 'IPv6'] as const).filter((family) => canReceiveReplies(family, facts));
+  const candidates = caches.map(ifCandidate, desired.services, { families });
+  const { services, marks, vipProbes } = caches.memo(chooseProbes, candidates, {
+    facts,
+    marks: desired.allocations.marks,
+  });
+  if (vipProbes.length === 0) return desired;
+  const allocations = marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all };
+  return {
+    ...desired,
+    services: caches.join(preferDesired, [desired.services, services]),
+    allocations,
+    vipProbes,
+  };
+}
+
+const preferDesired = (service?: DesiredVirtualService, forProbes?: DesiredVirtualService) =>
+  service ?? forProbes;
+
+function chooseProbes(
+  candidates: DesiredState['services'],
+  { facts, marks: known }: { readonly facts: DirectorFacts } & Pick<Allocations, 'marks'>,
+) {
+  const marks = new ProbeMarks(known);
   const sources = new ProbeSources(facts);
   // A server that is a director would balance the probe again.
   const directors = new Set([...facts.ownAddresses, ...(facts.otherDirectors ?? [])]);
-  const services = new Map(desired.services);
+  const services = new Map<string, DesiredVirtualService>();
   const vipProbes: VipProbe[] = [];
-  for (const [serviceKey, service] of desired.services) {
+  for (const [serviceKey, service] of sortByKey(candidates)) {
     const family = virtualServiceFamily(service.key);
-    if (!families.includes(family)) continue;
+    if (vipProbes.length === mostProbes) break;
     for (const [realServer, server] of service.realServers) {
       const probe = vipProbes.length < mostProbes ? probeOf(server) : undefined;
       if (probe === undefined || directors.has(server.key.rip)) continue;
-      const vip = findVip(service, probe, desired);
+      const vip = findVip(service, probe, known);
       const start = sources.nearest(server.key.rip, family);
       if (vip === undefined || start === undefined) continue;
       if (family === 'IPv4' && facts.uplinksAcceptingLocal?.includes(start.uplink.name) !== true) continue;
@@ -51,9 +71,7 @@ export function addVipProbes(
       vipProbes.push({ service: serviceKey, realServer, probe: { ...probe, target } });
     }
   }
-  if (vipProbes.length === 0) return desired;
-  const allocations = marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all };
-  return { ...desired, services, allocations, vipProbes };
+  return { services, marks, vipProbes };
 }
 
 /** The replies come from the VIP, which IPv4 takes for forged, and which a stateful firewall does not expect. */
@@ -62,12 +80,15 @@ function canReceiveReplies(family: IpFamily, facts: DirectorFacts): boolean {
   return family === 'IPv6' || (facts.uplinksAcceptingLocal ?? []).length > 0;
 }
 
-const hasCandidate = { IPv4: hasCandidateOf('IPv4'), IPv6: hasCandidateOf('IPv6') };
-
-function hasCandidateOf(family: IpFamily): (service: DesiredVirtualService) => boolean {
-  return ({ key, realServers }) =>
-    virtualServiceFamily(key) === family &&
-    [...realServers.values()].some((one) => probeOf(one) !== undefined);
+function ifCandidate(
+  service: DesiredVirtualService,
+  _key: string,
+  { families }: { readonly families: readonly IpFamily[] },
+): DesiredVirtualService | undefined {
+  return families.includes(virtualServiceFamily(service.key)) &&
+    [...service.realServers.values()].some(probeOf)
+    ? service
+    : undefined;
 }
 
 /** With NAT, a probe from the director would not take the return path of clients, and so would prove nothing. */
@@ -81,12 +102,12 @@ function probeOf({ config, check, members, isDrained }: DesiredRealServer): Prob
 function findVip(
   { key }: DesiredVirtualService,
   { target, spec }: Probe,
-  { allocations }: DesiredState,
+  marks: Allocations['marks'],
 ): IpAddress | undefined {
   const protocol = protocolOf(spec);
   if (key.kind === 'address')
     return key.protocol === protocol && key.port === target.port ? key.vip : undefined;
-  return Object.values(allocations.marks).find(
+  return Object.values(marks).find(
     ({ mark, vip, claims }) =>
       mark === key.mark &&
       ipFamily(vip) === key.family &&

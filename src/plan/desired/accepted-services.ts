@@ -1,15 +1,13 @@
 import { objectRefOf, type VirtualServiceResource } from '../../api/index.ts';
-import { isSameList, keepIfEqual, Lookup, objectKey, type Caches, type IpAddress } from '../../base/index.ts';
+import { emptyMap, objectKey, type IpAddress } from '../../base/index.ts';
 import { ownerName, recordAccepted, type AcceptedAddresses } from '../addresses/address-records.ts';
 import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
-import { acceptFloatingAddresses } from '../addresses/floating-addresses.ts';
 import { MarkAllocator } from '../addresses/mark-allocation.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { allocateVips } from '../addresses/vip-allocation.ts';
-import { listUnannounced, placeServedVip, placeVip } from '../addresses/vip-placement.ts';
 import { compareByAge } from '../age.ts';
-import { hasCluster, poolNeedsCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
+import { hasCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
 import { rejectSorryServer } from '../real-servers/sorry-server.ts';
 import { RejectionList } from '../rejections.ts';
 import { draftServices } from '../services/service-draft.ts';
@@ -25,16 +23,16 @@ import type {
   DesiredStateInput,
   DirectorFacts,
   ObjectProblem,
+  PlanInput,
   VirtualServiceDraft,
 } from '../types.ts';
 import type { HostRules } from './host-rules.ts';
 
-/** Only the inputs that change rarely, so that the result outlives edits of weights and endpoints. */
-interface AcceptInput extends Pick<
+/** VirtualServices that are decided together, with the records of their addresses. */
+export interface AcceptInput extends Pick<
   DesiredStateInput,
   | 'facts'
   | 'virtualServices'
-  | 'addressPools'
   | 'allocations'
   | 'addressRecords'
   | 'releases'
@@ -42,39 +40,18 @@ interface AcceptInput extends Pick<
   | 'otherAddresses'
 > {
   /** The addresses of servers, which matter only while a pool assigns an address. */
-  readonly serverAddresses: Lookup<void, readonly IpAddress[]>;
+  readonly serverAddresses: () => readonly IpAddress[];
 }
 
-/** An object that falls back to its last accepted version is validated several times in each reconcile. */
-const resultsKept = 3;
-
-/** Decides which VirtualServices are served, and on which addresses, ports and marks. */
-export function acceptServices(input: DesiredStateInput, rules: HostRules, caches: Caches): AcceptedServices {
-  const { facts, virtualServices, addressPools, allocations, addressRecords, releases } = input;
-  const { addressClaims, otherAddresses } = input;
-  const serverAddresses = new Lookup<void, readonly IpAddress[]>(() =>
-    listServerAddresses(input, rules.pools),
-  );
-  const inputs = {
-    facts,
-    virtualServices,
-    addressPools,
-    allocations,
-    addressRecords,
-    releases,
-    addressClaims,
-    otherAddresses,
-    serverAddresses,
-  };
-  return caches.memo(accept, rules, inputs, resultsKept);
-}
-
-function accept(rules: HostRules, input: AcceptInput, caches: Caches): AcceptedServices {
+/** Decides which of these VirtualServices are served, and on which addresses, ports and marks. */
+export function accept(
+  rules: HostRules,
+  input: AcceptInput,
+): Pick<AcceptedServices, 'drafts' | 'poolNames' | 'refusals' | 'allocations'> {
   const { facts, allocations, releases } = input;
   const { pools } = rules;
   const refusals = new RejectionList();
-  if (!rules.hasCluster) warnOf(input.addressPools.map(poolNeedsCluster), refusals);
-  const assigned = assignAddresses(input, rules, refusals, caches);
+  const assigned = assignAddresses(input, rules, refusals);
   warnOf(
     assigned.flatMap((one) => describeAdditional(one, rules.additional)),
     refusals,
@@ -89,32 +66,17 @@ function accept(rules: HostRules, input: AcceptInput, caches: Caches): AcceptedS
     const draft = draftServices(resource, vips, marks, refusals);
     if (draft === undefined) continue;
     const name = ownerName(resource);
-    drafts.set(name, caches.reuse(isSameDraft, resource, draft));
+    drafts.set(name, draft);
     poolNames.set(
       name,
       vips.map((vip) => pools.holding(vip, resource.metadata.namespace)?.name),
     );
   }
   const resources = [...drafts.values()].map(({ resource }) => resource);
-  warnOf(listWarnings(resources, facts, caches), refusals);
+  warnOf(listWarnings(resources, facts), refusals);
 
-  const floating = acceptFloatingAddresses(input.addressPools, rules, refusals);
-  const served = new Set([...drafts.values()].flatMap(({ vips }) => vips));
-  const bindings = [
-    ...[...served].flatMap((vip) => (pools.isManagedElsewhere(vip) ? [] : placeServedVip(vip, facts, pools))),
-    ...[...floating.keys()].flatMap((vip) => (served.has(vip) ? [] : placeVip(vip, facts, pools))),
-  ];
   const addresses = recordAccepted(allocations.addresses, assigned, releases !== undefined);
-  return {
-    drafts,
-    resources,
-    poolNames,
-    bindings,
-    floating,
-    unannounced: listUnannounced(bindings, pools),
-    refusals: refusals.list,
-    allocations: keepIfEqual(allocations, { addresses, marks: marks.marks }),
-  };
+  return { drafts, poolNames, refusals: refusals.list, allocations: { addresses, marks: marks.marks } };
 }
 
 /** Returns the valid VirtualServices with their VIPs, oldest first, and rejects those that lose a conflict. */
@@ -122,12 +84,11 @@ function assignAddresses(
   input: AcceptInput,
   rules: HostRules,
   refusals: RejectionList,
-  caches: Caches,
 ): readonly AcceptedAddresses[] {
   const { facts, releases } = input;
   const { pools, policy } = rules;
   const candidates = input.virtualServices.toSorted(compareByAge).filter((resource) => {
-    const rejection = caches.memo(rejectVirtualService, resource, facts);
+    const rejection = rejectVirtualService(resource, facts);
     if (rejection !== undefined) refusals.reject(rejection);
     return rejection === undefined;
   });
@@ -141,7 +102,7 @@ function assignAddresses(
     claims: input.addressClaims,
     otherAddresses: input.otherAddresses,
     appliesLimits: !rules.hasCluster || releases !== undefined,
-    realServerAddresses: () => new Set(input.serverAddresses.get()),
+    realServerAddresses: () => new Set(input.serverAddresses()),
     refusals,
   });
   const valid = candidates.flatMap((resource) => claimantOf(resource, vips.get(resource), rules, refusals));
@@ -149,18 +110,11 @@ function assignAddresses(
   return resolveClaims({ claimants, records, releases, pools, refusals });
 }
 
-/** A draft follows from its resource, its addresses and its marks. The keys of its services contain the marks. */
-function isSameDraft(a: VirtualServiceDraft, b: VirtualServiceDraft): boolean {
-  const keysOf = ({ services }: VirtualServiceDraft) => services.map(({ key }) => key);
-  return isSameList(a.vips, b.vips) && isSameList(keysOf(a), keysOf(b));
-}
-
 function listWarnings(
   resources: readonly VirtualServiceResource[],
   facts: DirectorFacts,
-  caches: Caches,
 ): readonly (ObjectProblem | undefined)[] {
-  const own = resources.flatMap((resource) => caches.memo(warnOfVirtualService, resource, {}));
+  const own = resources.flatMap(warnOfVirtualService);
   if (hasCluster(facts)) return own;
   const ofPrometheus = facts.hasPrometheus === false ? resources.map(weightsNeedPrometheus) : [];
   return [...own, ...resources.map(weightsNeedCluster), ...ofPrometheus];
@@ -183,7 +137,7 @@ function describeAdditional(
     }));
 }
 
-function warnOf(findings: readonly (ObjectProblem | undefined)[], refusals: RejectionList): void {
+export function warnOf(findings: readonly (ObjectProblem | undefined)[], refusals: RejectionList): void {
   for (const finding of findings) if (finding !== undefined) refusals.warn(finding);
 }
 
@@ -213,22 +167,21 @@ function claimantOf(
  * Addresses of sorry servers and real servers, from files or as the controller resolved them. None may become a VIP.
  * Rejected ones do not count, or any tenant could block the pool of another.
  */
-function listServerAddresses(input: DesiredStateInput, pools: Pools): readonly IpAddress[] {
-  const { virtualServices, realServers, realServerSlices = [], facts } = input;
-  const existing = new Set(virtualServices.map(ownerName));
+export function listServerAddresses(input: PlanInput, pools: Pools): readonly IpAddress[] {
+  const { virtualServices, realServers, realServerSlices = emptyMap, facts } = input;
   // From files, a RealServer also serves routes.
   const isUsed = (namespace: string, name = ''): boolean =>
-    !hasCluster(facts) || existing.has(objectKey({ namespace, name }));
+    !hasCluster(facts) || virtualServices.has(objectKey({ namespace, name }));
   return [
-    ...realServers
+    ...[...realServers.values()]
       .filter(({ metadata, spec }) => isUsed(metadata.namespace, spec.virtualServiceRef?.name))
       .flatMap(({ metadata, spec: { addresses = [] } }) =>
         addresses.filter((ip) => pools.realServerSet(metadata.namespace).has(ip)),
       ),
-    ...virtualServices.flatMap(({ metadata, spec }) =>
+    ...[...virtualServices.values()].flatMap(({ metadata, spec }) =>
       (spec.sorryServer?.addresses ?? []).filter((ip) => pools.realServerSet(metadata.namespace).has(ip)),
     ),
-    ...realServerSlices
+    ...[...realServerSlices.values()]
       .filter(({ metadata, spec }) => isUsed(metadata.namespace, spec.virtualServiceName))
       .flatMap(({ spec }) => spec.endpoints.map(({ address }) => address)),
   ];

@@ -1,4 +1,4 @@
-import { Caches } from '../../base/index.ts';
+import { Caches, withEdits } from '../../base/index.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
 
 /** The weights that a standalone director has computed for one VirtualService, in the unit of the kernel. */
@@ -19,12 +19,12 @@ export function applyAdvisedWeights(
   advice: ReadonlyMap<string, AdvisedWeights>,
   caches = new Caches(),
 ): DesiredState {
-  const services = new Map(declared.services);
+  const services = new Map<string, DesiredVirtualService>();
   for (const [name, weights] of advice) {
-    const service = services.get(name);
+    const service = declared.services.get(name);
     if (service !== undefined) services.set(name, caches.memo(reweigh, service, weights));
   }
-  return { ...declared, services };
+  return { ...declared, services: withEdits(declared.services, services) };
 }
 
 function reweigh(

@@ -1,45 +1,61 @@
-import { isSameList, type Caches, type IpAddress } from '../../base/index.ts';
+import type { Caches, IpAddress } from '../../base/index.ts';
 import { createAddressPolicy } from '../addresses/address-policy.ts';
 import { compilePools, selectorAdmissions, type Pools } from '../addresses/pools.ts';
 import { computeNodePaths, isNear } from '../host/node-paths.ts';
 import { hasCluster } from '../needs-cluster.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
-import type { DesiredStateInput, DirectorFacts } from '../types.ts';
+import type { DirectorFacts, PlanInput } from '../types.ts';
 
 /** What follows from the facts and the pools alone. */
-export interface HostRules extends Omit<RealServerRules, 'vips' | 'caches'> {
-  /** Addresses that another program has added to the host. They are left alone, and never assigned automatically. */
-  readonly additional: ReadonlySet<IpAddress>;
-}
-
-interface PoolInputs extends Pick<DesiredStateInput, 'addressPools' | 'namespaceLabels'> {
+export interface HostRules extends Omit<RealServerRules, 'vips' | 'caches'>, HostPools {
+  readonly facts: DirectorFacts;
+  /** The result of `selectorAdmissions`. */
   readonly admissions: readonly string[];
 }
 
-/** The result keeps its identity while a change of namespace labels changes no admission. */
-export function hostRulesOf(
-  { facts, addressPools, namespaceLabels }: DesiredStateInput,
+interface HostPools {
+  /** Addresses that another program has added to the host. They are left alone, and never assigned automatically. */
+  readonly additional: ReadonlySet<IpAddress>;
+  /** What the pools say about an address, whoever uses it. */
+  readonly placement: Pick<Pools, 'isManagedElsewhere' | 'isRouted' | 'isAnnouncedByL2' | 'isOpen'>;
+}
+
+type PoolInputs = Pick<PlanInput, 'addressPools' | 'namespaceLabels'>;
+
+export function hostRulesOf({ facts, addressPools, namespaceLabels }: PlanInput, caches: Caches): HostRules {
+  const ofHost = caches.keep(compileHostPools, {
+    addressPools,
+    additionalAddresses: facts.additionalAddresses,
+  });
+  const hostPools = caches.memo(compileHostPools, ofHost, {});
+  return caches.memo(computeHostRules, facts, { addressPools, namespaceLabels, ...hostPools });
+}
+
+function compileHostPools({
+  addressPools,
+  additionalAddresses,
+}: PoolInputs & Pick<DirectorFacts, 'additionalAddresses'>): HostPools {
+  const pools = compilePools(addressPools, undefined);
+  const additional = new Set(additionalAddresses?.filter((ip) => !pools.isManagedElsewhere(ip)));
+  const isManagedElsewhere = (ip: IpAddress): boolean => additional.has(ip) || pools.isManagedElsewhere(ip);
+  return { additional, placement: { ...pools, isManagedElsewhere } };
+}
+
+function computeHostRules(
+  facts: DirectorFacts,
+  { addressPools, namespaceLabels, additional, placement }: PoolInputs & HostPools,
   caches: Caches,
 ): HostRules {
-  const admissions = selectorAdmissions(addressPools, namespaceLabels, caches);
-  const pools = caches.reuse(admitTheSame, facts, { addressPools, namespaceLabels, admissions });
-  return caches.memo(computeHostRules, facts, pools);
-}
-
-function admitTheSame(a: PoolInputs, b: PoolInputs): boolean {
-  return isSameList(a.addressPools, b.addressPools) && isSameList(a.admissions, b.admissions);
-}
-
-function computeHostRules(facts: DirectorFacts, { addressPools, namespaceLabels }: PoolInputs): HostRules {
-  const compiled = compilePools(addressPools, namespaceLabels);
-  const additional = new Set(facts.additionalAddresses?.filter((ip) => !compiled.isManagedElsewhere(ip)));
   const pools: Pools = {
-    ...compiled,
-    isManagedElsewhere: (ip) => additional.has(ip) || compiled.isManagedElsewhere(ip),
+    ...compilePools(addressPools, namespaceLabels),
+    isManagedElsewhere: (ip) => placement.isManagedElsewhere(ip),
   };
   const policy = createAddressPolicy(facts, (ip) => pools.isManagedElsewhere(ip));
   return {
+    facts,
+    admissions: selectorAdmissions(addressPools, namespaceLabels, caches),
     pools,
+    placement,
     additional,
     policy: { ...policy, isFree: (ip) => !additional.has(ip) && !pools.isFloating(ip) && policy.isFree(ip) },
     hasCluster: hasCluster(facts),

@@ -5,65 +5,53 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import { ipFamily, isEqualJson, parseCidr } from '../../base/index.ts';
+import {
+  Caches,
+  ipFamily,
+  isEqualJson,
+  objectKey,
+  parseCidr,
+  withEdits,
+  type Sliced,
+} from '../../base/index.ts';
 import { hasCluster } from '../needs-cluster.ts';
-import type { DesiredState, DesiredStateInput, Rejection, Resources } from '../types.ts';
+import type { DesiredState, PlanInput, Rejection } from '../types.ts';
 
 /**
  * Replaces a rejected object with its last accepted version, so that a typo does not stop a working service. That
  * version is validated again against the current pools and facts, so a revoked permission stays revoked. A deleted
  * object does not fall back, because its deletion is intended.
  */
-export function keepLastAccepted(
-  input: DesiredStateInput,
-  compute: (input: DesiredStateInput) => DesiredState,
-): DesiredState {
-  let answer = compute(input);
-  const { lastAccepted } = input;
-  if (lastAccepted === undefined || !answer.refusals.some(({ severity }) => severity === 'error'))
-    return answer;
-
+export function* keepLastAccepted(
+  input: PlanInput,
+  compute: (input: PlanInput, caches: Caches) => Sliced<DesiredState>,
+  caches: Caches,
+): Sliced<DesiredState> {
+  let answer = yield* compute(input, caches);
+  // Each round has its own caches, so that a lasting mistake is no edit in the next reconcile.
+  const slot = caches.slot<readonly Caches[]>(keepLastAccepted);
+  const [known, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
+  slot.last = undefined;
   const replaced = new Map<string, readonly Rejection[]>();
   let current = input;
   // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
   // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
-  for (let round = 0; round < maxRounds; round++) {
-    const names = new Set(answer.refusals.filter(isOfVersion).map(({ object }) => object.name));
-    if (names.size === 0) break;
-    const last = indexResources(lastAccepted, names);
-    const fallback = objectsToReplace(answer.refusals, indexResources(current, names), last, replaced);
-    if (fallback.size === 0) break;
-    for (const [ref, refusals] of fallback) replaced.set(ref, refusals);
-    current = {
-      ...current,
-      virtualServices: current.virtualServices.map((resource) => {
-        const older = substitute(resource, fallback, last.virtualServices);
-        return older !== resource && hasCluster(input.facts) ? withRangesOf(resource, older) : older;
-      }),
-      realServers: current.realServers.map((resource) => substitute(resource, fallback, last.realServers)),
-    };
-    answer = compute(current);
+  while (rounds.length < maxRounds) {
+    const older = fallBack(current, answer.refusals, replaced);
+    if (older === undefined) break;
+    const own = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
+    rounds.push(own);
+    answer = yield* compute((current = older), own);
   }
-  return replaced.size === 0 ? answer : { ...answer, refusals: mergeRejections(answer.refusals, replaced) };
+  slot.last = rounds;
+  if (replaced.size === 0) return answer;
+  return {
+    ...answer,
+    refusals: caches.keep(mergeRejections, mergeRejections(answer.refusals, replaced), isEqualJson),
+  };
 }
 
 const maxRounds = 4;
-
-interface Index {
-  readonly virtualServices: ReadonlyMap<string, VirtualServiceResource>;
-  readonly realServers: ReadonlyMap<string, RealServerResource>;
-}
-
-/** Indexes only the objects with one of these names, because a few of thousands are rejected. */
-function indexResources({ virtualServices, realServers }: Resources, names: ReadonlySet<string>): Index {
-  const byRef = <R extends VirtualServiceResource | RealServerResource>(list: readonly R[]) =>
-    new Map(
-      list
-        .filter(({ metadata }) => names.has(metadata.name))
-        .map((resource) => [formatObjectRef(objectRefOf(resource)), resource]),
-    );
-  return { virtualServices: byRef(virtualServices), realServers: byRef(realServers) };
-}
 
 /**
  * Whether a version of an object is rejected. An error in one endpoint does not reject it, and a RealServer is served
@@ -73,35 +61,39 @@ function isOfVersion({ severity, reason, endpoint }: Rejection): boolean {
   return severity === 'error' && reason !== 'VirtualServiceNotAccepted' && endpoint === undefined;
 }
 
-/** Returns the rejected objects that have an older version, with the errors of the current version. */
-function objectsToReplace(
-  refusals: readonly Rejection[],
-  present: Index,
-  last: Index,
-  replaced: ReadonlyMap<string, unknown>,
-): ReadonlyMap<string, readonly Rejection[]> {
-  const errors = new Map<string, Rejection[]>();
-  for (const rejection of refusals) {
-    if (!isOfVersion(rejection)) continue;
-    const ref = formatObjectRef(rejection.object);
-    if (replaced.has(ref)) continue;
-    errors.set(ref, [...(errors.get(ref) ?? []), rejection]);
-  }
-  for (const ref of errors.keys()) {
-    const now = present.virtualServices.get(ref) ?? present.realServers.get(ref);
-    const before = last.virtualServices.get(ref) ?? last.realServers.get(ref);
-    if (before === undefined || before === now) errors.delete(ref);
-  }
-  return errors;
-}
-
-function substitute<R extends VirtualServiceResource | RealServerResource>(
-  resource: R,
-  fallback: ReadonlyMap<string, unknown>,
-  last: ReadonlyMap<string, R>,
-): R {
-  const ref = formatObjectRef(objectRefOf(resource));
-  return fallback.has(ref) ? (last.get(ref) ?? resource) : resource;
+/**
+ * Puts the older versions of rejected objects into the input, and their errors into `replaced`.
+ * @returns undefined if no further object has one
+ */
+function fallBack(
+  input: PlanInput,
+  rejections: readonly Rejection[],
+  replaced: Map<string, readonly Rejection[]>,
+): PlanInput | undefined {
+  const { lastAccepted, facts } = input;
+  if (lastAccepted === undefined) return undefined;
+  const count = replaced.size;
+  const restore = <Kind extends VirtualServiceResource | RealServerResource>(
+    kind: Kind['kind'],
+    [present, last]: readonly [ReadonlyMap<string, Kind>, ReadonlyMap<string, Kind>],
+    adapt = (_newest: Kind, older: Kind) => older,
+  ): ReadonlyMap<string, Kind> => {
+    const edits = new Map<string, Kind>();
+    const errors = rejections.filter((one) => one.object.kind === kind && isOfVersion(one));
+    for (const [name, own] of Map.groupBy(errors, ({ object }) => objectKey(object))) {
+      const [newest, older] = [present.get(name), last.get(name)];
+      if (newest === undefined || older === undefined || older === newest) continue;
+      const ref = formatObjectRef(objectRefOf(newest));
+      if (replaced.has(ref)) continue;
+      replaced.set(ref, own);
+      edits.set(name, adapt(newest, older));
+    }
+    return withEdits(present, edits);
+  };
+  const services = [input.virtualServices, lastAccepted.virtualServices] as const;
+  const virtualServices = restore('VirtualService', services, hasCluster(facts) ? withRangesOf : undefined);
+  const realServers = restore('RealServer', [input.realServers, lastAccepted.realServers]);
+  return replaced.size === count ? undefined : { ...input, virtualServices, realServers };
 }
 
 const noClient = { IPv4: parseCidr('0.0.0.0/32'), IPv6: parseCidr('::/128') };

@@ -1,5 +1,5 @@
-import { Caches, isEqualJson, isSameMap, listEdits, withEdits } from '../../base/index.ts';
-import { isSuspect, detectIsolation, type ServiceView, type CheckState } from '../../health/pure.ts';
+import { Caches, emptyMap, listEdits, withEdits } from '../../base/index.ts';
+import { detectIsolation, isSuspect, type CheckState, type ServiceView } from '../../health/pure.ts';
 import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
 import { evaluateService } from './evaluate-service.ts';
@@ -16,12 +16,14 @@ export interface HealthInput {
   readonly desired: DesiredState;
   readonly view: HealthView;
   readonly memory: HealthMemory;
+  /** The services with a check state that has changed since the last call with these caches. @default all */
+  readonly changed?: ReadonlySet<string> | undefined;
   /** The current time, on the clock of the check states. */
   readonly nowMs: number;
 }
 
 export interface AppliedHealth {
-  /** The desired state with health applied. It is the input object if health changes nothing. */
+  /** The desired state with health applied. It is the input object if no service has health settings. */
   readonly desired: DesiredState;
   readonly memory: HealthMemory;
   /** When the result changes without a new probe, on the clock of the check states; undefined if never. */
@@ -33,75 +35,47 @@ export interface AppliedHealth {
  * slow start raises weights after a recovery. Unchanged parts keep their identity from the last result.
  */
 export function applyHealth(input: HealthInput, caches = new Caches()): AppliedHealth {
-  const { desired, view, memory, nowMs } = input;
+  const { desired, view, memory, changed, nowMs } = input;
   const isolation = detectIsolation({
-    ...countFailing(input),
+    ...countFailing(input, caches),
     isUplinkDown: view.isUplinkDown,
     wasIsolated: memory.isolation !== undefined,
   });
   const isIsolated = isolation !== undefined;
   const isMoved = isIsolated !== (memory.isolation !== undefined);
   const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
-  const services = new Map<string, ServiceHealth>();
-  let wakeAtMs = Infinity;
-  let isTouched = false;
-  let isRemembered = true;
-  const candidates = caches.sum(needsHealth, desired.services) === 0 ? undefined : desired.services;
-  candidates?.forEach((service, key) => {
-    if (!needsHealth(service)) return;
-    const before = memory.services.get(key);
-    const health =
-      before !== undefined && !isMoved && isUnchanged(before, { service, view, nowMs })
-        ? before
-        : evaluateService({ key, service, view, isIsolated, isolatedUntilMs, nowMs, before });
-    services.set(key, health);
-    isTouched ||= health.effective !== service;
-    isRemembered &&= health === before;
-    if (health.wakeAtMs !== undefined) wakeAtMs = Math.min(wakeAtMs, health.wakeAtMs);
-  });
-  isRemembered &&= services.size === memory.services.size && isolation === memory.isolation;
+  const keys = new Set([
+    ...caches.join(ifEdited, [desired.services, memory.services]).keys(),
+    ...((isMoved ? undefined : changed) ?? memory.services.keys()),
+    ...[...caches.map(wakeOf, memory.services)].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
+  ]);
+  const edits = new Map<string, ServiceHealth | undefined>();
+  for (const key of keys) {
+    const [service, before] = [desired.services.get(key), memory.services.get(key)];
+    if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
+    else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs }))
+      edits.set(key, evaluateService({ key, service, view, isIsolated, isolatedUntilMs, nowMs, before }));
+  }
+  caches.visits.count += keys.size;
+  const services = withEdits(memory.services, edits);
+  const effective = caches.join(effectiveOf, [desired.services, services]);
+  const wakeAtMs = [...caches.map(wakeOf, services).values()].reduce((a, b) => Math.min(a, b), Infinity);
   return {
-    desired: isTouched ? withServices(desired, services, caches) : desired,
-    memory: isRemembered ? memory : { services, isolation, isolatedUntilMs },
+    desired: services.size === 0 ? desired : caches.keep(applyHealth, { ...desired, services: effective }),
+    memory:
+      services === memory.services && isolation === memory.isolation
+        ? memory
+        : { services, isolation, isolatedUntilMs },
     wakeAtMs: wakeAtMs === Infinity ? undefined : wakeAtMs,
   };
 }
 
-const isChangedByHealth = ({ base, effective }: ServiceHealth): boolean => base !== effective;
-
-/**
- * Returns what `applyHealth` would, but evaluates only the edited services.
- * @param last an earlier call with the same check states that left its memory unchanged. Its `wakeAtMs` has not come
- * @returns undefined if the edits may affect other services
- */
-export function updateHealth(
-  last: { readonly desired: DesiredState; readonly answer: AppliedHealth },
-  { desired, view, nowMs }: Omit<HealthInput, 'memory'>,
-  caches: Caches,
-): AppliedHealth | undefined {
-  const { memory, wakeAtMs } = last.answer;
-  const edits = listEdits(last.desired.services, desired.services);
-  if (edits === undefined || memory.isolation !== undefined) return undefined;
-  const { isolatedUntilMs } = memory;
-  const evaluated = new Map<string, ServiceHealth>();
-  for (const { key, was, is: service } of edits) {
-    const before = memory.services.get(key);
-    if (needsHealth(service) !== (before !== undefined)) return undefined;
-    if (before === undefined) continue;
-    const health = evaluateService({ key, service, view, isIsolated: false, isolatedUntilMs, nowMs, before });
-    // The same counts cannot begin an isolation, now or in the next call.
-    const counts = viewService(was, before, view);
-    const isSame = [before, health].every((each) => isEqualJson(viewService(service, each, view), counts));
-    if (!isSame || health.wakeAtMs !== before.wakeAtMs) return undefined;
-    evaluated.set(key, health);
-  }
-  const services = withEdits(memory.services, evaluated);
-  const next = { memory: evaluated.size === 0 ? memory : { ...memory, services }, wakeAtMs };
-  if (caches.sum(isChangedByHealth, services) === 0) return { ...next, desired };
-  const effective = new Map(edits.map(({ key, is }) => [key, evaluated.get(key)?.effective ?? is]));
-  const state = { ...desired, services: withEdits(last.answer.desired.services, effective) };
-  return { ...next, desired: caches.reuse(hasSameServices, desired, state) };
+function ifEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
+  return (health === undefined ? service && needsHealth(service) : health.base !== service) || undefined;
 }
+
+const wakeOf = ({ wakeAtMs }: ServiceHealth) => wakeAtMs;
+const effectiveOf = (service?: DesiredVirtualService, health?: ServiceHealth) => health?.effective ?? service;
 
 /** Whether evaluating the service again would give the same result. */
 function isUnchanged(
@@ -135,28 +109,39 @@ function isSameCheckState(a: CheckState, b: CheckState): boolean {
 }
 
 /** Input for `detectIsolation`: the servers that count as up, and whether their last probe passed. */
-function countFailing({ desired, view, memory }: HealthInput): {
+function countFailing(
+  { desired, view, memory, changed }: HealthInput,
+  caches: Caches,
+): {
   readonly services: readonly ServiceView[];
   readonly failingHosts: number;
 } {
-  const hosts = new Set<string>();
-  const services: ServiceView[] = [];
-  memory.services.forEach((health, key) => {
-    const service = desired.services.get(key);
-    if (service === undefined) return;
-    const counts = viewService(service, health, view);
-    for (const host of counts.hosts) hosts.add(host);
-    services.push(counts);
+  const slot = caches.slot<Pick<HealthInput, 'desired' | 'memory'> & { counts: ReadonlyMap<string, Counts> }>(
+    countFailing,
+  );
+  const { last } = slot;
+  const edited = [
+    ...listEdits(last?.desired.services, desired.services),
+    ...listEdits(last?.memory.services, memory.services),
+  ];
+  const edits = [...edited.map(({ key }) => key), ...(changed ?? memory.services.keys())].map((key) => {
+    const [service, health] = [desired.services.get(key), memory.services.get(key)];
+    return [key, service && health && viewService(service, health, view)] as const;
   });
-  return { services, failingHosts: hosts.size };
+  const counts = withEdits(last?.counts ?? emptyMap, new Map(edits));
+  slot.last = { desired, memory, counts };
+  const failingHosts = caches.tally(hostsOf, counts).size;
+  return { services: failingHosts === 0 ? [] : [...counts.values()], failingHosts };
 }
 
-/** @returns also the addresses of the failing servers */
-function viewService(
-  service: DesiredVirtualService,
-  { servers }: ServiceHealth,
-  view: HealthView,
-): ServiceView & { readonly hosts: readonly string[] } {
+interface Counts extends ServiceView {
+  /** The addresses of the failing servers. */
+  readonly hosts: readonly string[];
+}
+
+const hostsOf = ({ hosts }: Counts) => hosts;
+
+function viewService(service: DesiredVirtualService, { servers }: ServiceHealth, view: HealthView): Counts {
   let serving = 0;
   const hosts: string[] = [];
   for (const [serverKey, { entry, isUp, checkState: last }] of servers) {
@@ -169,15 +154,3 @@ function viewService(
   }
   return { tenant: service.owner.namespace ?? '', serving, failing: hosts.length, hosts };
 }
-
-function withServices(
-  desired: DesiredState,
-  evaluated: ReadonlyMap<string, ServiceHealth>,
-  caches: Caches,
-): DesiredState {
-  const services = new Map<string, DesiredVirtualService>();
-  desired.services.forEach((service, key) => services.set(key, evaluated.get(key)?.effective ?? service));
-  return caches.reuse(hasSameServices, desired, { ...desired, services });
-}
-
-const hasSameServices = (a: DesiredState, b: DesiredState): boolean => isSameMap(b.services, a.services);

@@ -10,14 +10,7 @@ import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../
  * continue to drain, last resorts included. Probes still reach their servers.
  */
 export function quiesceDirector(desired: DesiredState, caches = new Caches()): DesiredState {
-  return caches.memo(quiesceAll, desired, { caches });
-}
-
-function quiesceAll(desired: DesiredState, { caches }: { readonly caches: Caches }): DesiredState {
-  const services = [...desired.services].map(
-    ([key, one]) => [key, caches.memo(quiesceService, one, {})] as const,
-  );
-  return { ...desired, services: new Map(services) };
+  return caches.keep(quiesceDirector, { ...desired, services: caches.map(quiesceService, desired.services) });
 }
 
 /**
@@ -61,16 +54,16 @@ export function tableWithoutMaintenance(
   table: IpvsTable,
   desired: DesiredState,
   isLeaving: (entry: string) => boolean,
-): IpvsTable {
-  return new Map(
-    [...table].map(([key, service]) => {
-      const desiredService = desired.services.get(key);
-      return [
-        key,
-        desiredService === undefined ? service : withWeights(key, service, desiredService, isLeaving),
-      ];
-    }),
-  );
+): Pick<IpvsTable, 'get'> {
+  const known = new Map<string, ObservedVirtualService>();
+  return {
+    get(key) {
+      const [service, wanted] = [table.get(key), desired.services.get(key)];
+      if (service !== undefined && wanted !== undefined && !known.has(key))
+        known.set(key, withWeights(key, service, wanted, isLeaving));
+      return known.get(key) ?? service;
+    },
+  };
 }
 
 function withWeights(

@@ -1,9 +1,9 @@
-import type { IpAddress } from '../../base/index.ts';
+import { Caches, keepIfEqual, type IpAddress } from '../../base/index.ts';
 import { longestTurnMs } from '../../health/pure.ts';
-import { vipsByMark } from '../addresses/mark-allocation.ts';
-import type { DesiredState } from '../types.ts';
+import { entranceOf, vipsByMark, type Entrance } from '../addresses/mark-allocation.ts';
+import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 import { isMember } from './evaluate-service.ts';
-import type { HealthMemory } from './health-types.ts';
+import type { HealthMemory, ServiceHealth } from './health-types.ts';
 
 interface Reach {
   readonly name: string;
@@ -14,33 +14,60 @@ interface Reach {
   readonly detectionMs: number;
 }
 
+interface ReachRules {
+  /**
+   * Whether other directors may have other objects. If not, a service without real servers has none anywhere, and is
+   * omitted.
+   */
+  readonly hasOwnObjects: boolean;
+  /** Returns the link to a real server if it is down, which shows without a health check. */
+  readonly deadLinkTo: (rip: IpAddress) => string | undefined;
+}
+
+type OwnReach = Omit<Reach, 'name' | 'vips'> & { readonly entrance: Entrance };
+
 /**
  * Tells for each virtual service whether this director has a working real server, for the election.
  * @param declared the desired state as the objects describe it
- * @param hasOwnObjects whether other directors may have other objects. If not, a service without real servers has none
- * anywhere, and is omitted.
- * @param isCutOff whether the link to a real server is down, which shows without a health check
  */
 export function listServiceReach(
   declared: DesiredState,
   health: HealthMemory,
-  hasOwnObjects: boolean,
-  isCutOff: (rip: IpAddress) => boolean,
+  rules: ReachRules,
+  caches = new Caches(),
 ): readonly Reach[] {
-  const vipsOfMark = vipsByMark(declared.allocations.marks);
-  return [...declared.services].flatMap(([name, { key, realServers, isForProbes }]) => {
-    const members = [...realServers.values()].filter(isMember);
-    if (isForProbes === true || (members.length === 0 && !hasOwnObjects)) return [];
-    const { counts, isSorryServing = false, isPanicking = false } = health.services.get(name) ?? {};
-    const check = members.find((server) => server.check !== undefined)?.check;
-    const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
-    return {
-      name,
-      vips: key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []),
-      isLost: counts?.up === 0 || members.every((server) => isCutOff(server.key.rip)),
-      hasFallback: isSorryServing || isPanicking,
-      intervalMs,
-      detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
-    };
+  const services = caches.join(reachOf, [declared.services, health.services], rules);
+  return caches.memo(withVips, services, { marks: declared.allocations.marks });
+}
+
+function reachOf(
+  service: DesiredVirtualService | undefined,
+  health: ServiceHealth | undefined,
+  { hasOwnObjects, deadLinkTo }: ReachRules,
+  last: OwnReach | undefined,
+): OwnReach | undefined {
+  if (service === undefined || service.isForProbes === true) return undefined;
+  const members = [...service.realServers.values()].filter(isMember);
+  if (members.length === 0 && !hasOwnObjects) return undefined;
+  const { counts, isSorryServing = false, isPanicking = false } = health ?? {};
+  const check = members.find((server) => server.check !== undefined)?.check;
+  const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
+  return keepIfEqual(last, {
+    entrance: entranceOf(service),
+    isLost: counts?.up === 0 || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
+    hasFallback: isSorryServing || isPanicking,
+    intervalMs,
+    detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
+  });
+}
+
+function withVips(
+  services: ReadonlyMap<string, OwnReach>,
+  { marks }: Pick<Allocations, 'marks'>,
+): readonly Reach[] {
+  const vipsOfMark = vipsByMark(marks);
+  return [...services].map(([name, { entrance, isLost, hasFallback, intervalMs, detectionMs }]) => {
+    const vips = typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance];
+    return { name, vips, isLost, hasFallback, intervalMs, detectionMs };
   });
 }

@@ -1,9 +1,9 @@
 import type { AddressPoolResource } from '../../api/index.ts';
 import { Caches, type IpAddress } from '../../base/index.ts';
-import { routedVipDevice, withdrawnVipDevice } from '../../host-network/pure.ts';
+import { routedVipDevice, withdrawnVipDevice, type VipBinding } from '../../host-network/pure.ts';
 import { ipSet } from '../addresses/ip-set.ts';
-import { vipsByMark } from '../addresses/mark-allocation.ts';
-import type { DesiredState, DesiredVirtualService } from '../types.ts';
+import { entranceOf, leadsTo, type Entrance } from '../addresses/mark-allocation.ts';
+import type { AcceptedServices, Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 
 /**
  * Returns the desired state with these VIPs taken off `lvs0`. BGP speakers announce the addresses on `lvs0`, so routers
@@ -16,20 +16,30 @@ export function withdrawRoutedVips(
   caches = new Caches(),
 ): DesiredState {
   if (lost?.size === 0 || !hasRoutedVips(desired)) return desired;
-  return caches.memo(withdraw, desired, { lost });
+  return caches.memo(withVips, desired, {
+    vips: caches.memo(withdraw, desired.vips, { lost: lost && [...lost] }),
+  });
 }
 
+const withVips = (desired: DesiredState, { vips }: Pick<DesiredState, 'vips'>): DesiredState => ({
+  ...desired,
+  vips,
+});
+
 function withdraw(
-  desired: DesiredState,
-  { lost }: { readonly lost: ReadonlySet<IpAddress> | undefined },
-): DesiredState {
-  const vips = desired.vips.map((binding) =>
-    binding.device === routedVipDevice && lost?.has(binding.vip) !== false
-      ? { ...binding, device: withdrawnVipDevice }
+  vips: readonly VipBinding[],
+  { lost }: { readonly lost: readonly IpAddress[] | undefined },
+  caches: Caches,
+): readonly VipBinding[] {
+  const set = lost && new Set(lost);
+  return vips.map((binding) =>
+    binding.device === routedVipDevice && set?.has(binding.vip) !== false
+      ? caches.memo(moveAway, binding, {})
       : binding,
   );
-  return { ...desired, vips };
 }
+
+const moveAway = (binding: VipBinding): VipBinding => ({ ...binding, device: withdrawnVipDevice });
 
 export function hasRoutedVips({ vips }: Pick<DesiredState, 'vips'>): boolean {
   return vips.some(({ device }) => device === routedVipDevice);
@@ -53,27 +63,32 @@ export function findLostVips(
   effective: DesiredState,
   caches = new Caches(),
 ): ReadonlySet<IpAddress> {
-  if (declared === effective || !hasRoutedVips(declared)) return new Set();
-  return caches.memo(listLost, effective, { declared });
+  if (!hasRoutedVips(declared)) return new Set();
+  const expected = caches.join(ifExpected, [declared.services, effective.services]);
+  const [down, up] = [caches.tally(entranceIfDown, expected), caches.tally(entranceIfUp, expected)];
+  return caches.memo(listLost, down, { up, vips: declared.vips, marks: declared.allocations.marks });
 }
 
-function listLost(
-  effective: DesiredState,
-  { declared }: { readonly declared: DesiredState },
-): ReadonlySet<IpAddress> {
-  const isServed = new Map<IpAddress, boolean>();
-  const vipsOfMark = vipsByMark(declared.allocations.marks);
-  for (const [name, service] of effective.services) {
-    const before = declared.services.get(name);
-    if (service.isForProbes === true || before === undefined || !takesClients(before)) continue;
-    const { key } = service;
-    for (const vip of key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []))
-      isServed.set(vip, isServed.get(vip) === true || takesClients(service));
-  }
+function ifExpected(declared?: DesiredVirtualService, effective?: DesiredVirtualService) {
+  return declared !== undefined && declared.isForProbes !== true && takesClients(declared)
+    ? effective
+    : undefined;
+}
+
+const entranceIfUp = (service: DesiredVirtualService) => (takesClients(service) ? [entranceOf(service)] : []);
+const entranceIfDown = (service: DesiredVirtualService) =>
+  takesClients(service) ? [] : [entranceOf(service)];
+
+type Entrances = ReadonlyMap<Entrance, unknown>;
+type Serving = { readonly up: Entrances } & Pick<DesiredState, 'vips'> & Pick<Allocations, 'marks'>;
+
+function listLost(down: Entrances, { up, vips, marks }: Serving): ReadonlySet<IpAddress> {
+  if (down.size === 0) return new Set();
+  const [isDown, isUp] = [leadsTo(down, marks), leadsTo(up, marks)];
   return new Set(
-    declared.vips.flatMap(({ vip, device }) =>
-      device === routedVipDevice && isServed.get(vip) === false ? [vip] : [],
-    ),
+    vips
+      .filter(({ vip, device }) => device === routedVipDevice && isDown(vip) && !isUp(vip))
+      .map(({ vip }) => vip),
   );
 }
 
@@ -83,31 +98,32 @@ function listLost(
  * @param effective the desired state after health checks
  */
 export function withdrawUnservedVips(effective: DesiredState, caches = new Caches()): DesiredState {
-  const isAsked = effective.accepted.addressPools.some(withdrawsWithoutServers);
-  return isAsked ? caches.memo(withdrawUnserved, effective, {}) : effective;
-}
-
-function withdrawsWithoutServers({ spec }: AddressPoolResource): boolean {
-  return spec.announce?.routed?.withdrawWithoutServers === true;
-}
-
-function withdrawUnserved(effective: DesiredState): DesiredState {
   const { accepted, acceptedServices, allocations, services, vips } = effective;
+  const pools = accepted.addressPools.filter(({ spec }) => spec.announce?.routed?.withdrawWithoutServers);
+  if (pools.length === 0) return effective;
+  const inputs = { up: caches.tally(entranceIfServed, services), vips, marks: allocations.marks, pools };
+  return withdrawRoutedVips(effective, caches.memo(listUnserved, acceptedServices.floating, inputs), caches);
+}
+
+function entranceIfServed(service: DesiredVirtualService): readonly Entrance[] {
+  const isServed = [...service.realServers.values()].some(
+    ({ config, refuses }) => config.weight > 0 && refuses !== true,
+  );
+  return isServed && service.isForProbes !== true ? [entranceOf(service)] : [];
+}
+
+function listUnserved(
+  floating: AcceptedServices['floating'],
+  { up, vips, marks, pools }: Serving & { readonly pools: readonly AddressPoolResource[] },
+): ReadonlySet<IpAddress> {
   const asked = ipSet(
     [],
-    accepted.addressPools.filter(withdrawsWithoutServers).flatMap(({ spec }) => spec.addresses),
+    pools.flatMap(({ spec }) => spec.addresses),
   );
-  const lost = new Set(vips.map(({ vip }) => vip).filter((vip) => asked.has(vip)));
-  for (const ip of acceptedServices.floating.keys()) lost.delete(ip);
-  const vipsOfMark = vipsByMark(allocations.marks);
-  for (const { key, realServers, isForProbes } of services.values()) {
-    const isServed = [...realServers.values()].some(
-      ({ config, refuses }) => config.weight > 0 && refuses !== true,
-    );
-    if (isForProbes === true || !isServed) continue;
-    for (const vip of key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? [])) lost.delete(vip);
-  }
-  return lost.size === 0 ? effective : withdraw(effective, { lost });
+  const isUp = leadsTo(up, marks);
+  return new Set(
+    vips.map(({ vip }) => vip).filter((vip) => !isUp(vip) && !floating.has(vip) && asked.has(vip)),
+  );
 }
 
 function takesClients({ realServers }: DesiredVirtualService): boolean {

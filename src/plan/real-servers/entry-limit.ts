@@ -4,6 +4,8 @@ import {
   compareText,
   formatNumber,
   ipFamily,
+  objectKey,
+  withEdits,
   type Caches,
   type IpAddress,
   type IpFamily,
@@ -13,11 +15,12 @@ import type { RejectionList } from '../rejections.ts';
 import type { VirtualServiceDraft } from '../types.ts';
 import type { RealServerGroup } from './enter-real-servers.ts';
 import { staticSlices } from './static-slices.ts';
+import type { ServiceGroup } from './group-real-servers.ts';
 
 /** Each server has one entry in the kernel for each VIP and port. The limit is chosen for processes of 1 GiB. */
 export const maxServerEntries = 200_000;
 
-type Groups = ReadonlyMap<VirtualServiceDraft, RealServerGroup>;
+type Groups = ReadonlyMap<string, ServiceGroup>;
 
 /**
  * Leaves out the servers beyond the limit, before their entries are computed. The entries are shared fairly: first
@@ -32,12 +35,15 @@ export function limitServerEntries(
   caches: Caches,
 ): Groups {
   if (caches.sum(upperBound, groups) <= maxServerEntries) return groups;
-  const demands = [...groups].map(([draft, group]) => caches.memo(demandOf, draft, { ...group, hasSlices }));
+  const byName = caches.map(demandOf, groups, { hasSlices });
+  const total = caches.sum(countEntries, byName);
+  if (total <= maxServerEntries) return groups;
+  const demands = [...byName.values()];
   const limit = Math.max(maxServerEntries, entriesBefore);
   const namespaces = [...Map.groupBy(demands, ({ draft }) => draft.owner.namespace).values()];
   const totals = namespaces.map((own) => sum(own.map(({ entries }) => entries)));
   const perNamespace = fairShare(totals, limit);
-  const limited = new Map(groups);
+  const limited = new Map<string, ServiceGroup>();
   for (const own of namespaces) {
     const share = fairShare(
       own.map(({ entries }) => entries),
@@ -48,10 +54,10 @@ export function limitServerEntries(
       const cause =
         `VirtualService ${draft.owner.name} needs ${formatNumber(entries)} IPVS entries (VIPs × ports × servers), and ` +
         `its share of a director's ${formatNumber(limit)} is ${formatNumber(share)}; ${remedy}`;
-      limited.set(draft, cutGroup(demand, { share, cause, hasSlices }, refusals));
+      limited.set(objectKey(draft.owner), cutGroup(demand, { share, cause, hasSlices }, refusals));
     }
   }
-  const total = sum(totals);
+
   if (total > maxServerEntries && total <= limit) {
     const { draft } = demands.reduce((a, b) => (b.entries > a.entries ? b : a));
     const message =
@@ -59,17 +65,19 @@ export function limitServerEntries(
       `release has served them, but a new director serves ${formatNumber(maxServerEntries)}; ${remedy}`;
     refusals.warn({ object: draft.owner, path: ['spec'], reason: 'TooManyEntries', message });
   }
-  return limited;
+  return withEdits(groups, limited);
 }
+
+const countEntries = ({ entries }: Demand): number => entries;
 
 const remedy = 'use fewer VIPs, ports or servers, or portGrouping: Together.';
 
 /** A quick estimate that spares nearly all directors the exact count. */
-function upperBound({ realServers, slices }: RealServerGroup, { services }: VirtualServiceDraft): number {
+function upperBound({ draft, realServers, slices }: ServiceGroup): number {
   let servers = 0;
   for (const { spec } of realServers) servers += spec.addresses?.length ?? 1;
   for (const { spec } of slices) servers += spec.endpoints.length;
-  return services.length * servers;
+  return draft.services.length * servers;
 }
 
 /** Returns the largest share with which all demands, each cut down to it, fit into the capacity. */
@@ -101,12 +109,13 @@ interface Demand {
   readonly members: readonly Member[];
   readonly entries: number;
   /** The last result of `cutGroup`, which must keep its identity to be cached. */
-  cut?: { readonly count: number; readonly group: RealServerGroup };
+  cut?: { readonly count: number; readonly group: ServiceGroup };
 }
 
 function demandOf(
-  draft: VirtualServiceDraft,
-  { hasSlices, ...group }: RealServerGroup & { readonly hasSlices: boolean },
+  { draft, ...group }: ServiceGroup,
+  _name: string,
+  { hasSlices }: { readonly hasSlices: boolean },
 ): Demand {
   const whole = hasSlices ? group : { ...group, slices: group.realServers.flatMap(staticSlices) };
   const members = membersOf(draft, whole).toSorted((a, b) => compareByAge(a.resource, b.resource));
@@ -155,7 +164,7 @@ function cutGroup(
     hasSlices,
   }: { readonly share: number; readonly cause: string; readonly hasSlices: boolean },
   refusals: RejectionList,
-): RealServerGroup {
+): ServiceGroup {
   const realServers: RealServerResource[] = [];
   const slices: RealServerSliceResource[] = [];
   let left = share;
@@ -180,7 +189,8 @@ function cutGroup(
     refusals.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
   }
   const count = realServers.length + sum(slices.map(({ spec }) => spec.endpoints.length));
-  if (demand.cut?.count !== count) demand.cut = { count, group: { realServers, slices } };
+  if (demand.cut?.count !== count)
+    demand.cut = { count, group: { draft: demand.draft, realServers, slices } };
   return demand.cut.group;
 }
 

@@ -1,4 +1,4 @@
-import { ipFamily, keepIfEqual, objectKey } from '../../base/index.ts';
+import { ipFamily } from '../../base/index.ts';
 import { readVirtualServiceStatus, type VirtualServiceResource } from '../../api/index.ts';
 
 /**
@@ -32,46 +32,4 @@ export function effectiveVirtualService(
     // Keeps the part of the status that gives the same result when the object is read back from disk.
     status: { addresses, ports },
   };
-}
-
-export interface EffectiveList {
-  readonly virtualServices: readonly VirtualServiceResource[];
-  /** VirtualServices that are not accepted yet; see `Resources.pendingVirtualServices`. */
-  readonly pendingVirtualServices: readonly VirtualServiceResource[];
-}
-
-/**
- * Applies `effectiveVirtualService` to successive lists of a store. Most status writes change nothing that a director
- * uses. This class then returns the same object as before, and the plan recognises it by `===`.
- */
-export class EffectiveVirtualServices {
-  #last = new Map<string, Effective>();
-  #of: { readonly list: readonly VirtualServiceResource[]; readonly answer: EffectiveList } | undefined;
-
-  take(list: readonly VirtualServiceResource[]): EffectiveList {
-    if (this.#of?.list === list) return this.#of.answer;
-    const next = new Map<string, Effective>();
-    const virtualServices: VirtualServiceResource[] = [];
-    const pendingVirtualServices: VirtualServiceResource[] = [];
-    for (const resource of list) {
-      const name = objectKey(resource.metadata);
-      const before = this.#last.get(name);
-      const effective =
-        before?.resource === resource
-          ? before.effective
-          : keepIfEqual(before?.effective, effectiveVirtualService(resource));
-      next.set(name, { resource, effective });
-      if (effective === undefined) pendingVirtualServices.push(resource);
-      else virtualServices.push(effective);
-    }
-    this.#last = next;
-    const answer = { virtualServices, pendingVirtualServices };
-    this.#of = { list, answer };
-    return answer;
-  }
-}
-
-interface Effective {
-  readonly resource: VirtualServiceResource;
-  readonly effective: VirtualServiceResource | undefined;
 }

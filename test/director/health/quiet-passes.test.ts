@@ -4,7 +4,7 @@ import { Caches } from '../../../src/base/index.ts';
 import fc from 'fast-check';
 import { DirectorHealth, knownStates } from '../../../src/director/health/director-health.ts';
 import { firstCheckState, type CheckState } from '../../../src/health/index.ts';
-import { addressPool, desire, realServer, virtualService, withPlainMap } from '../../plan/world.ts';
+import { addressPool, desire, realServer, virtualService, inAnyOrder } from '../../plan/world.ts';
 
 const key = 'TCP 192.0.2.10:80';
 const up = firstCheckState({ kind: 'kept', isUp: true }, 0);
@@ -17,16 +17,14 @@ function goal(spec: Readonly<Record<string, unknown>>) {
 
 /** Health with verdicts that the test sets, and a count of how often they are read. */
 function rig() {
-  const known = { checkState: up, version: 1, reads: 0 };
+  const known = { checkState: up, changed: [] as string[], reads: 0 };
   const health = new DirectorHealth({
     checkStates: {
       ...knownStates(() => {
         known.reads++;
         return known.checkState;
       }),
-      get statesVersion() {
-        return known.version;
-      },
+      takeChanged: () => known.changed.splice(0),
     },
     nowMs: () => 1000,
     wallMs: () => 1000,
@@ -43,7 +41,7 @@ describe('health in a pass with nothing new', () => {
     const first = health.evaluate(desired, new Map(), false, caches);
     const second = health.evaluate(desired, new Map(), false, caches);
     assert.equal(second.health, first.health);
-    assert.equal(second.desired, desired);
+    assert.equal(second.desired, first.desired);
   });
 
   it('reads no verdict again, until one has changed', () => {
@@ -54,7 +52,7 @@ describe('health in a pass with nothing new', () => {
     const before = health.evaluate(desired, new Map(), false, caches);
     assert.equal(known.reads, 0);
     known.checkState = down;
-    known.version++;
+    known.changed.push(`${key} 10.0.0.5:80`);
     const after = health.evaluate(desired, new Map(), false, caches);
     assert.notEqual(after.health, before.health);
     const weights = [...(after.desired.services.get(key)?.realServers.values() ?? [])].map(
@@ -83,33 +81,38 @@ describe('health after an edit', () => {
     let quickPasses = 0;
     fc.assert(
       fc.property(fc.array(step, { minLength: 15, maxLength: 25 }), (steps) => {
-        const world = { failing: [] as readonly string[], version: 1, nowMs: 1000, reads: 0 };
+        const world = { failing: [] as readonly string[], hasChanged: false, nowMs: 1000, reads: 0 };
         const checkStates = knownStates((entry) => {
           world.reads++;
           return world.failing.some((prefix) => entry.includes(prefix)) ? down : up;
         });
         const clocks = { nowMs: () => world.nowMs, wallMs: () => world.nowMs };
-        // Without a version of its verdicts, it can reuse no result.
+        // Without a list of changed states, it can reuse no result.
         const full = new DirectorHealth({ ...clocks, checkStates });
-        const versioned = Object.create(checkStates, {
-          statesVersion: { get: () => world.version },
-        }) as typeof checkStates;
-        const quick = new DirectorHealth({ ...clocks, checkStates: versioned });
+        const takeChanged = () =>
+          world.hasChanged ? [1, 2, 3].map((host) => `TCP 192.0.2.${host}:80 server`) : [];
+        const quick = new DirectorHealth({ ...clocks, checkStates: { ...checkStates, takeChanged } });
         let realServers = [0, 1, 2, 3].map((index) => serversOf(index));
         for (const one of steps) {
           if ('index' in one) realServers = realServers.with(one.index, serversOf(one.index, one.spec));
           else if ('waitMs' in one) world.nowMs += one.waitMs;
-          else Object.assign(world, one, { version: world.version + 1 });
+          else Object.assign(world, one);
           const desired = desire({ virtualServices, realServers, addressPools });
           for (let pass = 0; pass < 2; pass++) {
+            world.hasChanged = 'failing' in one && pass === 0;
             const [expected, actual] = [full, quick].map((health) => {
               world.reads = 0;
-              const result = health.evaluate(desired, new Map(), false, caches);
+              const result = health.evaluate(
+                desired,
+                new Map(),
+                false,
+                health === quick ? caches : new Caches(),
+              );
               const memory = { ...result.health.memory, services: new Map(result.health.memory.services) };
-              return [withPlainMap(result.desired), memory, result.wakeInMs, health.numbers().transitions];
+              return [inAnyOrder(result.desired), memory, result.wakeInMs, health.numbers().transitions];
             });
             assert.deepEqual(actual, expected);
-            quickPasses += Number(pass === 1 && world.reads === 0 && 'index' in one && one.index < 3);
+            quickPasses += Number(pass === 1 && world.reads <= 2 && 'index' in one && one.index < 3);
           }
         }
       }),

@@ -1,11 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { VirtualServiceResource } from '../../../src/api/index.ts';
 import { SchedulerCatalogue } from '../../../src/director/host/scheduler-catalogue.ts';
-
-function using(...schedulers: readonly string[]): readonly VirtualServiceResource[] {
-  return schedulers.map((scheduler) => ({ spec: { scheduler } }) as VirtualServiceResource);
-}
 
 /** The kernel of Talos. */
 function open() {
@@ -23,18 +18,18 @@ function open() {
 describe('the catalogue of schedulers', () => {
   it('loads no other module while the schedulers in use exist', () => {
     const { catalogue, probed } = open();
-    assert.deepEqual(catalogue.unavailable(using('wrr', 'wrr')), []);
+    assert.deepEqual(catalogue.unavailable(['wrr', 'wrr']), []);
     assert.deepEqual(probed, ['wrr']);
   });
 
   it('lists all missing ones once one is in use, and probes only those in use again', () => {
     const { catalogue, missing, probed } = open();
-    assert.deepEqual(catalogue.unavailable(using('wlc')), [...missing]);
+    assert.deepEqual(catalogue.unavailable(['wlc']), [...missing]);
     probed.length = 0;
     catalogue.forgetMisses();
-    catalogue.unavailable(using('wlc'));
+    catalogue.unavailable(['wlc']);
     assert.deepEqual(probed, ['wlc']);
     missing.delete('sed');
-    assert.deepEqual(catalogue.unavailable(using('sed')), []);
+    assert.deepEqual(catalogue.unavailable(['sed']), []);
   });
 });

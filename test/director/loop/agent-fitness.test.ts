@@ -6,6 +6,7 @@ import { defaultDirectorConfiguration, defaultFailover } from '../../../src/api/
 import { noHealth } from '../../../src/director/health/director-health.ts';
 import { Host } from '../../../src/director/host/host.ts';
 import { DirectorAgent, type DirectorAgentOptions } from '../../../src/director/loop/agent.ts';
+import { FailoverFollower } from '../../../src/director/loop/failover-follower.ts';
 import { LedgerStore } from '../../../src/director/state/ledger.ts';
 import { Failover } from '../../../src/failover/index.ts';
 import { KeepalivedProcess } from '../../../src/failover/keepalived/keepalived-process.ts';
@@ -24,7 +25,14 @@ const objects = [addressPool('routed', { announce: { routed: {} } }), web, serve
 const resources = groupResources(objects.map((resource) => ({ resource })));
 const ownAddress = { ip: '10.0.0.1', prefixLength: 16, device: 'eth0', family: 'IPv4', protocol: 0 };
 
-function start(t: TestContext, options: Partial<DirectorAgentOptions> = {}) {
+function start(
+  t: TestContext,
+  {
+    bgp = {},
+    scripts,
+    ...options
+  }: Partial<DirectorAgentOptions> & { bgp?: { state?: object }; scripts?: object } = {},
+) {
   // It would have the installed keepalived check the configuration.
   t.mock.method(KeepalivedProcess.prototype, 'ensure', ignore);
   const folder = temporaryFolder();
@@ -53,9 +61,14 @@ function start(t: TestContext, options: Partial<DirectorAgentOptions> = {}) {
     locate: ignore,
   };
   const published = [];
+  const host = new Host({ client, link, failover, configuration, logger, readTableFingerprint: () => '' });
   const agent = new DirectorAgent({
     source,
-    host: new Host({ client, link, failover, configuration, logger, readTableFingerprint: () => '' }),
+    host,
+    followers: [
+      { follow: () => ({ bgp: bgp.state }) },
+      new FailoverFollower(failover, { host, scripts, clock, logger }),
+    ],
     ledgerStore: new LedgerStore(folder.path),
     lastGood: { saveSoon: ignore },
     statusReporter: {
@@ -82,7 +95,7 @@ function start(t: TestContext, options: Partial<DirectorAgentOptions> = {}) {
       published: published.at(-1),
     };
   };
-  /** Leaves the loop idle, so that the next pass computes no plan. */
+  /** Leaves the loop idle, so that the next pass has nothing to do. */
   const converge = () => pass().then(pass).then(pass);
   return { source, failover, reconcile, pass, converge };
 }
@@ -94,17 +107,16 @@ describe('a director is fit as routed master', () => {
     assert.partialDeepStrictEqual(ability, {
       routedVips: ['192.0.2.10'],
       isDrained: false,
-      isFromFiles: true,
     });
   });
 
   it('only while its routes reach a router', async (t) => {
-    const bgp = { isCutOff: false, update: ignore };
+    const bgp = {};
     const { pass, converge } = start(t, { bgp });
     assert.deepEqual((await converge()).heartbeats, ['alive', 'healthy']);
-    bgp.isCutOff = true;
+    bgp.state = { unannounced: [{ name: 'routed' }], sessions: [{ state: 'Active' }] };
     assert.deepEqual((await pass()).heartbeats, ['alive']);
-    bgp.isCutOff = false;
+    bgp.state = { unannounced: [], sessions: [{ state: 'Established' }] };
     assert.deepEqual((await pass()).heartbeats, ['alive', 'healthy']);
   });
 
@@ -115,14 +127,11 @@ describe('a director is fit as routed master', () => {
       );
       return { desired: { ...declared, services }, health: noHealth };
     };
-    const { heartbeats, ability } = await start(t, {
-      health: { evaluate },
-      bgp: { isCutOff: false, update: ignore },
-    }).pass();
+    const { heartbeats, ability } = await start(t, { health: { evaluate } }).converge();
     assert.deepEqual(heartbeats, ['alive']);
     assert.deepEqual(
-      [...ability.declared.services.values()].map(({ realServers }) => realServers.size),
-      [1],
+      ability.services.map(({ isLost }) => isLost),
+      [false],
     );
   });
 });
@@ -162,7 +171,7 @@ it('a master that restarts with stale objects keeps its VIPs', async (t) => {
 
 it('tracked scripts reach the election', async (t) => {
   const [failing, weighing] = [[{ script: 'plain' }], [{ script: 'weighted', weight: -60 }]];
-  const { ability } = await start(t, { scripts: { failing, weighing, observe: ignore } }).pass();
+  const { ability } = await start(t, { scripts: { failing, weighing } }).pass();
   assert.deepEqual([ability.failingScripts, ability.weighingScripts], [failing, weighing]);
 });
 
@@ -180,12 +189,11 @@ it('an idle loop publishes a change of the election', async (t) => {
   assert.equal((await converge()).published.failover?.hasRival, true);
 });
 
-it('an idle loop updates BGP, and publishes its state', async (t) => {
-  const bgp = { state: undefined, update: t.mock.fn() };
-  const { source, pass, converge } = start(t, { bgp });
+it('an idle loop publishes a change of BGP', async (t) => {
+  const bgp = {};
+  const { pass, converge } = start(t, { bgp });
   await converge();
-  bgp.update.mock.resetCalls();
+
   bgp.state = { sessions: [] };
   assert.equal((await pass()).published.bgp, bgp.state);
-  assert.equal(bgp.update.mock.calls[0]?.arguments[0], source.view);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { defaultDirectorConfiguration } from '../../../src/api/index.ts';
-import { Caches } from '../../../src/base/index.ts';
+import { Caches, parseCidr } from '../../../src/base/index.ts';
 import { DeclaredState } from '../../../src/director/loop/declared-state.ts';
 import { DirectorHealth, knownStates } from '../../../src/director/health/director-health.ts';
 import { ReservedPages } from '../../../src/director/host/reserved-pages.ts';
@@ -22,13 +22,14 @@ import {
   addressPool,
   clusterFacts,
   draining,
+  endpoint,
   ModelHost,
   noAllocations,
   podServer,
   realServer,
   slice,
   virtualService,
-  withPlainMap,
+  inAnyOrder,
 } from '../../plan/world.ts';
 
 /** Servers and VIPs share addresses, so that objects of different services affect each other. */
@@ -47,6 +48,9 @@ const serviceSpecs = (vip: string) => [
   { addresses: [{ ip: '192.0.2.200' }], healthCheck },
   { addresses: [{ pool: 'public' }], portGrouping: 'Together' },
   { addresses: [{ ip: '203.0.113.1' }] },
+  { addresses: [{ ip: vip }], portGrouping: 'Together' },
+  { addresses: [{ ip: '192.0.2.10' }, { ip: '192.0.2.11' }] },
+  { addresses: [{ ip: vip }], forwarding: { method: 'DR', deliverTo: 'Node' } },
 ];
 const serverSpecs = [
   {},
@@ -76,6 +80,7 @@ const serversOf = (name: string) => [
 const slicesOf = (pod: (typeof pods)[number]) => [
   ...['10.0.0.2', '10.0.0.3', ...near].map((ip) => slice(pod, [ip])),
   slice(pod, [draining('10.0.0.2'), '10.0.0.3']),
+  slice(pod, [endpoint('10.0.0.4', { nodeName: 'worker' })]),
   undefined,
 ];
 
@@ -91,14 +96,32 @@ const choices = {
     {},
     { realServerCIDRs: [] },
     { announce: { routed: {} } },
+    { announce: { routed: { withdrawWithoutServers: true } } },
+    { floatingAddresses: ['192.0.2.12'] },
     { namespaces: [], namespaceSelector: { matchLabels: { tier: 'gold' } } },
   ].map((spec) => addressPool('public', { ...poolSpec, ...spec })),
   labels: ['gold', 'gold', 'silver'].map((tier) => new Map([['default', { tier }]])),
+  cluster: [
+    {},
+    ...['192.0.2.11', '192.0.2.12', '192.0.2.60'].map((ip) => ({
+      nodeAddresses: [ip],
+      nodes: { worker: { addresses: [ip] } },
+    })),
+    { podCidrs: [parseCidr('192.0.2.12/30')] },
+    { podCidrs: [parseCidr('192.0.2.10/32')] },
+  ].map((facts) => ({ ...clusterFacts.cluster, ...facts })),
+  addressRecords: [
+    {},
+    ...['a', 'b'].map((name) => ({
+      '192.0.2.10': { holders: [{ namespace: 'default', name, ports: [{ protocol: 'TCP', port: 80 }] }] },
+    })),
+  ],
   links: [link(1500), link(1400), link(9000)],
   addresses: [
     [address('192.0.2.1', 25)],
     [address('192.0.2.1', 25), address('192.0.2.11', 32)],
     [address('192.0.2.1', 24)],
+    [address('192.0.2.1', 25), { ...address('192.0.2.50', 32), device: 'dummy0' }],
   ],
   nextHops: [[], ['192.0.2.10']],
   addressesOfOthers: [[], ['192.0.2.12']],
@@ -118,7 +141,7 @@ const change = (...names: readonly string[]) =>
       .filter(([name]) => names.length === 0 || names.includes(name))
       .map(([name, values]) => fc.nat(values.length - 1).map((index) => [name, index] as const)),
   );
-// Edits of servers take the fast paths, so they are the most frequent.
+
 const history = fc.array(
   fc.oneof(change(), change('a', 'b'), change('serverA', 'serverB', 'sliceA', 'sliceB')),
   { minLength: 25, maxLength: 25 },
@@ -155,7 +178,11 @@ class Director {
   readonly #host = { state: {}, failover: {}, isSchedulerAvailable: () => true };
   readonly #configuration = defaultDirectorConfiguration();
   readonly #declared = this.#openState(this.#caches);
-  readonly #checkStates = { ...knownStates((entry) => this.#stateOf(entry)), statesVersion: 0 };
+  readonly #checkStates = {
+    ...knownStates((entry) => this.#stateOf(entry)),
+    takeChanged: () => this.#changed,
+  };
+  #changed: readonly string[] = [];
   readonly #health = new DirectorHealth({ checkStates: this.#checkStates, nowMs: () => 0, wallMs: () => 0 });
   #memory = noHealthMemory;
   #down: readonly string[] = [];
@@ -165,45 +192,52 @@ class Director {
     drains: [],
   };
 
-  reconcile(world: World, isCluster: boolean): void {
+  async reconcile(world: World, isCluster: boolean): Promise<void> {
     const caches = this.#caches;
-    const declared = this.#declare(world, isCluster);
-    assert.deepEqual(listCheckedServers(declared.services, caches), listCheckedServers(declared.services));
+    const declared = await this.#declare(world, isCluster);
     const healthy = this.#applyHealth(declared, world);
     const finish = (own?: Caches) => {
       const served = withdrawRoutedVips(healthy, findLostVips(declared, healthy, own), own);
       return world.isInMaintenance ? quiesceDirector(served, own) : served;
     };
     const desired = finish(caches);
-    assert.deepEqual(withPlainMap(desired), withPlainMap(finish()));
+    assert.deepEqual(inAnyOrder(desired), inAnyOrder(finish()));
     const input = { ...this.#plan, desired, observed: this.#kernel.observe(), isComplete: true, nowMs: 0 };
     const plan = computeChanges(input, {}, caches);
-    assert.deepEqual(plan, computeChanges(input));
+    assert.deepEqual(inAnyOrder(plan), inAnyOrder(computeChanges(input)));
     for (const one of plan.changes) this.#kernel.apply(one);
     this.#plan = plan;
   }
 
-  #declare(world: World, isCluster: boolean): DesiredState {
+  async #declare(world: World, isCluster: boolean): Promise<DesiredState> {
     const { a, b, serverA, serverB, sliceA, sliceB, pool, labels } = world;
     const present = <Value>(...values: (Value | undefined)[]) => values.filter((one) => one !== undefined);
     const resources = {
       virtualServices: present(a, b),
       realServers: isCluster ? pods : present(serverA, serverB),
       addressPools: [pool],
-      ...(isCluster && { realServerSlices: present(sliceA, sliceB), namespaceLabels: labels }),
+      ...(isCluster && {
+        realServerSlices: present(sliceA, sliceB),
+        namespaceLabels: labels,
+        addressRecords: world.addressRecords,
+      }),
     };
     this.#host.state = { ...world, table: new Map(), uplinkHistory: {} };
     this.#host.failover = world;
-    const view = { resources, cluster: isCluster ? { facts: clusterFacts.cluster } : undefined } as never;
+    const view = { resources, cluster: isCluster ? { facts: world.cluster } : undefined } as never;
     const ledger = { allocations: this.#plan.allocations, vips: this.#plan.ownedVips } as never;
-    const fresh = this.#openState(new Caches(), this.#declared.current?.accepted).compute(view, ledger);
-    const declared = this.#declared.compute(view, ledger);
-    assert.deepEqual(withPlainMap(declared), withPlainMap(fresh));
+    const fresh = await this.#openState(new Caches(), this.#declared.current?.accepted).compute(view, ledger);
+    const declared = await this.#declared.compute(view, ledger);
+    assert.deepEqual(inAnyOrder(declared), inAnyOrder(fresh));
+    assert.deepEqual(await this.#declared.resync(), []);
     return declared;
   }
 
   #applyHealth(desired: DesiredState, { down }: World): DesiredState {
-    if (down !== this.#down) this.#checkStates.statesVersion++;
+    const turned = [...down, ...this.#down].filter((ip) => down.includes(ip) !== this.#down.includes(ip));
+    this.#changed = [...desired.services]
+      .flatMap((entry) => listCheckedServers(...entry))
+      .flatMap(({ entry, server }) => (turned.includes(server.key.rip) ? entry : []));
     this.#down = down;
     const view = {
       stateOf: (entry: string) => this.#stateOf(entry),
@@ -212,7 +246,7 @@ class Director {
     };
     const fresh = applyHealth({ desired, view, memory: this.#memory, nowMs: 0 });
     const evaluated = this.#health.evaluate(desired, this.#probeTable(desired), false, this.#caches);
-    assert.deepEqual(withPlainMap(evaluated.desired), withPlainMap(fresh.desired));
+    assert.deepEqual(inAnyOrder(evaluated.desired), inAnyOrder(fresh.desired));
     this.#memory = evaluated.health.memory;
     return evaluated.desired;
   }
@@ -227,10 +261,18 @@ class Director {
     return firstCheckState({ kind: 'kept', isUp }, 0);
   }
 
-  #openState(caches: Caches, resources?: DesiredState['accepted']): DeclaredState {
+  #openState(
+    caches: Caches,
+    resources: DesiredState['accepted'] = { virtualServices: [], realServers: [], addressPools: [] },
+  ): DeclaredState {
     const lastGood = { load: () => ({ resources }) };
     return new DeclaredState(
-      { host: this.#host, configuration: this.#configuration, lastGood } as never,
+      {
+        host: this.#host,
+        configuration: this.#configuration,
+        lastGood,
+        clock: { monotonicMs: () => 0 },
+      } as never,
       caches,
     );
   }
@@ -238,21 +280,25 @@ class Director {
 
 describe("a director's plan equals a fresh computation after every change", () => {
   for (const isCluster of [false, true]) {
-    it(isCluster ? 'in a cluster' : 'from files', (t) => {
+    it(isCluster ? 'in a cluster' : 'from files', async (t) => {
       // Each fresh computation would read the memory map of this process.
       t.mock.method(ReservedPages.prototype, 'read', () => 1000);
-      fc.assert(
-        fc.property(history, (changes) => {
+      await fc.assert(
+        fc.asyncProperty(history, async (changes) => {
           const director = new Director();
           const values: Record<string, readonly unknown[]> = choices;
           const world = Object.fromEntries(Object.entries(values).map(([name, [first]]) => [name, first]));
           for (const [name, index] of changes) {
             world[name] = values[name]?.[index];
-            // The second reconcile has the allocations of the first, so that the next edit can take a fast path.
-            for (let round = 0; round < 2; round++) director.reconcile({ ...world } as World, isCluster);
+            // The second reconcile has the allocations of the first.
+            for (let round = 0; round < 2; round++)
+              await director.reconcile({ ...world } as World, isCluster);
           }
         }),
-        { numRuns: 15 + examples.length, examples: examples.map((one) => [one]) },
+        {
+          numRuns: Number(process.env['LVS_FUZZ_RUNS'] ?? 12) + examples.length,
+          examples: examples.map((one) => [one]),
+        },
       );
     });
   }

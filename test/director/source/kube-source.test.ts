@@ -161,10 +161,7 @@ describe('the goal from a cluster', () => {
     await sleep(1000);
     assert.equal(source.current().resources, resources);
     await rig.objects.patch(virtualAddressType, name, { spec: { holders: [{ ...holder, name: 'other' }] } });
-    await time.until(
-      'the records are new',
-      () => source.current().resources.addressRecords !== resources.addressRecords,
-    );
+    await time.until('the records are new', () => source.current().resources !== resources);
   });
 
   it('follows deletions at once, and says up to which version', async (t) => {

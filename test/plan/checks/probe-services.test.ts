@@ -36,10 +36,12 @@ const marksOf = ({ services }: DesiredState) =>
     isForProbes === true ? [`${key} -> ${[...realServers.keys()].join(' ')}`] : [],
   );
 const targetsOf = ({ services }: DesiredState) =>
-  listCheckedServers(services).map(({ entry, check: { probe } }) => {
-    const { ip, port, route } = probe.target;
-    return `${entry}: ${ip}:${port} mark ${route?.mark.toString(16)} from ${route?.source}`;
-  });
+  [...services]
+    .flatMap((entry) => listCheckedServers(...entry))
+    .map(({ entry, check: { probe } }) => {
+      const { ip, port, route } = probe.target;
+      return `${entry}: ${ip}:${port} mark ${route?.mark.toString(16)} from ${route?.source}`;
+    });
 
 const caches = new Caches();
 
@@ -158,7 +160,7 @@ describe('probes through a virtual service', () => {
 
   it('wait for the kernel: before that, they would meet whoever is behind the address', () => {
     const desired = goal({ virtualServices: [web()], realServers: [servers] });
-    const checked = listCheckedServers(desired.services);
+    const checked = [...desired.services].flatMap((entry) => listCheckedServers(...entry));
     assert.ok(checked.length > 0);
     assert.ok(checked.every(({ check }) => !hasProbeRoute(check, new Map())));
   });
@@ -181,6 +183,9 @@ describe('probes through a virtual service', () => {
       lost.refusals.map(({ reason, severity }) => `${severity} ${reason}`),
       ['warning NoProbeSource', 'warning NoProbeSource'],
     );
-    assert.deepEqual(listCheckedServers(lost.services), []);
+    assert.deepEqual(
+      [...lost.services].flatMap((entry) => listCheckedServers(...entry)),
+      [],
+    );
   });
 });

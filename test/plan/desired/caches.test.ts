@@ -11,7 +11,7 @@ import {
   realServer,
   slice,
   virtualService,
-  withPlainMap,
+  inAnyOrder,
 } from '../world.ts';
 
 /** Objects keep their identity between calls, as in a director. */
@@ -91,7 +91,7 @@ describe('what is remembered between calls', () => {
             realServerSlices = realServerSlices.with(index, slice(pod, [`10.0.${index}.${value}`]));
           else realServers = realServers.with(index, pod);
           const input = { ...fixed, realServers, realServerSlices };
-          assert.deepEqual(withPlainMap(desire(input)), desire(input, new Caches()));
+          assert.deepEqual(inAnyOrder(desire(input)), inAnyOrder(desire(input, new Caches())));
         }
       }),
     );
@@ -103,7 +103,7 @@ describe('what is remembered between calls', () => {
         for (const input of calls) {
           const remembered = desire(input);
           const fresh = desire(input, new Caches());
-          assert.deepEqual(withPlainMap(remembered), fresh);
+          assert.deepEqual(inAnyOrder(remembered), inAnyOrder(fresh));
         }
       }),
       { numRuns: 200 },

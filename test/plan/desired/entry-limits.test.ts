@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RealServerResource } from '../../../src/api/index.ts';
-import { Caches } from '../../../src/base/index.ts';
-import { acceptServices } from '../../../src/plan/desired/accepted-services.ts';
+import { Caches, runAtOnce } from '../../../src/base/index.ts';
+import { acceptServices } from '../../../src/plan/desired/acceptance.ts';
+import { keyResources } from '../../../src/plan/desired/keyed-resources.ts';
 import { hostRulesOf } from '../../../src/plan/desired/host-rules.ts';
 import type { DesiredState, DesiredStateInput } from '../../../src/plan/index.ts';
 import { limitServerEntries } from '../../../src/plan/real-servers/entry-limit.ts';
@@ -40,7 +41,8 @@ const reasonsOf = ({ refusals }: Pick<DesiredState, 'refusals'>) =>
 
 function acceptFresh(input: DesiredStateInput) {
   const caches = new Caches();
-  return acceptServices(input, hostRulesOf(input, caches), caches);
+  const keyed = { ...input, ...keyResources(input, caches), lastAccepted: undefined };
+  return runAtOnce(acceptServices(keyed, hostRulesOf(keyed, caches), caches));
 }
 
 describe('the limit of real server entries', () => {
@@ -85,7 +87,11 @@ describe('the limit of real server entries', () => {
       facts,
       allocations: noAllocations,
     };
-    const { groups } = groupRealServers(acceptFresh(input).drafts, input, undefined);
+    const { groups } = groupRealServers(
+      acceptFresh(input).drafts,
+      keyResources(input, new Caches()) as never,
+      new Caches(),
+    );
     const caches = new Caches();
     const refusals = new RejectionList();
     const cut = () => [...limitServerEntries(groups, { hasSlices: false, entriesBefore }, refusals, caches)];

@@ -47,7 +47,11 @@ export class HealthWorld {
   want(input: Partial<DesiredStateInput>, table: IpvsTable = new Map()): this {
     this.desired = desire(input);
     this.table = table;
-    const checks = describeChecks(listCheckedServers(this.desired.services), table, this.#isFirst);
+    const checks = describeChecks(
+      [...this.desired.services].flatMap((entry) => listCheckedServers(...entry)),
+      table,
+      this.#isFirst,
+    );
     this.#isFirst = false;
     const wanted = new Set(checks.map(({ id }) => id));
     for (const id of this.#checkStates.keys()) if (!wanted.has(id)) this.#checkStates.delete(id);

@@ -92,7 +92,7 @@ describe('what stays the same object', () => {
 
   it('is the goal of the objects, while all servers are up', () => {
     const world = new HealthWorld(objects()).up();
-    assert.equal(world.effective, world.desired);
+    assert.deepEqual(world.effective, world.desired);
   });
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseResource, type VirtualServiceResource } from '../../../src/api/index.ts';
-import { EffectiveVirtualServices, effectiveVirtualService } from '../../../src/plan/index.ts';
+import { effectiveVirtualService } from '../../../src/plan/index.ts';
 import { desire, errorsOf, virtualService, webKey } from '../world.ts';
 
 const since = '2026-01-01T00:00:00Z';
@@ -45,10 +45,6 @@ describe('what a director serves of a VirtualService', () => {
     it(`is nothing while the status has ${what}`, () => {
       const resource = status === undefined ? edited : withStatus(edited, status);
       assert.equal(effectiveVirtualService(resource), undefined);
-      assert.deepEqual(new EffectiveVirtualServices().take([resource]), {
-        virtualServices: [],
-        pendingVirtualServices: [resource],
-      });
     });
   }
 
@@ -75,39 +71,5 @@ describe('what a director serves of a VirtualService', () => {
     const parsed = parseResource(JSON.parse(JSON.stringify(effective)));
     assert.ok(parsed.ok && parsed.resource.kind === 'VirtualService');
     assert.deepEqual(effectiveVirtualService(parsed.resource)?.spec, effective?.spec);
-  });
-});
-
-describe('the list of them', () => {
-  it('keeps its objects when only the rest of a status moves', () => {
-    const list = new EffectiveVirtualServices();
-    const [first] = list.take([withStatus(edited, accepted)]).virtualServices;
-    const [second] = list.take([
-      withStatus(edited, { ...accepted, counts: { serving: 3 }, conditions: [] }),
-    ]).virtualServices;
-    assert.ok(first);
-    assert.equal(second, first);
-  });
-
-  it('has another object when an address, a port or the spec does', () => {
-    const list = new EffectiveVirtualServices();
-    const seen = new Set<unknown>();
-    const ports = [{ protocol: 'TCP', port: 81 }];
-    const addresses = [{ ip: '192.0.2.11', since }];
-    for (const resource of [
-      withStatus(edited, accepted),
-      withStatus(edited, { ...accepted, ports }),
-      withStatus(edited, { ...accepted, addresses }),
-      withStatus(virtualService('web'), accepted),
-    ]) {
-      seen.add(list.take([resource]).virtualServices[0]);
-    }
-    assert.equal(seen.size, 4);
-  });
-
-  it('gives the same answer for the same list', () => {
-    const list = new EffectiveVirtualServices();
-    const resources = [withStatus(edited, accepted)];
-    assert.equal(list.take(resources), list.take(resources));
   });
 });

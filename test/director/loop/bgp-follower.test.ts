@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { defaultDirectorConfiguration, defaultFailover } from '../../../src/api/index.ts';
 import { BirdProcess } from '../../../src/bgp/index.ts';
 import { protocolOf } from '../../../src/bgp/sessions.ts';
-import { BgpWatch } from '../../../src/director/loop/bgp-watch.ts';
+import { BgpFollower, isCutOff } from '../../../src/director/loop/bgp-follower.ts';
 import { vipAddressProtocol } from '../../../src/host-network/index.ts';
 import { readText } from '../../../src/runtime/index.ts';
 import { bgpPeer } from '../../api/objects.ts';
@@ -38,9 +38,8 @@ function start(t: TestContext, established: readonly string[] = []) {
     Promise.resolve(`${command.includes('protocols') ? protocols.join('') : ''}0000 \n`),
   );
   const time = new FakeTime();
-  const host = { state: {} };
   const failover = { ...defaultFailover(), gatewayAddresses: ['192.0.2.1'] };
-  const watch = new BgpWatch(
+  const follower = new BgpFollower(
     {
       stateDirectory: folder.path,
       configuration: { ...defaultDirectorConfiguration(), bird: 'Wait', failover },
@@ -53,7 +52,6 @@ function start(t: TestContext, established: readonly string[] = []) {
       timers: time,
       logger: new RecordingLogger(),
     },
-    host,
     () => {},
   );
   const inputs = {
@@ -67,17 +65,16 @@ function start(t: TestContext, established: readonly string[] = []) {
   /** As in a reconcile, all that has not changed keeps its identity. */
   return async (change: Partial<typeof inputs> = {}) => {
     const { bgpPeers, addressPools, vips, addresses, facts, isComplete } = Object.assign(inputs, change);
-    host.state = { addresses, uplinkHistory: { defaultDevices: { IPv4: ['eth1'] } } };
+    const host = { addresses, uplinkHistory: { defaultDevices: { IPv4: ['eth1'] } } };
     ask.mock.resetCalls();
-    watch.update(
-      { resources: { bgpPeers, addressPools }, cluster: facts && { facts }, isComplete },
-      { vips },
-    );
+    const view = { resources: { bgpPeers, addressPools }, cluster: facts && { facts }, isComplete };
+    follower.follow({ view, declared: { vips }, host });
     await new Promise(setImmediate);
+    const { bgp: state } = follower.follow({ view, declared: { vips }, host });
     return {
-      state: watch.state,
-      peers: watch.state?.sessions.map((session) => session.peer),
-      isCutOff: watch.isCutOff,
+      state,
+      peers: state?.sessions.map((session) => session.peer),
+      isCutOff: isCutOff(state),
       file: readText(join(folder.path, 'bird.conf')) ?? '',
       commands: ask.mock.callCount(),
     };

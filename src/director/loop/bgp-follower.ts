@@ -1,6 +1,15 @@
 import { hostname } from 'node:os';
 import type { BgpPeerResource, DirectorConfiguration } from '../../api/index.ts';
-import { isInCidr, isSameList, parseCidr, type Clock, type Logger, type Timers } from '../../base/index.ts';
+import {
+  Caches,
+  isEqualJson,
+  isInCidr,
+  parseCidr,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Timers,
+} from '../../base/index.ts';
 import {
   BgpSpeaker,
   BirdProcess,
@@ -12,11 +21,11 @@ import { isOwnAddress } from '../../host-network/index.ts';
 import type { DesiredState } from '../../plan/index.ts';
 import { entryOf } from '../health/referenced-object.ts';
 import type { ReferenceStore } from '../health/reference-store.ts';
-import type { Host } from '../host/host.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { DesiredView } from '../source/desired-source.ts';
+import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
-export interface BgpWatchOptions {
+export interface BgpFollowerOptions {
   readonly stateDirectory: string;
   readonly configuration: DirectorConfiguration;
   /** Undefined without a cluster. */
@@ -32,64 +41,43 @@ export interface BgpWatchOptions {
 const hostOnly = ['127.0.0.0/8', '::1/128', 'fe80::/10', '169.254.77.0/24'].map(parseCidr);
 const noPeers: readonly BgpPeerResource[] = [];
 
-/** Gives the BGP speaker what the reconciles know. */
-export class BgpWatch {
-  readonly #options: BgpWatchOptions;
-  readonly #host: Pick<Host, 'state'>;
+/** Passes the BGPPeers, the pools and the addresses of this host to the BGP speaker when they change. */
+export class BgpFollower implements Follower {
+  readonly #options: BgpFollowerOptions;
   readonly #speaker: BgpSpeaker;
-  #inputs: readonly unknown[] = [];
+  readonly #caches = new Caches();
+  #input: Parameters<BgpSpeaker['update']>[0] | undefined;
 
-  constructor(options: BgpWatchOptions, host: Pick<Host, 'state'>, onChange: () => void) {
+  constructor(options: BgpFollowerOptions, onChange: () => void) {
     const { stateDirectory, clock, configuration, secrets } = options;
     this.#options = options;
-    this.#host = host;
     const bird = new BirdProcess(stateDirectory, clock, configuration.bird);
     this.#speaker = new BgpSpeaker({ ...options, bird, readPassword: readPasswordsFrom(secrets), onChange });
   }
 
-  get state(): BgpState | undefined {
-    return this.#speaker.state;
-  }
-
-  /** Whether this director should announce pools, and has no session at all. */
-  get isCutOff(): boolean {
-    const { sessions = [], unannounced = [] } = this.state ?? {};
-    return unannounced.length > 0 && !sessions.some(({ state }) => state === 'Established');
-  }
-
-  /** Must be called in each reconcile. */
-  update(view: DesiredView, { vips }: DesiredState): void {
+  follow({ view, declared, host }: Reconciled): FollowerReport {
     const { bgpPeers: peers = noPeers, addressPools } = view.resources;
-    const { addresses } = this.#host.state;
     const isAsked =
       peers.length > 0 || addressPools.some(({ spec }) => spec.announce?.routed?.peers !== undefined);
-    if (!isAsked && !this.#speaker.isInUse) return;
-    const inputs = [peers, addressPools, vips, addresses, view.cluster?.facts, view.isComplete];
-    if (isSameList(inputs, this.#inputs)) return;
-    this.#inputs = inputs;
-    this.#speaker.update({
+    if (!isAsked && !this.#speaker.isInUse) return { bgp: this.#speaker.state };
+    const moving = {
+      vips: declared.vips,
+      gateways: this.#options.configuration.failover?.gatewayAddresses ?? [],
+    };
+    const input = {
       peers,
       addressPools,
       labels: this.#readLabels(view),
-      addresses: this.#listOwnAddresses(vips),
-      defaultDevices: Object.values(this.#host.state.uplinkHistory.defaultDevices).flat(),
+      addresses: this.#caches.memo(listOwnAddresses, host.addresses, moving),
+      defaultDevices: Object.values(host.uplinkHistory.defaultDevices).flat(),
       isComplete: view.isComplete,
-    });
+    };
+    if (!isEqualJson(input, this.#input)) this.#speaker.update((this.#input = input));
+    return { bgp: this.#speaker.state };
   }
 
   close(): Promise<void> {
     return this.#speaker.close();
-  }
-
-  #listOwnAddresses(vips: DesiredState['vips']): HostState['addresses'] {
-    const { gatewayAddresses = [] } = this.#options.configuration.failover ?? {};
-    const moving = new Set([...vips.map(({ vip }) => vip), ...gatewayAddresses]);
-    return this.#host.state.addresses.filter(
-      (address) =>
-        !moving.has(address.ip) &&
-        !isOwnAddress(address, false) &&
-        !hostOnly.some((network) => isInCidr(address.ip, network)),
-    );
   }
 
   #readLabels({ cluster }: DesiredView): Readonly<Record<string, string>> {
@@ -98,6 +86,25 @@ export class BgpWatch {
     const [own] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];
     return peers.find(({ ip }) => ip === own)?.labels ?? {};
   }
+}
+
+/** Whether this director should announce pools, and has no session at all. */
+export function isCutOff(bgp: BgpState | undefined): boolean {
+  const { sessions = [], unannounced = [] } = bgp ?? {};
+  return unannounced.length > 0 && !sessions.some(({ state }) => state === 'Established');
+}
+
+function listOwnAddresses(
+  addresses: HostState['addresses'],
+  { vips, gateways }: Pick<DesiredState, 'vips'> & { readonly gateways: readonly IpAddress[] },
+): HostState['addresses'] {
+  const moving = new Set([...vips.map(({ vip }) => vip), ...gateways]);
+  return addresses.filter(
+    (address) =>
+      !isOwnAddress(address, false) &&
+      !moving.has(address.ip) &&
+      !hostOnly.some((network) => isInCidr(address.ip, network)),
+  );
 }
 
 function readPasswordsFrom(store: ReferenceStore): PasswordReader {

@@ -1,0 +1,183 @@
+import { Caches, ipBits, isEqualJson, isSameInputs, type Clock, type Logger } from '../../base/index.ts';
+import { formatVips, type Ability, type Failover } from '../../failover/index.ts';
+import { listRoutedVips, listServiceReach, type DesiredState } from '../../plan/index.ts';
+import { ClientWatch } from '../host/client-watch.ts';
+import type { Host } from '../host/host.ts';
+import { SharedConnections, type SharingState } from '../host/shared-connections.ts';
+import { findDeadLinkIn, hasLinkIn } from '../host/uplink-watch.ts';
+import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
+import { isLinkLocal } from '../host/facts.ts';
+import type { HostState } from '../host/host-state.ts';
+import { timerSlackMs } from '../host/maintenance-watch.ts';
+import type { DirectorScripts } from '../scripts/director-scripts.ts';
+import { isCutOff } from './bgp-follower.ts';
+import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+
+export interface FailoverFollowerOptions {
+  readonly host: Pick<Host, 'state' | 'traffic'>;
+  readonly scripts?: Pick<DirectorScripts, 'failing' | 'weighing'> | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics?: DirectorMetrics | undefined;
+  /** @default new ones */
+  readonly caches?: Caches;
+}
+
+/** How often keepalived needs a heartbeat. */
+const updateMs = 1000;
+/** A keepalived that starts must get its priority before it is elected. */
+const electingUpdateMs = 250;
+
+/** Sends this director's heartbeat to keepalived, and notices when the director gains or loses VIPs. */
+export class FailoverFollower implements Follower {
+  readonly #failover: Failover;
+  readonly #options: FailoverFollowerOptions;
+  readonly #connections: SharedConnections;
+  readonly #clients: ClientWatch;
+  readonly #caches: Caches;
+  #state: SharingState | undefined;
+  #inputs = {};
+  #updatedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(failover: Failover, options: FailoverFollowerOptions) {
+    this.#failover = failover;
+    this.#options = options;
+    this.#connections = new SharedConnections(options.host);
+    this.#clients = new ClientWatch(options.host.traffic);
+    this.#caches = options.caches ?? new Caches();
+  }
+
+  get dueAtMs(): number | undefined {
+    if (!this.#failover.isInUse) return undefined;
+    const { isDecided = true, groups = [], deadVrrpDevice, problem } = this.#state ?? {};
+    const isElecting = !isDecided && groups.length > 0 && (deadVrrpDevice ?? problem) === undefined;
+    return this.#updatedMs + (isElecting ? electingUpdateMs : updateMs);
+  }
+
+  follow(reconciled: Reconciled, { bgp }: FollowerReport): FollowerReport {
+    const { view, desired, host, isDriftCheck } = reconciled;
+    const nowMs = this.#options.clock.monotonicMs();
+    const fitness = this.#assess(reconciled, bgp);
+    const { links, addresses, packetRules } = host;
+    const inputs = {
+      ...fitness,
+      links,
+      addresses,
+      packetRules,
+      pools: view.resources.addressPools,
+      cluster: view.cluster?.facts,
+    };
+    // The election handles all VIPs at once, and a new weight or pod is no reason for that.
+    if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))
+      this.#update({ ...fitness, hasLink: hasLinkIn(links) }, desired, nowMs);
+    this.#inputs = inputs;
+    return { failover: this.#state };
+  }
+
+  /** A director that others can replace gives up its VIPs while it is in maintenance or cut off from its servers. */
+  #assess(
+    reconciled: Reconciled,
+    bgp: FollowerReport['bgp'],
+  ): Omit<Ability, 'hasClients' | 'hasConnections' | 'hasLink'> {
+    const { view, declared, desired, host, maintenance, health, hasHealthyServers, hasReadAll } = reconciled;
+    const caches = this.#caches;
+    const rules = {
+      hasOwnObjects: view.cluster === undefined,
+      deadLinkTo: caches.memo(followDeadLinks, host.addresses, { links: host.links }),
+    };
+    // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
+    const isCurrent = hasReadAll || this.#failover.isOwner;
+    return {
+      canServe: isCurrent && maintenance === undefined && health.memory.isolation === undefined,
+      // The director that never withdraws must be one whose routes reach a router.
+      hasHealthyServers: hasHealthyServers && !isCutOff(bgp),
+      routedVips: caches.memo(routedAmong, desired.vips, {}),
+      isDrained: maintenance !== undefined,
+      services: this.#failover.isInUse ? listServiceReach(declared, health.memory, rules, caches) : [],
+      failingScripts: this.#options.scripts?.failing,
+      weighingScripts: this.#options.scripts?.weighing,
+    };
+  }
+
+  #update(
+    fitness: Omit<Ability, 'hasClients' | 'hasConnections'>,
+    desired: DesiredState,
+    nowMs: number,
+  ): void {
+    this.#updatedMs = nowMs;
+    const found = this.#failover.reconcile({
+      ...fitness,
+      hasClients: this.#clients.hasClients(this.#failover.isOwner, desired, nowMs),
+      hasConnections: (this.#state?.knownConnections ?? 0) > 0,
+    });
+    const vips = new Set(found?.isAlone === false ? found.groups.flatMap((group) => group.vips) : []);
+    const knownConnections = this.#connections.check(vips, desired, nowMs);
+    const state = found && { ...found, knownConnections };
+    const before = this.#state;
+    if (describe(state) === describe(before)) return;
+    this.#state = state;
+    if (state !== undefined) this.#log(before, state);
+  }
+
+  #log(before: SharingState | undefined, state: SharingState): void {
+    const { logger, metrics } = this.#options;
+    const { groups, problem, syncProblem } = state;
+    if (syncProblem !== undefined && syncProblem.message !== before?.syncProblem?.message)
+      logger.warn('connection sync does not work; open connections are lost in a failover', {
+        error: syncProblem,
+      });
+    if (problem !== undefined && problem.message !== before?.problem?.message)
+      logger.error('the VRRP election does not work', { error: problem });
+    if (state.hasRival && before?.hasRival !== true)
+      logger.error('another director has the virtual addresses too (split brain); check that VRRP passes');
+    if (!state.hasRival && before?.hasRival === true) logger.info('the split brain has ended');
+    for (const { virtualRouterId, isOwner, vips } of groups) {
+      const last = before?.groups.find((group) => group.virtualRouterId === virtualRouterId);
+      if (isOwner === (last?.isOwner ?? false)) continue;
+      if (last !== undefined) metrics?.count('lvs_director_owner_changes_total', {});
+      logger.info(
+        isOwner
+          ? 'this director has the virtual addresses now'
+          : 'this director has given up the virtual addresses',
+        { addresses: formatVips(vips) },
+      );
+    }
+  }
+}
+
+const routedAmong = (vips: DesiredState['vips']) => listRoutedVips({ vips });
+
+/** The result keeps its identity while VIPs and the interfaces of pods come and go, since they have no subnet. */
+function followDeadLinks(all: HostState['addresses'], { links }: Pick<HostState, 'links'>, caches: Caches) {
+  const addresses = all.filter(
+    ({ ip, family, prefixLength }) => prefixLength < ipBits(family) && !isLinkLocal(ip),
+  );
+  const network = {
+    addresses,
+    links: links.filter(({ name }) => addresses.some(({ device }) => device === name)),
+  };
+  return caches.memo(findDeadLinkIn, caches.keep(followDeadLinks, network, isEqualJson), {});
+}
+
+/** Serializes the parts of the state that users see, for comparison. */
+function describe(state: SharingState | undefined): string | undefined {
+  return (
+    state &&
+    JSON.stringify([
+      state.groups,
+      state.isAlone,
+      state.hasRival,
+      state.unheld,
+      state.unassigned,
+      state.deadVrrpDevice,
+      state.unreachable,
+      state.isDecided,
+      state.hasLeft,
+      state.heldUnheard,
+      state.knownConnections,
+      state.canServe,
+      state.problem?.message,
+      state.syncProblem?.message,
+    ])
+  );
+}

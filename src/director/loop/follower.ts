@@ -1,0 +1,32 @@
+import type { HostState } from '../host/host-state.ts';
+import type { ProblemStatus } from '../source/desired-source.ts';
+import type { ReconcileResult } from '../status/status-parts.ts';
+import type { PlannedReconcile } from './reconcile-planner.ts';
+
+/** A reconcile whose changes have been sent to the kernel. */
+export interface Reconciled extends PlannedReconcile {
+  readonly host: HostState;
+  readonly isDriftCheck: boolean;
+  /** Whether this process has had a complete view, in this reconcile or an earlier one. */
+  readonly hasReadAll: boolean;
+}
+
+/** What a follower adds to the status. Its states must keep their identity while they do not change. */
+export interface FollowerReport extends Pick<ReconcileResult, 'failover' | 'bgp'> {
+  readonly problems?: readonly ProblemStatus[];
+}
+
+/** Acts on the result of each reconcile. Most results are like the last, so it must be quick with those. */
+export interface Follower {
+  /** @param earlier the reports of the followers before it */
+  follow(reconciled: Reconciled, earlier: FollowerReport): FollowerReport;
+  /** The monotonic time by which it needs another reconcile, if any. */
+  readonly dueAtMs?: number | undefined;
+}
+
+export function notifyFollowers(followers: readonly Follower[], reconciled: Reconciled): FollowerReport {
+  return followers.reduce<FollowerReport>((earlier, follower) => {
+    const { problems = [], ...states } = follower.follow(reconciled, earlier);
+    return { ...earlier, ...states, problems: [...(earlier.problems ?? []), ...problems] };
+  }, {});
+}

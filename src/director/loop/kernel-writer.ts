@@ -1,0 +1,105 @@
+import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
+import { isSameInputs, type Clock, type Logger } from '../../base/index.ts';
+import { isRepair, type ChangePlan } from '../../plan/index.ts';
+import {
+  applyChanges,
+  countByKind,
+  countByReason,
+  formatChangeKey,
+  logFailures,
+  type ApplyResult,
+  type ChangeFailure,
+} from '../host/apply.ts';
+import { ConflictingWriterWatch } from '../host/conflicting-writer-watch.ts';
+import type { Host } from '../host/host.ts';
+import { RetryGate } from '../host/retry-gate.ts';
+import type { ReconcileResult } from '../status/status-parts.ts';
+import type { PlannedReconcile } from './reconcile-planner.ts';
+
+export interface KernelWriterOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics?: DirectorMetrics | undefined;
+}
+
+export type Written = Pick<ReconcileResult, 'result' | 'failures' | 'conflictingWriter'>;
+
+/** Sends the changes of a plan to the kernel, except those that wait: for a retry, a probe of a VIP, or a backoff. */
+export class KernelWriter {
+  readonly #options: KernelWriterOptions;
+  readonly #gate = new RetryGate();
+  readonly #conflictingWriter: ConflictingWriterWatch;
+  #failures = new Map<string, ChangeFailure>();
+  #dueAtMs = Infinity;
+  /** What the last plan was made from, if all of it was applied. */
+  #settled = {};
+
+  constructor(options: KernelWriterOptions) {
+    this.#options = options;
+    this.#conflictingWriter = new ConflictingWriterWatch(options.host, options.logger);
+  }
+
+  /** The monotonic time at which a drain or a waiting change needs another reconcile. */
+  get dueAtMs(): number {
+    return this.#dueAtMs;
+  }
+
+  async write({ plan, desired, view: { isComplete } }: PlannedReconcile): Promise<Written> {
+    const { host, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const inputs = { desired, isComplete, version: host.state.version };
+    // A write that the host has accepted without effect would otherwise be repeated each second.
+    const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
+    const uncontested = this.#conflictingWriter.select(due, nowMs);
+    const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs);
+    const drainsInMs = (plan.wakeAtMs ?? Infinity) - clock.wallMs();
+    this.#dueAtMs = Math.min(
+      uncontested.wakeAtMs ?? Infinity,
+      clock.monotonicMs() + Math.min(wakeAfterMs, drainsInMs),
+    );
+    host.keepNodePaths(desired.nodePaths);
+    const result = await applyChanges(changes, {
+      host,
+      gate: this.#gate,
+      nowMs: clock.monotonicMs(),
+      desired,
+    });
+    const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.isFollowedUp;
+    this.#settled = isDone ? inputs : {};
+    this.#noteResult(plan, result);
+    return { result, failures: this.#failures, conflictingWriter: this.#conflictingWriter.describe() };
+  }
+
+  #noteResult(plan: ChangePlan, result: ApplyResult): void {
+    const { clock, logger, metrics } = this.#options;
+    const { applied, failures } = result;
+    logFailures(failures, logger);
+    this.#conflictingWriter.record(applied, clock.monotonicMs());
+    this.#options.host.conflicts.record(applied);
+    this.#failures = this.#openFailures(plan, result);
+    if (applied.length > 0)
+      logger.info('reconcile applied changes', { ...countByReason(result), failed: failures.length });
+    if (metrics === undefined) return;
+    const refused = failures.map(({ change }) => change);
+    for (const [changes, outcome] of [[applied, 'done'] as const, [refused, 'refused'] as const])
+      for (const [change, number] of countByKind(changes))
+        metrics.count('lvs_director_changes_total', { change, outcome }, number);
+    metrics.count('lvs_director_drift_repairs_total', {}, applied.filter(isRepair).length);
+  }
+
+  /**
+   * Returns the changes that the kernel has just rejected, plus earlier failures that are still planned and await a
+   * retry.
+   */
+  #openFailures(plan: ChangePlan, result: ApplyResult): Map<string, ChangeFailure> {
+    const failures = new Map<string, ChangeFailure>();
+    if (this.#failures.size > 0) {
+      const wanted = new Set(plan.changes.map(formatChangeKey));
+      for (const change of result.applied) wanted.delete(formatChangeKey(change));
+      for (const [key, failure] of this.#failures) if (wanted.has(key)) failures.set(key, failure);
+    }
+    for (const failure of result.failures) failures.set(failure.key, failure);
+    return failures;
+  }
+}

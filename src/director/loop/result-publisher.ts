@@ -1,0 +1,133 @@
+import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '../../api/index.ts';
+import { diffLists, isSameInputs, type Logger } from '../../base/index.ts';
+import { rejectContestedVips, type Rejection } from '../../plan/index.ts';
+import type { Host } from '../host/host.ts';
+import { SettingsWatch } from '../host/settings-watch.ts';
+import type { DesiredSource } from '../source/desired-source.ts';
+import type { LastGoodStore } from '../state/last-good.ts';
+import type { TableStore } from '../state/table-store.ts';
+import { ProgrammedVersions } from '../status/programmed-versions.ts';
+import type { ReconcileResult } from '../status/status-parts.ts';
+import type { StatusReporter } from '../status/status-reporter.ts';
+import { rejectUnreachableVips } from '../status/unreachable-vips.ts';
+import type { FollowerReport, Reconciled } from './follower.ts';
+import type { Written } from './kernel-writer.ts';
+
+export interface ResultPublisherOptions {
+  readonly source: DesiredSource;
+  readonly host: Host;
+  readonly lastGood: LastGoodStore;
+  /** @default the table is not saved */
+  readonly tableStore?: TableStore | undefined;
+  readonly statusReporter: StatusReporter;
+  readonly configuration: DirectorConfiguration;
+  readonly logger: Logger;
+}
+
+type Outcome = Written & FollowerReport & Pick<ReconcileResult, 'ledger'>;
+
+/** Passes the result of a reconcile to the status, the log and the files for the next process. */
+export class ResultPublisher {
+  readonly #options: ResultPublisherOptions;
+  readonly #programmed = new ProgrammedVersions();
+  readonly #settings: SettingsWatch;
+  #rejections: readonly Rejection[] = [];
+  /** What the last status was made from. */
+  #inputs = {};
+
+  constructor(options: ResultPublisherOptions) {
+    this.#options = options;
+    this.#settings = new SettingsWatch(options.configuration, options.logger);
+  }
+
+  publish(reconciled: Reconciled, outcome: Outcome): void {
+    const { view, desired, health, progress, host } = reconciled;
+    const { result, failures, problems, ...states } = outcome;
+    const lists = {
+      failures: [...failures.values()],
+      awaited: this.#options.host.conflicts.awaited,
+      problems: JSON.stringify(problems),
+    };
+    const inputs = {
+      ...states,
+      ...lists,
+      view,
+      desired,
+      health,
+      progress,
+      version: host.version,
+      table: host.table,
+    };
+    if (result.applied.length === 0 && isSameInputs(this.#inputs, inputs)) return;
+    this.#inputs = inputs;
+    this.#save(reconciled, outcome);
+    this.#options.statusReporter.update(this.#describe(reconciled, outcome));
+  }
+
+  publishFailure(error: unknown): void {
+    this.#inputs = {};
+    this.#options.statusReporter.recordReconcileFailure(error);
+  }
+
+  #save({ view, desired, host }: Reconciled, { ledger }: Outcome): void {
+    const { lastGood, tableStore, source } = this.#options;
+    lastGood.saveSoon({
+      accepted: desired.accepted,
+      view: view.resources,
+      cluster: view.cluster?.facts,
+      fileOf: (object) => source.fileOf(objectRefOf(object)),
+    });
+    // An incomplete view must not overwrite a saved table that was built from all objects.
+    if (view.isComplete) tableStore?.saveSoon(host, ledger.vips);
+  }
+
+  #describe(
+    { view, desired, health, progress }: Reconciled,
+    { problems = [], ...outcome }: Outcome,
+  ): ReconcileResult {
+    const { host, source } = this.#options;
+    const { contested, awaited } = host.conflicts;
+    const unreachable = rejectUnreachableVips(desired, outcome.failover);
+    this.#logRejections([...desired.refusals, ...unreachable]);
+    const ofVips = [...rejectContestedVips(desired, contested), ...unreachable];
+    const { addressPools } = view.resources;
+    const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
+    const lacksElection = isServing && host.failover?.sharesAddresses !== true;
+    return {
+      ...outcome,
+      view,
+      programmed: this.#programmed.after(view.cluster?.versions ?? {}, awaited),
+      desired: ofVips.length === 0 ? desired : { ...desired, refusals: [...desired.refusals, ...ofVips] },
+      contested,
+      health,
+      host: host.state,
+      announcementProblem: host.announcementProblem,
+      settings: [
+        ...this.#settings.check({ addresses: host.state.addresses, addressPools, lacksElection }),
+        ...problems,
+      ],
+      maintenance: progress,
+      locate: (object, path) => source.locate(object, path),
+    };
+  }
+
+  #logRejections(rejections: readonly Rejection[]): void {
+    const { source, logger } = this.#options;
+    const { removed, added } = diffLists(this.#rejections, rejections);
+    this.#rejections = rejections;
+    const known = new Set(removed.map(formatRejection));
+    for (const rejection of added) {
+      if (known.has(formatRejection(rejection))) continue;
+      const place = source.locate(rejection.object, rejection.path);
+      logger[rejection.severity === 'error' ? 'error' : 'warn'](rejection.message, {
+        object: formatObjectRef(rejection.object),
+        reason: rejection.reason,
+        ...(place === undefined ? {} : { at: place }),
+      });
+    }
+  }
+}
+
+function formatRejection({ object, message }: Rejection): string {
+  return `${formatObjectRef(object)} ${message}`;
+}
