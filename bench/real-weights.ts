@@ -1,6 +1,6 @@
 /**
- * Latency at the client on the real cluster, with equal weights and with weights from each source of metrics. All three
- * run at the same time, with pods of their own and the same arrivals, so a busy machine disturbs them alike.
+ * Latency at the client on the real cluster: weights from each source of metrics beside fixed weights from the true
+ * capacities, equal weights and kube-proxy. Each has pods of its own, and within a run the same arrivals.
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,17 +12,22 @@ import {
   burnerServices,
   capacityPerSecond,
   deployBurners,
-  readWeights,
   removeBurners,
   type BurnerService,
 } from '../test/real-cluster/scenarios/burners.ts';
 import { installShop } from '../test/real-cluster/scenarios/shop.ts';
+import type { Outcome } from '../test/real-cluster/traffic-client.ts';
 import { Traffic } from '../test/real-cluster/traffic.ts';
-import { summarize } from './statistics.ts';
+import { pairwiseRatios, summarize } from './statistics.ts';
 
-const services: readonly BurnerService[] = ['equal', 'pod-metrics', 'prometheus'];
+const learners = ['pod-metrics', 'prometheus'] as const;
+const weighted = ['capacities', ...learners, 'equal'] as const;
+const services = [...weighted, 'kube-proxy'] as const;
 const load = 0.7;
-const learningMs = 120_000;
+/** The most that computed weights may take, in mean and p99, relative to the true capacities. */
+const target = 1.1;
+
+type Run = ReadonlyMap<BurnerService, readonly Outcome[]>;
 
 /** Uses the cluster of `npm run cluster` if that is running, and otherwise boots one. */
 export async function benchmarkRealWeights(
@@ -35,32 +40,46 @@ export async function benchmarkRealWeights(
   const alive = setInterval(() => {}, 60_000);
   try {
     await installShop(cluster);
-    const [stopMonitoring] = await Promise.all([startMonitoring(cluster), deployBurners(cluster, services)]);
-    progress('Sending requests');
-    const results = await Promise.all(
-      services.map((service) => measure(cluster, service, isQuick ? 30_000 : 240_000)),
-    );
-    await Promise.all([stopMonitoring(), removeBurners(cluster)]);
-    return formatResults(results);
+    const stopMonitoring = await startMonitoring(cluster);
+    const runs: Run[] = [];
+    for (const seed of isQuick ? [1, 2] : [1, 2, 3]) {
+      progress(`Run ${seed}`);
+      runs.push(await measureRun(cluster, seed, isQuick ? 5000 : 120_000));
+      progress(formatTable(runs.slice(-1)));
+    }
+    await stopMonitoring();
+    return [formatTable(runs), ...learners.map((service) => formatVerdict(runs, service))].join('\n');
   } finally {
     clearInterval(alive);
     await close?.();
   }
 }
 
-async function measure(cluster: Cluster, service: BurnerService, durationMs: number) {
-  const url = `http://${burnerServices[service]}/`;
-  const traffic = new Traffic(cluster, { url, perSecond: load * capacityPerSecond });
-  await sleep(learningMs);
-  const first = traffic.requests.length;
-  await sleep(durationMs);
-  const weights = Object.values(await readWeights(cluster, service));
-  await traffic.stop();
-  const requests = traffic.requests.slice(first);
+/**
+ * A run has new pods and two phases. kube-proxy is measured in the first, while the weights are learnt, because the
+ * nodes have too little CPU for all five at once.
+ */
+async function measureRun(cluster: Cluster, seed: number, phaseMs: number): Promise<Run> {
+  const send = async (service: BurnerService, arrivals = seed) => {
+    const url = `http://${burnerServices[service]}/`;
+    const traffic = new Traffic(cluster, { url, perSecond: load * capacityPerSecond, seed: arrivals });
+    await sleep(phaseMs);
+    await traffic.stop();
+    return [service, traffic.requests] as const;
+  };
+  await deployBurners(cluster, services);
+  const byProxy = send('kube-proxy');
+  await Promise.all(learners.map((service) => send(service, 100 + seed)));
+  const run = new Map(await Promise.all([byProxy, ...weighted.map((service) => send(service))]));
+  await removeBurners(cluster);
+  return run;
+}
+
+/** The figures of all requests of these runs together. */
+function figuresOf(runs: readonly Run[], service: BurnerService) {
+  const requests = runs.flatMap((run) => run.get(service) ?? []);
   const latencies = requests.map(({ milliseconds }) => milliseconds);
   return {
-    service,
-    weights: weights.map(({ effectiveWeight }) => effectiveWeight ?? 'equal').join(' '),
     failed: requests.filter(({ error }) => error !== undefined).length,
     slowShare: requests.filter(({ pod }) => pod?.endsWith('-slow')).length / requests.length,
     mean: latencies.reduce((sum, ms) => sum + ms, 0) / latencies.length,
@@ -68,33 +87,34 @@ async function measure(cluster: Cluster, service: BurnerService, durationMs: num
   };
 }
 
-function formatResults(results: readonly Awaited<ReturnType<typeof measure>>[]): string {
-  const [equal] = results;
-  const rows = results.map((result) => [
-    result.service,
-    result.weights,
-    `${result.count} (${result.failed})`,
-    `${Math.round(100 * result.slowShare)} %`,
-    ...(['median', 'mean', 'p99'] as const).map(
-      (figure) =>
-        `${Math.round(result[figure])} ms (${(result[figure] / (equal?.[figure] ?? NaN)).toFixed(2)})`,
-    ),
-  ]);
-  const head = [
-    'weights from',
-    'plain, sidecar, slow',
-    'requests (failed)',
-    'to the slow pod',
-    'median',
-    'mean',
-    'p99',
-  ];
-  return [head, ...rows]
+function formatTable(runs: readonly Run[]): string {
+  const reference = figuresOf(runs, 'capacities');
+  const figures = ['median', 'mean', 'p99'] as const;
+  const rows = services.map((service) => {
+    const own = figuresOf(runs, service);
+    return [
+      service,
+      `${own.count} (${own.failed})`,
+      `${Math.round(100 * own.slowShare)} %`,
+      ...figures.map((name) => `${Math.round(own[name])} ms (${(own[name] / reference[name]).toFixed(2)})`),
+    ];
+  });
+  return [['weights', 'requests (failed)', 'to the slow pod', ...figures], ...rows]
     .map((row) =>
       row
-        .map((cell) => cell.padEnd(22))
+        .map((cell) => cell.padEnd(20))
         .join('')
         .trimEnd(),
     )
     .join('\n');
+}
+
+function formatVerdict(runs: readonly Run[], service: BurnerService): string {
+  const parts = (['mean', 'p99'] as const).map((name) => {
+    const byRun = (one: BurnerService) => runs.map((run) => figuresOf([run], one)[name]);
+    const ratios = pairwiseRatios(byRun(service), byRun('capacities')).map((ratio) => ratio.toFixed(2));
+    const isMet = figuresOf(runs, service)[name] <= target * figuresOf(runs, 'capacities')[name];
+    return `${name} ${isMet ? 'within' : 'above'} ${target} (runs: ${ratios.join(', ')})`;
+  });
+  return `${service} against capacities: ${parts.join('; ')}`;
 }

@@ -20,6 +20,8 @@ export interface TrafficJob {
   readonly hasNewConnections?: boolean;
   /** New connections arrive at random at this mean rate, however slow the responses are, as those of many users do. */
   readonly perSecond?: number;
+  /** Jobs with the same seed have the same arrival times. @default 1 */
+  readonly seed?: number;
 }
 
 export interface Outcome {
@@ -74,9 +76,8 @@ async function report(
   return outcome;
 }
 
-/** Every run has the same arrival times, so that runs can be compared. */
 async function arrive(perSecond: number): Promise<void> {
-  const random = createRandom(1);
+  const random = createRandom(job.seed ?? 1);
   for (let dueMs = performance.now(); !isStopping; dueMs += (1000 * exponential(random)) / perSecond) {
     await sleep(Math.max(0, dueMs - performance.now()));
     void report(undefined, () => ask(false, false));

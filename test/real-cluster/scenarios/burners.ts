@@ -3,6 +3,7 @@ import { parse } from 'yaml';
 import type { Cluster } from '../cluster.ts';
 import { readCodeBlock } from '../manual.ts';
 import { perlImage } from '../perl-image.ts';
+import { nodeAddress } from '../topology.ts';
 import { untilPasses } from '../until.ts';
 
 /** The CPU time of a request in each pod. `slow` stands for an old processor or a busy neighbour. */
@@ -16,11 +17,15 @@ export const capacityPerSecond = Object.values(costsMs).reduce(
   0,
 );
 
+const nodePort = 30_080;
+
 /** Each has pods of its own, whose names begin with its name. */
 export const burnerServices = {
   'pod-metrics': '192.0.2.124',
   prometheus: '192.0.2.125',
   equal: '192.0.2.126',
+  capacities: '192.0.2.127',
+  'kube-proxy': `${nodeAddress(1)}:${nodePort}`,
 } as const;
 export type BurnerService = keyof typeof burnerServices;
 
@@ -58,7 +63,7 @@ function describePod(service: BurnerService, name: string, costMs: number): obje
   return {
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: { name: `${service}-${name}`, labels: { [label]: service } },
+    metadata: { name: `${service}-${name}`, labels: { [label]: service, burner: name } },
     spec: {
       // The same for every Service, so that they can be compared.
       nodeName: name === 'sidecar' ? 'node2' : 'node1',
@@ -70,6 +75,11 @@ function describePod(service: BurnerService, name: string, costMs: number): obje
 
 function describeService(name: BurnerService, scheduler: string): object[] {
   const metadata = { name, labels: { [label]: name } };
+  if (name === 'capacities') return describeFixedWeights(name, scheduler);
+  if (name === 'kube-proxy') {
+    const spec = { type: 'NodePort', selector: { [label]: name }, ports: [{ port: 80, nodePort }] };
+    return [{ apiVersion: 'v1', kind: 'Service', metadata, spec }];
+  }
   const annotations = {
     'networking.lvs-operator.io/addresses': burnerServices[name],
     'networking.lvs-operator.io/policy': name,
@@ -92,6 +102,26 @@ function describeService(name: BurnerService, scheduler: string): object[] {
         ports: [{ port: 80 }],
       },
     },
+  ];
+}
+
+/** One RealServer for each pod, with a weight in proportion to its true capacity. */
+function describeFixedWeights(name: BurnerService, scheduler: string): object[] {
+  const apiVersion = 'networking.lvs-operator.io/v1alpha1';
+  const labels = { [label]: name };
+  const spec = { addresses: [{ ip: burnerServices[name] }], ports: [{ port: 80 }], scheduler };
+  return [
+    { apiVersion, kind: 'VirtualService', metadata: { name, labels }, spec },
+    ...Object.entries(costsMs).map(([burner, ms]) => ({
+      apiVersion,
+      kind: 'RealServer',
+      metadata: { name: `${name}-${burner}`, labels },
+      spec: {
+        virtualServiceRef: { name },
+        podSelector: { matchLabels: { ...labels, burner } },
+        weight: costsMs.slow / ms,
+      },
+    })),
   ];
 }
 
@@ -120,7 +150,7 @@ export async function deployBurners(
 }
 
 export async function removeBurners(cluster: Cluster): Promise<void> {
-  await cluster.run(`kubectl delete services,balancingpolicies,pods --selector=${label}`);
+  await cluster.run(`kubectl delete services,balancingpolicies,lvsvs,lvsrs,pods --selector=${label}`);
 }
 
 interface BurnerWeight {
