@@ -102,6 +102,31 @@ describe('the command line of inspect', () => {
     );
   });
 
+  it('shows a pool with its own VIPs, under each name that outputs print', async () => {
+    const pool = {
+      name: 'public',
+      state: 'Ready',
+      reason: 'Ready',
+      message: '',
+      ranges: ['192.0.2.0/28'],
+      isDefault: true,
+      size: '16',
+      allocated: 1,
+    } as const;
+    const services = [
+      serviceOf('VirtualService', 'web', { addresses: [{ ip: '192.0.2.1', pool: 'public' }] }),
+      serviceOf('VirtualService', 'db', { addresses: [{ ip: '198.51.100.1', pool: 'inner' }] }),
+    ];
+    const answer = JSON.stringify(statsOf('a', { pools: [pool], services }));
+    for (const words of ['addresspool/public', 'AddressPool public', 'lvspool/public']) {
+      const { code, stdout, stderr } = await inspect(words, answer);
+      assert.equal(stderr, '');
+      assert.match(stdout, /^AddressPool public.*1 of 16.*192\.0\.2\.1 +VirtualService shop\/web/s);
+      assert.deepEqual([code, stdout.includes('shop/db')], [0, false]);
+    }
+    assert.match((await inspect('lvspool/pubilc', answer)).stderr, /Did you mean addresspool\/public\?/);
+  });
+
   it('names a directory without a status', async () => {
     using folder = temporaryFolder();
     const { code, stderr } = await runCommand(['inspect', 'director', '--state-dir', folder.path]);

@@ -159,6 +159,7 @@ describe('a director that is taken out for maintenance', () => {
     assert.ok(isQuiesced());
     assert.equal((await lvs('undrain', 'director', nodeName)).code, 0);
     await until('it serves again', isServing);
+    await until('it is no longer stalled', async () => (await conditionOf('Stalled')) === '');
   });
 
   it('refuses new clients under every scheduler, and keeps who is there', async () => {
@@ -198,6 +199,7 @@ describe('a director that is taken out for maintenance', () => {
     assert.match(body, /^\[-\]maintenance failed: In maintenance: new disks\.$/m);
     await until('connections are counted', async () => (await status()).maintenance?.active === held);
     assert.equal(await conditionOf('Ready'), 'False Maintenance');
+    assert.equal(await conditionOf('Stalled'), 'True Maintenance');
     await until(
       'they keep it from being drained',
       async () => (await conditionOf('Drained')) === 'False ConnectionsLeft',

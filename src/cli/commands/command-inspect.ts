@@ -9,7 +9,13 @@ import {
 import { type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags, readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
 import { viewFlags } from '../flags/view-flags.ts';
-import { formatDirector, formatListenerSet, formatRoute, formatService } from '../format/format-inspect.ts';
+import {
+  formatDirector,
+  formatListenerSet,
+  formatRoute,
+  formatService,
+  formatPool,
+} from '../format/format-inspect.ts';
 import { wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
 import { whileRead } from '../process/reader-gone.ts';
@@ -20,20 +26,20 @@ import { anyService, locate } from './locate-subject.ts';
 
 /** The kernel updates its counters this often. */
 const watchMs = 2000;
-const kinds = Object.keys(kindWords).filter((kind) => kind !== 'Node' && kind !== 'AddressPool');
+const kinds = Object.keys(kindWords).filter((kind) => kind !== 'Node');
 
 export const inspectCommand: Command = {
   name: 'inspect',
-  summary: 'Show all about one service, Gateway, route, Ingress or director.',
+  summary: 'Show all about one service, Gateway, route, Ingress, pool or director.',
   usage: 'inspect KIND/NAME [FLAGS]',
   completions: kinds.map((kind) => kind.toLowerCase()),
   examples: ['inspect service/web -n shop', 'inspect director/node-1 --watch'],
   description: `
 Shows the problems of one object with their remedies, what it requested and was granted, which directors serve it, each
 real server with its weight, health, connections and drain, and recent events. KIND is service, virtualservice, gateway,
-listenerset, httproute or another kind of route, ingress, or director, or a short name as in kubectl. Gateways, routes
-and Ingresses are shown with the pods of their backends and the share of 5xx responses. A realserver, pod or server is shown
-in its service, and a service needs no KIND if its name is unique. It changes nothing.
+listenerset, httproute or another kind of route, ingress, addresspool or director, or a short name as in kubectl.
+Gateways, routes and Ingresses are shown with the pods of their backends and the share of 5xx responses. A realserver, pod
+or server is shown in its service, and a service needs no KIND if its name is unique. It changes nothing.
 
 Live figures need root on a host, and the permission to exec into the pods of directors in a cluster. Without them, it
 shows what statuses and events hold, and names what is missing.
@@ -97,6 +103,7 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
 }
 
 function stateOf(found: Found): ExplainedState {
+  if ('pool' in found) return found.pool;
   if ('listenerSet' in found) return found.listenerSet;
   return 'route' in found ? found.route : 'service' in found ? found.service : found.director;
 }
@@ -135,6 +142,7 @@ function watch(
 function formatFound(found: Found, { booleans }: CommandInput, io: CommandIo): string {
   const view = { overview: found.overview, isFull: booleans['full'] === true };
   if ('listenerSet' in found) return nameProgram(formatListenerSet(found.listenerSet, view), io);
+  if ('pool' in found) return nameProgram(formatPool(found.pool, view), io);
   if ('route' in found) return nameProgram(formatRoute(found.route, view), io);
   return nameProgram(
     'service' in found ? formatService(found.service, view) : formatDirector(found.director, view),

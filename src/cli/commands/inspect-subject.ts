@@ -9,6 +9,7 @@ import {
   type ReportedProblem,
   type RouteOverview,
   type ServiceOverview,
+  type PoolOverview,
 } from '../../overview/index.ts';
 import type { Subject } from '../flags/subject.ts';
 
@@ -17,6 +18,7 @@ export function isRoute({ kind }: Pick<Subject, 'kind'>): boolean {
 }
 
 export type Found =
+  | { readonly pool: PoolOverview; readonly overview: Overview }
   | { readonly route: RouteOverview; readonly overview: Overview }
   | { readonly listenerSet: ListenerSetOverview; readonly overview: Overview }
   | { readonly service: ServiceOverview; readonly overview: Overview }
@@ -29,12 +31,30 @@ export function findSubject(overview: Overview, { kind, namespace, name }: Subje
     const isClear = other === undefined || overview.source.kind === 'Host';
     return director && isClear ? { director, overview: narrowToDirector(overview, director) } : undefined;
   }
+  if (kind === 'AddressPool') return findPool(overview, name);
   if (namespace === undefined || name === undefined) return undefined;
   if (isRoute({ kind })) return findRoute(overview, { kind, namespace, name });
   if (kind === 'ListenerSet') return findListenerSet(overview, { kind, namespace, name });
   const service =
     findService(overview, { kind, namespace, name }) ?? findHostGateway(overview, { kind, namespace, name });
   return service && { service, overview: narrowToService(overview, service) };
+}
+
+function findPool(overview: Overview, name: string | undefined): Found | undefined {
+  const pool = overview.pools.find((one) => one.name === name);
+  if (pool === undefined) return undefined;
+  const isIt = ({ object }: Pick<ReportedProblem, 'object'>): boolean =>
+    object?.kind === 'AddressPool' && object.name === name;
+  return {
+    pool,
+    overview: {
+      ...overview,
+      pools: [pool],
+      services: overview.services.filter(({ addresses }) => addresses.some((one) => one.pool === name)),
+      problems: overview.problems.filter((one) => isIt(one) || one.reason === 'ControllerSilent'),
+      events: overview.events.filter(isIt),
+    },
+  };
 }
 
 function findRoute(overview: Overview, ref: ObjectRef): Found | undefined {
@@ -155,14 +175,15 @@ export function listAttached({ services, listenerSets = [] }: Overview): readonl
   return [...new Map(all.map((object) => [formatObjectRef(object), object])).values()];
 }
 
+function listSimilar(overview: Overview, kind: string): readonly ObjectRef[] {
+  if (kind === 'Director') return overview.directors.map(({ name }) => ({ kind, name }));
+  if (kind === 'AddressPool') return overview.pools.map(({ name }) => ({ kind, name }));
+  return isAttachedKind(kind) ? listAttached(overview) : overview.services.map(({ object }) => object);
+}
+
 /** Says that the subject was not found, and names what the user may have meant. */
 export function describeMissing(overview: Overview, { kind, namespace, name }: Subject): string {
-  const known: readonly ObjectRef[] =
-    kind === 'Director'
-      ? overview.directors.map((one) => ({ kind, name: one.name }))
-      : isAttachedKind(kind)
-        ? listAttached(overview)
-        : overview.services.map(({ object }) => object);
+  const known = listSimilar(overview, kind);
   const list = (refs: readonly ObjectRef[]): string =>
     refs
       .slice(0, 5)

@@ -15,7 +15,7 @@ const parts: ReadonlySet<string> = new Set(['RealServer', 'Pod', 'Server']);
 /** @returns the subject with its namespace, also if it does not exist. @throws UsageError if it is ambiguous */
 export async function locate(subject: Subject, target: OpenedSource, io: CommandIo): Promise<Subject> {
   const { kind, name = '' } = subject;
-  if (kind === 'Director') return subject;
+  if (kind === 'Director' || kind === 'AddressPool') return subject;
   const search = async (namespace: string | undefined): Promise<Subject | undefined> => {
     const overview = await target.source.read({
       namespace,

@@ -19,6 +19,7 @@ import {
   type ServiceOverview,
   type SummedRealServer,
   type Traffic,
+  type PoolOverview,
 } from '../../overview/index.ts';
 import {
   cutList,
@@ -100,6 +101,30 @@ export function formatListenerSet(set: ListenerSetOverview, view: InspectView): 
     formatFields([['Attached to', set.gateway && formatObjectRef(set.gateway)]]),
     formatListeners(set, view),
     formatRoutes(set, view),
+    formatGaps(view),
+  ]);
+}
+
+export function formatPool(pool: PoolOverview, view: InspectView): string {
+  const { name, ranges, isDefault, size, allocated } = pool;
+  const { services, source } = view.overview;
+  const rows = services.flatMap((service) =>
+    service.addresses
+      .filter((one) => one.pool === name)
+      .map(({ ip }) => ({ cells: [ip, formatObjectRef(service.object), formatState(service)] })),
+  );
+  const { shown, rest } = limit(rows, 'services', view);
+  return joinSections([
+    formatHead(`AddressPool ${name}`, pool, view),
+    formatProblems(view),
+    formatFields([
+      ['Addresses', ranges.join(', ')],
+      ['Default', isDefault ? 'yes' : 'no'],
+      ['Used', size && `${allocated ?? 0} of ${size}`],
+      ['Listed', source.namespace && `the VIPs of the namespace ${source.namespace}; -A lists all`],
+    ]),
+    formatTable(['VIP', 'SERVICE', 'STATE'], shown) + rest,
+    formatEvents(view),
     formatGaps(view),
   ]);
 }

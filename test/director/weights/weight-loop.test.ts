@@ -313,6 +313,8 @@ describe('the source Prometheus on a standalone director', () => {
       const director = new Director(time, declare(three, spec), { configuration: { prometheus } });
       await run(time, 12, director);
       assert.match(director.loop.explain('default/web')?.verdict.message ?? '', expected);
+      await run(time, 60, director);
+      assert.match(director.loop.faults.get('default/web')?.message ?? '', expected);
     }
   });
 });
