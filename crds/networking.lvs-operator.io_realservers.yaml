@@ -72,7 +72,8 @@ spec:
                   x-kubernetes-list-type: set
                 podSelector:
                   description: Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
-                    pods are drained. An empty selector matches all pods in the namespace. Requires a cluster.
+                    pods are drained. An empty selector matches all pods in the namespace, and gets a warning.
+                    Requires a cluster.
                   type: object
                   properties:
                     matchLabels:
@@ -202,6 +203,32 @@ spec:
                         61, 62, 63].all(j, j >= i || !has(self[i].name) || !has(self[j].name) || self[i].name
                         != self[j].name))
                       message: Port names are unique.
+                containerPorts:
+                  description: Target ports by their names in the pods, instead of `ports`. The numbers may differ between pods,
+                    and a pod serves only the ports that it has. Requires podSelector. From 1 to 64 entries.
+                  type: array
+                  minItems: 1
+                  maxItems: 64
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        description: Name of a container port with the protocol of the virtual port.
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 63
+                      virtualPort:
+                        description: "Name of the virtual port that it serves. Default: the only one, or the one with the same name."
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 63
+                    required:
+                      - name
+                  x-kubernetes-list-type: atomic
+                  x-kubernetes-validations:
+                    - rule: "self.all(p, self.exists_one(q, (has(p.virtualPort) ? p.virtualPort : p.name) == (has(q.virtualPort) ?
+                        q.virtualPort : q.name)))"
+                      message: Each virtual port has at most one container port.
                 weight:
                   description: "Share of new connections, relative to the weights of the other servers. Weight 0 quiesces the
                     server: it gets no new connections, and open ones continue. Range: 0 to 1000. Default:
@@ -424,8 +451,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -435,6 +462,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -482,8 +514,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -491,6 +523,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -571,8 +608,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -582,6 +619,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -629,8 +671,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -638,6 +680,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -1119,6 +1166,14 @@ spec:
                   message: "cannot be combined with serviceRef.port: the Service says where its pods listen; remove one of them"
                   fieldPath: .ports
                   reason: FieldValueForbidden
+                - rule: "!has(self.containerPorts) || has(self.podSelector)"
+                  message: needs a podSelector; a Service names the port in its targetPort, and addresses need ports
+                  fieldPath: .containerPorts
+                  reason: FieldValueForbidden
+                - rule: "!has(self.containerPorts) || !has(self.podSelector) || self.ports.size() == 0"
+                  message: cannot be combined with ports; remove one of them
+                  fieldPath: .containerPorts
+                  reason: FieldValueForbidden
                 - rule: self.lowerThreshold == 0 || self.upperThreshold > 0
                   message: there is no upperThreshold
                   messageExpression: "'is %d, but there is no upperThreshold; set both or
@@ -1144,9 +1199,10 @@ spec:
                   description: "Conditions of the object, one for each type. Ready: its endpoints are in use, or it is drained,
                     or it has no pods while other RealServers serve. Accepted: the spec is accepted.
                     ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all endpoints pass
-                    their health checks on every director. Present only with a health check. Reconciling: the
-                    object is not ready, and may still become so by itself. Present only while true. Stalled:
-                    the object needs a correction by a user. Present only while true."
+                    their health checks on every director. Present only with a health check. Misconfigured:
+                    the spec is in effect, but probably does not do what was meant. Present only while true.
+                    Reconciling: the object is not ready, and may still become so by itself. Present only
+                    while true. Stalled: the object needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -1377,5 +1433,10 @@ spec:
           type: string
           description: Pods or addresses that fail their health check.
           jsonPath: .status.failingList
+        - name: Warning
+          type: string
+          description: A likely mistake. "kubectl describe" shows the right form.
+          jsonPath: .status.conditions[?(@.type=="Misconfigured")].reason
+          priority: 1
       selectableFields:
         - jsonPath: .spec.virtualServiceRef.name

@@ -471,8 +471,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -482,6 +482,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -529,8 +534,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -538,6 +543,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -618,8 +628,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -629,6 +639,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -676,8 +691,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -685,6 +700,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -1359,8 +1379,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -1370,6 +1390,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -1417,8 +1442,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -1426,6 +1451,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins
@@ -1506,8 +1536,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -1517,6 +1547,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -1564,8 +1599,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -1573,6 +1608,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins
@@ -2797,7 +2837,8 @@ spec:
                   x-kubernetes-list-type: set
                 podSelector:
                   description: Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
-                    pods are drained. An empty selector matches all pods in the namespace. Requires a cluster.
+                    pods are drained. An empty selector matches all pods in the namespace, and gets a warning.
+                    Requires a cluster.
                   type: object
                   properties:
                     matchLabels:
@@ -2927,6 +2968,32 @@ spec:
                         61, 62, 63].all(j, j >= i || !has(self[i].name) || !has(self[j].name) || self[i].name
                         != self[j].name))
                       message: Port names are unique.
+                containerPorts:
+                  description: Target ports by their names in the pods, instead of `ports`. The numbers may differ between pods,
+                    and a pod serves only the ports that it has. Requires podSelector. From 1 to 64 entries.
+                  type: array
+                  minItems: 1
+                  maxItems: 64
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        description: Name of a container port with the protocol of the virtual port.
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 63
+                      virtualPort:
+                        description: "Name of the virtual port that it serves. Default: the only one, or the one with the same name."
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 63
+                    required:
+                      - name
+                  x-kubernetes-list-type: atomic
+                  x-kubernetes-validations:
+                    - rule: "self.all(p, self.exists_one(q, (has(p.virtualPort) ? p.virtualPort : p.name) == (has(q.virtualPort) ?
+                        q.virtualPort : q.name)))"
+                      message: Each virtual port has at most one container port.
                 weight:
                   description: "Share of new connections, relative to the weights of the other servers. Weight 0 quiesces the
                     server: it gets no new connections, and open ones continue. Range: 0 to 1000. Default:
@@ -3149,8 +3216,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -3160,6 +3227,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -3207,8 +3279,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -3216,6 +3288,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -3296,8 +3373,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -3307,6 +3384,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -3354,8 +3436,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -3363,6 +3445,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -3844,6 +3931,14 @@ spec:
                   message: "cannot be combined with serviceRef.port: the Service says where its pods listen; remove one of them"
                   fieldPath: .ports
                   reason: FieldValueForbidden
+                - rule: "!has(self.containerPorts) || has(self.podSelector)"
+                  message: needs a podSelector; a Service names the port in its targetPort, and addresses need ports
+                  fieldPath: .containerPorts
+                  reason: FieldValueForbidden
+                - rule: "!has(self.containerPorts) || !has(self.podSelector) || self.ports.size() == 0"
+                  message: cannot be combined with ports; remove one of them
+                  fieldPath: .containerPorts
+                  reason: FieldValueForbidden
                 - rule: self.lowerThreshold == 0 || self.upperThreshold > 0
                   message: there is no upperThreshold
                   messageExpression: "'is %d, but there is no upperThreshold; set both or
@@ -3869,9 +3964,10 @@ spec:
                   description: "Conditions of the object, one for each type. Ready: its endpoints are in use, or it is drained,
                     or it has no pods while other RealServers serve. Accepted: the spec is accepted.
                     ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all endpoints pass
-                    their health checks on every director. Present only with a health check. Reconciling: the
-                    object is not ready, and may still become so by itself. Present only while true. Stalled:
-                    the object needs a correction by a user. Present only while true."
+                    their health checks on every director. Present only with a health check. Misconfigured:
+                    the spec is in effect, but probably does not do what was meant. Present only while true.
+                    Reconciling: the object is not ready, and may still become so by itself. Present only
+                    while true. Stalled: the object needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -4102,6 +4198,11 @@ spec:
           type: string
           description: Pods or addresses that fail their health check.
           jsonPath: .status.failingList
+        - name: Warning
+          type: string
+          description: A likely mistake. "kubectl describe" shows the right form.
+          jsonPath: .status.conditions[?(@.type=="Misconfigured")].reason
+          priority: 1
       selectableFields:
         - jsonPath: .spec.virtualServiceRef.name
 ---
@@ -6008,8 +6109,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -6019,6 +6120,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -6066,8 +6172,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -6075,6 +6181,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -6155,8 +6266,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -6166,6 +6277,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -6213,8 +6329,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -6222,6 +6338,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -6895,8 +7016,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -6906,6 +7027,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -6953,8 +7079,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -6962,6 +7088,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins
@@ -7042,8 +7173,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -7053,6 +7184,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -7100,8 +7236,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -7109,6 +7245,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins

@@ -145,7 +145,7 @@ export { toRequestRoute } from './http-route/grpc-route.ts';
 export type { TlsRouteResource } from './tls-route/tls-route.ts';
 export type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';
 export type { BalancingPolicyResource } from './balancing-policy/balancing-policy.ts';
-export { matchesLabels, type LabelSelector } from './schema/label-selector.ts';
+export { matchesLabels, warnOfEmptySelector, type LabelSelector } from './schema/label-selector.ts';
 export {
   healthCheckRequests,
   healthCheckTls,

@@ -163,6 +163,13 @@ export const realServerColumns: readonly PrinterColumn[] = [
     description: 'Pods or addresses that fail their health check.',
     jsonPath: '.status.failingList',
   },
+  {
+    name: 'Warning',
+    type: 'string',
+    description: 'A likely mistake. "kubectl describe" shows the right form.',
+    jsonPath: '.status.conditions[?(@.type=="Misconfigured")].reason',
+    priority: 1,
+  },
 ];
 
 export const realServerSliceColumns: readonly PrinterColumn[] = [

@@ -1,4 +1,4 @@
-import { formatObjectRef, objectRefOf, type ObjectRef } from '../api/index.ts';
+import { formatObjectRef, objectRefOf, warnOfEmptySelector, type ObjectRef } from '../api/index.ts';
 import { compareText, formatTime, objectKey, parseObjectKey } from '../base/index.ts';
 import { gatewayType, isOwnerOf, serviceType } from '../cluster/index.ts';
 import { isOurListenerSet } from '../controller/index.ts';
@@ -256,7 +256,9 @@ function problemsOfPool(pool: PoolRecord): readonly ReportedProblem[] {
   if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciled(object)];
   if (ready.status !== 'True') return [problemOf('error', object, ready)];
   const outside = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
-  return outside === undefined ? [] : [problemOf('warning', object, outside)];
+  return [outside, warnOfEmptySelector(pool.spec)].flatMap((one) =>
+    one ? problemOf('warning', object, one) : [],
+  );
 }
 
 function problemsOfMalformed({ type: { kind }, malformed }: Listing<unknown>): readonly ReportedProblem[] {

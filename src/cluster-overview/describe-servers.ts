@@ -86,12 +86,20 @@ export function problemsOfRealServer(
     conditionOf(conditions, 'Ready', 'False') ?? conditionOf(conditions, 'ResolvedEndpoints', 'False');
   if (failed === undefined) return [];
   const object = objectRefOf(realServer);
+  // The usual remedy for refused endpoints is about their addresses.
+  if (failed.reason === 'EndpointsRefused' && endpoints[0]?.reason === 'PortNotFound')
+    return [{ ...problemOf(severity, object, failed), remedy: 'Use a port name that the pods declare.' }];
   if (failed.reason !== 'NoEndpointServes') return [problemOf(severity, object, failed)];
   // The condition only refers to status.endpoints.
   const names = endpoints.map(({ podName, address, reason }) => `${podName ?? address} (${reason})`);
   const reason = endpoints.some((one) => one.reason?.endsWith('NotReady')) ? 'NoReadyPods' : failed.reason;
   const message = `No endpoint gets new connections: ${listSome(names)}.`;
   return [problemOf(severity, object, { ...failed, reason, message })];
+}
+
+export function warningsOfRealServer(realServer: RealServerRecord): readonly ReportedProblem[] {
+  const found = conditionOf(realServer.status.conditions, 'Misconfigured', 'True');
+  return found === undefined ? [] : [problemOf('warning', objectRefOf(realServer), found)];
 }
 
 function listSome(names: readonly string[]): string {

@@ -1,7 +1,12 @@
 import { blocksReady, describeRequest, objectRefOf } from '../api/index.ts';
 import type { ReportedProblem, ServiceOverview } from '../overview/index.ts';
 import { serviceOnDirector } from './describe-directors.ts';
-import { problemsOfChecks, problemsOfRealServer, type FailedChecks } from './describe-servers.ts';
+import {
+  problemsOfChecks,
+  problemsOfRealServer,
+  warningsOfRealServer,
+  type FailedChecks,
+} from './describe-servers.ts';
 import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
 
@@ -87,6 +92,7 @@ function problemsOf(
     ...(programmed === undefined || (inUse !== undefined && programmed.reason === 'AddressInUse')
       ? []
       : [problemOf(isSpreading ? 'warning' : 'error', object, programmed)]),
+    ...around.realServers.flatMap(warningsOfRealServer),
     ...problemsOfServers(virtualService, around),
     ...(clients === undefined ? [] : [problemOf(isOutage ? 'error' : 'warning', object, clients)]),
     ...[...outside, ...(blind ? [blind] : [])].map((one) => problemOf('warning', object, one)),

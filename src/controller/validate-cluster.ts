@@ -5,6 +5,7 @@ import {
   objectRefOf,
   parseResource,
   requestedAddresses,
+  warnOfEmptySelector,
   type AddressPoolResource,
   type ChartValues,
   type FieldPath,
@@ -87,6 +88,8 @@ export function validateForCluster(
   addServices(reading, all, report);
   for (const written of all.values()) {
     const { kind, spec } = written.resource;
+    const warning = kind === 'RealServer' || kind === 'AddressPool' ? warnOfEmptySelector(spec) : undefined;
+    if (warning !== undefined) report(written, ['spec'], { ...warning, severity: 'warning' });
     if (kind !== 'RealServer' || spec.virtualServiceRef !== undefined) continue;
     const message =
       'spec.virtualServiceRef is required in a cluster; write { name: … } with the name of its VirtualService.';

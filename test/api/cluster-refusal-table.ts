@@ -60,13 +60,13 @@ export const clusterRefusals: readonly RefusalRow[] = [
   [
     'labels without matchLabels',
     realServer({ addresses: undefined, podSelector: { app: 'web' } }),
-    'UnknownField: spec.podSelector.app is not a field here; known fields are matchLabels, matchExpressions',
+    'UnknownField: spec.podSelector.app is not a field here; labels go below matchLabels, as in { matchLabels: { app: web } }',
   ],
   [
     'a label value that YAML made a number',
     addressPool({ namespaceSelector: { matchLabels: { tier: 1 } } }),
     'InvalidValue: spec.namespaceSelector.matchLabels.tier must be the value of a label: at most 63 ' +
-      'letters, digits, "-", "_" and ".", beginning and ending with a letter or digit, not 1 (put it in quotes)',
+      'letters, digits, "-", "_" and ".", beginning and ending with a letter or digit, not 1 (put it in quotes: "1")',
   ],
   [
     'a label key with a space',

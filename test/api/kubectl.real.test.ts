@@ -6,8 +6,10 @@ import {
   describeVirtualServiceStatus,
   readRealServerStatus,
   readVirtualServiceStatus,
+  apiVersion,
 } from '../../src/api/index.ts';
 import { kindDescriptions } from '../../src/api/kinds.ts';
+import { directorType } from '../../src/cluster/index.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import type { Kubectl } from '../apiserver/kubectl.ts';
 
@@ -117,6 +119,49 @@ onRealServer(
       await setStatus('lvsrs/frontend', describeRealServerStatus(realServer));
       const [, servers] = rowsOf(await good('get', 'lvsrs', 'frontend'));
       assert.deepEqual(servers?.slice(0, 6), ['frontend', 'frontend', '100', 'Enabled', '2/3', 'True']);
+    });
+
+    it('get shows the master and its BGP sessions after the released columns', async () => {
+      const name = server.clusterName('columns');
+      await server.connect().create(directorType, {
+        apiVersion,
+        kind: 'Director',
+        metadata: { name },
+        spec: {},
+      });
+      const since = '2026-01-31T12:00:00Z';
+      const session = { address: '192.0.2.1', since, announced: 0, prefixes: [] };
+      const sessions = [
+        { ...session, peer: 'left', state: 'Established' },
+        { ...session, peer: 'right', state: 'Connecting' },
+      ];
+      await setStatus(`lvsdir/${name}`, {
+        conditions: [
+          { type: 'Owner', status: 'True', reason: 'Elected', message: '', lastTransitionTime: since },
+        ],
+        bgp: { sessions, unannouncedPools: [] },
+        bgpEstablished: '1/2',
+      });
+      assert.match(await good('get', 'lvsdir', name), / AGE +MASTER +BGP\n.* True +1\/2$/m);
+      assert.match(
+        await good('get', 'lvsdir', name, '-o', 'wide'),
+        / KERNEL +MASTER +BGP +BGP-DOWN\n.* right$/m,
+      );
+      await good('delete', 'lvsdir', name);
+    });
+
+    it('the error for an HTTP status without quotes shows the quoted form', async () => {
+      await good('apply', '-f', examples);
+      const patch = (status: unknown) => [
+        'patch',
+        'lvsvs/frontend',
+        '--type=json',
+        '-p',
+        JSON.stringify([{ op: 'add', path: '/spec/healthCheck', value: { http: { statuses: [status] } } }]),
+      ];
+      const { stderr } = await anywhere(['-n', server.namespace, ...patch(204)]);
+      assert.match(stderr, /"200", "200-399"/);
+      await good(...patch('204'));
     });
 
     it('get by the fields that directors and people choose by', async () => {

@@ -14,6 +14,37 @@ export const realServerRefusals: readonly RefusalRow[] = [
     'NeedsVirtualService: spec.upperThreshold needs a virtualServiceRef: it is about connections that a director forwards',
   ],
   [
+    'a name as a port',
+    realServer({ ports: [{ port: 'http' }] }),
+    'InvalidValue: spec.ports[0].port must be a whole number from 1 to 65535, not "http"; for a named port of pods, ' +
+      'write containerPorts: [{ name: http }] instead of ports',
+  ],
+  [
+    'container ports without pods',
+    realServer({ containerPorts: [{ name: 'http' }] }),
+    'ContainerPortsMisplaced: spec.containerPorts needs a podSelector; a Service names the port in its targetPort, ' +
+      'and addresses need ports',
+  ],
+  [
+    'container ports beside ports',
+    realServer({
+      addresses: undefined,
+      podSelector: {},
+      ports: [{ port: 80 }],
+      containerPorts: [{ name: 'http' }],
+    }),
+    'ContainerPortsMisplaced: spec.containerPorts cannot be combined with ports; remove one of them',
+  ],
+  [
+    'two container ports for one virtual port',
+    realServer({
+      addresses: undefined,
+      podSelector: {},
+      containerPorts: [{ name: 'http' }, { name: 'web', virtualPort: 'http' }],
+    }),
+    'DuplicateVirtualPort: spec.containerPorts[1] repeats http of entry 0; write it once',
+  ],
+  [
     'an address twice',
     realServer({ addresses: ['198.51.100.1', '198.51.100.1'] }),
     'DuplicateAddress: spec.addresses[1] repeats 198.51.100.1 of entry 0; write it once',

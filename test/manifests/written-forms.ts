@@ -190,7 +190,7 @@ export const writtenForms: readonly WrittenForm[] = [
   refused(
     'a number for text',
     service('  healthCheck: { http: { statuses: [200] } }\n'),
-    /not 200 \(put it in quotes\)/,
+    /not 200 \(put it in quotes: "200"\)/,
   ),
   refused('text for a number', server('  weight: "5"\n'), /remove the quotes/),
   // YAML 1.1

@@ -37,6 +37,11 @@ const refuseAloneMessage = 'cannot be combined with refuse: there is no server';
 const targetPortTwice =
   'cannot be combined with serviceRef.port: the Service says where its pods listen; remove one of them';
 
+const needsPods = 'needs a podSelector; a Service names the port in its targetPort, and addresses need ports';
+const portsTwice = 'cannot be combined with ports; remove one of them';
+const servedPort = (port: string): string =>
+  `(has(${port}.virtualPort) ? ${port}.virtualPort : ${port}.name)`;
+
 /** Validation rules that the RealServer schema cannot express. Paths are relative to the object. */
 export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   {
@@ -93,6 +98,39 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
         message: targetPortTwice,
         fieldPath: '.ports',
         reason: 'FieldValueForbidden',
+      },
+    ],
+  },
+  {
+    name: 'ContainerPortsMisplaced',
+    promise: 'containerPorts requires podSelector, and cannot be combined with ports.',
+    violations: ({ containerPorts, podSelector, ports }) => {
+      if (containerPorts === undefined) return [];
+      const path = ['spec', 'containerPorts'];
+      if (podSelector === undefined) return [{ path, message: needsPods }];
+      return ports.length === 0 ? [] : [{ path, message: portsTwice }];
+    },
+    cel: [
+      { rule: '!has(self.containerPorts) || has(self.podSelector)', message: needsPods },
+      {
+        rule: '!has(self.containerPorts) || !has(self.podSelector) || self.ports.size() == 0',
+        message: portsTwice,
+      },
+    ].map((rule) => ({ at: ['spec'], ...rule, fieldPath: '.containerPorts', reason: 'FieldValueForbidden' })),
+  },
+  {
+    name: 'DuplicateVirtualPort',
+    promise: 'Each virtual port has at most one container port.',
+    violations: ({ containerPorts = [] }) =>
+      duplicateViolations(containerPorts, ({ name, virtualPort = name }) => virtualPort, [
+        'spec',
+        'containerPorts',
+      ]),
+    cel: [
+      {
+        at: ['spec', 'containerPorts'],
+        rule: `self.all(p, self.exists_one(q, ${servedPort('p')} == ${servedPort('q')}))`,
+        message: 'Each virtual port has at most one container port.',
       },
     ],
   },

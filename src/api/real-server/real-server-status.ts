@@ -16,6 +16,7 @@ const conditionTypes = {
   Accepted: 'the spec is accepted',
   ResolvedEndpoints: 'all its endpoints are resolved and usable',
   Healthy: 'all endpoints pass their health checks on every director. Present only with a health check',
+  Misconfigured: 'the spec is in effect, but probably does not do what was meant. Present only while true',
   ...progressConditionTypes,
 } as const;
 export type RealServerConditionType = keyof typeof conditionTypes;

@@ -11,6 +11,16 @@ import type { NamespacedMetadata, apiVersion } from '../schema/metadata.ts';
 /** The kernel stores thresholds in 32 bits, and half of that range already exceeds any connection table. */
 const maxThreshold = 2 ** 31 - 1;
 
+const otherPortFields =
+  'is not a field here; write port: 8080, or instead of ports, containerPorts: [{ name: http }]';
+
+function describeNamedPort(port: unknown): string | undefined {
+  const isName = typeof port === 'string' && /^[a-z][-a-z0-9]{0,14}$/.test(port);
+  return isName
+    ? `for a named port of pods, write containerPorts: [{ name: ${port} }] instead of ports`
+    : undefined;
+}
+
 export const realServerSpecSchema = fields({
   virtualServiceRef: fields({
     name: objectName('the name of a VirtualService').describe(
@@ -35,7 +45,7 @@ export const realServerSpecSchema = fields({
     .optional()
     .describe(
       'Selects pods in the namespace as real servers. Ready pods get new connections, and terminating pods are ' +
-        'drained. An empty selector matches all pods in the namespace. Requires a cluster.',
+        'drained. An empty selector matches all pods in the namespace, and gets a warning. Requires a cluster.',
     ),
   serviceRef: fields({
     name: label('the name of a Service').describe('Name of the Service.'),
@@ -64,19 +74,40 @@ export const realServerSpecSchema = fields({
         'The weight sets the share of rejected clients, so the scheduler must be rr, wrr, sh or mh.',
     ),
   ports: list(
-    fields({
-      name: label('a port name')
-        .optional()
-        .describe('Name of the virtual port that this port serves. Required if there are several ports.'),
-      port: integer(1, 65535).describe(
-        'Port that the real server listens on. With DR and TUN, it must equal the virtual port.',
-      ),
-    }),
+    fields(
+      {
+        name: label('a port name')
+          .optional()
+          .describe('Name of the virtual port that this port serves. Required if there are several ports.'),
+        port: integer(1, 65535, describeNamedPort).describe(
+          'Port that the real server listens on. With DR and TUN, it must equal the virtual port.',
+        ),
+      },
+      { targetPort: otherPortFields, containerPort: otherPortFields },
+    ),
     0,
     maxPorts,
   )
     .default([])
     .describe('Target ports, matched to the virtual ports by name. If empty, the virtual ports are used.'),
+  // This is no part of `ports`, because a director of 0.3.0 rejects a RealServer with an entry there that has no number.
+  containerPorts: list(
+    fields({
+      name: label('a port name').describe('Name of a container port with the protocol of the virtual port.'),
+      virtualPort: label('a port name')
+        .optional()
+        .describe(
+          'Name of the virtual port that it serves. Default: the only one, or the one with the same name.',
+        ),
+    }),
+    1,
+    64,
+  )
+    .optional()
+    .describe(
+      'Target ports by their names in the pods, instead of `ports`. The numbers may differ between pods, and a pod ' +
+        'serves only the ports that it has. Requires podSelector.',
+    ),
   weight: integer(0, 1000)
     .default(100)
     .describe(

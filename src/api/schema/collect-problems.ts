@@ -71,11 +71,10 @@ function problemsOfIssue(issue: z.core.$ZodIssue): readonly FieldProblem[] {
     );
   }
   const reason = issue.message.startsWith('is required') ? 'MissingField' : 'InvalidValue';
-  const needsQuotes =
-    issue.code === 'invalid_type' &&
-    issue.expected === 'string' &&
-    /, not (\d+|true|false)$/.test(issue.message);
-  return [problem(path, needsQuotes ? `${issue.message} (put it in quotes)` : issue.message, reason)];
+  const isText = issue.code === 'invalid_type' && issue.expected === 'string';
+  const unquoted = isText ? /, not (\d+|true|false)$/.exec(issue.message)?.[1] : undefined;
+  const advice = unquoted === undefined ? '' : ` (put it in quotes: "${unquoted}")`;
+  return [problem(path, issue.message + advice, reason)];
 }
 
 /** Returns a copy of the value without the fields that the issues report as unknown, or undefined if there are none. */

@@ -66,6 +66,8 @@ function unknownFieldMessages(
     const hint = Object.hasOwn(hints, key) ? hints[key] : undefined;
     if (hint !== undefined) return hint;
     const nearest = nearestWord(key, known);
+    if (nearest === undefined && known.includes('matchLabels'))
+      return 'is not a field here; labels go below matchLabels, as in { matchLabels: { app: web } }';
     const foreign = describeForeignKeyword(key, nearest);
     if (foreign !== undefined) return foreign;
     if (known.length === 0) return 'is not a field here; no field is';
@@ -83,9 +85,12 @@ export function lenientFields<Shape extends z.ZodRawShape>(shape: Shape) {
   return z.object(shape, { error: (misfit: Misfit) => desired('a mapping of fields', misfit.input) });
 }
 
-/** An integer within inclusive limits. */
-export function integer(minimum: number, maximum: number) {
-  const error = (misfit: Misfit) => desired(`a whole number from ${minimum} to ${maximum}`, misfit.input);
+/** An integer within inclusive limits. @param advise says what to write instead of a wrong value, if it knows */
+export function integer(minimum: number, maximum: number, advise?: (input: unknown) => string | undefined) {
+  const error = ({ input }: Misfit) =>
+    [desired(`a whole number from ${minimum} to ${maximum}`, input), advise?.(input)]
+      .filter(Boolean)
+      .join('; ');
   return z.int({ error }).min(minimum, { error }).max(maximum, { error });
 }
 

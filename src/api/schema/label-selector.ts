@@ -1,3 +1,4 @@
+import type { Problem } from '../../base/index.ts';
 import type { CelRule } from './cel.ts';
 import { choice, fields, list, text, textMap } from './fields.ts';
 import type { Immutable } from './immutable.ts';
@@ -44,6 +45,25 @@ export interface LabelSelector {
 }
 
 type LabelRequirement = Immutable<(typeof requirementSchema)['_zod']['output']>;
+
+/** Without strict validation, the API server stores `{ app: web }` as `{}`, so an empty selector is seldom meant. */
+export function warnOfEmptySelector({
+  podSelector,
+  namespaceSelector,
+}: {
+  readonly podSelector?: LabelSelector | undefined;
+  readonly namespaceSelector?: LabelSelector | undefined;
+}): Problem | undefined {
+  const selector = podSelector ?? namespaceSelector;
+  if (selector === undefined) return undefined;
+  const { matchLabels = {}, matchExpressions = [] } = selector;
+  if (Object.keys(matchLabels).length + matchExpressions.length > 0) return undefined;
+  const message =
+    podSelector === undefined
+      ? 'namespaceSelector is empty, so it admits every namespace. Write namespaceSelector: { matchLabels: { team: web } }, or namespaces: ["*"] for all.'
+      : 'podSelector is empty, so it selects every pod of the namespace. Write podSelector: { matchLabels: { app: web } }.';
+  return { reason: 'EmptySelector', message };
+}
 
 /** Whether a selector matches these labels. An empty selector matches everything, as in Kubernetes. */
 export function matchesLabels(

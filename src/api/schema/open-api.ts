@@ -26,6 +26,7 @@ export interface OpenApiSchema {
   readonly items?: OpenApiSchema;
   /** The value schema of a map with arbitrary keys. It is never combined with `properties`. */
   readonly additionalProperties?: OpenApiSchema;
+  readonly anyOf?: readonly object[];
   readonly 'x-kubernetes-map-type'?: 'atomic' | 'granular';
   readonly 'x-kubernetes-list-type'?: 'atomic' | 'set' | 'map';
   readonly 'x-kubernetes-list-map-keys'?: readonly string[];
@@ -69,6 +70,7 @@ const knownKeys = new Set<string>([
   ...droppedKeys,
   ...childKeys,
   'x-kubernetes-validations',
+  'examples',
   formKey,
 ]);
 
@@ -91,6 +93,7 @@ function structural(node: unknown, options: OpenApiOptions, path: readonly strin
   copy(plainKeys);
   if (written['minItems'] === 0) delete written['minItems'];
   if (node['type'] === 'integer') written['format'] = integerFormat(node['maximum']);
+  if (node['examples'] !== undefined) written['anyOf'] = showOnNumbers(node['examples']);
   if (options.forms) copy([formKey]);
   // The API server drops empty `properties`, and Argo CD would report that as a permanent difference.
   if (isRecord(node['properties']) && Object.keys(node['properties']).length > 0) {
@@ -110,6 +113,14 @@ function structural(node: unknown, options: OpenApiOptions, path: readonly strin
   copy([...structureKeys, 'x-kubernetes-validations']);
   assertIsStructural(written, path);
   return written;
+}
+
+/**
+ * For a number in place of a string, the API server names only the type, and evaluates no CEL rule. This makes it list
+ * the quoted examples too. Every string passes, because the limit of the second form applies only to numbers.
+ */
+function showOnNumbers(examples: unknown): readonly object[] {
+  return [{ enum: examples }, { maximum: 0 }];
 }
 
 function assertIsStructural(

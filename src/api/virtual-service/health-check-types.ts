@@ -90,9 +90,17 @@ const requestFields = {
   )
     .default([])
     .describe('Additional request headers.'),
-  statuses: list(text('a status or a range, such as 204 or 200-399', /^[1-5]\d\d(-[1-5]\d\d)?$/, 7), 1, 16)
+  statuses: list(
+    text('a status or a range, such as 204 or 200-399', /^[1-5]\d\d(-[1-5]\d\d)?$/, 7).meta({
+      examples: ['200', '200-399'],
+    }),
+    1,
+    16,
+  )
     .default(['200-399'])
-    .describe('HTTP status codes that count as success. The probe does not follow redirects.'),
+    .describe(
+      'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow redirects.',
+    ),
   body: fields({
     contains: text('text that the body contains', /^[\s\S]+$/, 1024)
       .optional()

@@ -54,7 +54,7 @@ export function applicationOf(
 /** The cache is cleared at this size. Replicas of a workload share one entry. */
 const poolMax = 4096;
 
-/** Interns equal resources, as `SharedLabels` does for labels. */
+/** Interns equal resources, as `SharedValues` does for labels. */
 export class SharedResources {
   readonly #pool = new Map<string, PodResources>();
 

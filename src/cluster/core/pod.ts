@@ -3,28 +3,32 @@ import type { KubeObject, ListOptions, V1Pod } from '../../kube/index.ts';
 import { readAddresses } from './networks.ts';
 import { drainAnnotation } from './node.ts';
 import { SharedResources, type PodResources } from './pod-resources.ts';
-import { asModel, fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
 
-type Labels = Readonly<Record<string, string>>;
-
-/** The cache is cleared at this size. Labels in use stay in the store, and later pods share new entries. */
+/** The cache is cleared at this size. Values in use stay in the store, and later pods share new entries. */
 const poolMax = 4096;
 
 /**
- * Interns equal labels. JSON parsing allocates new objects and strings for every pod, but the replicas of a workload
- * differ only in their names, so 10,000 pods need a few hundred label sets.
+ * Interns equal values. JSON parsing allocates new objects and strings for every pod, but the replicas of a workload
+ * differ only in their names, so 10,000 pods need a few hundred sets of labels and ports.
  */
-class SharedLabels {
-  readonly #pool = new Map<string, Labels>();
+class SharedValues {
+  readonly #pool = new Map<string, object>();
 
-  share(labels: Labels): Labels {
-    const text = JSON.stringify(labels);
+  share<Value extends object>(value: Value): Value {
+    const text = JSON.stringify(value);
     const known = this.#pool.get(text);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known as Value;
     if (this.#pool.size >= poolMax) this.#pool.clear();
-    this.#pool.set(text, labels);
-    return labels;
+    this.#pool.set(text, value);
+    return value;
   }
+}
+
+interface NamedPort {
+  readonly name: string;
+  readonly protocol: string;
+  readonly port: number;
 }
 
 export type PodPhase = 'Pending' | 'Running' | 'Succeeded' | 'Failed' | 'Unknown';
@@ -49,6 +53,10 @@ export interface PodRecord {
   readonly isDraining?: true;
   /** Whether it shares its node's addresses, along with every other host-network pod there. */
   readonly isHostNetwork: boolean;
+  /** Set if a container is privileged or has NET_ADMIN, so that it could add a VIP or a tunnel. */
+  readonly isNetworkAdmin?: true;
+  /** Absent if there are none. */
+  readonly namedPorts?: readonly NamedPort[];
   /** Pods with equal resources share one object. */
   readonly resources: PodResources;
 }
@@ -58,16 +66,17 @@ export const livePods: ListOptions = { fieldSelector: 'status.phase!=Succeeded,s
 
 /** Creates a parser that interns labels and resources, which hundreds of pods have in common. Use one per store. */
 export function podParser(): (object: KubeObject) => PodRecord {
-  const shared = new SharedLabels();
+  const shared = new SharedValues();
   const resources = new SharedResources();
   return (object) => parsePod(object, shared, resources);
 }
 
-function parsePod(object: KubeObject, shared: SharedLabels, resources: SharedResources): PodRecord {
+function parsePod(object: KubeObject, shared: SharedValues, resources: SharedResources): PodRecord {
   const { metadata, spec, status } = asModel<V1Pod>(object);
   const { nodeName, hostNetwork } = fieldsOf(spec);
   const { phase, podIP, podIPs, conditions } = fieldsOf(status);
   const addresses = listOf(podIPs).map((entry) => textOf(fieldsOf(entry).ip) ?? '');
+  const namedPorts = readNamedPorts(object);
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
@@ -83,8 +92,35 @@ function parsePod(object: KubeObject, shared: SharedLabels, resources: SharedRes
     deletionDeadlineMs: readTimeMs(metadata.deletionTimestamp),
     ...(Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation) && { isDraining: true }),
     isHostNetwork: hostNetwork === true,
+    ...(isNetworkAdmin(object) && { isNetworkAdmin: true }),
+    ...(namedPorts.length > 0 && { namedPorts: shared.share(namedPorts) }),
     resources: resources.read(object),
   };
+}
+
+/** As for the targetPort of a Service, the ports of native sidecars count after those of the containers. */
+function readNamedPorts(pod: KubeObject): readonly NamedPort[] {
+  const { containers, initContainers } = fieldsOf(asModel<V1Pod>(pod).spec);
+  const sidecars = listOf(initContainers).filter((one) => fieldsOf(one).restartPolicy === 'Always');
+  return [...listOf(containers), ...sidecars]
+    .flatMap((container) => listOf(fieldsOf(container).ports))
+    .flatMap((entry) => {
+      const { name, protocol, containerPort: port } = fieldsOf(entry);
+      return typeof name === 'string' && typeof port === 'number'
+        ? { name, protocol: textOf(protocol) ?? 'TCP', port }
+        : [];
+    });
+}
+
+function isNetworkAdmin(pod: KubeObject): boolean {
+  const { containers, initContainers } = fieldsOf(asModel<V1Pod>(pod).spec);
+  return [...listOf(containers), ...listOf(initContainers)].some((container) => {
+    const { privileged, capabilities } = fieldsOf(fieldsOf(container).securityContext);
+    return (
+      privileged === true ||
+      textsOf(fieldsOf(capabilities).add).some((name) => /^(?:(?:CAP_)?NET_ADMIN|ALL)$/i.test(name))
+    );
+  });
 }
 
 const phases: readonly PodPhase[] = ['Pending', 'Running', 'Succeeded', 'Failed', 'Unknown'];

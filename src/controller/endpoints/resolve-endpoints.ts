@@ -1,8 +1,9 @@
-import type {
-  EndpointPhase,
-  LabelSelector,
-  RealServerResource,
-  VirtualServiceResource,
+import {
+  warnOfEmptySelector,
+  type EndpointPhase,
+  type LabelSelector,
+  type RealServerResource,
+  type VirtualServiceResource,
 } from '../../api/index.ts';
 import { compareText, ipFamily, type IpAddress, type Problem } from '../../base/index.ts';
 import type {
@@ -21,9 +22,11 @@ import {
   type ServerPolicy,
   type ServerRejection,
 } from '../../plan/index.ts';
+import { findContainerPorts } from './container-ports.ts';
 import { portRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';
 import { joinSlicePorts, joinTargetPort, type SlicePort } from './join-slice-ports.ts';
+import { warnOfPodForwarding } from './pod-forwarding.ts';
 import { findServicePort } from './service-port.ts';
 import { effectivePorts, neededFamilies } from './virtual-service-needs.ts';
 
@@ -64,6 +67,8 @@ export interface Resolution {
   readonly refused: readonly RejectedEndpoint[];
   /** Why there is no endpoint. With `hasNoPods`, the cause may be a workload that is scaled to zero. */
   readonly absence: (Problem & { readonly hasNoPods?: boolean }) | undefined;
+  /** Likely mistakes that reject nothing, one for each reason. @default none */
+  readonly warnings?: readonly Problem[];
 }
 
 /** The parts of the stores that concern one RealServer. */
@@ -85,6 +90,7 @@ type Candidate = Omit<ResolvedEndpoint, 'portsKey'>;
 interface Gathering {
   readonly candidates: Candidate[];
   readonly refused: RejectedEndpoint[];
+  readonly warnings: (Problem | undefined)[];
   absence: Resolution['absence'];
 }
 
@@ -96,7 +102,7 @@ interface Gathering {
  * static addresses. Both must pass the same rules as in the director.
  */
 export function resolveEndpoints(realServer: RealServerResource, world: EndpointWorld): Resolution {
-  const gathering: Gathering = { candidates: [], refused: [], absence: undefined };
+  const gathering: Gathering = { candidates: [], refused: [], warnings: [], absence: undefined };
   const { addresses, podSelector, serviceRef } = realServer.spec;
   if (addresses !== undefined) gatherStatic(realServer, addresses, world, gathering);
   else if (podSelector !== undefined) gatherPods(realServer, podSelector, world, gathering);
@@ -116,7 +122,16 @@ export function resolveEndpoints(realServer: RealServerResource, world: Endpoint
     endpoints: [...endpoints].toSorted(([a], [b]) => compareText(a, b)).map(([, endpoint]) => endpoint),
     refused: gathering.refused.toSorted((a, b) => compareText(a.address, b.address)),
     absence: endpoints.size === 0 ? gathering.absence : undefined,
+    warnings: oneForEachReason([warnOfEmptySelector(realServer.spec), ...gathering.warnings]),
   };
+}
+
+/** The choice does not depend on the order of the pods. */
+function oneForEachReason(warnings: readonly (Problem | undefined)[]): readonly Problem[] {
+  const sorted = warnings
+    .filter((one) => one !== undefined)
+    .toSorted((a, b) => compareText(a.message, b.message));
+  return [...new Map(sorted.map((one) => [one.reason, one])).values()];
 }
 
 export function formatPortsKey(ports: readonly SlicePort[]): string {
@@ -144,13 +159,26 @@ function gatherPods(
   gathering: Gathering,
 ): void {
   const { namespace } = realServer.metadata;
-  const { ports } = realServer.spec;
+  const { containerPorts } = realServer.spec;
+  const virtualPorts = effectivePorts(world.virtualService, realServer.spec);
   const pods = world.podsSelectedBy(namespace, selector);
   for (const pod of pods) {
     const state = stateOfPod(pod);
     if (state === undefined) continue;
+    const { name: podName, nodeName } = pod;
+    const { ports, lack } =
+      containerPorts === undefined
+        ? { ports: realServer.spec.ports, lack: undefined }
+        : findContainerPorts(containerPorts, pod, virtualPorts);
+    if (lack !== undefined && ports.length > 0)
+      gathering.warnings.push({
+        reason: 'PortNotFound',
+        message: `Pod ${podName} ${lack}, so it serves only the other ports. Correct containerPorts or the pod.`,
+      });
     for (const address of addressesOf(pod, realServer, world.virtualService)) {
-      add(realServer, { address, ports, nodeName: pod.nodeName, pod, ...state }, world, gathering);
+      if (lack !== undefined && ports.length === 0)
+        gathering.refused.push({ address, reason: 'PortNotFound', why: lack, podName, nodeName });
+      else add(realServer, { address, ports, nodeName, pod, ...state }, world, gathering);
     }
   }
   gathering.absence = {
@@ -276,13 +304,14 @@ function add(
   realServer: RealServerResource,
   found: Omit<Candidate, 'pod'> & { readonly pod: PodRecord | undefined },
   world: EndpointWorld,
-  { candidates, refused }: Gathering,
+  { candidates, refused, warnings }: Gathering,
 ): void {
   const { address, ports, nodeName, pod } = found;
   const rejection = rejectionOf(realServer, { address, pod, ports }, world);
   if (rejection !== undefined) refused.push({ ...rejection, address, nodeName, podName: pod?.name });
   else {
     const node = nodeName === undefined ? undefined : world.node(nodeName);
+    warnings.push(pod && warnOfPodForwarding(realServer, world.virtualService, pod));
     candidates.push({
       ...found,
       ...stateOnNode(found, node, world.virtualService?.spec.drain.onCordon === true),

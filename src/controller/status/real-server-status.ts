@@ -69,6 +69,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     desiredCondition('Accepted', accepted, generation),
     desiredCondition('ResolvedEndpoints', resolved, generation),
     ...healthConditions(input).map((healthy) => desiredCondition('Healthy', healthy, generation)),
+    ...warningConditions(input).map((warning) => desiredCondition('Misconfigured', warning, generation)),
   ];
   const stored = lastConditions ?? storedConditions(realServer);
   const conditions = mergeConditions(stored, desired, now);
@@ -204,6 +205,13 @@ function resolvedEndpointsCondition(
     return { holds: false, ...(absence ?? { reason: 'NoEndpoints', message: 'There are no endpoints.' }) };
   }
   return { holds: true, reason: 'Resolved', message: 'All endpoints are known.' };
+}
+
+function warningConditions({
+  resolution: { warnings = [] },
+}: RealServerStatusInput): readonly ConditionDraft[] {
+  const message = warnings.map((warning) => warning.message).join(' ');
+  return warnings.slice(0, 1).map(({ reason }) => ({ holds: true, reason, message }));
 }
 
 function checkOf({ realServer: { spec }, virtualService }: RealServerStatusInput): HealthCheckType {

@@ -73,6 +73,8 @@ function describeTurn(condition: Condition, last: Condition | undefined): readon
       return reason === 'SlowerThanBefore' ? [{ type: 'Warning', reason, action: 'Weigh', note }] : [];
     case 'LoadSourcesAvailable':
       return [{ type: 'Warning', reason, action: 'Weigh', note }];
+    case 'Misconfigured':
+      return [{ type: 'Warning', reason, action: 'Resolve', note }];
     case 'OutsidePool':
       return [{ type: 'Warning', reason, action: 'Allocate', note }];
     case 'Ready':

@@ -25,7 +25,12 @@ export function schemaEntries(name: string, schema: Schema): Entry[] {
     ...keywords
   } = schema;
   const isMap = typeof additionalProperties === 'object';
-  const forms = (anyOf ?? oneOf ?? []).map((form) => schemaEntries(name, form));
+  // Every string matches a form that only limits numbers.
+  const isVoid =
+    'type' in keywords &&
+    keywords.type === 'string' &&
+    anyOf?.some((form) => Object.keys(form).join() === 'maximum');
+  const forms = (isVoid === true ? [] : (anyOf ?? oneOf ?? [])).map((form) => schemaEntries(name, form));
   const facts = {
     ...mergeForms(forms.map(([own]) => own?.[1] ?? {})),
     ...factsOf(keywords),

@@ -203,8 +203,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -214,6 +214,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -261,8 +266,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -270,6 +275,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -350,8 +360,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -361,6 +371,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -408,8 +423,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -417,6 +432,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -1090,8 +1110,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -1101,6 +1121,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -1148,8 +1173,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -1157,6 +1182,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins
@@ -1237,8 +1267,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -1248,6 +1278,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -1295,8 +1330,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -1304,6 +1339,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins

@@ -468,8 +468,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -479,6 +479,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -526,8 +531,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -535,6 +540,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -615,8 +625,8 @@ spec:
                                 reason: FieldValueForbidden
                           x-kubernetes-list-type: atomic
                         statuses:
-                          description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                            entries.
+                          description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                            redirects. From 1 to 16 entries.'
                           type: array
                           default:
                             - 200-399
@@ -626,6 +636,11 @@ spec:
                             type: string
                             pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                             maxLength: 7
+                            anyOf:
+                              - enum:
+                                  - "200"
+                                  - 200-399
+                              - maximum: 0
                             x-kubernetes-validations:
                               - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                 message: has a range that ends before it begins
@@ -673,8 +688,8 @@ spec:
                                 pattern: ^[-A-Za-z0-9._:[\]]+$
                                 maxLength: 262
                               statuses:
-                                description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                  entries.
+                                description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                  redirects. From 1 to 16 entries.'
                                 type: array
                                 minItems: 1
                                 maxItems: 16
@@ -682,6 +697,11 @@ spec:
                                   type: string
                                   pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                   maxLength: 7
+                                  anyOf:
+                                    - enum:
+                                        - "200"
+                                        - 200-399
+                                    - maximum: 0
                                   x-kubernetes-validations:
                                     - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                       message: has a range that ends before it begins
@@ -1356,8 +1376,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -1367,6 +1387,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -1414,8 +1439,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -1423,6 +1448,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins
@@ -1503,8 +1533,8 @@ spec:
                                     reason: FieldValueForbidden
                               x-kubernetes-list-type: atomic
                             statuses:
-                              description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                entries.
+                              description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                redirects. From 1 to 16 entries.'
                               type: array
                               default:
                                 - 200-399
@@ -1514,6 +1544,11 @@ spec:
                                 type: string
                                 pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                 maxLength: 7
+                                anyOf:
+                                  - enum:
+                                      - "200"
+                                      - 200-399
+                                  - maximum: 0
                                 x-kubernetes-validations:
                                   - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                     message: has a range that ends before it begins
@@ -1561,8 +1596,8 @@ spec:
                                     pattern: ^[-A-Za-z0-9._:[\]]+$
                                     maxLength: 262
                                   statuses:
-                                    description: HTTP status codes that count as success. The probe does not follow redirects. From 1 to 16
-                                      entries.
+                                    description: 'HTTP status codes that count as success, in quotes: ["200"]. The probe does not follow
+                                      redirects. From 1 to 16 entries.'
                                     type: array
                                     minItems: 1
                                     maxItems: 16
@@ -1570,6 +1605,11 @@ spec:
                                       type: string
                                       pattern: ^[1-5]\d\d(-[1-5]\d\d)?$
                                       maxLength: 7
+                                      anyOf:
+                                        - enum:
+                                            - "200"
+                                            - 200-399
+                                        - maximum: 0
                                       x-kubernetes-validations:
                                         - rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)"
                                           message: has a range that ends before it begins

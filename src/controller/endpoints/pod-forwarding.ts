@@ -1,0 +1,20 @@
+import type { RealServerResource, VirtualServiceResource } from '../../api/index.ts';
+import type { Problem } from '../../base/index.ts';
+import type { PodRecord } from '../../cluster/index.ts';
+
+/** DR and TUN deliver packets that are still addressed to the VIP. An ordinary pod drops them. */
+export function warnOfPodForwarding(
+  { spec }: RealServerResource,
+  virtualService: VirtualServiceResource | undefined,
+  pod: PodRecord,
+): Problem | undefined {
+  const inherited = virtualService?.spec.forwarding;
+  const method = spec.forwarding?.method ?? inherited?.method ?? 'NAT';
+  if (method === 'NAT' || inherited?.deliverTo === 'Node' || pod.isHostNetwork || pod.isNetworkAdmin)
+    return undefined;
+  const message =
+    `With ${method}, a server must have the VIP itself, and pods without hostNetwork or NET_ADMIN cannot add it, so ` +
+    'their clients get no response. Write forwarding: { method: NAT }, or use a Service with ' +
+    'externalTrafficPolicy: Local to keep the client address.';
+  return { reason: 'PodsLackVIP', message };
+}
