@@ -20,6 +20,7 @@ export {
   listChangedAddresses,
   rulesOfVip,
   withHostWide,
+  withLazyLists,
 } from './rules/packet-rules.ts';
 export {
   joinAddressRules,

@@ -24,6 +24,8 @@ import type {
   NodePath,
   NodePaths,
   ObservedAddress,
+  AddressRules,
+  HostWideRules,
   PacketRules,
   SysctlProfile,
   VipBinding,
@@ -410,6 +412,8 @@ export interface DesiredState {
   readonly services: ReadonlyMap<string, DesiredVirtualService>;
   readonly vips: readonly VipBinding[];
   /** Rules for `services`. `computeChanges` adds those of draining services. */
+  readonly ruleSources: RuleSources;
+  /** The same as lists, which are joined when they are first read. */
   readonly packetRules: PacketRules;
   readonly sysctls: SysctlProfile;
   /** @default none */
@@ -541,4 +545,11 @@ export interface VrrpRole {
   readonly heldVips: readonly IpAddress[];
   /** The other directors whose process has been heard lately. */
   readonly livePeers: readonly IpAddress[];
+}
+
+/** The iptables rules that the accepted objects need. */
+export interface RuleSources {
+  /** By the name of a VirtualService, or by an address. */
+  readonly parts: ReadonlyMap<string, Partial<AddressRules>>;
+  readonly host: HostWideRules;
 }

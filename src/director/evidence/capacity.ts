@@ -1,4 +1,4 @@
-import { countSourcePorts, normalizePacketRules } from '../../host-network/index.ts';
+import { countSourcePorts, rulesOfVip } from '../../host-network/index.ts';
 import { procServiceName, recommendedHashBits, type ProcConnections } from '../../ipvs/index.ts';
 import type { ConntrackReading } from '../../runtime/index.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
@@ -92,7 +92,6 @@ export function findBusiestSourcePorts(
   traffic: Pick<HostTraffic, 'observeRealServerStats'>,
 ): SourcePortUse | undefined {
   const { services, packetRules } = index.desired;
-  const { claims, sourceVips = [] } = normalizePacketRules(packetRules);
   const shares = new Map<string, number>();
   let busiest: SourcePortUse | undefined;
   for (const service of services.values()) {
@@ -100,8 +99,16 @@ export function findBusiestSourcePorts(
     if (active + inactive < fewConnections || !index.hasSourceNat(service)) continue;
     const protocol = index.protocolOf(service) ?? 'TCP';
     const source =
-      protocol === 'TCP' ? index.vipsOf(service).find((vip) => sourceVips.includes(vip)) : undefined;
-    const ports = countSourcePorts(claims.filter(({ vip }) => vip === source));
+      protocol === 'TCP'
+        ? index
+            .vipsOf(service)
+            .find(
+              (vip) =>
+                packetRules.sourceVips?.includes(vip) === true &&
+                rulesOfVip(packetRules, vip).sourceVips.length > 0,
+            )
+        : undefined;
+    const ports = countSourcePorts(source && rulesOfVip(packetRules, source).claims);
     for (const [realServer, { config, connections }] of traffic.observeRealServerStats(service.key)) {
       if (config.forwarding !== 'NAT') continue;
       const key = `${source} ${protocol} ${realServer}`;

@@ -140,10 +140,20 @@ function editIndex(
 }
 
 function joinLazily(host: HostWideRules, byAddress: AddressMap<AddressRules>, traits: Traits): PacketRules {
+  const names = addressLists.filter((list) => isCounted(traits, list));
+  return withLazyLists(host, () => listLeaves(byAddress).map(({ value }) => value), names);
+}
+
+/** Returns rules whose lists are joined from the parts when they are first read. */
+export function withLazyLists(
+  host: HostWideRules,
+  listParts: () => readonly Partial<AddressRules>[],
+  names: readonly (keyof AddressRules)[] = addressLists,
+): PacketRules {
   const rules = { ...emptyPacketRules, ...host };
-  for (const name of addressLists.filter((list) => isCounted(traits, list))) {
+  for (const name of names) {
     let list: readonly unknown[] | undefined;
-    const get = () => (list ??= listLeaves(byAddress).flatMap<unknown>(({ value }) => value[name]));
+    const get = () => (list ??= [...new Set(listParts().flatMap<unknown>((part) => part[name] ?? []))]);
     Object.defineProperty(rules, name, { enumerable: true, get });
   }
   return rules;

@@ -10,7 +10,7 @@ import {
 import { formatEntry } from '../format-entry.ts';
 import { compareTables, type TableComparison } from './compare-tables.ts';
 import { nextDrainCheckMs } from './drain.ts';
-import { computeDesiredRules } from './leftover-rules.ts';
+import { computeDesiredRules } from './desired-rules.ts';
 import { isKeepingClients } from './kept-clients.ts';
 import { emptyPhases, inOrder, type Phases } from './order.ts';
 import { holdBackOwnPods } from './own-pods.ts';
@@ -52,20 +52,12 @@ export function computeChanges(
   const services = compareTables(input.desired.services, input.observed.table, caches);
   diffTable(context, services);
   const vips = computeVipOwnership(input, caches);
-  const bound = vips.stray;
-  const leftover = new Map(
-    services.leftover.flatMap((key) => {
-      const there = input.observed.table.get(key);
-      return there === undefined ? [] : [[key, there] as const];
-    }),
-  );
   const rules = computeDesiredRules(
     {
-      desired: input.desired.packetRules,
+      ...input.desired.ruleSources,
       services: input.desired.services,
-      leftover,
       table: input.observed.table,
-      bound,
+      stray: vips.stray.map(({ vip }) => vip),
       inForce: input.observed.packetRules,
       marks: input.desired.allocations.marks,
     },

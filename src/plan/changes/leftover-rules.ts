@@ -1,215 +1,120 @@
-import type { Caches, IpAddress } from '../../base/index.ts';
-import type {
-  IpvsTable,
-  ObservedVirtualService,
-  Protocol,
-  RealServerConfig,
-  VirtualServiceKey,
-} from '../../ipvs/pure.ts';
+import { keepIfEqual, type IpAddress } from '../../base/index.ts';
 import {
   clipToSpans,
-  isSamePacketRules,
+  joinAddressRules,
   subtractPorts,
-  type PacketRules,
+  type AddressRules,
   type PortSpan,
-  type VipBinding,
   type VipClaim,
 } from '../../host-network/pure.ts';
-import { usesDirectReturn } from '../host/desired-rules.ts';
-import { natAnswers } from '../host/nat-answers.ts';
-import { hasOwnerFlag, type Allocations, type DesiredState } from '../types.ts';
+import { markOf, spansOf, type ServicePair } from '../host/service-pairs.ts';
+import { hasOwnerFlag } from '../types.ts';
 
-/**
- * Computes the iptables rules of a reconcile: those of the desired services, and those of services that stay in the
- * kernel while their connections drain. If both have rules for a port, the desired service wins: the port is open
- * either way, and the mark of the old service must not capture its packets.
- *
- * The rules of an old service are copied from the rules in effect. If these are unknown, they are derived from the
- * service's key or from the mark in the state file, and allow every source address: its servers have weight 0, so they
- * get no new clients.
- *
- * Services of other programs on our addresses stay open as well.
- */
-export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
-  const desiredRules = withLeavingServers(withLeftover(input, caches), input);
-  if (desiredRules.acceptIn?.some((chain) => chain.endsWith('FORWARD')) !== true) return desiredRules;
-  const { services, table, marks } = input;
-  // Draining services and servers are missing from the desired state, so the kernel's entries are included.
-  const own = [...table.values()].filter(({ config }) => hasOwnerFlag(config));
-  return { ...desiredRules, answers: natAnswers([...services.values(), ...own], marks) };
+/** What the iptables rules have to know of a service, besides what its VirtualService asks for. */
+export interface Leftovers {
+  /** A `Draining` service is ours, and no longer desired. */
+  readonly kind: 'Desired' | 'Draining' | 'Foreign';
+  readonly spans: readonly PortSpan[];
+  readonly mark: number | undefined;
+  /** Whether it has NAT real servers in the kernel, and none is desired. */
+  readonly hasLeavingNat: boolean;
+  /** Whether it has DR or TUN real servers, desired or in the kernel. */
+  readonly hasDirectReturn: boolean;
 }
 
-export interface DesiredRulesInput {
-  readonly desired: PacketRules;
-  readonly services: DesiredState['services'];
-  readonly leftover: IpvsTable;
-  /** The kernel's whole table. */
-  readonly table: IpvsTable;
-  readonly bound: readonly VipBinding[];
-  readonly inForce: PacketRules | undefined;
-  readonly marks: Allocations['marks'];
+export function findLeftovers(
+  pair: ServicePair,
+  _key: string,
+  _inputs: object,
+  last: Leftovers | undefined,
+): Leftovers | undefined {
+  const { desired, observed } = pair;
+  const [wanted, present] = [listMethods(desired), listMethods(observed)];
+  const hasLeavingNat = present.includes('NAT') && !wanted.includes('NAT');
+  const hasDirectReturn = [...wanted, ...present].some((method) => method !== 'NAT');
+  const kind =
+    desired !== undefined
+      ? 'Desired'
+      : observed !== undefined && hasOwnerFlag(observed.config)
+        ? 'Draining'
+        : 'Foreign';
+  const mark = markOf(pair);
+  if (kind === 'Desired' && !hasLeavingNat && !hasDirectReturn) return undefined;
+  if (kind === 'Foreign' && mark !== undefined) return undefined;
+  return keepIfEqual<Leftovers>(last, { kind, spans: spansOf(pair), mark, hasLeavingNat, hasDirectReturn });
 }
 
-interface OwnVips {
-  /** The desired addresses, and those that are still bound. */
-  readonly own: ReadonlySet<IpAddress>;
-  readonly hasStray: boolean;
+function listMethods(service: ServicePair['desired' | 'observed']): readonly string[] {
+  return [...(service?.realServers.values() ?? [])].map(({ config }) => config.forwarding);
 }
 
-function listOwnVips(bound: readonly VipBinding[], { vips }: Pick<PacketRules, 'vips'>): OwnVips {
-  const own = new Set(vips);
-  const wanted = own.size;
-  for (const { vip } of bound) own.add(vip);
-  return { own, hasStray: own.size > wanted };
-}
-
-const isForeign = ({ config }: ObservedVirtualService): boolean => !hasOwnerFlag(config);
-
-function withLeftover(input: DesiredRulesInput, caches: Caches): PacketRules {
-  const { desired, leftover, table, bound, inForce, marks } = input;
-  const { own, hasStray } = caches.memo(listOwnVips, bound, { vips: desired.vips });
-  const foreign = caches.sum(isForeign, table) === 0 ? [] : foreignSpans(table, own);
-  if (leftover.size === 0 && !hasStray && foreign.length === 0) return desired;
-
-  const byAddress = Map.groupBy(desired.claims, ({ vip, protocol }) => `${protocol} ${vip}`);
-  const claims: VipClaim[] = foreign
-    .flatMap((span) => subtractPorts(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []))
-    .map((span) => ({ ...span, sourceRanges: [], mark: undefined }));
-  const spans: PortSpan[] = [];
-  const tracked = foreign.filter(({ hasNat }) => hasNat);
-  for (const { key, realServers } of leftover.values()) {
-    const mark = key.kind === 'mark' ? key.mark : undefined;
-    for (const span of spansOf(key, marks)) {
-      const free = subtractPorts(span, byAddress.get(`${span.protocol} ${span.vip}`) ?? []);
-      spans.push(...free);
-      if (usesNat(realServers)) tracked.push(...free.map((part) => ({ ...part, hasNat: true })));
-      for (const part of free) claims.push(...keepClaims(part, mark, inForce));
-    }
-  }
-  const draining = new Set(spans.map(({ vip }) => vip));
-  // An address that another program added to this host may also carry that program's ports.
-  const others = claims.map(({ vip }) => vip).filter((vip) => !own.has(vip));
-  const wanted = new Set(desired.vips);
-  const openVips = [
-    ...(desired.openVips ?? []),
-    ...(inForce?.openVips ?? []).filter((vip) => !wanted.has(vip)),
-  ];
-  return {
-    ...desired,
-    vips: [...own],
-    sharedVips: [...new Set([...(desired.sharedVips ?? []), ...others])],
-    // A VIP stays open until it is released.
-    ...(openVips.length > 0 && { openVips }),
-    claims: [...desired.claims, ...claims],
-    sourceNat: [...desired.sourceNat, ...spans.flatMap((span) => clip(inForce?.sourceNat ?? [], span))],
-    mssClamps: [
-      ...desired.mssClamps,
-      ...spans.flatMap((span) => (span.protocol === 'TCP' ? clip(inForce?.mssClamps ?? [], span) : [])),
-    ],
-    tracked: [...(desired.tracked ?? []), ...tracked],
-    sourceVips: [
-      ...(desired.sourceVips ?? []),
-      ...(inForce?.sourceVips ?? []).filter((vip) => draining.has(vip)),
-    ],
-    ftp: [...(desired.ftp ?? []), ...spans.flatMap((span) => clip(inForce?.ftp ?? [], span))],
-  };
-}
-
-/** Real servers that drain are only in the kernel's table. It is searched only while the rules differ. */
-function withLeavingServers(desiredRules: PacketRules, input: DesiredRulesInput): PacketRules {
-  const { inForce } = input;
-  if (inForce !== undefined && isSamePacketRules(desiredRules, inForce)) return desiredRules;
-  return withMixedPorts(withLeavingNat(desiredRules, input), input);
+interface LeftoverInput {
+  readonly vip: IpAddress;
+  readonly leftovers: readonly Leftovers[];
+  /** Whether the VIP is bound where it is not wanted. */
+  readonly isStray: boolean;
+  readonly inForce: AddressRules;
 }
 
 /**
- * Keeps SNAT and connection tracking for the last NAT real servers of a service until they are gone, even if their
- * successors need neither. Otherwise replies would bypass the director for open connections, for connections that start
- * before these servers have weight 0, and for connections from a client port that was last used with them.
+ * Adds to the desired rules of a VIP those of services and real servers that stay in the kernel while their connections
+ * drain. If two services have rules for a port, the desired one wins: the port is open either way, and the mark of the
+ * old service must not capture its packets. Services of other programs on our addresses stay open as well.
  */
-function withLeavingNat(
-  desiredRules: PacketRules,
-  { services, table, inForce, marks }: DesiredRulesInput,
-): PacketRules {
-  if (inForce === undefined) return desiredRules;
-  const spans = [...services].flatMap(([name, { key, realServers }]) => {
-    const there = table.get(name);
-    const isLeaving = there !== undefined && usesNat(there.realServers) && !usesNat(realServers);
-    return isLeaving ? spansOf(key, marks) : [];
+export function withLeftovers(
+  desired: AddressRules,
+  { vip, leftovers, isStray, inForce }: LeftoverInput,
+): AddressRules {
+  if (leftovers.length === 0 && !isStray) return desired;
+  const isOwn = desired.vips.length > 0 || isStray;
+  const parts = leftovers.flatMap(({ kind, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
+    if (kind === 'Foreign' && !isOwn) return [];
+    const all = service.spans.filter((span) => span.vip === vip);
+    const spans = kind === 'Desired' ? all : subtract(all, desired.claims);
+    // Without SNAT and tracking until the last NAT server is gone, its replies would bypass the director.
+    const keepsSourceNat = kind === 'Draining' || (kind === 'Desired' && hasLeavingNat);
+    return {
+      tracked: hasLeavingNat ? (kind === 'Foreign' ? all : spans) : [],
+      mixed: hasDirectReturn ? all : [],
+      sourceNat: keepsSourceNat ? clipToSpans(inForce.sourceNat, spans) : [],
+      ...(kind === 'Foreign' && { claims: admitAll(spans, mark) }),
+      ...(kind === 'Draining' && spans.length > 0 && copyRules(spans, mark, inForce)),
+    };
   });
-  if (spans.length === 0) return desiredRules;
+  // An address that another program added to this host may also carry that program's ports.
+  const address = isOwn ? { vips: [vip] } : { sharedVips: [vip] };
+  // A VIP stays open until it is released.
+  const openVips = desired.vips.length === 0 ? inForce.openVips : [];
+  return joinAddressRules([desired, { ...address, openVips }, ...parts]);
+}
+
+/** Where the rules in effect are unknown, every source is admitted: the servers have weight 0, and get no new clients. */
+function copyRules(
+  spans: readonly PortSpan[],
+  mark: number | undefined,
+  inForce: AddressRules,
+): Partial<AddressRules> {
+  const known = clipToSpans(inForce.claims, spans).filter((claim) => claim.mark === mark);
   return {
-    ...desiredRules,
-    sourceNat: [...desiredRules.sourceNat, ...spans.flatMap((span) => clip(inForce.sourceNat, span))],
-    tracked: [...(desiredRules.tracked ?? []), ...spans],
+    claims: [...known, ...admitAll(subtract(spans, known), mark)],
+    mssClamps: clipToSpans(
+      inForce.mssClamps.map((clamp) => ({ ...clamp, protocol: 'TCP' as const })),
+      spans,
+    ),
+    ftp: clipToSpans(inForce.ftp, spans),
+    sourceVips: inForce.sourceVips,
   };
 }
 
-/** Adds the ports on which SNAT meets DR or TUN while the real servers of one method drain. */
-function withMixedPorts(
-  desiredRules: PacketRules,
-  { services, table, marks }: DesiredRulesInput,
-): PacketRules {
-  const { sourceNat, mixed = [] } = desiredRules;
-  if (sourceNat.length === 0) return desiredRules;
-  const direct = [...services.values(), ...table.values()].flatMap(({ key, realServers }) =>
-    usesDirectReturn(realServers) ? spansOf(key, marks) : [],
+function admitAll(spans: readonly PortSpan[], mark: number | undefined): readonly VipClaim[] {
+  return spans.map((span) => ({ ...span, sourceRanges: [], mark }));
+}
+
+function subtract(spans: readonly PortSpan[], taken: readonly PortSpan[]): readonly PortSpan[] {
+  return spans.flatMap((span) =>
+    subtractPorts(
+      span,
+      taken.filter(({ protocol }) => protocol === span.protocol),
+    ),
   );
-  const spans = clipToSpans(sourceNat, direct);
-  return spans.length === 0 ? desiredRules : { ...desiredRules, mixed: [...mixed, ...spans] };
-}
-
-type ServedSpan = PortSpan & { readonly hasNat: boolean };
-
-function foreignSpans(table: IpvsTable, guarded: ReadonlySet<IpAddress>): readonly ServedSpan[] {
-  const spans: ServedSpan[] = [];
-  for (const { key, config, realServers } of table.values()) {
-    if (key.kind !== 'address' || hasOwnerFlag(config) || !guarded.has(key.vip)) continue;
-    const { vip, protocol, port } = key;
-    // Port 0 matches every port.
-    const ports = port === 0 ? { port: 1, endPort: 65535 } : { port, endPort: port };
-    spans.push({ vip, protocol, ...ports, hasNat: usesNat(realServers) });
-  }
-  return spans;
-}
-
-function usesNat(
-  realServers: ReadonlyMap<string, { readonly config: Pick<RealServerConfig, 'forwarding'> }>,
-): boolean {
-  return [...realServers.values()].some(({ config }) => config.forwarding === 'NAT');
-}
-
-function spansOf(key: VirtualServiceKey, marks: Allocations['marks']): readonly PortSpan[] {
-  if (key.kind === 'address') return [{ ...key, endPort: key.port }];
-  const { mark } = key;
-  return Object.values(marks)
-    .filter((allocation) => allocation.mark === mark)
-    .flatMap(({ vip, claims }) => claims.map((claim) => ({ vip, ...claim })));
-}
-
-function keepClaims(
-  span: PortSpan,
-  mark: number | undefined,
-  inForce: PacketRules | undefined,
-): readonly VipClaim[] {
-  const known = clip(inForce?.claims ?? [], span).filter((claim) => claim.mark === mark);
-  const unknown = subtractPorts(span, known).map((part) => ({ ...part, sourceRanges: [], mark }));
-  return [...known, ...unknown];
-}
-
-/** The parts of rules that lie in a span. */
-function clip<Rule extends Pick<PortSpan, 'vip' | 'port' | 'endPort'> & { readonly protocol?: Protocol }>(
-  rules: readonly Rule[],
-  span: PortSpan,
-): readonly Rule[] {
-  return rules
-    .filter(
-      ({ vip, protocol = span.protocol, port, endPort }) =>
-        vip === span.vip && protocol === span.protocol && port <= span.endPort && span.port <= endPort,
-    )
-    .map((rule) => ({
-      ...rule,
-      port: Math.max(rule.port, span.port),
-      endPort: Math.min(rule.endPort, span.endPort),
-    }));
 }

@@ -14,8 +14,8 @@ import {
   type Sliced,
 } from '../../base/index.ts';
 import type { VirtualServiceResource } from '../../api/index.ts';
-import { computeSysctlProfile, type PacketRules, type SysctlProfile } from '../../host-network/pure.ts';
-import { computePacketRules, type PacketRulesPart } from '../host/desired-rules.ts';
+import { computeSysctlProfile, type SysctlProfile } from '../../host-network/pure.ts';
+import { collectRuleSources, joinRuleSources } from '../host/desired-rules.ts';
 import { computeNodePaths } from '../host/node-paths.ts';
 import { joinSysctlNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
 import { limitServerEntries } from '../real-servers/entry-limit.ts';
@@ -83,6 +83,7 @@ function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
     pools: rules.placement,
     hasNodePaths: nodePaths !== undefined,
   };
+  const ruleSources = collectRuleSources(accepted, ofRules, caches);
   const sysctls = caches.memo(computeSysctls, caches.map(needsOf, served), { bindings, facts });
   const rejections = [
     ...accepted.refusals,
@@ -98,7 +99,8 @@ function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
     acceptedServices: accepted,
     services: caches.flatMap(servicesOf, served),
     vips: bindings,
-    packetRules: caches.keep(joinRules, caches.memo(joinRules, accepted, ofRules), isEqualJson),
+    ruleSources,
+    packetRules: caches.memo(joinRuleSources, ruleSources, {}),
     sysctls: caches.keep(computeSysctls, sysctls, isSameMap),
     nodePaths: nodePaths && caches.keep(computeNodePaths, nodePaths, isEqualJson),
     refusals: caches.keep(RejectionList, rejections, isEqualJson),
@@ -106,15 +108,6 @@ function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
     accepted: caches.memo(listAccepted, versions, { addressPools }),
     acceptedVersions: versions,
   };
-}
-
-function joinRules(
-  accepted: AcceptedServices,
-  input: Omit<Parameters<typeof computePacketRules>[1], 'parts'> & {
-    readonly parts: ReadonlyMap<string, PacketRulesPart>;
-  },
-): PacketRules {
-  return computePacketRules(accepted, { ...input, parts: [...input.parts.values()] });
 }
 
 interface ServeInput extends Pick<AcceptedServices, 'vips' | 'floating'>, Pick<RealServerGroups, 'groups'> {

@@ -1,31 +1,41 @@
-import { ipFamily, isInCidr, type Cidr, type IpAddress } from '../../base/index.ts';
-import type { HostWideRules, MssClamp, PacketRules, PortSpan, VipClaim } from '../../host-network/pure.ts';
+import {
+  ipFamily,
+  isEqualJson,
+  isInCidr,
+  keepIfEqual,
+  type Caches,
+  type Cidr,
+  type IpAddress,
+} from '../../base/index.ts';
+import {
+  withLazyLists,
+  type AddressRules,
+  type HostWideRules,
+  type MssClamp,
+  type PacketRules,
+  type PortSpan,
+  type VipBinding,
+  type VipClaim,
+} from '../../host-network/pure.ts';
 import type { RealServerConfig } from '../../ipvs/pure.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { segmentSize, tunnelMtu } from './tunnel-mtu.ts';
-import type { AcceptedServices, DirectorFacts, ServiceDraft, Uplink, VirtualServiceDraft } from '../types.ts';
+import type {
+  AcceptedServices,
+  DirectorFacts,
+  RuleSources,
+  ServiceDraft,
+  Uplink,
+  VirtualServiceDraft,
+} from '../types.ts';
 
 /** A director notes the kind of a VirtualService's owner here, because its last good state keeps no owner references. */
 export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 
 /** The iptables rules of one VirtualService. */
-export type PacketRulesPart = Required<
-  Omit<
-    PacketRules,
-    | 'acceptIn'
-    | 'answers'
-    | 'ftp'
-    | 'hasLegacyMarks'
-    | 'hasNodePaths'
-    | 'openVips'
-    | 'passing'
-    | 'peers'
-    | 'syncSources'
-    | 'sharedVips'
-    | 'sourceVips'
-    | 'untrackedPeers'
-    | 'uplinks'
-  >
+export type PacketRulesPart = Omit<
+  AddressRules,
+  'answers' | 'ftp' | 'openVips' | 'sharedVips' | 'sourceVips'
 >;
 
 /** A service without real servers uses the method of its VirtualService, as it does for the sysctls. */
@@ -34,7 +44,7 @@ function usesNat({ resource }: VirtualServiceDraft, { service }: ServiceDraft): 
   return [...service.realServers.values()].some(({ config }) => config.forwarding === 'NAT');
 }
 
-export function usesDirectReturn(
+function usesDirectReturn(
   realServers: ReadonlyMap<string, { readonly config: Pick<RealServerConfig, 'forwarding'> }>,
 ): boolean {
   return [...realServers.values()].some(({ config }) => config.forwarding !== 'NAT');
@@ -92,46 +102,75 @@ export function computePacketRulesPart(
 }
 
 interface PacketRulesInput {
-  readonly parts: readonly PacketRulesPart[];
+  readonly parts: ReadonlyMap<string, PacketRulesPart>;
   readonly facts: DirectorFacts;
   readonly pools: Pick<Pools, 'isManagedElsewhere' | 'isOpen'>;
   readonly hasNodePaths: boolean;
 }
 
-/** The iptables rules that the accepted services need. */
-export function computePacketRules(
+type Part = Partial<AddressRules>;
+
+/** Collects the iptables rules that the accepted services and the floating addresses need. */
+export function collectRuleSources(
   { bindings, floating }: AcceptedServices,
   { parts, facts, pools, hasNodePaths }: PacketRulesInput,
-): PacketRules {
-  const vips = [...new Set([...parts.flatMap((part) => part.vips), ...floating.keys()])];
-  const openVips = vips.filter((vip) => pools.isOpen(vip));
-  const tracked = parts.flatMap((part) => part.tracked);
-  const servedHere = facts.failover === undefined ? [] : parts.flatMap((part) => part.servedHere);
-  const mixed = parts.flatMap((part) => part.mixed);
-  const acceptedFirst = parts.flatMap((part) => part.acceptedFirst);
-  return {
+  caches: Caches,
+): RuleSources {
+  const sourceVips = caches.keyed(
+    vipOf,
+    facts.synchronizesSourceNat === true ? caches.memo(listOnLink, bindings, {}) : [],
+  );
+  const ofAddresses = caches.join(joinParts, [
+    caches.map(toFloatingPart, floating),
+    caches.map(toSourcePart, sourceVips),
+  ]);
+  const settings: PartSettings = {
+    pools,
+    hasFailover: facts.failover !== undefined,
+    ftpPorts: facts.ftpPorts ?? [],
+  };
+  return caches.keep(collectRuleSources, {
+    parts: caches.join<string, Part, Part, Part, PartSettings>(completePart, [parts, ofAddresses], settings),
+    host: caches.keep(hostWideRules, hostWideRules(facts, hasNodePaths), isEqualJson),
+  });
+}
+
+export function joinRuleSources({ parts, host }: RuleSources): PacketRules {
+  return withLazyLists(host, () => [...parts.values()]);
+}
+
+/** Routers would send the responses for a routed VIP to any director. */
+const listOnLink = (bindings: readonly VipBinding[]) =>
+  bindings.filter(({ announce, isDual }) => announce && isDual !== true);
+const vipOf = ({ vip }: VipBinding): IpAddress => vip;
+const toFloatingPart = (_: unknown, vip: IpAddress): Part => ({ vips: [vip] });
+const toSourcePart = (_: unknown, vip: IpAddress): Part => ({ sourceVips: [vip] });
+const joinParts = (a: Part | undefined, b: Part | undefined): Part => ({ ...a, ...b });
+
+interface PartSettings extends Pick<PacketRulesInput, 'pools'> {
+  readonly hasFailover: boolean;
+  readonly ftpPorts: readonly number[];
+}
+
+function completePart(
+  ofService: Part | undefined,
+  ofAddress: Part | undefined,
+  { pools, hasFailover, ftpPorts }: PartSettings,
+  last: Part | undefined,
+): Part {
+  const { vips = [], servedHere = [], ...part } = ofService ?? ofAddress ?? {};
+  return keepIfEqual<Part>(last, {
+    ...part,
     // On an address of the host itself, an unclaimed port could be its SSH server.
     vips: vips.filter((vip) => !pools.isManagedElsewhere(vip)),
     sharedVips: vips.filter((vip) => pools.isManagedElsewhere(vip)),
-    ...(openVips.length > 0 && { openVips }),
-    ...(acceptedFirst.length > 0 && { acceptedFirst }),
-    ...(mixed.length > 0 && { mixed }),
-    ...(servedHere.length > 0 && { servedHere }),
-    claims: parts.flatMap(({ claims }) => claims),
-    sourceNat: parts.flatMap(({ sourceNat }) => sourceNat),
-    mssClamps: parts.flatMap(({ mssClamps }) => mssClamps),
-    tracked,
-    ...hostWideRules(facts, hasNodePaths),
-    ftp: ftpControlPorts(tracked, facts),
-    // Routers would send the responses for a routed VIP to any director.
-    sourceVips:
-      facts.synchronizesSourceNat === true
-        ? bindings.flatMap(({ vip, announce, isDual }) => (announce && isDual !== true ? [vip] : []))
-        : [],
-  };
+    openVips: vips.filter((vip) => pools.isOpen(vip)),
+    servedHere: hasFailover ? servedHere : [],
+    ftp: ftpControlPorts(part.tracked ?? [], ftpPorts),
+  });
 }
 
-export function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRules {
+function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRules {
   return {
     acceptIn: facts.denyingChains ?? [],
     uplinks: clientDevices(facts),
@@ -142,10 +181,7 @@ export function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): Host
 }
 
 /** The ports with NAT real servers on which `ip_vs_ftp` listens. */
-function ftpControlPorts(
-  tracked: readonly PortSpan[],
-  { ftpPorts = [] }: DirectorFacts,
-): readonly PortSpan[] {
+function ftpControlPorts(tracked: readonly PortSpan[], ftpPorts: readonly number[]): readonly PortSpan[] {
   return ftpPorts.flatMap((ftpPort) =>
     tracked
       .filter(({ protocol, port, endPort }) => protocol === 'TCP' && port <= ftpPort && ftpPort <= endPort)

@@ -1,41 +1,42 @@
-import { ipFamily, maskAddress, type IpAddress } from '../../base/index.ts';
-import type { RealServerConfig, RealServerKey, VirtualServiceKey } from '../../ipvs/pure.ts';
+import { ipFamily, maskAddress, type Caches, type IpAddress } from '../../base/index.ts';
 import { serverNetworkBits, type NatAnswer } from '../../host-network/pure.ts';
-import type { Allocations } from '../types.ts';
+import { hasOwnerFlag } from '../types.ts';
+import { spansOf, type ServicePair } from './service-pairs.ts';
 
-interface Service {
-  readonly key: VirtualServiceKey;
-  readonly realServers: ReadonlyMap<
-    string,
-    { readonly key: RealServerKey; readonly config: Pick<RealServerConfig, 'forwarding'> }
-  >;
+/** Returns, by network, the ports from which NAT real servers reply through the director. */
+export function collectNatAnswers(
+  pairs: ReadonlyMap<string, ServicePair>,
+  caches: Caches,
+): ReadonlyMap<string, readonly NatAnswer[]> {
+  return caches.group(networkOf, caches.map(parseAnswer, caches.tally(listAnswers, pairs)));
 }
 
-/**
- * Returns the networks and ports from which NAT real servers reply through the director. A mark service keeps the ports
- * that its clients connect to.
- */
-export function natAnswers(services: Iterable<Service>, marks: Allocations['marks']): readonly NatAnswer[] {
-  const networks = new Map<IpAddress, IpAddress>();
-  const answers = new Map<string, NatAnswer>();
-  for (const { key, realServers } of services) {
-    const claims =
-      key.kind === 'address'
-        ? [{ protocol: key.protocol, port: key.port, endPort: key.port }]
-        : Object.values(marks).flatMap(({ mark, claims: own }) => (mark === key.mark ? own : []));
-    for (const { key: server, config } of realServers.values()) {
-      if (config.forwarding !== 'NAT') continue;
-      let network = networks.get(server.rip);
-      if (network === undefined) {
-        network = maskAddress(server.rip, serverNetworkBits[ipFamily(server.rip)]);
-        networks.set(server.rip, network);
-      }
-      for (const { protocol, port, endPort } of claims) {
-        const ports = server.port === 0 ? { port, endPort } : { port: server.port, endPort: server.port };
-        const name = `${network} ${protocol} ${ports.port} ${ports.endPort}`;
-        if (!answers.has(name)) answers.set(name, { network, protocol, ...ports });
-      }
-    }
+/** Draining servers are only in the kernel. A mark service keeps the ports that its clients connect to. */
+function listAnswers(pair: ServicePair): ReadonlySet<string> {
+  const { desired, observed } = pair;
+  const spans = spansOf(pair);
+  const answers = new Set<string>();
+  const own = observed !== undefined && hasOwnerFlag(observed.config) ? observed : undefined;
+  for (const { key, config } of [
+    ...(desired?.realServers.values() ?? []),
+    ...(own?.realServers.values() ?? []),
+  ]) {
+    if (config.forwarding !== 'NAT') continue;
+    const network = maskAddress(key.rip, serverNetworkBits[ipFamily(key.rip)]);
+    for (const { protocol, port, endPort } of spans)
+      answers.add(`${network} ${protocol} ${key.port || port} ${key.port || endPort}`);
   }
-  return [...answers.values()];
+  return answers;
 }
+
+function parseAnswer(key: string): NatAnswer {
+  const [network, protocol, port, endPort] = key.split(' ') as [
+    IpAddress,
+    NatAnswer['protocol'],
+    string,
+    string,
+  ];
+  return { network, protocol, port: Number(port), endPort: Number(endPort) };
+}
+
+const networkOf = ({ network }: NatAnswer): string => network;
