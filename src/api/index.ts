@@ -28,11 +28,13 @@ export { formatObjectRef, objectRefOf, parseObjectRef, type ObjectRef } from './
 export { formatFieldPath, type FieldError, type FieldPath, type FieldProblem } from './schema/problem.ts';
 export {
   maxAddresses,
+  clientFaults,
   describeRequest,
   requestedAddresses,
   schedulerFlagNames,
   maxSourceRanges,
   type AddressRequest,
+  type ClientFault,
   type Persistence,
   type QuorumSpec,
   type SchedulerFlag,

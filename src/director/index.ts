@@ -29,7 +29,7 @@ export {
 export type { ProblemStatus } from './source/desired-source.ts';
 export { describeStatus } from './stats/describe-status.ts';
 export { otherFirewall, type DirectorCondition, type DirectorStatus } from './status/director-status.ts';
-export { clientsFailing, conntrackFull, isEvidenceReason } from './status/evidence-status.ts';
+export { clientsFailing, conntrackFull, isEvidenceReason, notObserved } from './status/evidence-status.ts';
 export { readPidNamespace } from './status/pid-namespace.ts';
 export { validateManifests, type Validation } from './validate.ts';
 export { statusFormat } from './status/status-format.ts';

@@ -1,5 +1,5 @@
 import { formatCount, objectKey } from '../base/index.ts';
-import { conntrackFull, isEvidenceReason, type DirectorStatus } from '../director/index.ts';
+import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '../director/index.ts';
 import { remedyOf } from '../overview/index.ts';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
@@ -17,8 +17,10 @@ export function checkClients({ stateDirectory }: Subject): readonly Outcome[] {
 function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly Outcome[] {
   const faults = [
     ...conditions
-      .filter(({ reason }) => reason === conntrackFull)
-      .map(({ reason, message }) => error(message, remedyOf(reason) ?? '')),
+      .filter(({ reason }) => reason === conntrackFull || reason === notObserved)
+      .map(({ reason, message }) =>
+        (reason === notObserved ? warning : error)(message, remedyOf(reason) ?? ''),
+      ),
     ...problems
       .filter(
         ({ severity, reason, object }) => isEvidenceReason(reason) || (severity === 'warning' && object),

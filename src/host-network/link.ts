@@ -6,6 +6,7 @@ import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts'
 import { NatBypass } from './netfilter/nat-bypass.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
 import { Netfilter } from './netfilter/netfilter.ts';
+import type { Neighbour } from './routes/neighbour-codec.ts';
 import { ownNodePath } from './routes/node-paths.ts';
 import { RouteClient } from './routes/route-client.ts';
 import {
@@ -86,6 +87,9 @@ export interface Link {
    * first call starts listening.
    */
   claimedVips(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
+  observeNeighbours(): readonly Neighbour[];
+  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
+  listUnresolved(): readonly IpAddress[];
   observeRoutes(): ObservedRoutes;
   /**
    * Returns the rules in our chains, or undefined if no set of rules would render these chains. Cheap while nothing
@@ -202,6 +206,8 @@ export function openLink(options: LinkOptions = {}): Link {
       const heard = claims.read(isOurs);
       return heard.size === 0 ? heard : claimsOfOthers(heard, routes.listLinks());
     },
+    observeNeighbours: () => routes.listAllNeighbours(),
+    listUnresolved: () => routes.listUnresolved(),
     observeRoutes: () => routes.listRoutes(),
     get denyingChains() {
       return netfilter.denyingChains;

@@ -52,10 +52,3 @@ export { encodeSyncMessage, readSyncId } from './codec/sync-codec.ts';
 export { readProcConnections, type ProcConnections } from './proc/proc-connections.ts';
 export { procServiceName } from './proc/proc-names.ts';
 export { virtualServiceFamily } from './codec/virtual-service-codec.ts';
-export {
-  listNewConnections,
-  readConnectionSample,
-  type ConnectionPhase,
-  type ConnectionSample,
-  type SampledConnection,
-} from './proc/sampled-connections.ts';

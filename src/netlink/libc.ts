@@ -27,6 +27,8 @@ export interface Libc {
   getsockopt(fd: number, level: number, option: number, value: Uint8Array, length: Uint8Array): number;
   /** SO_ATTACH_FILTER, which replaces an earlier filter. @param program an array of struct sock_filter */
   attachFilter(fd: number, program: Uint8Array): number;
+  /** mmap(2) for reading and writing. Touching `memory` after `unmap` crashes the process. */
+  mapShared(fd: number, length: number): { readonly memory: ArrayBuffer; unmap(): void } | undefined;
   getsockname(fd: number, address: Uint8Array, length: Uint8Array): number;
   close(fd: number): number;
   /** open(2) with O_RDONLY | O_CLOEXEC. */
@@ -63,6 +65,18 @@ export function returnFreedMemory(): void {
   } catch {
     // Trimming is optional, so a failure is ignored.
   }
+}
+
+function mapShared(fd: number, length: number): ReturnType<Libc['mapShared']> {
+  const koffi = loadKoffi();
+  const library = koffi.load(null);
+  const mmap = library.func(
+    'void *mmap(void *at, size_t length, int access, int flags, int fd, long offset)',
+  );
+  const munmap = library.func('int munmap(void *at, size_t length)');
+  const at: unknown = mmap(null, length, PROT_READ_WRITE, MAP_SHARED, fd, 0);
+  if (BigInt.asIntN(64, koffi.address(at)) === MAP_FAILED) return undefined;
+  return { memory: koffi.view(at, length), unmap: () => void munmap(at, length) };
 }
 
 function bindLibc(): Libc {
@@ -104,6 +118,7 @@ function bindLibc(): Libc {
           attach(fd, SOL_SOCKET, SO_ATTACH_FILTER, { len: filter.length / 8, filter }, sockFprogBytes),
         );
       },
+      mapShared,
       getsockname: library.func(
         'int getsockname(int fd, void *address, void *length)',
       ) as Libc['getsockname'],
@@ -123,6 +138,9 @@ function bindLibc(): Libc {
 
 /** O_RDONLY | O_CLOEXEC (asm-generic/fcntl.h; the same on amd64 and arm64). */
 const O_RDONLY_CLOEXEC = 0o2000000;
+const PROT_READ_WRITE = 3;
+const MAP_SHARED = 1;
+const MAP_FAILED = -1n;
 const SOL_SOCKET = 1;
 const SO_ATTACH_FILTER = 26;
 const sockFprogBytes = 16;

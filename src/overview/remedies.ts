@@ -19,7 +19,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['AddressReserved', 'Ask for another VIP.'],
   [
     'AddressInUse ClaimedByAnotherHost HeldByAnotherHost',
-    'Remove the address from the other host, or ask for another VIP. Behind proxy ARP, set "addressCheck: Off".',
+    'A DR or TUN server must keep the VIP, but not announce it. Remove it from any other host, or ask for another VIP. Behind proxy ARP, set "addressCheck: Off".',
   ],
   [
     'AddressNotHeld',
@@ -110,10 +110,10 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['NoConnectionReadings', 'Open port 9441 of the directors to the controller.'],
   // Clients
   [
-    'NoResponse HandshakeIncomplete EmptyResponses ResponsesStalled VipProbeFailed',
-    'Check what the message names, in that order. tcpdump on the server shows whether requests arrive and responses leave.',
+    'NoResponse ConnectionsRefused HandshakeIncomplete EmptyResponses ResponsesStalled VipProbeFailed',
+    'Check what the message names, in that order. If these clients are meant to fail, list the reason in ignoredClientFaults.',
   ],
-  ['ConnectionsRefused', 'Start the application, or correct the port of the server.'],
+  ['NotObserved', 'Do what the message says. Forwarding and health checks are not affected.'],
   [
     'ConntrackFull ConntrackNearlyFull ConntrackLimitLow',
     'Run "sysctl net.netfilter.nf_conntrack_max=N" with a higher N, and make that permanent.',

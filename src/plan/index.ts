@@ -101,6 +101,7 @@ export { formatEntry, serviceOfEntry } from './format-entry.ts';
 export { defaultDrainSettings, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
+  findDirectServer,
   listForeignAddresses,
   rejectContestedVips,
   type ContestedVip,

@@ -1,6 +1,7 @@
 import type {
   AddressPoolResource,
   BgpPeerResource,
+  ClientFault,
   FieldProblem,
   ObjectRef,
   RealServerResource,
@@ -350,6 +351,7 @@ export interface DesiredVirtualService {
   readonly owner: ObjectRef;
   readonly drain: DrainSettings;
   readonly policy: HealthPolicy;
+  readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;
   /** By `formatRealServerKey`. */

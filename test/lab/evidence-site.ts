@@ -2,9 +2,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Crowd, crowdPort } from '../../bench/connections/crowd.ts';
 import type { DirectorStatus } from '../../src/director/index.ts';
 import { LabDirector } from './director-process.ts';
 import type { LabHost } from './host.ts';
+import { addManyClients } from './many-clients.ts';
 import { layOutNetwork, type LabNetwork } from './network.ts';
 import { LabSockets } from './sockets.ts';
 
@@ -39,6 +41,7 @@ export class EvidenceSite {
   readonly services: readonly SiteService[];
   readonly director: LabDirector;
   readonly behaviours = new Map<LabHost, Behaviour>();
+  readonly #timers: NodeJS.Timeout[] = [];
 
   private constructor(network: LabNetwork, flags: readonly string[]) {
     this.network = network;
@@ -78,6 +81,42 @@ export class EvidenceSite {
     return site;
   }
 
+  /** Adds a service with many chatty connections, and an active connection to each server of the others. */
+  async makeBusy(entries: number): Promise<void> {
+    const { client, realServers } = this.network;
+    await addManyClients(this.network);
+    for (const server of realServers)
+      await server.ip([`route add 10.20.0.0/16 via ${client.ip4} table 20`, `route add 2001:db8:100::/48 via ${client.ip6} table 20`]);
+    for (const { vip, method } of this.services)
+      for (const server of method.endsWith('NAT') ? [] : realServers)
+        await server.ip([`rule add from ${vip} table 20 priority 5`], ...(vip.includes(':') ? (['-6'] as const) : []));
+    const vip = this.network.vip4(19);
+    await this.add('crowd', vip, `ports: [{ port: ${crowdPort} }], forwarding: { method: DR }`, [realServers[0].rip4]);
+    const crowd = await Crowd.open({ client, server: realServers[0] }, { vip, size: entries, isAnswered: false });
+    const held: Socket[] = [];
+    for (const one of [...this.services, ...this.services].filter(({ protocol }) => protocol === 'TCP'))
+      held.push((await this.sockets.hold(client, one.vip, one.port)).socket);
+    const talk = (): void => {
+      for (const socket of held) socket.write('a line of an older session');
+      for (let batch = 0; batch < 25; batch++) crowd.timeBatch();
+    };
+    this.#timers.push(setInterval(talk, 1000));
+  }
+
+  /** Adds a service, and waits for its VIP. @param spec fields in YAML's flow style */
+  async add(name: string, vip: string, spec: string, rips = this.network.realServers.map(({ rip4 }) => rip4)): Promise<void> {
+    const service = `${head('VirtualService', name)} { addresses: [{ ip: "${vip}" }], scheduler: rr, ${spec} }`;
+    const servers = `${head('RealServer', name)} { virtualServiceRef: { name: ${name} }, addresses: ${JSON.stringify(rips)} }`;
+    this.director.write(`${name}.yaml`, `${service}\n---\n${servers}`);
+    await this.director.waitUntil(`${name} is served`, () => this.statusOf(name)?.realServers.serving === rips.length);
+    await sleep(3000);
+  }
+
+  async remove(name: string): Promise<void> {
+    this.director.remove(`${name}.yaml`);
+    await this.director.waitUntil(`${name} is gone`, () => this.statusOf(name) === undefined);
+  }
+
   service(name: string): SiteService {
     const service = this.services.find((one) => one.name === name);
     if (service === undefined) throw new Error(`the site has no service ${name}`);
@@ -104,7 +143,7 @@ export class EvidenceSite {
   async knock(
     services: readonly SiteService[],
     seconds: number,
-    { timeoutMs = 2500, eachSecond = (): void => {} } = {},
+    { timeoutMs = 2500, eachSecond = (): void => {}, clientOf = (_vip: string): string | undefined => undefined } = {},
   ): Promise<Record<string, number>> {
     const failed: Record<string, number> = {};
     const asked: Promise<void>[] = [];
@@ -114,6 +153,7 @@ export class EvidenceSite {
           protocol,
           timeoutMs,
           text: 'hello',
+from: clientOf(vip),
         });
         asked.push(
           answer.then(({ server }) => {
@@ -135,6 +175,7 @@ export class EvidenceSite {
   troublesAtEnd: Record<string, string> = {};
 
   async close(): Promise<void> {
+    for (const timer of this.#timers) clearInterval(timer);
     this.sockets.close();
     await this.director.kill();
     await this.network.remove();

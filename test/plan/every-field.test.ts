@@ -21,6 +21,7 @@ const samples = {
   forwarding: [{ method: 'DR' }],
   persistence: [{}],
   onePacket: [true, { ports: [{ port: 53, protocol: 'UDP' }] }],
+  ignoredClientFaults: [['NoResponse']],
   sourceRanges: [['203.0.113.0/24']],
   healthCheck: [{ tcp: {} }],
   onFailure: ['Remove', checked],

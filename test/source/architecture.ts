@@ -15,6 +15,7 @@ const ranks: Readonly<Record<string, number>> = {
   runtime: 1,
   cluster: 2,
   ipvs: 2,
+  capture: 2,
   'host-network': 2,
   'http-server': 2,
   health: 2,

@@ -27,6 +27,7 @@ const isOfPolicy = {
   sorryServer: true,
   panicThresholdPercent: true,
   slowStart: true,
+  ignoredClientFaults: true,
   drain: true,
   weightPolicy: true,
 } as const satisfies Record<keyof VirtualServiceSpec, boolean>;

@@ -50,7 +50,8 @@ export const directorConditions = {
   },
   ChecksRunning: { meaning: 'health checks run on schedule', health: 'True' },
   ClientsServed: {
-    meaning: 'clients that arrive are served. Present only while the director sees that they are not',
+    meaning:
+      'clients that arrive are served. Present only while the director sees that they are not, or cannot observe them',
     health: 'True',
   },
   CapacityAvailable: {

@@ -24,6 +24,17 @@ import { weightPolicySchema } from './weight-policy.ts';
 export const schedulerFlagNames = ['sh-port', 'sh-fallback', 'mh-port', 'mh-fallback'] as const;
 export type SchedulerFlag = (typeof schedulerFlagNames)[number];
 
+/** The reasons with which a director reports that clients of a real server fail. */
+export const clientFaults = [
+  'NoResponse',
+  'ConnectionsRefused',
+  'HandshakeIncomplete',
+  'EmptyResponses',
+  'ResponsesStalled',
+  'VipProbeFailed',
+] as const;
+export type ClientFault = (typeof clientFaults)[number];
+
 const ipFamilies = ['IPv4', 'IPv6'] as const;
 
 const addressSchema = fields({
@@ -150,6 +161,12 @@ export const virtualServiceSpecSchema = fields(
       .prefault([])
       .describe('Client CIDRs that may connect. If empty, all clients may.'),
     ...serviceHealthFields,
+    ignoredClientFaults: set(choice(clientFaults), 0, clientFaults.length)
+      .optional()
+      .describe(
+        'Reasons for which directors do not report failing clients, because such traffic is normal for this service. ' +
+          'Default: none.',
+      ),
     drain: drainSchema.prefault({}).describe('Connection draining for real servers that are being removed.'),
     weightPolicy: weightPolicySchema
       .optional()

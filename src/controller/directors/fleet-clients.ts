@@ -4,7 +4,7 @@ import { describeDirectors, type LiveDirector } from './live-directors.ts';
 
 /** The worst report of clients that arrive at a VirtualService and are not served. */
 export interface UnservedClients extends Omit<DirectorUnservedService, 'object'> {
-  /** The directors that report the same, by name. */
+  /** The directors that report the same reason, by name. */
   readonly directors: readonly string[];
 }
 
@@ -19,7 +19,7 @@ export function findUnservedClients(
       const known = found.get(key);
       if (known === undefined || (outage && !known.outage))
         found.set(key, { reason, message, outage, directors: [name] });
-      else if (known.message === message) found.set(key, { ...known, directors: [...known.directors, name] });
+      else if (known.reason === reason && known.outage === outage) found.set(key, { ...known, directors: [...known.directors, name] });
     }
   }
   return found;
@@ -30,10 +30,11 @@ export function describeUnservedClients({
   message,
   directors,
 }: UnservedClients): UndatedCondition<'ClientsServed'> {
+  const shared = directors.length > 1 ? ' Several directors see this, so check first what they share.' : '';
   return {
     type: 'ClientsServed',
     status: 'False',
     reason,
-    message: `On ${describeDirectors(directors)}: ${message}`,
+    message: `On ${describeDirectors(directors)}: ${message}${shared}`,
   };
 }

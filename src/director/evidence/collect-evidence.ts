@@ -1,16 +1,21 @@
 import { formatObjectRef } from '../../api/index.ts';
+import type { IpAddress } from '../../base/index.ts';
 import { serviceFlags } from '../../ipvs/index.ts';
-import type { DesiredVirtualService } from '../../plan/index.ts';
+import type { DesiredRealServer, DesiredVirtualService } from '../../plan/index.ts';
 import { describeFaults, type Evidence, type Proof, type ServerFault } from './evidence.ts';
-import type { TrafficFault } from './server-signs.ts';
-import type { ServiceRecord } from './service-record.ts';
-import { getsClients, type ServiceIndex } from './service-index.ts';
+import type { Facts } from './causes.ts';
+import type { Finding } from './findings.ts';
+import { familyOf, getsClients, type ServiceIndex } from './service-index.ts';
+import type { TrafficWatch } from './traffic-watch.ts';
 import type { VipProber } from './vip-prober.ts';
 
 export interface Witnesses {
   readonly index: ServiceIndex;
-  readonly recordOf: (service: string) => ServiceRecord;
-  readonly probeResultOf: VipProber['resultOf'];
+  readonly traffic: Pick<TrafficWatch, 'recordOf' | 'obstacle' | 'counters'>;
+  readonly prober: Pick<VipProber, 'resultOf' | 'portOf'>;
+  readonly isUnresolved: (rip: IpAddress) => boolean;
+  /** The faults that are reported now, by service. */
+  readonly reported: ReadonlyMap<string, readonly ServerFault[]>;
 }
 
 /** For this long, served clients outweigh a failed probe, which a firewall of the server may have dropped. */
@@ -22,72 +27,145 @@ export function collectEvidence(
   nowMs: number,
 ): Omit<Evidence, 'capacity' | 'isConntrackFull'> {
   const { services, vipProbes = [] } = witnesses.index.desired;
+  const { obstacle } = witnesses.traffic;
   const probed = new Set(vipProbes.map(({ service }) => service));
   const proofs = new Map<string, Proof>();
   const servers: ServerFault[] = [];
   for (const [key, service] of services) {
     if (service.isForProbes === true) continue;
-    const record = witnesses.recordOf(key);
-    if (record.doubts.size > 0 || probed.has(key))
+    const record = witnesses.traffic.recordOf(key);
+    if ((record?.findings.size ?? 0) > 0 || probed.has(key))
       servers.push(...listFaults(key, service, witnesses, nowMs));
-    const proof = record.servedAtMs === undefined ? proveByProbe(key, service, witnesses) : 'Traffic';
+    const proof =
+      record?.servedAtMs === undefined || obstacle !== undefined
+        ? proveByProbe(key, service, witnesses)
+        : 'Traffic';
     if (proof === undefined) continue;
     const owner = formatObjectRef(service.owner);
     if (proofs.get(owner) !== 'Traffic') proofs.set(owner, proof);
   }
-  return { servers, services: describeFaults(servers), proofs };
+  return { servers, services: describeFaults(servers), proofs, obstacle };
 }
 
 function proveByProbe(
   key: string,
   { realServers }: DesiredVirtualService,
-  { probeResultOf }: Witnesses,
+  { prober }: Witnesses,
 ): Proof | undefined {
   for (const [name, server] of realServers) {
     if (server.config.forwarding === 'NAT' || !getsClients(server)) continue;
-    if (server.check?.goesThroughService === true || probeResultOf(key, name) === 'passed') return 'Probe';
+    if (server.check?.goesThroughService === true || prober.resultOf(key, name) === 'open') return 'Probe';
   }
   return undefined;
-}
-
-/** Any host can send SYNs, datagrams that deserve no response, or connections to a port that is closed on purpose. */
-function listUnfakeable(service: DesiredVirtualService, index: ServiceIndex): readonly TrafficFault[] {
-  const protocol = index.protocolOf(service);
-  if (protocol === undefined || protocol === 'UDP' || index.hasPortRange(service)) return [];
-  return service.key.kind === 'address' ? ['NoResponse', 'ConnectionsRefused'] : ['NoResponse'];
 }
 
 function listFaults(
   key: string,
   service: DesiredVirtualService,
-  { index, recordOf, probeResultOf }: Witnesses,
+  witnesses: Witnesses,
   nowMs: number,
 ): readonly ServerFault[] {
-  const { doubts, servedAtMs = -Infinity } = recordOf(key);
+  const { index, traffic, prober, reported } = witnesses;
+  const { findings, servedAtMs = -Infinity, hasLostClients = false } = traffic.recordOf(key) ?? {};
   const serving = [...service.realServers].filter(([, server]) => getsClients(server));
-  const protocol = index.protocolOf(service);
-  const unfakeable = listUnfakeable(service, index);
-  const faults = serving.flatMap(([realServer, { config }]) => {
-    const doubt = doubts.get(realServer);
-    const isProbeFailed = probeResultOf(key, realServer) === 'failed';
-    const isProbeEnough = isProbeFailed && (doubt !== undefined || nowMs - servedAtMs > servedMs);
-    const seen = doubt?.isReported === true ? doubt.fault : undefined;
-    const reason = seen ?? (isProbeEnough ? ('VipProbeFailed' as const) : undefined);
-    const isCertain = isProbeFailed || (seen !== undefined && unfakeable.includes(seen));
-    return reason === undefined ? [] : [{ realServer, reason, isCertain, forwarding: config.forwarding }];
+  const doOthersServe =
+    nowMs - servedAtMs < servedMs && serving.some(([name]) => findings?.has(name) === false);
+  const faults = serving.flatMap(([realServer, server]) => {
+    const finding = findings?.get(realServer);
+    const isProbeFailed = (prober.resultOf(key, realServer) ?? 'open') !== 'open';
+    const reason =
+      finding?.fault ?? (isProbeFailed && nowMs - servedAtMs > servedMs ? 'VipProbeFailed' : undefined);
+    if (reason === undefined || service.ignoredClientFaults?.includes(reason)) return [];
+    const facts: Facts = {
+      reason,
+      doOthersServe,
+      ...gatherFacts({ key, service, realServer, server }, witnesses),
+    };
+    const isConfirmed =
+      isProbeFailed || (!index.hasPortRange(service) && isNatFaultConfirmed(facts, hasLostClients));
+    const before = reported.get(key)?.find((one) => one.realServer === realServer)?.extent;
+    return [
+      {
+        realServer,
+        facts,
+        extent: finding && steadyExtent(before, finding),
+        isCertain: isConfirmed && facts.failing === 'all',
+      },
+    ];
   });
-  if (faults.length === 0) return [];
   const isOutage = faults.length === serving.length && faults.every(({ isCertain }) => isCertain);
-  const nat = index.hasSourceNat(service) ? 'SNAT' : 'NAT';
-  return faults.map(({ realServer, reason, forwarding }) => ({
+  return faults.map(({ realServer, facts, extent }) => ({
     object: service.owner,
     service: key,
     place: service.key.kind === 'address' ? key : index.vipsOf(service).join(', '),
     realServer,
-    protocol,
-    isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
-    method: forwarding === 'NAT' ? nat : forwarding,
-    reason,
+    reason: facts.reason,
+    facts,
+    extent,
     isOutage,
   }));
+}
+
+/**
+ * A server may ban any number of strangers, so their failures prove nothing. Those of its former clients do, and so do
+ * those of the director itself, unless a firewall that admits only clients can explain them.
+ */
+function isNatFaultConfirmed({ reason, method, port }: Facts, hasLostClients: boolean): boolean {
+  if (reason === 'ConnectionsRefused') return hasLostClients || port === 'closed' || method === 'SNAT';
+  return reason === 'NoResponse' && (hasLostClients || (port === 'silent' && method === 'SNAT'));
+}
+
+function gatherFacts(
+  {
+    key,
+    service,
+    realServer,
+    server,
+  }: {
+    readonly key: string;
+    readonly service: DesiredVirtualService;
+    readonly realServer: string;
+    readonly server: DesiredRealServer;
+  },
+  { index, traffic, prober, isUnresolved }: Witnesses,
+): Omit<Facts, 'reason' | 'doOthersServe'> {
+  const {
+    share = 1,
+    clients = [],
+    isRepeated = true,
+    isHeldHere = false,
+  } = traffic.recordOf(key)?.findings.get(realServer) ?? {};
+  const { forwarding } = server.config;
+  const throughVip = prober.resultOf(key, realServer);
+  const partly = clients.length > 0 ? 'certain' : 'some';
+  return {
+    method: forwarding === 'NAT' && index.hasSourceNat(service) ? 'SNAT' : forwarding,
+    family: familyOf(service),
+    protocol: index.protocolOf(service),
+    isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
+    failing: share === 1 ? 'all' : partly,
+    port:
+      prober.portOf(key, realServer) ??
+      (server.check?.probe.target.port === server.key.port ? 'open' : undefined),
+    isUp: server.check !== undefined,
+    hasVip: share < 1 || throughVip === 'open' || server.check?.goesThroughService === true,
+    isUnresolved: isUnresolved(server.key.rip),
+    isRefused: throughVip === 'closed' || (throughVip !== 'silent' && !isRepeated),
+    returnsPackets: (traffic.counters.growthOf(key).get(realServer)?.packetsOut ?? 0) > 0,
+    isHeldHere,
+  };
+}
+
+/** Keeps the reported figures while they are roughly right, because each change is written to the API server. */
+function steadyExtent(
+  before: ServerFault['extent'],
+  { share, clients, clientCount }: Finding,
+): ServerFault['extent'] {
+  const isClose =
+    before !== undefined &&
+    (before.share === 1) === (share === 1) &&
+    Math.abs(before.share - share) < 0.2 &&
+    Math.abs(Math.log2((before.clientCount ?? 1) / (clientCount ?? 1))) < 1 &&
+    String(before.clients) === String(clients);
+  return isClose ? before : { share, clients, clientCount };
 }

@@ -1,22 +1,20 @@
-import { isEqualJson, isLvsError, type Clock, type Logger, type Timers } from '../../base/index.ts';
+import { isEqualJson, isLvsError, type IpAddress, type Logger, type Timers } from '../../base/index.ts';
 import { Checker, sharedNowMs, startProbeWorker } from '../../health/index.ts';
-import { readConnectionSample } from '../../ipvs/index.ts';
 import type { DesiredState } from '../../plan/index.ts';
 import { isDropping, readConntrack, type ConntrackReading, type TransitionLog } from '../../runtime/index.ts';
-import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import { CapacityWatch, type CapacityWatchOptions } from './capacity-watch.ts';
 import { collectEvidence } from './collect-evidence.ts';
-import { conntrackFullMessage, noEvidence, type Evidence } from './evidence.ts';
+import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from './evidence.ts';
 import { ServiceIndex } from './service-index.ts';
-import { TrafficWatch } from './traffic-watch.ts';
+import { TrafficWatch, type TrafficWatchOptions } from './traffic-watch.ts';
 import { VipProber } from './vip-prober.ts';
 
-export interface EvidenceWatchOptions extends CapacityWatchOptions {
-  readonly traffic: Pick<HostTraffic, 'observeServiceStats' | 'observeRealServerStats' | 'readConnections'>;
-  readonly files: ConnectionFiles;
-  readonly clock: Clock;
+export interface EvidenceWatchOptions extends CapacityWatchOptions, TrafficWatchOptions {
+  readonly traffic: CapacityWatchOptions['traffic'] &
+    TrafficWatchOptions['traffic'] &
+    Pick<HostTraffic, 'listUnresolved'>;
   readonly timers: Timers;
   readonly logger: Logger;
   readonly transitionLog: TransitionLog;
@@ -44,24 +42,14 @@ export class EvidenceWatch {
   #conntrack: ConntrackReading | undefined;
   #fullUntilMs = -Infinity;
   #cancel = (): void => {};
-  #reading: Promise<void> | undefined;
+  #readMs = -Infinity;
 
   constructor(options: EvidenceWatchOptions) {
     this.#options = options;
-    const { traffic, files, timers, logger } = options;
-    this.#traffic = new TrafficWatch({
-      observeServiceStats: () => traffic.observeServiceStats(),
-      observeRealServerStats: (service) => traffic.observeRealServerStats(service),
-      listOwnAddresses: () => options.current()?.host.addresses.map(({ ip }) => ip) ?? [],
-      readTotals: () => files.readStats(),
-      wasProbed: (service, realServer, withinMs) => this.#prober.ageOf(service, realServer) < withinMs,
-      sampleConnections: async () => {
-        const sample = await files.readSample();
-        return sample && readConnectionSample(sample.text, sample.isWhole);
-      },
-    });
+    const { timers, logger } = options;
+    this.#traffic = new TrafficWatch(options);
     this.#tables = new CapacityWatch(options);
-    const onCheckStates = (): void => this.#publish();
+    const onCheckStates = (): void => void this.#guard(() => this.#publish());
     this.#prober = new VipProber(
       new Checker({ timers, logger, onCheckStates, nowMs: sharedNowMs, startWorker: startProbeWorker }),
     );
@@ -73,52 +61,71 @@ export class EvidenceWatch {
   }
 
   async stop(): Promise<void> {
-    // A reading uses the host's sockets, and schedules the next one when it ends.
-    if (this.#reading !== undefined) await this.#reading;
+    this.#traffic.close();
     this.#cancel();
     await this.#prober.close();
   }
 
   #schedule(delayMs: number): void {
-    this.#cancel = this.#options.timers.after(delayMs, () => {
-      this.#reading = this.#read()
-        .catch((error: unknown) =>
-          // The reconcile reports a kernel that cannot be read, and a report must never end the director.
-          this.#options.logger[isLvsError(error) ? 'debug' : 'error']('the traffic was not read', { error }),
-        )
-        .then(() => {
-          this.#reading = undefined;
-          this.#schedule(intervalMs);
-        });
-    });
+    this.#cancel = this.#options.timers.after(delayMs, () =>
+      this.#schedule(this.#guard(() => this.#read()) ?? 1000),
+    );
   }
 
-  async #read(): Promise<void> {
+  /** The reconcile reports a kernel that cannot be read, and a report must never end the director. */
+  #guard<T>(work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      this.#options.logger[isLvsError(error) ? 'debug' : 'error']('the traffic was not read', { error });
+      return undefined;
+    }
+  }
+
+  /** @returns the time until the next call */
+  #read(): number | undefined {
     const current = this.#options.current();
-    if (current === undefined) return;
+    if (current === undefined) return undefined;
     const { desired, host } = current;
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.#services?.desired !== desired) this.#services = new ServiceIndex(desired);
-    const conntrack = readConntrack();
-    if (isDropping(this.#conntrack, conntrack)) this.#fullUntilMs = nowMs + fullMs;
-    this.#conntrack = conntrack;
-    this.#capacity = this.#tables.read(this.#services, conntrack, nowMs);
-    await this.#traffic.read(this.#services, nowMs);
-    this.#prober.update(desired, host.table, ({ service, realServer }) =>
-      this.#traffic.recordOf(service).doubts.has(realServer),
-    );
-    this.#publish();
+    const isDue = nowMs - this.#readMs >= intervalMs;
+    // Weights change often, and only a new service is urgent.
+    if (
+      this.#services?.desired.services.size !== desired.services.size ||
+      (isDue && this.#services.desired !== desired)
+    )
+      this.#services = new ServiceIndex(
+        desired,
+        host.addresses.map(({ ip }) => ip),
+      );
+    const { pauseMs, hasNews } = this.#traffic.sample(this.#services, nowMs);
+    if (isDue) {
+      this.#readMs = nowMs;
+      const conntrack = readConntrack();
+      if (isDropping(this.#conntrack, conntrack)) this.#fullUntilMs = nowMs + fullMs;
+      this.#conntrack = conntrack;
+      this.#capacity = this.#tables.read(this.#services, conntrack, nowMs);
+      this.#traffic.readCounters(this.#services, nowMs);
+    }
+    if (isDue || hasNews) {
+      this.#publish();
+      this.#prober.update(desired, host.table, this.#evidence.servers);
+    }
+    return pauseMs;
   }
 
   #publish(): void {
     if (this.#services === undefined) return;
     const nowMs = this.#options.clock.monotonicMs();
     const before = this.#evidence;
+    let unresolved: ReadonlySet<IpAddress> | undefined;
     const found = collectEvidence(
       {
         index: this.#services,
-        recordOf: (service) => this.#traffic.recordOf(service),
-        probeResultOf: (service, realServer) => this.#prober.resultOf(service, realServer),
+        traffic: this.#traffic,
+        prober: this.#prober,
+        isUnresolved: (rip) => (unresolved ??= new Set(this.#options.traffic.listUnresolved())).has(rip),
+        reported: Map.groupBy(before.servers, ({ service }) => service),
       },
       nowMs,
     );
@@ -132,6 +139,7 @@ export class EvidenceWatch {
 
 function isSameEvidence(a: Evidence, b: Evidence): boolean {
   return (
+    a.obstacle === b.obstacle &&
     a.isConntrackFull === b.isConntrackFull &&
     isEqualJson(a.capacity, b.capacity) &&
     isEqualJson(a.servers, b.servers) &&
@@ -145,6 +153,8 @@ function logEvidence(
   after: Evidence,
   { logger, transitionLog }: EvidenceWatchOptions,
 ): void {
+  if (after.obstacle !== undefined && after.obstacle !== before.obstacle)
+    logger.warn(describeObstacle(after.obstacle));
   if (after.isConntrackFull && !before.isConntrackFull) logger.warn(conntrackFullMessage);
   if (before.isConntrackFull && !after.isConntrackFull) logger.info('conntrack drops no more connections');
   for (const { reason, message } of after.capacity.shortages)

@@ -1,7 +1,8 @@
-import { formatObjectRef, type ObjectRef } from '../../api/index.ts';
-import type { KernelForwardingMethod, Protocol } from '../../ipvs/index.ts';
+import { formatObjectRef, type ClientFault, type ObjectRef } from '../../api/index.ts';
+import { formatCount } from '../../base/index.ts';
 import type { Shortage } from './capacity.ts';
-import type { TrafficFault } from './server-signs.ts';
+import { describeCauses, type Facts } from './causes.ts';
+import type { Finding } from './findings.ts';
 
 /** A real server that gets new connections and does not serve them. */
 export interface ServerFault {
@@ -11,10 +12,10 @@ export interface ServerFault {
   readonly realServer: string;
   /** What clients connect to: the key of the service, or its VIPs if that is a firewall mark. */
   readonly place: string;
-  readonly protocol: Protocol | undefined;
-  readonly isOnePacket: boolean;
-  readonly method: KernelForwardingMethod | 'SNAT';
-  readonly reason: TrafficFault | 'VipProbeFailed';
+  readonly reason: ClientFault;
+  readonly facts: Facts;
+  /** Undefined if only a probe fails. */
+  readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount'> | undefined;
   /** Whether no stranger can have caused this evidence, and no other server of the service serves. */
   readonly isOutage: boolean;
 }
@@ -24,7 +25,7 @@ export interface ServiceFault {
   readonly object: ObjectRef;
   readonly service: string;
   readonly reason: ServerFault['reason'];
-  /** Has no figures, so that it changes only when the fault does. */
+  /** Its figures are rounded and lag, so that it changes rarely. */
   readonly message: string;
   readonly isOutage: boolean;
 }
@@ -39,6 +40,8 @@ export interface Evidence {
   readonly services: ReadonlyMap<string, ServiceFault>;
   /** By `formatObjectRef`. A VirtualService without an entry is not proven yet. */
   readonly proofs: ReadonlyMap<string, Proof>;
+  /** Why the director cannot tell whether clients are served. */
+  readonly obstacle: string | undefined;
   /** Whether conntrack drops packets because its table is full. IPVS never sees them. */
   readonly isConntrackFull: boolean;
   readonly capacity: {
@@ -52,6 +55,7 @@ export const noEvidence: Evidence = {
   servers: [],
   services: new Map(),
   proofs: new Map(),
+  obstacle: undefined,
   isConntrackFull: false,
   capacity: { shortages: [], sourcePortShare: 0 },
 };
@@ -65,21 +69,23 @@ export function describeFaults(servers: readonly ServerFault[]): Evidence['servi
   for (const [key, own] of Map.groupBy(worstFirst, ({ object }) => formatObjectRef(object))) {
     const [worst] = own;
     if (worst === undefined) continue;
-    const { object, service, reason, method, isOutage } = worst;
+    const { object, service, reason, facts, isOutage } = worst;
     const alike = own.filter(
-      (one) => one.service === service && one.reason === reason && one.method === method,
+      (one) => one.service === service && one.reason === reason && one.facts.method === facts.method,
     );
     const names = alike.slice(0, mostNamed).map(({ realServer }) => realServer.replace(/:0$/, ''));
     const more = alike.length > mostNamed ? ' and others' : '';
     const subject = `real server${alike.length === 1 ? '' : 's'} ${names.join(', ')}${more}`;
-    const message = `${describeSymptom(worst, subject)} ${describeCause(worst)}`;
+    const message = [describeSymptom(worst, subject), ...describeExtent(worst), describeCauses(facts)].join(
+      ' ',
+    );
     faults.set(key, { object, service, reason, message, isOutage });
   }
   return faults;
 }
 
-function describeSymptom({ reason, place, method }: ServerFault, subject: string): string {
-  const where = `${subject} (${method})`;
+function describeSymptom({ reason, place, facts }: ServerFault, subject: string): string {
+  const where = `${subject} (${facts.method})`;
   switch (reason) {
     case 'NoResponse':
       return `Clients of ${place} arrive, but no response returns from the ${where}.`;
@@ -96,43 +102,17 @@ function describeSymptom({ reason, place, method }: ServerFault, subject: string
   }
 }
 
-/** The likely causes, the most frequent first, as what to check. */
-function describeCause({ reason, method, protocol, isOnePacket }: ServerFault): string {
-  if (reason === 'NoResponse' && protocol === 'UDP' && isOnePacket)
-    return 'With onePacket, IPVS cannot translate responses: turn it off, or use DR or TUN.';
-  if (reason === 'ConnectionsRefused')
-    return 'Most likely nothing listens there: start the application, or correct the port. Otherwise a firewall rejects them.';
-  if (reason === 'EmptyResponses')
-    return 'Most likely the application hangs, or a proxy in front of it closes the connections: check its log. Otherwise compare the MTUs of the server, the switch and the director.';
-  if (reason === 'ResponsesStalled')
-    return 'Most likely large packets are lost: compare the MTUs on the path to the clients, and let ICMP errors pass. Otherwise the application hangs after its first bytes.';
-  const running = protocol === 'UDP' ? 'runs and responds' : 'is up';
-  switch (method) {
-    case 'NAT':
-      return reason === 'NoResponse'
-        ? "Most likely the server's route to the clients bypasses this director: make the director its default " +
-            `gateway, or set "sourceNAT: true". Otherwise check that the server ${running}, its firewall, and the ` +
-            "director's FORWARD rules, rp_filter and route to the clients."
-        : "Check the server's firewall and listen queue, and the firewalls between the director and the clients.";
-    case 'SNAT':
-      return (
-        `Check that the server ${running} and that its firewall admits the director's address, and that no other ` +
-        'program has changed the nat table or net.ipv4.vs.conntrack of the director.'
-      );
-    case 'TUN':
-      return (
-        'Most likely the server lacks the VIP or the tunnel: bring its tunnel device up with rp_filter=0, and add ' +
-        'the VIP to it. Otherwise check that the application listens on the VIP, that firewalls pass the tunnel, ' +
-        "and that the server's router accepts the VIP as a source address."
-      );
-    case 'DR':
-    case 'LOCAL':
-    case 'BYPASS':
-      return (
-        'Most likely the server lacks the VIP: add it to lo, with arp_ignore=1 and arp_announce=2. Otherwise check ' +
-        "that the application listens on the VIP, and the server's firewall, rp_filter and route to the clients."
-      );
-  }
+function describeExtent({ extent }: ServerFault): readonly string[] {
+  if (extent === undefined) return [];
+  const { share, clients, clientCount } = extent;
+  const percent = share === 1 ? '100' : `about ${Math.min(90, 10 * Math.round(10 * share))}`;
+  const from = clientCount === undefined ? '' : `, from ${formatCount(clientCount, 'client')}`;
+  const named = clients.length === 0 ? '' : ` (${clients.join(', ')})`;
+  return [`That affects ${percent} % of the sampled new connections${from}${named}.`];
+}
+
+export function describeObstacle(obstacle: string): string {
+  return `This director cannot tell whether clients are served. ${obstacle}`;
 }
 
 export const conntrackFullMessage =

@@ -1,46 +1,36 @@
-import { ipFamily, type IpAddress } from '../../base/index.ts';
-import {
-  formatAddressAndPort,
-  formatVirtualServiceKey,
-  type Protocol,
-  type SampledConnection,
-} from '../../ipvs/index.ts';
+import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
+import type { Flow, Interest } from '../../capture/index.ts';
+import { formatVirtualServiceKey, type Protocol } from '../../ipvs/index.ts';
 import type {
   DesiredRealServer,
   DesiredState,
   DesiredVirtualService,
   MarkAllocation,
 } from '../../plan/index.ts';
-import { noConnections, type SampledCounts, type ServerReading } from './server-signs.ts';
 
 /** Finds the IPVS services and real servers of a desired state that traffic belongs to. */
 export class ServiceIndex {
   readonly desired: DesiredState;
+  readonly ownAddresses: ReadonlySet<IpAddress>;
+  readonly scope: Interest['scope'];
   readonly #marksOfVip;
   readonly #marksOfNumber;
 
-  constructor(desired: DesiredState) {
+  constructor(desired: DesiredState, ownAddresses: readonly IpAddress[] = []) {
+    this.ownAddresses = new Set(ownAddresses);
     this.desired = desired;
     const marks = Object.values(desired.allocations.marks);
     this.#marksOfVip = Map.groupBy(marks, ({ vip }) => vip);
     this.#marksOfNumber = Map.groupBy(marks, ({ mark }) => mark);
-  }
-
-  /** Counts connections by service and real server. */
-  countSampled(
-    connections: readonly SampledConnection[],
-  ): ReadonlyMap<string, ReadonlyMap<string, SampledCounts>> {
-    const byService = Map.groupBy(connections, (connection) => this.#serviceOf(connection));
-    return new Map(
-      [...byService].map(([key, ofService]) => {
-        const servers = this.desired.services.get(key)?.realServers;
-        const byServer = Map.groupBy(ofService, ({ rip, serverPort }) => {
-          const server = formatAddressAndPort(rip, serverPort);
-          return servers?.has(server) === true ? server : formatAddressAndPort(rip, 0);
-        });
-        return [key, new Map([...byServer].map(([server, own]) => [server, sumSampled(own)]))];
-      }),
-    );
+    const services = [...desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
+    const guePorts = new Set<number>();
+    for (const { realServers } of services)
+      for (const { config } of realServers.values())
+        if (config.tunnel?.type === 'GUE') guePorts.add(config.tunnel.port);
+    this.scope = {
+      listeners: services.flatMap((service) => this.#listenersOf(service)),
+      guePorts: [...guePorts],
+    };
   }
 
   /** Returns undefined if the service has several. */
@@ -52,12 +42,6 @@ export class ServiceIndex {
 
   hasPortRange(service: DesiredVirtualService): boolean {
     return this.#claimsOf(service).some(({ port, endPort }) => endPort > port);
-  }
-
-  isInRange({ vip, port: at }: SampledConnection): boolean {
-    return (this.#marksOfVip.get(vip) ?? []).some(({ claims }) =>
-      claims.some(({ port, endPort }) => endPort > port && port <= at && at <= endPort),
-    );
   }
 
   vipsOf({ key }: DesiredVirtualService): readonly IpAddress[] {
@@ -81,7 +65,16 @@ export class ServiceIndex {
       : [];
   }
 
-  #serviceOf({ protocol, vip, port }: SampledConnection): string {
+  #listenersOf(service: DesiredVirtualService): Interest['scope']['listeners'] {
+    const { key } = service;
+    const claims = key.kind === 'address' ? [{ ...key, endPort: key.port }] : this.#claimsOf(service);
+    return claims
+      .filter(({ protocol }) => protocol !== 'UDP')
+      .flatMap(({ port, endPort }) => this.vipsOf(service).map((vip) => ({ vip, port, endPort })));
+  }
+
+  /** Returns the key that the service of a connection would have. */
+  serviceOf({ protocol, vip, port }: Pick<Flow, 'vip' | 'port'> & { readonly protocol: Protocol }): string {
     const marked = this.#marksOfVip
       .get(vip)
       ?.filter(({ claims }) =>
@@ -93,17 +86,7 @@ export class ServiceIndex {
   }
 }
 
-function sumSampled(connections: readonly SampledConnection[]): SampledCounts {
-  const counts = { ...noConnections };
-  for (const { phase, isNew } of connections) {
-    if (phase !== 'open') counts[phase]++;
-    // Old connections prove nothing about new clients.
-    if (isNew && phase !== 'halfOpen') counts.completed++;
-  }
-  return counts;
-}
-
-export function familyOf({ key }: DesiredVirtualService): ServerReading['family'] {
+export function familyOf({ key }: DesiredVirtualService): IpFamily {
   return key.kind === 'address' ? ipFamily(key.vip) : key.family;
 }
 
@@ -114,15 +97,15 @@ export function getsClients(server: DesiredRealServer | undefined): server is De
 /** DNS, NTP, HTTP and HTTPS. */
 const respondingPorts: ReadonlySet<string> = new Set(['UDP 53', 'UDP 123', 'TCP 53', 'TCP 80', 'TCP 443']);
 
-/** Whether the port or the health check of a server shows that it responds to its clients. */
+/** Whether the port or the health check of a service shows that it responds to its clients. */
 export function isKnownToRespond(
-  { key: service }: DesiredVirtualService,
-  server: DesiredRealServer,
-  protocol: Protocol | undefined,
+  { key: service, realServers }: DesiredVirtualService,
+  protocol: Protocol,
 ): boolean {
   if (service.kind === 'address' && respondingPorts.has(`${service.protocol} ${service.port}`)) return true;
-  const { target, spec } = server.check?.probe ?? {};
-  if (spec === undefined || target?.port !== server.key.port) return false;
+  const [server] = realServers.values();
+  const { target, spec } = server?.check?.probe ?? {};
+  if (spec === undefined || target?.port !== server?.key.port) return false;
   if (spec.type === 'udp') return spec.settings.expect !== undefined;
   return spec.type === 'dns' || (spec.type === 'http' && protocol === 'TCP');
 }

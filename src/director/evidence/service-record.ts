@@ -1,125 +1,142 @@
+import type { IpAddress } from '../../base/index.ts';
+import type { Flow } from '../../capture/index.ts';
+import { leastShare, listFailed } from './failing-run.ts';
+import { dropStrangers, updateFindings, type Attempt, type Findings } from './findings.ts';
 import {
-  hasReturnedData,
-  isFlooded,
-  readSign,
-  type ServerReading,
-  type TrafficFault,
-} from './server-signs.ts';
+  endOf,
+  hasResponse,
+  isFault,
+  judgeDelivery,
+  judgeHandshake,
+  judgeResponse,
+  type Outcome,
+} from './outcome.ts';
 
-/** The failed connections of one real server since it last served a client. Times are monotonic. */
-interface Doubt {
-  readonly fault: TrafficFault;
-  readonly weight: number;
-  readonly firstMs: number;
-  readonly lastMs: number;
-  readonly isReported: boolean;
+/** A sampled connection, and its real server once that is known. */
+export interface Sample {
+  readonly flow: Flow;
+  server: string | undefined;
+  isNat: boolean;
 }
 
-/** What traffic has shown about one IPVS service. */
-export interface ServiceRecord {
-  /** By `formatRealServerKey`. */
-  readonly doubts: ReadonlyMap<string, Doubt>;
-  /** When a real server last served a client; undefined if none ever has. */
-  readonly servedAtMs: number | undefined;
-  /** When a real server that served clients last had as many half-open connections, as in a SYN flood. */
-  readonly floodedAtMs: number;
-  /** Whether a real server has ever served a client with data, and has ever closed a connection. */
-  readonly hasResponded: boolean;
-  readonly hasClosed: boolean;
-}
+const windowMs = 30_000;
+/** A client may wait this long for a server that hangs. */
+const waitingMs = 90_000;
+const mostRemembered = 64;
+/** This many former clients are more than a stranger brings, and so are three quarters of all. */
+const enoughFormer = 8;
+/** Failures of this time can start a suspicion, which lasts long enough for a finding. */
+const recentMs = 12_000;
+const suspicionMs = 30_000;
 
-export const emptyRecord: ServiceRecord = {
-  doubts: new Map(),
-  servedAtMs: undefined,
-  floodedAtMs: -Infinity,
-  hasResponded: false,
-  hasClosed: false,
-};
+const stages = ['delivery', 'response', 'handshake'] as const;
+type Stage = (typeof stages)[number];
 
-/** Three connections that behave like clients, or six others. */
-const leastWeight = 6;
-/** Failures must span three readings, which a port scan, a restart of a server or a failover does not. */
-const leastSpanMs = 9000;
-/** A flood puts half-open connections on every server, also on one that happens to get no real client for a while. */
-const floodMs = 14_000;
-/** How long a doubt, and a reported fault, last without another failed connection. */
-const doubtMs = 20_000;
-const reportMs = 60_000;
+/** What the sample of connections shows about one IPVS service. Times are monotonic. */
+export class ServiceRecord {
+  samples: Sample[] = [];
+  findings: Findings = new Map();
+  servedAtMs: number | undefined;
+  /** Whether the clients that it has served before fail now. */
+  hasLostClients = false;
+  /** The endpoints of failures that deserve a closer look. */
+  suspects: readonly number[] = [];
+  readonly #byStage = new Map<Stage, Findings>();
+  /** What began before the end of a server's last fault cannot start another. */
+  readonly #recoveredMs = new Map<string | undefined, number>();
+  readonly #servedClients = new Set<IpAddress>();
+  #leastRequestBytes: number | undefined;
+  #suspectUntilMs = -Infinity;
+  /** The share of failures at which the last suspicion came to nothing. */
+  #usualShare = 0;
 
-/** @param readings of the real servers that get new connections, by `formatRealServerKey` */
-export function updateRecord(
-  record: ServiceRecord,
-  readings: ReadonlyMap<string, ServerReading>,
-  nowMs: number,
-): ServiceRecord {
-  let { servedAtMs, floodedAtMs, hasResponded, hasClosed } = record;
-  const doubts = new Map(record.doubts);
-  for (const [server, reading] of readings) {
-    const sign = readSign(reading);
-    // In the counters, a probe that passes cannot be told from a client that is served.
-    if (
-      reading.wasProbed &&
-      !reading.isWholeTable &&
-      reading.sampled.completed === 0 &&
-      sign.kind !== 'failed'
-    )
-      continue;
-    if (isFlooded(reading)) floodedAtMs = nowMs;
-    if (sign.kind === 'served') {
-      if (!disproves(reading, doubts.get(server)?.fault)) continue;
-      servedAtMs = nowMs;
-      hasResponded ||=
-        reading.protocol === 'UDP' || (reading.sampled.halfOpen === 0 && hasReturnedData(reading));
-      hasClosed ||= reading.sampled.closed > 0;
+  /** @param service `responds` is whether its port or check shows that it responds to requests */
+  judge(service: { readonly servers: number; readonly responds: boolean }, nowMs: number): void {
+    for (const sample of this.samples) this.#learn(sample);
+    const leastBytes = this.#leastRequestBytes ?? (service.responds ? 1 : Infinity);
+    let failed: readonly Attempt[] = [];
+    for (const stage of stages) {
+      if (
+        !this.#byStage.has(stage) &&
+        !this.samples.some((one) => isFault(judge(stage, one, leastBytes, nowMs)))
+      )
+        continue;
+      const attempts = this.samples
+        .filter(({ flow, server }) => flow.startMs >= (this.#recoveredMs.get(server) ?? -Infinity))
+        .map((one) => ({
+          flow: one.flow,
+          server: one.server,
+          outcome: judge(stage, one, leastBytes, nowMs),
+          atMs: stage === 'handshake' ? one.flow.startMs : endOf(one.flow),
+        }));
+      this.#judgeStage(stage, attempts, nowMs);
+      failed = failed.concat(listFailed(attempts));
     }
-    if (sign.kind === 'failed') {
-      const { weight = 0, firstMs = nowMs, isReported = false } = doubts.get(server) ?? {};
-      // The counters lag behind the table, so a silent server can look like a failed handshake for one reading.
-      const isSilent = sign.fault === 'HandshakeIncomplete' && reading.growth.packetsOut === 0;
-      const fault = isSilent ? (doubts.get(server)?.fault ?? sign.fault) : sign.fault;
-      doubts.set(server, { fault, weight: weight + sign.weight, firstMs, lastMs: nowMs, isReported });
-    } else if (sign.kind === 'served' || sign.clearsDoubt) doubts.delete(server);
+    if (failed.length + this.findings.size + this.suspects.length + this.#usualShare === 0) return;
+    this.findings = new Map(stages.flatMap((stage) => [...(this.#byStage.get(stage) ?? [])]));
+    const lost = new Set(
+      failed
+        .filter(({ atMs, server }) => server !== undefined && atMs > (this.servedAtMs ?? Infinity))
+        .map(({ flow }) => flow.client),
+    );
+    const isEnough =
+      [...lost].filter((client) => this.#servedClients.has(client)).length >= Math.min(enoughFormer, 0.75 * this.#servedClients.size);
+    this.hasLostClients = this.findings.size > 0 && (this.hasLostClients || (lost.size > 0 && isEnough));
+    this.#suspect(failed, service.servers, nowMs);
   }
-  return reportDoubts({ doubts, servedAtMs, floodedAtMs, hasResponded, hasClosed }, nowMs);
+
+  /** Removes the connections that are too old to count. */
+  expire(nowMs: number, forget: (flow: Flow) => void): void {
+    this.samples = this.samples.filter(({ flow, isNat }) => {
+      const isWaiting =
+        isNat && flow.requestBytes > 0 && flow.clientEndMs === undefined && !hasResponse(flow);
+      const isKept = nowMs - (isNat ? endOf(flow) : flow.startMs) < (isWaiting ? waitingMs : windowMs);
+      if (!isKept) forget(flow);
+      return isKept;
+    });
+    for (const [server, atMs] of this.#recoveredMs)
+      if (nowMs - atMs > waitingMs) this.#recoveredMs.delete(server);
+  }
+
+  #learn({ flow, server }: Sample): void {
+    if (!flow.isEstablished || (flow.isForwardingSeen && server === undefined)) return;
+    if (flow.plainSeenMs > 0 && hasResponse(flow))
+      this.#leastRequestBytes = Math.min(this.#leastRequestBytes ?? Infinity, flow.requestBytes);
+    if (flow.startMs <= (this.servedAtMs ?? -Infinity)) return;
+    this.servedAtMs = flow.startMs;
+    this.hasLostClients = false;
+    this.#servedClients.add(flow.client);
+    if (this.#servedClients.size <= mostRemembered) return;
+    const [oldest = flow.client] = this.#servedClients;
+    this.#servedClients.delete(oldest);
+  }
+
+  #judgeStage(stage: Stage, attempts: readonly Attempt[], nowMs: number): void {
+    const before = this.#byStage.get(stage) ?? new Map<string, never>();
+    const counted =
+      stage === 'handshake' ? dropStrangers(attempts, (client) => this.#servedClients.has(client)) : attempts;
+    const after = updateFindings(before, counted, nowMs);
+    for (const server of before.keys()) if (!after.has(server)) this.#recoveredMs.set(server, nowMs);
+    if (after.size > 0) this.#byStage.set(stage, after);
+    else this.#byStage.delete(stage);
+  }
+
+  #suspect(failed: readonly Attempt[], servers: number, nowMs: number): void {
+    const recent = failed.filter(({ atMs }) => nowMs - atMs < recentMs);
+    const share =
+      recent.length / Math.max(1, this.samples.filter(({ flow }) => nowMs - flow.startMs < recentMs).length);
+    if (this.findings.size === 0 && nowMs < this.#suspectUntilMs) return;
+    const isOver = this.findings.size === 0 && this.suspects.length > 0;
+    this.#usualShare = isOver ? share : Math.min(this.#usualShare, 2 * share);
+    const isUnusual = share > this.#usualShare + leastShare / 2 / servers;
+    if (isUnusual && this.findings.size === 0) this.#suspectUntilMs = nowMs + suspicionMs;
+    const endpoints = new Set([...failed.slice(-2).map(({ flow }) => flow.endpoint), ...this.suspects]);
+    this.suspects = isUnusual || this.findings.size > 0 ? [...endpoints].slice(0, 2) : [];
+  }
 }
 
-/** A completed handshake says nothing against a fault that comes after it. */
-function disproves(reading: ServerReading, fault: TrafficFault | undefined): boolean {
-  const hasClosed = reading.sampled.closed > 0;
-  if (fault === 'EmptyResponses') return hasReturnedData(reading) || (hasClosed && !reading.expectsResponses);
-  return hasClosed || fault !== 'ResponsesStalled';
-}
-
-function reportDoubts(record: ServiceRecord, nowMs: number): ServiceRecord {
-  const { servedAtMs = -Infinity, floodedAtMs } = record;
-  // While no server serves, their failures add up, because few clients give each of many servers very few.
-  const since = [...record.doubts.values()].filter(({ firstMs }) => firstMs > servedAtMs);
-  const isAllFailing = isEnough({
-    weight: since.reduce((sum, { weight }) => sum + weight, 0),
-    firstMs: since.reduce((first, { firstMs }) => Math.min(first, firstMs), Infinity),
-    lastMs: since.reduce((last, { lastMs }) => Math.max(last, lastMs), -Infinity),
-  });
-  const doubts = [...record.doubts].map(([server, doubt]): [string, Doubt] => {
-    const isFlood = doubt.fault === 'HandshakeIncomplete' && nowMs - floodedAtMs < floodMs;
-    const isDue = !isFlood && (isEnough(doubt) || (isAllFailing && doubt.firstMs > servedAtMs));
-    return [server, isDue ? { ...doubt, isReported: true } : doubt];
-  });
-  return { ...record, doubts: new Map(doubts) };
-}
-
-function isEnough({ weight, firstMs, lastMs }: Pick<Doubt, 'weight' | 'firstMs' | 'lastMs'>): boolean {
-  return weight >= leastWeight && lastMs - firstMs >= leastSpanMs;
-}
-
-/** Forgets servers that get no new connections, and failures that have not recurred. */
-export function expireRecord(
-  record: ServiceRecord,
-  getsClients: (server: string) => boolean,
-  nowMs: number,
-): ServiceRecord {
-  const kept = [...record.doubts].filter(
-    ([server, { lastMs, isReported }]) =>
-      getsClients(server) && nowMs - lastMs <= (isReported ? reportMs : doubtMs),
-  );
-  return kept.length === record.doubts.size ? record : { ...record, doubts: new Map(kept) };
+function judge(stage: Stage, { flow, isNat }: Sample, leastRequestBytes: number, nowMs: number): Outcome {
+  if (stage === 'handshake') return judgeHandshake(flow, isNat, nowMs);
+  if (!isNat) return 'unclear';
+  return stage === 'response' ? judgeResponse(flow, leastRequestBytes, nowMs) : judgeDelivery(flow, nowMs);
 }

@@ -1,190 +1,175 @@
 import type { IpAddress } from '../../base/index.ts';
-import {
-  listNewConnections,
-  type ConnectionSample,
-  type ObservedRealServer,
-  type TrafficStats,
-} from '../../ipvs/index.ts';
-import type { DesiredState, DesiredVirtualService } from '../../plan/index.ts';
+import { ConnectionSampler, type Flow, type SamplerOptions } from '../../capture/index.ts';
+import type { DesiredVirtualService } from '../../plan/index.ts';
+import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
-import { ScanFilter } from './scan-filter.ts';
-import {
-  growthOf,
-  noConnections,
-  type Growth,
-  type SampledCounts,
-  type ServerReading,
-} from './server-signs.ts';
-import { emptyRecord, expireRecord, updateRecord, type ServiceRecord } from './service-record.ts';
-import { familyOf, getsClients, isKnownToRespond, type ServiceIndex } from './service-index.ts';
+import { DatagramRecord } from './datagram-record.ts';
+import { findServer, isUnplaced, placeByCounters, type Surroundings } from './find-server.ts';
+import type { Findings } from './findings.ts';
+import { ServerCounters } from './server-counters.ts';
+import { familyOf, isKnownToRespond, type ServiceIndex } from './service-index.ts';
+import { ServiceRecord, type Sample } from './service-record.ts';
 
-export interface KernelTraffic extends Pick<HostTraffic, 'observeServiceStats' | 'observeRealServerStats'> {
-  /** Returns undefined if the connection table cannot be read. */
-  sampleConnections(): Promise<ConnectionSample | undefined>;
-  listOwnAddresses(): readonly IpAddress[];
-  /** Returns a text that changes with every packet of any service, or undefined if it cannot be read. */
-  readTotals(): string | undefined;
-  /** Whether a probe through the VIP has ended or begun within this time. */
-  wasProbed(service: string, realServer: string, withinMs: number): boolean;
+export interface TrafficWatchOptions extends SamplerOptions {
+  readonly traffic: Pick<HostTraffic, 'observeRealServerStats' | 'observeNeighbours' | 'countSentPackets'>;
+  readonly files: Pick<ConnectionFiles, 'readStats'>;
 }
 
-interface WatchedService {
-  /** The counters of the service when its servers were last read, or when it was first seen. */
-  stats: TrafficStats | undefined;
-  /** Undefined until they are read, unless all their counters are known to start at 0. */
-  servers: ReadonlyMap<string, ObservedRealServer> | undefined;
-  readAtMs: number;
-  record: ServiceRecord;
+export interface TrafficRecord {
+  readonly findings: Findings;
+  readonly servedAtMs: number | undefined;
+  readonly hasLostClients?: boolean;
 }
 
-interface ActiveService {
-  readonly key: string;
-  readonly service: DesiredVirtualService;
-  readonly watched: WatchedService;
-  readonly stats: TrafficStats;
-  readonly growth: Growth | undefined;
-}
+const judgeMs = 2400;
+/** A host that sends more packets a second samples them only on suspicion, and during a survey. */
+const busyRate = 2000;
+const surveyMs = 5000;
+const surveyEveryMs = 60_000;
 
-/** Reading a service costs about as much as this many of its real servers. */
-const serviceCost = 3;
-/** The real servers that one reading may cover, which bounds its CPU time. The others wait for their turn. */
-const readingCost = 2000;
-
-/** The time between two readings, and the two seconds by which the kernel's counters lag. */
-const probedMs = 7000;
-
-/** Of IPv6 and TCP. */
-const largestHeaderBytes = 80;
-
-const emptySample: ConnectionSample = { entries: new Map(), isWholeTable: true };
-
-/** Whether a NAT service has returned so little that one of its servers may be silent, refuse, or send no data. */
-function lacksResponses({ packetsOut, bytesOut }: Growth): boolean {
-  return bytesOut <= packetsOut * largestHeaderBytes;
-}
-
-/** Follows the counters of IPVS and a sample of its connections, and keeps a record of each service. */
+/** Keeps a record of each service, from a sample of its connections and from the counters of IPVS. */
 export class TrafficWatch {
-  readonly #kernel: KernelTraffic;
-  readonly #scans = new ScanFilter();
-  #services = new Map<string, WatchedService>();
-  #sample: ConnectionSample | undefined;
-  /** The totals at the last reading that found no new client. */
-  #idleTotals: string | undefined;
+  readonly counters: ServerCounters;
+  readonly #options: TrafficWatchOptions;
+  readonly #sampler: ConnectionSampler;
+  readonly #records = new Map<string, ServiceRecord>();
+  readonly #datagrams = new Map<string, DatagramRecord>();
+  #index: ServiceIndex | undefined;
+  #focus: readonly number[] = [];
+  #judgedMs = -Infinity;
+  #admittedMs = -Infinity;
+  #totals: string | undefined;
+  #sent = { packets: 0, atMs: -Infinity, isBusy: false };
 
-  constructor(kernel: KernelTraffic) {
-    this.#kernel = kernel;
+  constructor(options: TrafficWatchOptions) {
+    this.#options = options;
+    this.counters = new ServerCounters(options.traffic);
+    this.#sampler = new ConnectionSampler(options, (flow) => this.#admit(flow));
   }
 
-  recordOf(service: string): ServiceRecord {
-    return this.#services.get(service)?.record ?? emptyRecord;
+  get obstacle(): string | undefined {
+    return this.#sampler.obstacle;
+  }
+
+  recordOf(service: string): TrafficRecord | undefined {
+    return this.#records.get(service) ?? this.#datagrams.get(service);
+  }
+
+  /** @returns the time until the next call, and whether findings may have changed @throws LvsError */
+  sample(index: ServiceIndex, nowMs: number): { readonly pauseMs: number; readonly hasNews: boolean } {
+    this.#index = index;
+    const hasOutgoing = this.#focus.length > 0 || (nowMs - this.#admittedMs < surveyEveryMs && (!this.#sent.isBusy || nowMs % surveyEveryMs < surveyMs));
+    const pauseMs = this.#sampler.read({ scope: index.scope, focus: this.#focus, hasOutgoing });
+    if (nowMs + pauseMs - this.#judgedMs < judgeMs) return { pauseMs, hasNews: false };
+    this.#judgedMs = nowMs;
+    const hadFocus = this.#focus.length > 0;
+    this.#judge(index, nowMs);
+    return { pauseMs: !hadFocus && this.#focus.length > 0 ? 0 : pauseMs, hasNews: hadFocus };
   }
 
   /** @throws LvsError when the kernel cannot be read */
-  async read(index: ServiceIndex, nowMs: number): Promise<void> {
-    const totals = this.#kernel.readTotals();
-    const active = totals !== undefined && totals === this.#idleTotals ? [] : this.#listActive(index);
-    this.#idleTotals = active.length === 0 ? totals : undefined;
-    if (active.length > 0 || this.#sample === undefined) await this.#readActive(active, index, nowMs);
-    this.#expire(index.desired, nowMs);
-  }
-
-  /** Lists the services that have got new clients. */
-  #listActive(index: ServiceIndex): readonly ActiveService[] {
-    const isFirst = this.#sample === undefined;
-    const before = this.#services;
-    const all = this.#kernel.observeServiceStats();
-    this.#services = new Map();
-    const active: ActiveService[] = [];
-    for (const [key, service] of index.desired.services) {
-      const stats = all.get(key);
-      if (stats === undefined || service.isForProbes === true) continue;
-      // What happened before this process started is of unknown age.
-      const isUsed = isFirst && stats.packetsIn > 0n;
-      const watched = before.get(key) ?? {
-        stats: isUsed ? stats : undefined,
-        servers: isUsed ? undefined : new Map(),
-        readAtMs: -Infinity,
-        record: emptyRecord,
-      };
-      this.#services.set(key, watched);
-      // A UDP client may reuse its entry in the table.
-      const counter = index.protocolOf(service) === 'UDP' ? 'packetsIn' : 'connections';
-      if (stats[counter] !== (watched.stats?.[counter] ?? 0n) || watched.servers === undefined)
-        active.push({ key, service, watched, stats, growth: growthOf(watched.stats, stats) });
+  readCounters(index: ServiceIndex, nowMs: number): void {
+    const { services } = index.desired;
+    const packets = this.#options.traffic.countSentPackets();
+    this.#sent = {
+      packets,
+      atMs: nowMs,
+      isBusy: packets - this.#sent.packets > (busyRate * (nowMs - this.#sent.atMs)) / 1000,
+    };
+    for (const [key, record] of this.#datagrams) {
+      if (services.has(key)) record.expire(nowMs);
+      else this.#datagrams.delete(key);
     }
-    return active;
-  }
-
-  async #readActive(active: readonly ActiveService[], index: ServiceIndex, nowMs: number): Promise<void> {
-    const before = this.#sample;
-    const sample = (await this.#kernel.sampleConnections()) ?? { ...emptySample, isWholeTable: false };
-    this.#sample = sample;
-    const own = new Set(this.#kernel.listOwnAddresses());
-    // Probes through the VIP are no clients. A client on this host has the VIP as its address.
-    const ofClients = (before === undefined ? [] : listNewConnections(before, sample)).filter(
-      ({ client, vip }) => client === vip || !own.has(client),
-    );
-    const sampled = index.countSampled(this.#scans.filter(ofClients, (one) => index.isInRange(one), nowMs));
-    const isSuspect = ({ key, watched, growth }: ActiveService): boolean =>
-      watched.record.doubts.size > 0 ||
-      (growth !== undefined && (watched.stats?.packetsOut ?? 0n) > 0n && lacksResponses(growth)) ||
-      [...(sampled.get(key)?.values() ?? [])].some(
-        ({ completed, halfOpen, abandoned }) => (completed === 0 && halfOpen > 0) || abandoned > 0,
+    const totals = `${services.size} ${this.#options.files.readStats() ?? nowMs}`;
+    if (totals === this.#totals) return;
+    this.#totals = totals;
+    const wanted = [...services]
+      .filter(([key, service]) =>
+        index.protocolOf(service) === 'UDP'
+          ? service.isForProbes !== true
+          : (this.#records.get(key)?.suspects.length ?? 0) > 0,
       );
-    // Suspects go first, but only by a few readings, so that lasting faults do not hide new ones.
-    const due = active.map((one) => ({ one, atMs: one.watched.readAtMs - (isSuspect(one) ? 60_000 : 0) }));
-    let cost = 0;
-    for (const { one } of due.toSorted((a, b) => (a.atMs === b.atMs ? 0 : a.atMs - b.atMs))) {
-      if (cost >= readingCost) break;
-      cost += serviceCost + one.service.realServers.size;
-      const isWholeTable = sample.isWholeTable && before?.isWholeTable === true;
-      this.#readServers(one, { index, sampled: sampled.get(one.key), isWholeTable }, nowMs);
+    for (const [key, service] of this.counters.read(new Map(wanted), nowMs)) {
+      const samples = this.#records.get(key)?.samples;
+      if (samples === undefined) this.#countDatagrams(key, service, index, nowMs);
+      else {
+        this.#place(samples, service, this.#lookAround(index));
+        for (const [sample, server] of placeByCounters(samples, this.counters.growthOf(key), nowMs))
+          assign(sample, server, service);
+      }
     }
   }
 
-  #readServers(
-    { key, service, watched, stats }: ActiveService,
-    seen: {
-      readonly index: ServiceIndex;
-      readonly sampled: ReadonlyMap<string, SampledCounts> | undefined;
-      readonly isWholeTable: boolean;
-    },
-    nowMs: number,
-  ): void {
-    const servers = this.#kernel.observeRealServerStats(service.key);
-    const protocol = seen.index.protocolOf(service);
-    const hasPortRange = seen.index.hasPortRange(service);
-    const readings = new Map<string, ServerReading>();
-    for (const [name, observed] of watched.servers === undefined ? [] : servers) {
-      const server = service.realServers.get(name);
-      const growth = observed.stats && growthOf(watched.servers?.get(name)?.stats, observed.stats);
-      if (growth === undefined || !getsClients(server)) continue;
-      readings.set(name, {
-        protocol,
-        family: familyOf(service),
-        isNat: observed.config.forwarding === 'NAT',
-        expectsResponses:
-          !hasPortRange && (watched.record.hasResponded || isKnownToRespond(service, server, protocol)),
-        closesConnections: watched.record.hasClosed,
-        hasPortRange,
-        wasProbed: this.#kernel.wasProbed(key, name, probedMs),
-        growth,
-        sampled: seen.sampled?.get(name) ?? noConnections,
-        isWholeTable: seen.isWholeTable,
-      });
-    }
-    watched.record = updateRecord(watched.record, readings, nowMs);
-    watched.stats = stats;
-    watched.servers = servers;
-    watched.readAtMs = nowMs;
+  close(): void {
+    this.#sampler.close();
   }
 
-  #expire({ services }: DesiredState, nowMs: number): void {
-    for (const [key, watched] of this.#services) {
-      if (watched.record.doubts.size === 0) continue;
-      const servers = services.get(key)?.realServers;
-      watched.record = expireRecord(watched.record, (server) => getsClients(servers?.get(server)), nowMs);
-    }
+  #admit(flow: Flow): boolean {
+    const key = this.#index?.serviceOf(flow);
+    const [first] = this.#index?.desired.services.get(key ?? '')?.realServers.values() ?? [];
+    // Our probes return to this host on the path to its own pods.
+    if (key === undefined || first === undefined || this.#index?.ownAddresses.has(flow.client)) return false;
+    let record = this.#records.get(key);
+    if (record === undefined) this.#records.set(key, (record = new ServiceRecord()));
+    this.#admittedMs = flow.startMs;
+    record.samples.push({ flow, server: undefined, isNat: first.config.forwarding === 'NAT' });
+    return true;
   }
+
+  #judge(index: ServiceIndex, nowMs: number): void {
+    const host = this.#lookAround(index);
+    for (const [key, record] of this.#records) {
+      const service = index.desired.services.get(key);
+      record.expire(service === undefined ? Infinity : nowMs, (flow) => this.#sampler.forget(flow));
+      if (service === undefined) this.#records.delete(key);
+      else {
+        this.#place(record.samples, service, host);
+        record.judge(
+          { servers: service.realServers.size, responds: isKnownToRespond(service, 'TCP') },
+          nowMs,
+        );
+      }
+    }
+    // New suspects go first, so that lasting faults do not hide them.
+    this.#focus = [...this.#records.values()].filter(({ suspects }) => suspects.length > 0)
+      .toSorted((a, b) => a.findings.size - b.findings.size)
+      .flatMap(({ suspects }) => suspects);
+  }
+
+  #place(samples: readonly Sample[], service: DesiredVirtualService, host: Surroundings): void {
+    for (const sample of samples)
+      if (isUnplaced(sample)) assign(sample, findServer(sample.flow, service, host), service);
+  }
+
+  #lookAround({ ownAddresses }: ServiceIndex): Surroundings {
+    let byMac: ReadonlyMap<number, readonly { readonly ip: IpAddress }[]> | undefined;
+    return {
+      isOwn: (ip) => ownAddresses.has(ip),
+      neighboursAt: (mac) => {
+        byMac ??= Map.groupBy(this.#options.traffic.observeNeighbours(), ({ hardwareAddress }) =>
+          Number.parseInt(hardwareAddress.replaceAll(':', ''), 16),
+        );
+        return byMac.get(mac)?.map(({ ip }) => ip) ?? [];
+      },
+    };
+  }
+
+  #countDatagrams(key: string, service: DesiredVirtualService, index: ServiceIndex, nowMs: number): void {
+    const record = this.#datagrams.get(key) ?? new DatagramRecord();
+    this.#datagrams.set(key, record);
+    const facts = { family: familyOf(service), responds: isKnownToRespond(service, 'UDP') };
+    for (const [server, growth] of this.counters.growthOf(key))
+      // Most ports of a range are silent on purpose.
+      if (
+        service.realServers.get(server)?.config.forwarding === 'NAT' &&
+        (growth.packetsOut > 0 || !index.hasPortRange(service))
+      )
+        record.add(server, growth, facts, nowMs);
+  }
+}
+
+function assign(sample: Sample, server: string | undefined, { realServers }: DesiredVirtualService): void {
+  if (server === undefined) return;
+  sample.server = server;
+  sample.isNat = realServers.get(server)?.config.forwarding === 'NAT';
 }

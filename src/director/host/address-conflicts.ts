@@ -37,6 +37,7 @@ interface Holder {
 export class AddressConflicts {
   readonly #link: Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>;
   readonly #isAsking: boolean;
+  readonly #observeNeighbours: Link['observeNeighbours'];
   readonly #inquiries = new Map<string, Inquiry>();
   readonly #bound = new Map<IpAddress, VipBinding>();
   /** Addresses that another host held, and that a new probe found free. */
@@ -54,7 +55,9 @@ export class AddressConflicts {
   constructor(
     link: Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>,
     isAsking = true,
+observeNeighbours: Link['observeNeighbours'] = () => [],
   ) {
+this.#observeNeighbours = observeNeighbours;
     this.#link = link;
     this.#isAsking = isAsking;
   }
@@ -71,8 +74,12 @@ export class AddressConflicts {
 
   /** The `addressesOfOthers`, plus the VIPs that this director holds and another host claims. */
   get contested(): readonly ContestedVip[] {
+    if (this.#taken.size + this.#claims.size === 0) return [];
+    const hosts = Map.groupBy(this.#observeNeighbours(), ({ hardwareAddress }) => hardwareAddress);
     const describe = (holders: ReadonlyMap<IpAddress, Holder>, isHeld: boolean): readonly ContestedVip[] =>
-      [...holders].map(([ip, { hardwareAddress }]) => ({ ip, hardwareAddress, isHeld }));
+      [...holders].map(([ip, { hardwareAddress }]) => {
+const neighbours = hosts.get(hardwareAddress)?.map((one) => one.ip);
+return { ip, hardwareAddress, isHeld, ...(neighbours && { neighbours }) };});
     return [...describe(this.#taken, false), ...describe(this.#claims, true)];
   }
 

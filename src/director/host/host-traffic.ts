@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import type { IpAddress } from '../../base/index.ts';
 import {
   procServiceName,
   type ObservedRealServer,
@@ -5,7 +7,7 @@ import {
   type TrafficStats,
   type VirtualServiceKey,
 } from '../../ipvs/index.ts';
-import { passedPorts, type PacketRules } from '../../host-network/index.ts';
+import { passedPorts, type Link, type PacketRules } from '../../host-network/index.ts';
 import type { HostOptions } from './host-state.ts';
 import type { KernelTable } from './kernel-table.ts';
 import { PassedConnections, type MovedPort } from './passed-connections.ts';
@@ -31,6 +33,24 @@ export class HostTraffic {
 
   observeRealServerStats(service: VirtualServiceKey): ReadonlyMap<string, ObservedRealServer> {
     return this.#options.client.observeRealServers(service, { stats: true });
+  }
+
+  observeNeighbours(): ReturnType<Link['observeNeighbours']> {
+    return this.#options.link.observeNeighbours();
+  }
+
+  listUnresolved(): readonly IpAddress[] {
+    return this.#options.link.listUnresolved();
+  }
+
+  /** Sums the packets that all interfaces have ever sent. Returns 0 without /proc/net/dev. */
+  countSentPackets(): number {
+    try {
+      const counts = readFileSync('/proc/net/dev', 'latin1').matchAll(/: *(?:\d+ +){9}(\d+)/g);
+      return [...counts].reduce((sum, [, packets]) => sum + Number(packets), 0);
+    } catch {
+      return 0;
+    }
   }
 
   /** Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs. */

@@ -3,7 +3,8 @@ import type { Clock, Logger, Timers } from '../../base/index.ts';
 import type { ListenAddress } from '../../http-server/index.ts';
 import { ReportPoller } from '../../load-sources/index.ts';
 import type { VipBinding } from '../../host-network/index.ts';
-import type { Libc } from '../../netlink/index.ts';
+import { openPacketRing } from '../../capture/index.ts';
+import { loadLibc, type Libc } from '../../netlink/index.ts';
 import type { StatsQuery } from '../../overview/index.ts';
 import { Peers, readKeyFile, type KeyReading } from '../../peers/index.ts';
 import { TransitionLog } from '../../runtime/index.ts';
@@ -279,7 +280,7 @@ function openStatusReporter(
 }
 
 function openEvidenceWatch(
-  { configuration, clock, timers, logger }: ActiveDirectorOptions,
+  { configuration, clock, timers, logger, libc = loadLibc() }: ActiveDirectorOptions,
   parts: {
     readonly host: Host;
     readonly statusReporter: StatusReporter;
@@ -291,6 +292,7 @@ function openEvidenceWatch(
   const evidence = new EvidenceWatch({
     traffic: host.traffic,
     files: openConnectionFiles(),
+    openRing: () => openPacketRing(libc),
     conntrackLimit: new ConntrackLimit(configuration, logger),
     clock,
     timers,

@@ -10,7 +10,7 @@ import {
 } from '../../api/index.ts';
 import { compareIpAddresses, formatTime, type IpAddress } from '../../base/index.ts';
 import { isOwnAddress } from '../../host-network/index.ts';
-import { reportVipFaults, type DesiredState } from '../../plan/index.ts';
+import { findDirectServer, reportVipFaults, type DesiredState } from '../../plan/index.ts';
 import type { ChangeFailure } from '../host/apply.ts';
 import type { ObservedVersions } from '../source/desired-source.ts';
 import type { KernelFacts } from '../host/host-state.ts';
@@ -208,13 +208,13 @@ function listReleasing({ host, ledger, desired }: ReconcileResult): readonly IpA
 }
 
 /** Lists addresses in use by other hosts: VIPs that this director holds or wanted, and routers inside AddressPools. */
-function listAddressesInUse({ contested, host, view }: ReconcileResult): DirectorReport['addressesInUse'] {
+function listAddressesInUse({ contested, desired, host, view }: ReconcileResult): DirectorReport['addressesInUse'] {
   const pools = view.resources.addressPools.flatMap(({ spec }) => spec.addresses);
   const routers = host.nextHops.filter((ip) =>
     pools.some(({ first, last }) => compareIpAddresses(first, ip) <= 0 && compareIpAddresses(ip, last) <= 0),
   );
   return [
-    ...contested.map(({ ip, hardwareAddress, isHeld }) => ({ ip, hardwareAddress, bound: isHeld })),
+    ...contested.map((one) => ({ ip: one.ip, hardwareAddress: one.hardwareAddress, bound: one.isHeld, ...findDirectServer(desired, one) })),
     ...routers.map((ip) => ({ ip, bound: false })),
   ];
 }

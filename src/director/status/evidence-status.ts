@@ -1,5 +1,10 @@
-import { formatObjectRef, type UndatedCondition, type DirectorUnservedService } from '../../api/index.ts';
-import { conntrackFullMessage, noEvidence, type Evidence } from '../evidence/evidence.ts';
+import {
+  clientFaults,
+  formatObjectRef,
+  type UndatedCondition,
+  type DirectorUnservedService,
+} from '../../api/index.ts';
+import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from '../evidence/evidence.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { VirtualServiceStatus } from './director-status.ts';
 import type { ReconcileResult } from './status-parts.ts';
@@ -7,29 +12,25 @@ import type { ReconcileResult } from './status-parts.ts';
 /** The reasons of the director's condition `ClientsServed`. The first only repeats the problems of services. */
 export const clientsFailing = 'ClientsFailing';
 export const conntrackFull = 'ConntrackFull';
-
-const evidenceReasons: Readonly<Record<Evidence['servers'][number]['reason'], true>> = {
-  NoResponse: true,
-  ConnectionsRefused: true,
-  HandshakeIncomplete: true,
-  EmptyResponses: true,
-  ResponsesStalled: true,
-  VipProbeFailed: true,
-};
+export const notObserved = 'NotObserved';
 
 export function isEvidenceReason(reason: string): boolean {
-  return Object.hasOwn(evidenceReasons, reason);
+  return clientFaults.some((fault) => fault === reason);
 }
 
-/** Returns undefined while no client is seen to fail. */
+/** Returns undefined while the director watches and sees no client fail. */
 export function describeClientsServed({
   services,
   isConntrackFull,
+  obstacle,
 }: Evidence): UndatedCondition<'ClientsServed'> | undefined {
   const failed = { type: 'ClientsServed', status: 'False' } as const;
   if (isConntrackFull) return { ...failed, reason: conntrackFull, message: conntrackFullMessage };
   const [first] = services;
-  if (first === undefined) return undefined;
+  if (first === undefined)
+    return obstacle === undefined
+      ? undefined
+      : { ...failed, status: 'Unknown', reason: notObserved, message: describeObstacle(obstacle) };
   const more = services.size > 1 ? ' Clients of other VirtualServices fail too.' : '';
   return { ...failed, reason: clientsFailing, message: `${first[0]}: ${first[1].message}${more}` };
 }

@@ -122,6 +122,15 @@ export function decodeNeighbour(message: MessageReader): Neighbour | undefined {
     : { ip, linkIndex: message.i32(4), hardwareAddress };
 }
 
+/** @returns the address of a neighbour that has been asked in vain */
+export function decodeUnresolved(message: MessageReader): IpAddress | undefined {
+  const isIp = message.type === RTM_NEWNEIGH && [AF_INET, AF_INET6].includes(message.u8(0));
+  if (!isIp || (message.u16(8) & (NUD_INCOMPLETE | NUD_FAILED)) === 0) return undefined;
+  const attributes = message.attributes(NDMSG_LENGTH, 'RTM_NEWNEIGH');
+  while (attributes.next()) if (attributes.type === NDA_DST) return ipFromBytes(attributes.bytes('NDA_DST'));
+  return undefined;
+}
+
 interface Paths {
   /** The next hops that are addresses of the route's own family. */
   readonly hops: IpAddress[];

@@ -24,11 +24,13 @@ import {
 import {
   decodeNeighbour,
   decodeRoute,
+  decodeUnresolved,
   deleteNeighbourRequest,
   listNeighboursRequest,
   listRoutesRequest,
   probeNeighbourRequest,
   resolveNeighbourRequest,
+  type Neighbour,
 } from './neighbour-codec.ts';
 import { RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK } from './rtnetlink-uapi.ts';
 import { rtnetlinkNames } from './debug-names.ts';
@@ -229,6 +231,14 @@ export class RouteClient {
         return hardwareAddress === undefined ? [] : [[binding, hardwareAddress] as const];
       }),
     );
+  }
+
+  listAllNeighbours(): readonly Neighbour[] {
+    return this.#connection.dump(listNeighboursRequest, decodeNeighbour);
+  }
+
+  listUnresolved(): readonly IpAddress[] {
+    return this.#connection.dump(listNeighboursRequest, decodeUnresolved);
   }
 
   listRoutes(): ObservedRoutes {

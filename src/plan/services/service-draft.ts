@@ -97,6 +97,7 @@ function draft({ resource, owner, key, vips, ports }: DraftInput): ServiceDraft 
       owner,
       drain: { timeoutMs: timeoutSeconds * 1000, settleMs: settleSeconds * 1000, udpMs: udpSeconds * 1000 },
       policy: healthPolicyOf(resource.spec),
+      ...(resource.spec.ignoredClientFaults && { ignoredClientFaults: resource.spec.ignoredClientFaults }),
       realServers: new Map(),
     },
   };

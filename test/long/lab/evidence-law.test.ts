@@ -1,5 +1,5 @@
 /**
- * The law: 30 s after a mistake that a director can observe, a service has a problem exactly if its clients fail, and
+ * The law: 30 s after a mistake that a busy director can observe, a service has a problem exactly if its clients fail, and
  * none after the repair. `LVS_EVIDENCE_SEEDS=1-100` selects other seeds.
  */
 import assert from 'node:assert/strict';
@@ -118,6 +118,8 @@ const mistakes: readonly (readonly [
     'echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter',
     'echo 0 >/proc/sys/net/ipv4/conf/all/rp_filter',
   ],
+  ['a firewall against new connections', 'server', 'iptables-legacy -A INPUT -p tcp --syn -s 192.0.2.200 -j DROP', 'iptables-legacy -F INPUT'],
+  ['a filter against neighbour discovery', 'server', 'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1', 'ip6tables-legacy -F INPUT'],
   ['an application that hangs', 'server', 'true', 'true', 'hangs'],
   ['a proxy that closes every connection', 'server', 'true', 'true', 'closes'],
   [
@@ -143,6 +145,7 @@ suite('a service has a problem exactly if its clients fail', () => {
   let site: EvidenceSite;
   before(async () => {
     site = await EvidenceSite.start();
+    await site.makeBusy(20_000);
     await site.knock(site.services, 10);
   });
   after(() => site.close());

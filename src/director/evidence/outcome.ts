@@ -1,0 +1,72 @@
+import type { ClientFault } from '../../api/index.ts';
+import type { Flow } from '../../capture/index.ts';
+
+export type TrafficFault = Exclude<ClientFault, 'VipProbeFailed'>;
+
+/** `pending` will still change, and `unclear` says nothing about the server. */
+export type Outcome = TrafficFault | 'served' | 'pending' | 'unclear';
+
+/** A client repeats a lost SYN after a second. */
+export const handshakeMs = 2500;
+/** A client that leaves sooner has not waited for a response. */
+const patienceMs = 700;
+/** The time for the last packets of a connection. */
+const closingMs = 1500;
+
+export function isFault(outcome: Outcome): outcome is TrafficFault {
+  return outcome !== 'served' && outcome !== 'pending' && outcome !== 'unclear';
+}
+
+/** @param isNat whether responses pass the director */
+export function judgeHandshake(flow: Flow, isNat: boolean, nowMs: number): Outcome {
+  const { reply, isSynRepeated } = flow;
+  if (flow.controlSeenMs < handshakeMs) return 'unclear';
+  if (flow.isEstablished) return 'served';
+  // Scanners and some monitors reset the SYN-ACK.
+  if (flow.isResetByClient || (flow.isBare && !isSynRepeated)) return 'unclear';
+  if (reply === 'refused' && isNat && flow.forwardedTo !== undefined) return 'ConnectionsRefused';
+  if (nowMs - flow.startMs < handshakeMs) return 'pending';
+  if (isNat && reply !== 'passed' && flow.isForwardingSeen) return 'NoResponse';
+  if (isSynRepeated) return 'HandshakeIncomplete';
+  // Where the ACK would not be seen, a client that stops sending SYNs has most likely got its reply.
+  if (flow.plainSeenMs < handshakeMs) return 'served';
+  return reply === 'passed' ? 'unclear' : 'HandshakeIncomplete';
+}
+
+export function hasResponse({ protocol, receivedBytes, hasServerFin, isForwardingSeen }: Flow): boolean {
+  return protocol === 'TCP' && receivedBytes > (hasServerFin || !isForwardingSeen ? 1 : 0);
+}
+
+/** When the first side has closed the connection, or else when it began. */
+export function endOf({ startMs, clientEndMs, serverEndMs }: Flow): number {
+  return startMs + Math.min(clientEndMs ?? serverEndMs ?? 0, serverEndMs ?? Infinity);
+}
+
+/** Judges whether a NAT server responds at all. @param leastRequestBytes the shortest request that gets a response */
+export function judgeResponse(flow: Flow, leastRequestBytes: number, nowMs: number): Outcome {
+  const { clientEndMs = Infinity, serverEndMs = Infinity } = flow;
+  if (hasResponse(flow)) return 'served';
+  if (!isEndSeen(flow) || flow.responseBytes > 1) return 'unclear';
+  if (nowMs - endOf(flow) < closingMs) return 'pending';
+  const isHung = flow.isForwardingSeen && serverEndMs === Infinity && !flow.isResetByClient;
+  // Without outgoing packets, a server that has closed first looks like a client that has not waited.
+  const hasWaited = clientEndMs >= patienceMs || flow.isEndedByServer || !flow.isForwardingSeen;
+  if (hasWaited && (isHung || flow.requestBytes >= leastRequestBytes)) return 'EmptyResponses';
+  return leastRequestBytes === Infinity ? 'served' : 'unclear';
+}
+
+/** Judges whether all that a NAT server has sent arrives. A client that leaves a working stream resets what follows. */
+export function judgeDelivery(flow: Flow, nowMs: number): Outcome {
+  const { clientEndMs = Infinity } = flow;
+  if (!isEndSeen(flow) || clientEndMs + closingMs > flow.plainSeenMs) return 'unclear';
+  if (flow.isResetByClient || flow.responseBytes <= flow.receivedBytes + 1) return 'served';
+  return nowMs - flow.startMs - clientEndMs < closingMs ? 'pending' : 'ResponsesStalled';
+}
+
+function isEndSeen({ protocol, isEstablished, clientEndMs, serverEndMs, controlSeenMs }: Flow): boolean {
+  return (
+    protocol === 'TCP' &&
+    isEstablished &&
+    (clientEndMs ?? serverEndMs ?? Infinity) + closingMs <= controlSeenMs
+  );
+}
