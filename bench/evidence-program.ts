@@ -1,20 +1,26 @@
 /** What it costs to watch the traffic of 1,000 services with 10 real servers each. It runs in the lab. */
-import { execFileSync } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { openPacketRing, type PacketRing } from '../src/capture/packet-ring.ts';
+import { systemClock } from '../src/cli/system-clock.ts';
 import { EvidenceWatch } from '../src/director/evidence/evidence-watch.ts';
 import { openConnectionFiles } from '../src/director/host/connection-files.ts';
 import { IpvsClient, type IpvsOperation } from '../src/ipvs/index.ts';
-import { loadLibc } from '../src/netlink/index.ts';
+import { systemTimers } from '../src/kube/index.ts';
+import { inNetns, loadLibc } from '../src/netlink/index.ts';
 import { TransitionLog } from '../src/runtime/index.ts';
 import { RecordingLogger } from '../test/kube/objects.ts';
+import { layOutNetwork } from '../test/lab/network.ts';
 import { desire, realServer, virtualService } from '../test/plan/world.ts';
+import { BatchSocket, writePacket } from './connections/crowd.ts';
+import { summarize } from './statistics.ts';
 
+const [SYN, ACK, FIN] = [0x02, 0x10, 0x11];
 const services = Array.from({ length: 1000 }, (_, at) => at);
+const hostOf = (at: number): number => 20 + (at % 50);
+const portOf = (at: number): number => 1000 + Math.floor(at / 50);
 const desired = desire({
   virtualServices: services.map((at) =>
-    virtualService(`s${at}`, {
-      addresses: [{ ip: `192.0.2.${20 + (at % 200)}` }],
-      ports: [{ port: 1000 + Math.floor(at / 200) }],
-    }),
+    virtualService(`s${at}`, { addresses: [{ ip: `192.0.2.${hostOf(at)}` }], ports: [{ port: portOf(at) }] }),
   ),
   realServers: services.map((at) =>
     realServer(
@@ -24,8 +30,16 @@ const desired = desire({
     ),
   ),
 });
-execFileSync('ip', ['link', 'set', 'lo', 'up']);
-const client = IpvsClient.open({ libc: loadLibc() });
+
+const libc = loadLibc();
+const network = await layOutNetwork({ realServers: 1 });
+const onDirector = <T>(work: () => T): T => inNetns(libc, network.director.netnsPath, work);
+await network.director.ip([
+  'route add 10.0.0.0/8 via 198.51.100.11',
+  ...services.slice(0, 50).map((at) => `addr add 192.0.2.${hostOf(at)}/32 dev eth0`),
+]);
+await network.realServers[0]?.check('iptables-legacy -t raw -A PREROUTING -j DROP'.split(' '));
+const client = onDirector(() => IpvsClient.open({ libc }));
 client.apply(
   [...desired.services.values()].flatMap(({ key: service, config, realServers }): IpvsOperation[] => [
     { type: 'addVirtualService', service, config },
@@ -37,64 +51,112 @@ client.apply(
     })),
   ]),
 );
-const files = openConnectionFiles();
 const table = client.observeTable();
+const socket = new BatchSocket(network.client);
+let [connections, busyMs, proven] = [0, 0, 0];
+let filter: Uint8Array = new Uint8Array();
 
-/** @returns the share of a core, in percent */
-async function measure(activeServices: number): Promise<number> {
-  let nowMs = 0;
-  let next = { delayMs: 0, run: (): void => {} };
-  let onScheduled = (): void => {};
-  const timers = {
-    after: (delayMs: number, run: () => void) => {
-      next = { delayMs, run };
-      onScheduled();
-      return () => {};
-    },
-  };
-  const logger = new RecordingLogger();
-  new EvidenceWatch({
+/** Sends a packet for each of 100 connections. @returns microseconds for a packet */
+function send(first: number, flags: number): number {
+  for (const [at, packet] of socket.packets.entries()) {
+    const [id, service] = [first + at, (first + at) % services.length];
+    writePacket(
+      packet,
+      [0xc613_0001 + (id % 50_021), 1024 + (id % 60_000)],
+      [0xc000_0200 + hostOf(service), portOf(service)],
+      flags,
+    );
+  }
+  return socket.send();
+}
+
+function openRing(): PacketRing {
+  const ring = onDirector(() => openPacketRing(libc));
+  if (typeof ring === 'string') throw new Error(ring);
+  return ring;
+}
+
+const logger = new RecordingLogger();
+function startWatch(): EvidenceWatch {
+  const started = new EvidenceWatch({
     traffic: {
-      // The kernel is read for real. Only the count of connections is made up, so that these services are due.
-      observeServiceStats: () =>
-        new Map(
-          [...client.observeServiceStats()].map(([key, stats], at) => [
-            key,
-            stats && at < activeServices ? { ...stats, connections: BigInt(nowMs) } : stats,
-          ]),
-        ),
       observeRealServerStats: (service) => client.observeRealServers(service, { stats: true }),
       readConnections: () => undefined,
+      observeNeighbours: () => [],
+      listUnresolved: () => [],
+    },
+    load: { read: () => 'quiet' },
+    openRing: () => {
+      const ring = openRing();
+      return { ...ring, setFilter: (program) => ring.setFilter((filter = program)) };
     },
     conntrackLimit: { keep: () => undefined },
-    files: { ...files, readStats: () => `${files.readStats()} ${activeServices * nowMs}` },
-    clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
-    timers,
+    files: openConnectionFiles(),
+    clock: systemClock,
+    timers: {
+      after: (delayMs, run) =>
+        systemTimers.after(delayMs, () => {
+          const startMs = performance.now();
+          run();
+          busyMs += performance.now() - startMs;
+        }),
+    },
     logger,
-    transitionLog: new TransitionLog(logger, timers),
+    transitionLog: new TransitionLog(logger, systemTimers),
     current: () => ({ desired, host: { table, addresses: [] } }),
-    onEvidence: () => {},
-  }).start();
-  const run = async (readings: number): Promise<number> => {
-    const [beganMs, usage] = [nowMs, process.cpuUsage()];
-    for (let reading = 0; reading < readings; reading++) {
-      nowMs += next.delayMs;
-      // The next reading is scheduled when this one has ended.
-      await new Promise<void>((resolve) => {
-        onScheduled = resolve;
-        next.run();
-      });
-    }
-    const { user, system } = process.cpuUsage(usage);
-    return (user + system) / 10 / (nowMs - beganMs);
-  };
-  await run(10);
-  return run(30);
+    onEvidence: ({ proofs }) => void (proven = proofs.size),
+  });
+  started.start();
+  return started;
+}
+
+/** @returns the share of a core, in percent */
+async function serve(perSecond: number, seconds: number, oldPackets = 0): Promise<number> {
+  const [startMs, beforeMs] = [performance.now(), busyMs];
+  for (let second = 1; second <= seconds; second++) {
+    for (let count = 0; count < perSecond; count += 100, connections += 100)
+      for (const flags of [SYN, ACK, ACK, ACK, FIN]) send(connections, flags);
+    for (let count = 0; count < oldPackets; count += 100) send(count % 10_000, ACK);
+    await sleep(Math.max(1, startMs + 1000 * second - performance.now()));
+  }
+  return (100 * (busyMs - beforeMs)) / (performance.now() - startMs);
+}
+
+/** Times the packets of open connections without a ring, and with one that has the filter of that load. */
+function comparePackets(): void {
+  const time = (): number => summarize(Array.from({ length: 15 }, (_, at) => send(100 * at, ACK))).median;
+  const rounds = Array.from({ length: 60 }, () => {
+    time();
+    const plain = time();
+    const ring = openRing();
+    ring.setFilter(filter);
+    const [, incoming = 0, both = 0] = [false, false, true].map(
+      (hasOutgoing) => (ring.setOutgoing(hasOutgoing), time()),
+    );
+    ring.close();
+    return { plain, incoming: 100 * (incoming / plain - 1), both: 100 * (both / plain - 1) };
+  });
+  const median = (name: keyof (typeof rounds)[number]): string =>
+    summarize(rounds.map((one) => one[name])).median.toFixed(1);
+  console.log(
+    `  a packet of ${median('plain')} µs: +${median('incoming')} %, and +${median('both')} % with outgoing packets`,
+  );
 }
 
 console.log(`Evidence from traffic, with ${table.size} services of 10 real servers:`);
-for (const active of [0, 100, 1000])
+let watch = startWatch();
+for (; connections < 10_000; connections += 100) for (const flags of [SYN, ACK]) send(connections, flags);
+await serve(0, 6, 80_000);
+await watch.stop();
+comparePackets();
+watch = startWatch();
+for (const perSecond of [0, 100, 700, 3000]) {
+  await serve(perSecond, 35);
+  const share = await serve(perSecond, 30);
   console.log(
-    `  ${String(active).padStart(4)} with new clients: ${(await measure(active)).toFixed(2)} % of a core`,
+    `  ${perSecond} new connections a second: ${share.toFixed(2)} % of a core, ${proven} services proven`,
   );
+}
+await watch.stop();
 client.close();
+await network.remove();

@@ -2064,6 +2064,21 @@ spec:
                       format: int32
                   required:
                     - durationSeconds
+                ignoredClientFaults:
+                  description: "Reasons for which directors do not report failing clients, because such traffic is normal for
+                    this service. Default: none. At most 6 entries."
+                  type: array
+                  maxItems: 6
+                  items:
+                    type: string
+                    enum:
+                      - NoResponse
+                      - ConnectionsRefused
+                      - HandshakeIncomplete
+                      - EmptyResponses
+                      - ResponsesStalled
+                      - VipProbeFailed
+                  x-kubernetes-list-type: set
                 drain:
                   description: Connection draining for real servers that are being removed.
                   type: object

@@ -2067,6 +2067,21 @@ spec:
                       format: int32
                   required:
                     - durationSeconds
+                ignoredClientFaults:
+                  description: "Reasons for which directors do not report failing clients, because such traffic is normal for
+                    this service. Default: none. At most 6 entries."
+                  type: array
+                  maxItems: 6
+                  items:
+                    type: string
+                    enum:
+                      - NoResponse
+                      - ConnectionsRefused
+                      - HandshakeIncomplete
+                      - EmptyResponses
+                      - ResponsesStalled
+                      - VipProbeFailed
+                  x-kubernetes-list-type: set
                 drain:
                   description: Connection draining for real servers that are being removed.
                   type: object
@@ -5235,11 +5250,11 @@ spec:
                     director manages. ForeignHands: deprecated alias of ConflictingWriter. DirectorIsolated:
                     most real servers failed at once, so the director assumes that it lost its network and
                     ignores health changes. ChecksRunning: health checks run on schedule. ClientsServed:
-                    clients that arrive are served. Present only while the director sees that they are not.
-                    CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
-                    Present only while one of them is short. Reconciling: the object is not ready, and may
-                    still become so by itself. Present only while true. Stalled: the object needs a correction
-                    by a user. Present only while true."
+                    clients that arrive are served. Present only while the director sees that they are not, or
+                    cannot observe them. CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash
+                    table have room. Present only while one of them is short. Reconciling: the object is not
+                    ready, and may still become so by itself. Present only while true. Stalled: the object
+                    needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -5526,6 +5541,16 @@ spec:
                       bound:
                         description: Whether the director has also bound the address. If so, some clients reach the other host.
                         type: boolean
+                      directReturn:
+                        description: Whether the address is a VIP with DR or TUN servers.
+                        type: boolean
+                      realServer:
+                        description: The other host, if it is known to be one of these servers.
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: must be an IP address
                     required:
                       - ip
                       - bound
@@ -7703,6 +7728,21 @@ spec:
                       format: int32
                   required:
                     - durationSeconds
+                ignoredClientFaults:
+                  description: "Reasons for which directors do not report failing clients, because such traffic is normal for
+                    this service. Default: none. At most 6 entries."
+                  type: array
+                  maxItems: 6
+                  items:
+                    type: string
+                    enum:
+                      - NoResponse
+                      - ConnectionsRefused
+                      - HandshakeIncomplete
+                      - EmptyResponses
+                      - ResponsesStalled
+                      - VipProbeFailed
+                  x-kubernetes-list-type: set
                 drain:
                   description: Connection draining for real servers that are being removed.
                   type: object

@@ -19,7 +19,7 @@ const sendmmsg = library.func('int sendmmsg(int, void *, uint32_t, int)');
 const recvmmsg = library.func('int recvmmsg(int, void *, uint32_t, int, void *)');
 
 /** A raw TCP socket on a host of the lab, which sends and receives a batch in one system call. */
-class BatchSocket {
+export class BatchSocket {
   readonly #fd: number;
   readonly #slots = Buffer.alloc(batchSize * slotBytes);
   /** struct mmsghdr of a 64-bit host. */
@@ -57,7 +57,7 @@ class BatchSocket {
 type End = readonly [address: number, port: number];
 
 /** Both sides begin with the sequence number 1, and send no data. */
-function writePacket(packet: Buffer, from: End, to: End, flags: number): void {
+export function writePacket(packet: Buffer, from: End, to: End, flags: number): void {
   packet.fill(0, 0, packetBytes).set([0x45, 0, 0, packetBytes, 0, 0, 0, 0, 64, IPPROTO_TCP]);
   packet.writeUInt32BE(from[0], 12);
   packet.writeUInt32BE(to[0], 16);

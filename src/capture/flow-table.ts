@@ -38,6 +38,8 @@ class FlowState {
   isResetByClient = false;
   /** Whether the server has closed first. */
   isEndedByServer = false;
+  /** When the client has last sent its SYN, its first ACK, or new data. */
+  askedMs = 0;
   clientEndMs: number | undefined;
   serverEndMs: number | undefined;
   requestBytes = 0;
@@ -169,6 +171,9 @@ function endView(flow: FlowState, view: 'controlSeenMs' | 'plainSeenMs', atMs: n
 }
 
 function followClient(flow: FlowState, { flags, seq, ack, dataBytes }: Segment, ageMs: number): void {
+  const sentBytes = (seq + dataBytes - flow.clientSeq - 1) | 0;
+  if (dataBytes > 0 ? sentBytes > flow.requestBytes : !flow.isEstablished && (flags & (FIN | RST)) === 0)
+    flow.askedMs = ageMs;
   if (flags === SYN) flow.isSynRepeated ||= ageMs >= leastRepeatMs;
   if ((flags & (FIN | RST)) !== 0) flow.clientEndMs ??= ageMs;
   if ((flags & RST) !== 0) flow.isResetByClient = true;
@@ -176,8 +181,7 @@ function followClient(flow: FlowState, { flags, seq, ack, dataBytes }: Segment, 
   if (!flow.isEstablished && flow.reply === 'none') flow.serverSeq = (ack - 1) | 0;
   flow.isEstablished = true;
   flow.receivedBytes = Math.max(flow.receivedBytes, (ack - flow.serverSeq - 1) | 0);
-  if (dataBytes > 0 || (flags & FIN) !== 0)
-    flow.requestBytes = Math.max(flow.requestBytes, (seq + dataBytes - flow.clientSeq - 1) | 0);
+  if (dataBytes > 0 || (flags & FIN) !== 0) flow.requestBytes = Math.max(flow.requestBytes, sentBytes);
 }
 
 function followServer(flow: FlowState, { flags, seq, dataBytes }: Segment, ageMs: number): void {

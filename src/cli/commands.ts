@@ -1,5 +1,6 @@
 import { cleanupCommand } from './commands/command-cleanup.ts';
 import { completionCommand } from './commands/command-completion.ts';
+import { connectionsCommand } from './commands/command-connections.ts';
 import { controllerCommand } from './commands/command-controller.ts';
 import { directorCommand } from './commands/command-director.ts';
 import { doctorCommand } from './commands/command-doctor.ts';
@@ -13,6 +14,7 @@ import { planCommand } from './commands/command-plan.ts';
 import { routesCommand } from './commands/command-routes.ts';
 import { statsCommand } from './commands/command-stats.ts';
 import { statusCommand } from './commands/command-status.ts';
+import { supportBundleCommand } from './commands/command-support-bundle.ts';
 import { switchCommand } from './commands/command-switch.ts';
 import { uiCommand } from './commands/command-ui.ts';
 import { validateCommand } from './commands/command-validate.ts';
@@ -30,7 +32,16 @@ export const commandGroups: Readonly<Record<string, readonly Command[]>> = {
     doctorCommand,
     completionCommand(() => commands),
   ],
-  Observe: [statusCommand, inspectCommand, uiCommand, routesCommand, weightsCommand, statsCommand],
+  Observe: [
+    statusCommand,
+    inspectCommand,
+    uiCommand,
+    connectionsCommand,
+    routesCommand,
+    weightsCommand,
+    statsCommand,
+    supportBundleCommand,
+  ],
   Maintain: [drainCommand, undrainCommand, logLevelCommand, cleanupCommand, withdrawCommand],
   'Run (systemd and the chart start these)': [
     directorCommand,

@@ -1,7 +1,9 @@
 import { virtualServiceType } from '../cluster/index.ts';
 import {
   finishOverview,
+  joinConnections,
   pollOverview,
+  resolveFilter,
   type Overview,
   type OverviewQuery,
   type OverviewSource,
@@ -29,7 +31,7 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
   let kinds: Awaited<ReturnType<typeof discoverKinds>> | undefined;
   let installedIn: Promise<string | undefined> | undefined;
 
-  function openLive(pace: Pick<LiveFiguresOptions, 'intervalMs'>, signal: AbortSignal) {
+  function openLive(pace: Partial<LiveFiguresOptions>, signal: AbortSignal) {
     const figures = new LiveFigures({ ...options, ...pace }, watches, signal);
     const details = new GatewayDetails({ ...options, ...pace }, watches, signal);
     return { figures, details, close: () => Promise.all([figures.close(), details.close()]) };
@@ -82,6 +84,15 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
       } finally {
         await live.close();
       }
+    },
+    async findConnections(filter) {
+      // The statuses have the names of services and pods.
+      const overview = await read(
+        { namespace: filter.namespace, detail: 'RealServers' },
+        openLive({ liveTimeoutMs: 0 }, closed.signal),
+      );
+      const directors = new LiveFigures(options, watches, closed.signal);
+      return joinConnections(await directors.search(overview, resolveFilter(filter, overview)), overview);
     },
     async close() {
       closed.abort();

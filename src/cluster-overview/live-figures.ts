@@ -3,8 +3,11 @@ import { directorPods, podType, type ClusterConnection } from '../cluster/index.
 import {
   findService,
   formatStatsArguments,
+  parseConnectionList,
   parseDirectorStats,
   withStats,
+  type ConnectionList,
+  type ConnectionQuery,
   type DirectorStats,
   type StatsQuery,
   type Gap,
@@ -53,19 +56,8 @@ export class LiveFigures {
     const isAsked =
       detail !== 'Statuses' || service !== undefined || unknown.length > 0 || focus?.kind === 'Director';
     if (!isAsked || timeoutMs === 0) return overview;
-    const pods = await this.#readPods();
-    if (!pods.isKnown)
-      return {
-        ...overview,
-        gaps: [
-          ...overview.gaps,
-          ...gapsOf(pods, liveFigures).map((gap) => withNamespaceHint(gap, 'director')),
-        ],
-      };
-    // A tenant can give its own pods the labels of a director, but not the host's network.
-    const running = pods.items.filter(({ isRunning, hasHostNetwork }) => isRunning && hasHostNetwork);
-    const namespaces = [...new Set(running.map(({ namespace }) => namespace))];
-    if (namespaces.length > 1) return { ...overview, gaps: [...overview.gaps, ambiguousGap(namespaces)] };
+    const { running, gaps } = await this.#findRunning();
+    if (running === undefined) return { ...overview, gaps: [...overview.gaps, ...gaps] };
     const query = {
       detail,
       focus:
@@ -97,8 +89,53 @@ export class LiveFigures {
     return withResults(overview, await Promise.all(readings));
   }
 
+  /** Returns the answer of each director, or why there is none. Never rejects. */
+  async search({ directors }: Overview, query: ConnectionQuery): Promise<readonly (ConnectionList | Gap)[]> {
+    const { connection, liveTimeoutMs } = this.#options;
+    const subject = 'connections';
+    if (liveTimeoutMs === 0)
+      return [{ subject, reason: 'Unreadable', message: 'With --live-timeout=0, no director is asked.' }];
+    const { running, gaps } = await this.#findRunning();
+    if (running === undefined) return gaps;
+    if (directors.length === 0)
+      return [{ subject, reason: 'NotRunning', message: 'There is no Director that you may list.' }];
+    const answers = directors.map(async ({ name: director, reason }) => {
+      const pod = running.find(({ nodeName }) => nodeName === director);
+      if (pod === undefined || reason === 'NodeNotReady') return notRunningGap(director);
+      const args = ['stats', `--connections=${JSON.stringify(query)}`];
+      const feed = new StatsFeed({
+        connection,
+        sender: {
+          title: `Director ${director}`,
+          about: { subject, director },
+          pod,
+          container: 'director',
+          args,
+          parse: parseConnectionList,
+        },
+        timeoutMs: liveTimeoutMs + 1000 * query.seconds,
+        intervalMs: undefined,
+        signal: this.#signal,
+      });
+      const result = await feed.read();
+      await feed.close();
+      return 'stats' in result ? result.stats : result.gap;
+    });
+    return Promise.all(answers);
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#feeds.values()].map((feed) => feed.close()));
+  }
+
+  async #findRunning() {
+    const pods = await this.#readPods();
+    if (!pods.isKnown)
+      return { gaps: gapsOf(pods, liveFigures).map((gap) => withNamespaceHint(gap, 'director')) };
+    // A tenant can give its own pods the labels of a director, but not the host's network.
+    const running = pods.items.filter(({ isRunning, hasHostNetwork }) => isRunning && hasHostNetwork);
+    const namespaces = [...new Set(running.map(({ namespace }) => namespace))];
+    return namespaces.length > 1 ? { gaps: [ambiguousGap(namespaces)] } : { running, gaps: [] };
   }
 
   async #readPods() {

@@ -101,8 +101,11 @@ export class StatsFeed<Stats> {
         onOutput,
         signal: AbortSignal.any([silent.signal, this.#closed.signal, signal]),
       });
-      if (failure?.includes('there is no command "stats"') === true)
-        return this.#gap('Unsupported', 'is too old to send live figures. Upgrade it.');
+      if (/there is no command "stats"|Unknown option '--connections/.test(failure ?? ''))
+        return this.#gap(
+          'Unsupported',
+          `is too old to send ${sender.about.subject === 'connections' ? 'connections' : 'live figures'}. Upgrade it.`,
+        );
       if (failure !== undefined)
         return this.#gap('NotResponding', `does not respond: ${failure.slice(0, 500)}`);
       return isUnderstood

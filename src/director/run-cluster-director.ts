@@ -80,6 +80,7 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
   }
   return {
     reload: () => director.reload(),
+    writeConnections: (query) => director.active?.writeConnections(nodeName, query),
     writeStats: (query) => director.active?.writeStats(nodeName, query),
     stop: async () => {
       await director.stop();

@@ -4,7 +4,7 @@ import { LvsError, type IpAddress } from '../base/index.ts';
 import { DrainedServers, openManifestFolder } from '../manifests/index.ts';
 import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics } from '../metrics/index.ts';
-import type { StatsQuery } from '../overview/index.ts';
+import type { ConnectionQuery, StatsQuery } from '../overview/index.ts';
 import type { WeightsExplanation } from '../weight-pools/index.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
 import { ownMetrics, type DirectorMetrics } from './endpoint/director-metrics.ts';
@@ -30,6 +30,8 @@ export interface RunningDirector {
   reload(): void;
   /** Yields the JSON text of `DirectorStats` in parts. @returns undefined if the node is not a director */
   writeStats(query: StatsQuery): AsyncIterable<string> | undefined;
+  /** The same for a `ConnectionList`. */
+  writeConnections(query: ConnectionQuery): AsyncIterable<string> | undefined;
   /** Takes the place of the Director object. Absent in a cluster. */
   readonly local?: {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
@@ -121,6 +123,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
         source.refresh();
         opened.wake();
       },
+      writeConnections: (query) => opened.writeConnections(hostname(), query),
       writeStats: (query) => opened.writeStats(hostname(), query),
       local: {
         setMaintenance: (maintenance) => {

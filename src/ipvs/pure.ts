@@ -52,3 +52,4 @@ export { encodeSyncMessage, readSyncId } from './codec/sync-codec.ts';
 export { readProcConnections, type ProcConnections } from './proc/proc-connections.ts';
 export { procServiceName } from './proc/proc-names.ts';
 export { virtualServiceFamily } from './codec/virtual-service-codec.ts';
+export { readTableEntry, type TableEntry } from './proc/table-entry.ts';

@@ -50,3 +50,13 @@ export { compareStates, sumRealServers, sumTraffic, type SummedRealServer } from
 export { describeForwarding, describeProof } from './describe-service.ts';
 export { remedyOf } from './remedies.ts';
 export { ipOf, withStats } from './with-stats.ts';
+export {
+  joinConnections,
+  parseConnectionList,
+  resolveFilter,
+  searchLimits,
+  type Connection,
+  type ConnectionFilter,
+  type ConnectionList,
+  type ConnectionQuery,
+} from './connections.ts';

@@ -1,4 +1,5 @@
 import type { ObjectRef } from '../api/index.ts';
+import type { ConnectionFilter, ConnectionList } from './connections.ts';
 import type { Overview } from './overview.ts';
 
 export interface OverviewQuery {
@@ -29,5 +30,7 @@ export interface OverviewSource {
     query: OverviewQuery,
     options: { readonly intervalMs: number; readonly signal: AbortSignal },
   ): AsyncIterable<Overview>;
+  /** Searches the connection table of each director. @throws LvsError as `read` does, and for an unknown name */
+  findConnections(filter: ConnectionFilter): Promise<ConnectionList>;
   close(): Promise<void>;
 }

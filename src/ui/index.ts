@@ -9,3 +9,4 @@ export { LiveOverview } from './live-overview.ts';
 export { readPageFiles } from './page-files.ts';
 export { selectView } from './select-view.ts';
 export { servePage } from './serve-page.ts';
+export { findClient } from './find-client.ts';

@@ -1,5 +1,6 @@
 /** Cuts one screen out of a reading, so that the work of the browser does not grow with the number of services. */
 import type { ObjectRef } from '../api/index.ts';
+import { tryParseIpAddress } from '../base/index.ts';
 import {
   describeProof,
   isMeantToServe,
@@ -59,6 +60,7 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
   return {
     ...rest,
     layout,
+    client: tryParseIpAddress(words.join(' ')),
     source: overview.source,
     readAtMs: Date.parse(overview.readAt),
     windowMs,

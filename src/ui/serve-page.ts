@@ -12,6 +12,8 @@ export interface PageServerOptions {
   readonly files: PageFiles;
   /** The JSON that the page polls. */
   readonly answer: (query: URLSearchParams) => unknown;
+  /** The JSON of a search for a client. */
+  readonly findClient: (query: URLSearchParams) => Promise<unknown>;
 }
 
 export interface PageServer {
@@ -43,9 +45,10 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
   const token = randomBytes(16).toString('hex');
   const server = createServer((request, response) => {
     response.setHeaders(securityHeaders).setHeader('Allow', 'GET, HEAD');
-    const answer = route(request, token, options);
-    if (answer.status === 308) response.setHeader('Location', `/${token}/`);
-    void sendResponse(request, response, answer);
+    void route(request, token, options).then((answer) => {
+      if (answer.status === 308) response.setHeader('Location', `/${token}/`);
+      return sendResponse(request, response, answer);
+    });
   });
   for (const [index, port] of options.ports.entries()) {
     try {
@@ -71,7 +74,11 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
   };
 }
 
-function route(request: IncomingMessage, token: string, options: PageServerOptions): PageResponse {
+async function route(
+  request: IncomingMessage,
+  token: string,
+  options: PageServerOptions,
+): Promise<PageResponse> {
   if (!loopbackHost.test(request.headers.host ?? ''))
     return textResponse(421, 'Open this page as localhost or 127.0.0.1. From another host, use "ssh -L".');
   const [, given = '', name, query] = /^\/([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/.exec(request.url ?? '') ?? [];
@@ -80,9 +87,11 @@ function route(request: IncomingMessage, token: string, options: PageServerOptio
   if (request.method !== 'GET' && request.method !== 'HEAD')
     return textResponse(405, 'The page is read-only. Use GET or HEAD.');
   if (name === undefined) return textResponse(308, 'The link ends with a slash.');
-  if (name !== 'view.json') return options.files.get(name) ?? textResponse(404, 'Page not found.');
+  if (name !== 'view.json' && name !== 'connections.json')
+    return options.files.get(name) ?? textResponse(404, 'Page not found.');
   try {
-    const body = JSON.stringify(options.answer(new URLSearchParams(query)));
+    const answer = name === 'view.json' ? options.answer : options.findClient;
+    const body = JSON.stringify(await answer(new URLSearchParams(query)));
     return { status: 200, contentType: 'application/json', body };
   } catch (error) {
     return textResponse(500, `This screen cannot be shown: ${formatErrorForPeople(error)}`);

@@ -61,6 +61,8 @@ export interface Paged<Item> {
 }
 
 export interface View {
+  /** Set if the search is an IP address, which may be that of a client. */
+  readonly client?: string | undefined;
   readonly source: Overview['source'];
   /** By the clock of the source, as are all times. */
   readonly nowMs: number;

@@ -114,6 +114,32 @@ describe('the page', () => {
     await check('text=1 service found', 15);
   });
 
+  it('lists the connections of a client that is searched for, as text, and says if they are partial', async (t) => {
+    const connection = {
+      director: 'a',
+      destination: 'TCP 192.0.2.10:80',
+      server: '10.0.0.1:80',
+      podName: hostile,
+      state: 'STICKY',
+      expiresSeconds: 9,
+    };
+    const server = await serveSource({
+      ...makeSource(() => makeOverview(Date.now(), {})),
+      findConnections: async ({ client }) => ({
+        schemaVersion: 1,
+        connections: [{ ...connection, client }],
+        matched: 2,
+        gaps: [{ subject: 'connections', reason: 'Truncated', message: 'One is left out.' }],
+      }),
+    });
+    const { page, faults } = await openPage(browser, server.url);
+    t.after(() => Promise.all([page.close(), server.close()]));
+    await page.getByRole('searchbox').fill('2001:DB8::7');
+    await page.getByText('Partial: One is left out.').waitFor();
+    assert.ok((await page.getByRole('row', { name: '2001:db8::7/128' }).textContent()).includes(hostile));
+    assert.deepEqual(faults, []);
+  });
+
   it('is kept by its policy from running inline code and from calling out, and the tests would notice', async (t) => {
     const { page, faults } = await show(t, () => ({}));
     await page.getByText('There are no services yet').waitFor();

@@ -3,7 +3,7 @@
  * tests build on each other.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
@@ -147,7 +147,7 @@ onRealServer(
       kubelet = await startKubelet((exec) => {
         execs.push(exec);
         onExec(exec);
-      });
+      }, 'planted1 https://user:planted2@host Bearer planted3');
       await applyAll(
         environment,
         readManifests('apiVersion: v1\nkind: Namespace\nmetadata: { name: lvs-directors }'),
@@ -384,6 +384,64 @@ onRealServer(
       ]);
       await grant(environment, live);
       assert.deepEqual(await permissions(), []);
+    });
+
+    it('lists the connections of a pod with these roles, and names a director that is too old', async (t) => {
+      const env = { KUBECONFIG: await environment.kubeconfigOf({ namespace, name: 'viewer' }) };
+      const [ip, pod] = ['10.244.1.5', 'web-1'];
+      const connection = {
+        director: a,
+        client: '203.0.113.7:4096',
+        destination: 'TCP 192.0.2.10:80',
+        virtualService: `${namespace}/web`,
+        server: `${ip}:80`,
+        state: 'ESTABLISHED',
+        expiresSeconds: 9,
+      };
+      t.after(() => (onExec = respond));
+      onExec = (exec) => {
+        if (exec.pod === b) return exec.exit("lvs-operator stats: Unknown option '--connections'.");
+        exec.print(
+          `${JSON.stringify({ schemaVersion: 1, connections: [connection], matched: 1, gaps: [] })}\n`,
+        );
+        exec.exit();
+      };
+      const { stdout, code } = await runCommand(
+        ['connections', '--service', `${namespace}/web`, '--server', pod],
+        env,
+      );
+      assert.match(
+        oneLine(stdout),
+        new RegExp(`ESTABLISHED 9s ${pod} ${a} Partial Director ${b} is too old`),
+      );
+      assert.equal(code, 1);
+      assert.ok(
+        execs.at(-1).command[2].includes(`"virtualServices":["${namespace}/web"],"servers":["${ip}"]`),
+      );
+      assert.match((await runCommand(['connections', '--server', 'nobody'], env)).stderr, /no pod nobody/);
+    });
+
+    it('writes a support bundle with objects and logs, and without the secrets in them', async () => {
+      using folder = temporaryFolder();
+      const file = path.join(folder.path, 'bundle.tar.gz');
+      await rig.client.mergePatch(
+        podType,
+        { namespace: 'lvs-directors', name: a },
+        { metadata: { annotations: { note: 'planted1' } } },
+      );
+      const write = () =>
+        runCommand(['support-bundle', '--file', file], { KUBECONFIG: environment.kubeconfigFile });
+      assert.equal((await write()).code, 0);
+      const unpack = (member: string): string =>
+        execFileSync('tar', ['-xzOf', file, `lvs-support/${member}`], { encoding: 'utf8' });
+      assert.doesNotMatch(unpack(''), /planted/);
+      assert.equal(unpack('missing.txt'), '');
+      assert.equal(
+        unpack(`pods/lvs-directors/${a}/director.log`),
+        'REDACTED https://REDACTED@host Bearer REDACTED',
+      );
+      assert.match(unpack('objects/addresspools.json'), /192\.0\.2\.10-192\.0\.2\.99/);
+      assert.match((await write()).stderr, /Cannot write/);
     });
 
     it('names the five other faults of the real cluster with one command', async () => {

@@ -183,12 +183,10 @@ suite('evidence from traffic and from probes through the VIP', () => {
       }
     };
     await knock((second) => 9100 + second);
-    assert.deepEqual(
-      [site.troubles(), site.statusOf('range').provenBy],
-      [{ sctp: 'ConnectionsRefused' }, 'None'],
-    );
+    assert.deepEqual([site.troubles(), site.statusOf('range').provenBy], [{ sctp: 'Degraded' }, 'None']);
     await knock(() => 9000);
-    assert.deepEqual(site.troubles(), { range: 'Degraded', sctp: 'ConnectionsRefused' });
+    assert.deepEqual(site.troubles(), { range: 'Degraded', sctp: 'Degraded' });
+    assert.match(site.statusOf('sctp').message, /refused .* from 1 client \(192\.0\.2\.200\)/);
     assert.match(site.statusOf('range').message, /^Clients of 192\.0\.2\.162 arrive, but are refused/);
     site.director.remove('more.yaml');
     await site.director.waitUntil('both are gone', () => site.statusOf('sctp') === undefined);

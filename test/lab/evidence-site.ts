@@ -86,13 +86,24 @@ export class EvidenceSite {
     const { client, realServers } = this.network;
     await addManyClients(this.network);
     for (const server of realServers)
-      await server.ip([`route add 10.20.0.0/16 via ${client.ip4} table 20`, `route add 2001:db8:100::/48 via ${client.ip6} table 20`]);
+      await server.ip([
+        `route add 10.20.0.0/16 via ${client.ip4} dev eth1 onlink table 20`,
+        `route add 2001:db8:100::/48 via ${client.ip6} dev eth1 onlink table 20`,
+      ]);
     for (const { vip, method } of this.services)
       for (const server of method.endsWith('NAT') ? [] : realServers)
-        await server.ip([`rule add from ${vip} table 20 priority 5`], ...(vip.includes(':') ? (['-6'] as const) : []));
+        await server.ip(
+          [`rule add from ${vip} table 20 priority 5`],
+          ...(vip.includes(':') ? (['-6'] as const) : []),
+        );
     const vip = this.network.vip4(19);
-    await this.add('crowd', vip, `ports: [{ port: ${crowdPort} }], forwarding: { method: DR }`, [realServers[0].rip4]);
-    const crowd = await Crowd.open({ client, server: realServers[0] }, { vip, size: entries, isAnswered: false });
+    await this.add('crowd', vip, `ports: [{ port: ${crowdPort} }], forwarding: { method: DR }`, [
+      realServers[0].rip4,
+    ]);
+    const crowd = await Crowd.open(
+      { client, server: realServers[0] },
+      { vip, size: entries, isAnswered: false },
+    );
     const held: Socket[] = [];
     for (const one of [...this.services, ...this.services].filter(({ protocol }) => protocol === 'TCP'))
       held.push((await this.sockets.hold(client, one.vip, one.port)).socket);
@@ -104,11 +115,19 @@ export class EvidenceSite {
   }
 
   /** Adds a service, and waits for its VIP. @param spec fields in YAML's flow style */
-  async add(name: string, vip: string, spec: string, rips = this.network.realServers.map(({ rip4 }) => rip4)): Promise<void> {
+  async add(
+    name: string,
+    vip: string,
+    spec: string,
+    rips = this.network.realServers.map(({ rip4 }) => rip4),
+  ): Promise<void> {
     const service = `${head('VirtualService', name)} { addresses: [{ ip: "${vip}" }], scheduler: rr, ${spec} }`;
     const servers = `${head('RealServer', name)} { virtualServiceRef: { name: ${name} }, addresses: ${JSON.stringify(rips)} }`;
     this.director.write(`${name}.yaml`, `${service}\n---\n${servers}`);
-    await this.director.waitUntil(`${name} is served`, () => this.statusOf(name)?.realServers.serving === rips.length);
+    await this.director.waitUntil(
+      `${name} is served`,
+      () => this.statusOf(name)?.realServers.serving === rips.length,
+    );
     await sleep(3000);
   }
 
@@ -143,7 +162,11 @@ export class EvidenceSite {
   async knock(
     services: readonly SiteService[],
     seconds: number,
-    { timeoutMs = 2500, eachSecond = (): void => {}, clientOf = (_vip: string): string | undefined => undefined } = {},
+    {
+      timeoutMs = 2500,
+      eachSecond = (): void => {},
+      clientOf = (_vip: string): string | undefined => undefined,
+    } = {},
   ): Promise<Record<string, number>> {
     const failed: Record<string, number> = {};
     const asked: Promise<void>[] = [];
@@ -153,7 +176,7 @@ export class EvidenceSite {
           protocol,
           timeoutMs,
           text: 'hello',
-from: clientOf(vip),
+          from: clientOf(vip),
         });
         asked.push(
           answer.then(({ server }) => {

@@ -12,7 +12,19 @@ const IPPROTO_RAW = 255;
  */
 export function sendSpoofedSyns(
   host: LabHost,
-  { vip, port, count, first = 1, hasOptions = false }: { readonly first?: number; readonly hasOptions?: boolean; readonly vip: string; readonly port: number; readonly count: number },
+  {
+    vip,
+    port,
+    count,
+    first = 1,
+    hasOptions = false,
+  }: {
+    readonly first?: number;
+    readonly hasOptions?: boolean;
+    readonly vip: string;
+    readonly port: number;
+    readonly count: number;
+  },
 ): void {
   const libc = loadLibc();
   const fd = inNetns(libc, host.netnsPath, () => libc.socket(AF_INET, SOCK_RAW, IPPROTO_RAW));

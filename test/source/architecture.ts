@@ -37,7 +37,8 @@ const ranks: Readonly<Record<string, number>> = {
   switch: 5,
   'cluster-overview': 6,
   doctor: 6,
-  cli: 7,
+  'support-bundle': 7,
+  cli: 8,
 };
 
 /** Folders in which every file is pure. Of other folders, what `pure.ts` reaches is. */

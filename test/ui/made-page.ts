@@ -2,7 +2,7 @@ import path from 'node:path';
 import { systemClock } from '../../src/cli/system-clock.ts';
 import { systemTimers } from '../../src/kube/index.ts';
 import type { OverviewSource } from '../../src/overview/index.ts';
-import { LiveOverview, readPageFiles, selectView, servePage } from '../../src/ui/index.ts';
+import { findClient, LiveOverview, readPageFiles, selectView, servePage } from '../../src/ui/index.ts';
 import { buildProduct } from '../../tools/build.ts';
 
 /** The built page and its server in this process, on a source of the caller. */
@@ -13,7 +13,12 @@ export async function serveSource(
   const files = readPageFiles(path.dirname((await buildProduct()).file));
   const world = { clock: systemClock, timers: systemTimers };
   const live = await LiveOverview.open({ source, namespace: undefined, intervalMs, ...world });
-  const server = await servePage({ ports: [0], files, answer: (query) => selectView(live.state, query) });
+  const server = await servePage({
+    ports: [0],
+    files,
+    answer: (query) => selectView(live.state, query),
+    findClient: (query) => findClient(source, undefined, query),
+  });
   const stopped = new AbortController();
   const following = live.follow(stopped.signal);
   return {

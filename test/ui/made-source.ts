@@ -84,6 +84,7 @@ export function makeSource(read: () => Overview | Promise<Overview>): OverviewSo
   return {
     read: async () => read(),
     follow: (_, options) => pollOverview(async () => read(), systemTimers, options),
+    findConnections: async () => ({ schemaVersion: 1, connections: [], matched: 0, gaps: [] }),
     close: () => Promise.resolve(),
   };
 }

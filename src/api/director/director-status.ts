@@ -126,8 +126,10 @@ export const directorStatusSchema = lenientFields({
       bound: flag().describe(
         'Whether the director has also bound the address. If so, some clients reach the other host.',
       ),
-directReturn: flag().optional().describe('Whether the address is a VIP with DR or TUN servers.'),
-realServer: ipAddress().optional().describe('The other host, if it is known to be one of these servers.'),
+      directReturn: flag().optional().describe('Whether the address is a VIP with DR or TUN servers.'),
+      realServer: ipAddress()
+        .optional()
+        .describe('The other host, if it is known to be one of these servers.'),
     }),
     0,
     maxDirectorExceptions,

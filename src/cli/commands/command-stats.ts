@@ -9,7 +9,7 @@ import {
   type CommandIo,
 } from '../command.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { askStats } from '../process/ask-stats.ts';
+import { askConnections, askStats } from '../process/ask-stats.ts';
 import { whileRead } from '../process/reader-gone.ts';
 import { kindOf, splitSubject } from '../flags/subject.ts';
 
@@ -43,6 +43,12 @@ Exit status: 1 if the director does not respond.`,
       description: 'Whether to list only the named VirtualServices, all, or all with their real servers.',
       default: 'services',
     },
+    {
+      name: 'connections',
+      type: 'string',
+      placeholder: 'QUERY',
+      description: 'Print connections instead. The command "connections" writes this query.',
+    },
     { name: 'interval', type: 'string', placeholder: 'SECONDS', description: 'Print a line this often.' },
     {
       name: 'count',
@@ -69,11 +75,13 @@ function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
   const intervalMs = isStream ? 1000 * readNumber(input, 'interval', 0.1, 3600) : 0;
   const count = isStream ? readNumber(input, 'count', 1, 1_000_000) : 1;
   const stdin = input.booleans['until-stdin-ends'] === true ? process.stdin : undefined;
+  const [folder, search] = [requireString(input, 'state-dir'), input.strings['connections']];
+  const relay = (part: string): void => io.out(part);
   return whileRead(async (signal) => {
     for (let printed = 1; ; printed++) {
-      const answer = await askStats(requireString(input, 'state-dir'), { detail, focus }, (part) =>
-        io.out(part),
-      );
+      const answer = await (search === undefined
+        ? askStats(folder, { detail, focus }, relay)
+        : askConnections(folder, search, relay));
       if (!('line' in answer)) {
         io.err(`lvs-operator stats: the director gives no figures: ${answer.cause}.\n`);
         return 1;

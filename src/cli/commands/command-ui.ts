@@ -1,5 +1,5 @@
 import { systemTimers } from '../../kube/index.ts';
-import { LiveOverview, readPageFiles, selectView, servePage } from '../../ui/index.ts';
+import { findClient, LiveOverview, readPageFiles, selectView, servePage } from '../../ui/index.ts';
 import { UsageError, type Command, type CommandInput } from '../command.ts';
 import { viewFlags } from '../flags/view-flags.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
@@ -53,6 +53,7 @@ open the page from another host, forward any local port and use that one in the 
         ports: port === undefined ? [usualPort, 0] : [port],
         files: readPageFiles(import.meta.dirname),
         answer: (query) => selectView(live.state, query),
+        findClient: (query) => findClient(source, namespace, query),
       });
       const stopped = new AbortController();
       void waitForStop().then(() => stopped.abort());

@@ -1,17 +1,22 @@
-import { isRecord } from '../../base/index.ts';
+import { formatCidr, isRecord, parseCidr } from '../../base/index.ts';
 import type { RunningDirector } from '../../director/index.ts';
-import type { StatsQuery } from '../../overview/index.ts';
+import { searchLimits, type ConnectionQuery, type StatsQuery } from '../../overview/index.ts';
 import type { RunningSwitch } from '../../switch/index.ts';
 
 /** @returns undefined if the line is not a request for live figures */
 export function answerStatsQuestion(
   line: string,
-  director: Pick<RunningDirector, 'writeStats'> | undefined,
+  director: Pick<RunningDirector, 'writeStats' | 'writeConnections'> | undefined,
 ): string | AsyncIterable<string> | undefined {
   const query = readQuery(line);
-  if (query === undefined) return undefined;
+  const search = readSearch(line);
+  if (query === undefined && search === undefined) return undefined;
   const problem = director === undefined ? 'it is still starting' : 'its node is not a director';
-  return director?.writeStats(query) ?? JSON.stringify({ problem });
+  return (
+    (query && director?.writeStats(query)) ??
+    (search && director?.writeConnections(search)) ??
+    JSON.stringify({ problem })
+  );
 }
 
 /** @returns undefined if the line is not a request for live figures */
@@ -31,6 +36,27 @@ async function* describeSwitch(
     (name) => query.detail === 'RealServers' || query.focus.includes(name.split(' ')[1] ?? ''),
   );
   yield JSON.stringify({ schemaVersion: 1, listeners });
+}
+
+function readSearch(line: string): ConnectionQuery | undefined {
+  try {
+    const question: unknown = JSON.parse(line);
+    const query: unknown = isRecord(question) ? JSON.parse(String(question['connections'])) : undefined;
+    if (!isRecord(query)) return undefined;
+    const { client, namespace, virtualServices, servers } = query;
+    const bounded = (name: keyof typeof searchLimits): number =>
+      Math.min(searchLimits[name].most, Math.max(1, Number(query[name]) || searchLimits[name].usual));
+    return {
+      client: typeof client === 'string' ? formatCidr(parseCidr(client)) : undefined,
+      namespace: typeof namespace === 'string' ? namespace : undefined,
+      virtualServices: Array.isArray(virtualServices) ? virtualServices.map(String) : undefined,
+      servers: Array.isArray(servers) ? servers.map(String) : undefined,
+      limit: bounded('limit'),
+      seconds: bounded('seconds'),
+    };
+  } catch {
+    return undefined;
+  }
 }
 
 function readQuery(line: string): StatsQuery | undefined {

@@ -9,8 +9,13 @@ import {
   findService,
   finishOverview,
   isRouteKind,
+  joinConnections,
+  parseConnectionList,
   parseDirectorStats,
   pollOverview,
+  resolveFilter,
+  type ConnectionFilter,
+  type ConnectionList,
   type DirectorStats,
   type ExplainedState,
   type Gap,
@@ -21,12 +26,13 @@ import {
 } from '../../overview/index.ts';
 import { readStoredFile } from '../../runtime/index.ts';
 import { formatDuration } from '../format/screen.ts';
-import { askStats } from '../process/ask-stats.ts';
+import { askConnections, askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';
 import { withSwitch } from './host-switch.ts';
 import { ageOfStatus } from './status-age.ts';
 
 type Parts = Omit<Overview, 'schemaVersion' | 'source' | 'readAt'>;
+const unknownResponse = { reason: 'Unreadable', cause: 'its response is unknown' } as const;
 const nothing: Parts = { problems: [], gaps: [], directors: [], pools: [], services: [], events: [] };
 
 /** Reads the director and the L7 switch of a state directory: from their sockets if possible, else from their files. */
@@ -35,8 +41,20 @@ export function openHostSource({ stateDirectory }: { readonly stateDirectory: st
   return {
     read,
     follow: (query, options) => pollOverview(() => read(query), systemTimers, options),
+    findConnections: (filter) => findConnections(stateDirectory, filter),
     close: () => Promise.resolve(),
   };
+}
+
+async function findConnections(stateDirectory: string, filter: ConnectionFilter): Promise<ConnectionList> {
+  const overview = await readHost(stateDirectory, { detail: 'Statuses', focus: filter.service });
+  const answer = await askConnections(stateDirectory, JSON.stringify(resolveFilter(filter, overview)));
+  const list = 'line' in answer ? parseConnectionList(answer.line) : undefined;
+  const { reason, cause } = 'line' in answer ? unknownResponse : answer;
+  return joinConnections(
+    [list ?? { subject: 'connections', reason, message: `The director lists no connections: ${cause}.` }],
+    overview,
+  );
 }
 
 async function readHost(stateDirectory: string, query: OverviewQuery): Promise<Overview> {
@@ -76,8 +94,7 @@ async function readDirector(stateDirectory: string, query: StatsQuery): Promise<
     return describeLive({ ...stats, services: [...stats.services, ...others] });
   }
   if (answer === undefined) return stored;
-  const { reason, cause } =
-    'line' in answer ? ({ reason: 'Unreadable', cause: 'its response is unknown' } as const) : answer;
+  const { reason, cause } = 'line' in answer ? unknownResponse : answer;
   if (stored === undefined && reason === 'NotRunning') return undefined;
   const gap: Gap = {
     subject: 'live figures',

@@ -9,11 +9,24 @@ export type StatsAnswer =
  * Asks the process of a state directory for its live figures.
  * @param relay gets their text in parts as it arrives, which saves memory. `line` is then empty.
  */
-export async function askStats(
+export function askStats(
   folder: string,
   stats: StatsQuery,
   relay?: (part: string) => void,
 ): Promise<StatsAnswer> {
+  return ask(folder, JSON.stringify({ stats }), relay);
+}
+
+/** The same for a search of connections. @param query the JSON text of a `ConnectionQuery` */
+export function askConnections(
+  folder: string,
+  query: string,
+  relay?: (part: string) => void,
+): Promise<StatsAnswer> {
+  return ask(folder, JSON.stringify({ connections: query }), relay);
+}
+
+async function ask(folder: string, question: string, relay?: (part: string) => void): Promise<StatsAnswer> {
   const file = controlSocketFile(folder);
   let isFigures = false;
   const take = (text: string): boolean => {
@@ -22,7 +35,7 @@ export async function askStats(
     return isFigures && relay !== undefined;
   };
   try {
-    const line = await askControlSocket(file, JSON.stringify({ stats }), take);
+    const line = await askControlSocket(file, question, take);
     if (isFigures) return { line };
     const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
     return problem.includes('version')

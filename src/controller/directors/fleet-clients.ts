@@ -19,7 +19,8 @@ export function findUnservedClients(
       const known = found.get(key);
       if (known === undefined || (outage && !known.outage))
         found.set(key, { reason, message, outage, directors: [name] });
-      else if (known.reason === reason && known.outage === outage) found.set(key, { ...known, directors: [...known.directors, name] });
+      else if (known.reason === reason && known.outage === outage)
+        found.set(key, { ...known, directors: [...known.directors, name] });
     }
   }
   return found;

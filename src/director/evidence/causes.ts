@@ -32,8 +32,8 @@ export interface Facts {
 type Causes = readonly (string | false)[];
 
 const firewall = "the server's firewall drops these clients: admit them";
-const overload =
-  'the application does not accept connections fast enough: check its accept queue with "ss -ltn"';
+const rejected = "the server's firewall rejects these clients: check its rules, bans and rate limits";
+const overload = 'the application does not accept connections fast enough: check its accept queue';
 const lossy = "packets are lost on the way: check the server's links, rate limits and conntrack table";
 const notListening = 'nothing listens there: start the application, or correct the port';
 
@@ -60,15 +60,15 @@ function listCauses(facts: Facts): Causes {
     return ['the application hangs, or a proxy in front of it closes the connections: check its log', mtu];
   if (reason === 'ConnectionsRefused')
     return [
-      port !== 'open' && failing === 'all' && notListening,
-      "the server's firewall rejects these clients: check its rules, bans and rate limits",
+      (port === 'closed' || (port !== 'open' && failing === 'all')) && notListening,
+      rejected,
       failing === 'some' && 'the application keeps restarting: check its log',
     ];
   if (facts.isHeldHere)
     return [
-      'this director drops the responses, which do reach it: check its route to the clients, its FORWARD rules and rp_filter',
+      'this director drops the responses, which do reach it: check its route to the clients, its firewall and its reverse path filter',
     ];
-  if (failing === 'some') return [overload, lossy];
+  if (failing === 'some') return [facts.protocol !== 'UDP' && overload, lossy];
   return method === 'NAT' || method === 'SNAT' ? listNatCauses(facts) : listDirectCauses(facts);
 }
 
@@ -105,7 +105,7 @@ function listNatCauses({
   if (returnsPackets || failing === 'certain')
     return [
       firewall,
-      'the server\'s route to these clients bypasses this director: check it with "ip route get"',
+      "the server's route to these clients bypasses this director: make the director their gateway there",
     ];
   return [
     'the server\'s route to the clients is missing or bypasses this director: make the director its default gateway, or set "sourceNAT: true"',
@@ -126,12 +126,13 @@ function listDirectCauses(facts: Facts): Causes {
     port === 'silent' &&
       !isRefused &&
       (facts.isUp ? overload : 'the server is down: start it, and add a health check'),
+    facts.failing === 'certain' && (isRefused ? rejected : firewall),
     isRefused &&
       !hasVip &&
       (port === 'closed'
         ? notListening
         : 'the application does not listen on the VIP: bind it to the VIP too, or to all addresses'),
-    isRefused && "the server's firewall rejects these clients: check its rules and bans",
+    isRefused && rejected,
     !hasVip && noVip,
     hasVip && facts.failing === 'all' && noReturn,
     !isRefused && firewall,

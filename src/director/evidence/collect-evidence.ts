@@ -76,10 +76,17 @@ function listFaults(
     const reason =
       finding?.fault ?? (isProbeFailed && nowMs - servedAtMs > servedMs ? 'VipProbeFailed' : undefined);
     if (reason === undefined || service.ignoredClientFaults?.includes(reason)) return [];
+    const isStranger =
+      finding?.clientCount === 1 &&
+      servedAtMs > -Infinity &&
+      !hasLostClients &&
+      !doOthersServe &&
+      !isProbeFailed;
     const facts: Facts = {
       reason,
       doOthersServe,
       ...gatherFacts({ key, service, realServer, server }, witnesses),
+      ...(isStranger && { failing: 'certain' }),
     };
     const isConfirmed =
       isProbeFailed || (!index.hasPortRange(service) && isNatFaultConfirmed(facts, hasLostClients));
@@ -89,7 +96,7 @@ function listFaults(
         realServer,
         facts,
         extent: finding && steadyExtent(before, finding),
-        isCertain: isConfirmed && facts.failing === 'all',
+        isCertain: isConfirmed && (finding?.share ?? 1) === 1,
       },
     ];
   });

@@ -59,7 +59,7 @@ export class DatagramRecord {
     this.findings.set(server, {
       ...unknown,
       fault: 'NoResponse',
-      share: listFailed(run).length / run.length,
+      share: listFailed(run).length === run.length ? 1 : listFailed(trials).length / trials.length,
       lastMs: nowMs,
     });
   }

@@ -49,7 +49,7 @@ export class EvidenceWatch {
     const { timers, logger } = options;
     this.#traffic = new TrafficWatch(options);
     this.#tables = new CapacityWatch(options);
-    const onCheckStates = (): void => void this.#guard(() => this.#publish());
+    const onCheckStates = (): void => this.#guard(() => this.#publish());
     this.#prober = new VipProber(
       new Checker({ timers, logger, onCheckStates, nowMs: sharedNowMs, startWorker: startProbeWorker }),
     );

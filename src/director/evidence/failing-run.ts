@@ -13,7 +13,7 @@ const leastAmongOthers = 5;
 /** A report needs this share of failures, and then lasts down to half of it. */
 export const leastShare = 0.25;
 /** Successes end a fault once they would be this unlikely while it lasts. */
-const recoveryChance = 0.0005;
+const recoveryChance = 0.00002;
 const leastRecoveryMs = 3000;
 
 /** Failures are known later than successes, so nothing counts from the first pending trial on. */
@@ -49,8 +49,9 @@ export function findPartialRun<T extends Trial>(
   }
   const run = settled.slice(start);
   const failed = listFailed(run);
+  const during = run.findLastIndex(({ outcome }) => isFault(outcome)) + 1;
   const isEnough = failed.length >= Math.max(leastAmongOthers, share * run.length);
-  return isEnough && spanOf(failed) >= leastSpanMs && !hasRecovered(run, failed.length / run.length)
+  return isEnough && spanOf(failed) >= leastSpanMs && !hasRecovered(run, failed.length / during)
     ? run
     : undefined;
 }
@@ -59,5 +60,7 @@ export function findPartialRun<T extends Trial>(
 export function hasRecovered(settled: readonly Trial[], share: number): boolean {
   const since = settled.slice(settled.findLastIndex(({ outcome }) => isFault(outcome)) + 1);
   if (since.length > 0 && since.length === settled.length) return true;
-  return spanOf(since) >= leastRecoveryMs && Math.max(0.05, 1 - share) ** since.length < recoveryChance;
+  // The share of a small sample is taken as half at most, unless all have failed.
+  const successChance = share === 1 ? 0.02 : Math.max(0.5, 1 - share);
+  return spanOf(since) >= leastRecoveryMs && successChance ** since.length < recoveryChance;
 }

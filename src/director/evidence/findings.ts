@@ -37,6 +37,8 @@ export type Findings = ReadonlyMap<string, Finding>;
 
 /** How long a finding lasts without another failure. */
 export const findingMs = 60_000;
+/** A server that fails half of its clients hardly ever fails this many in a row. */
+const leastAfterPartial = 16;
 /** More lone SYNs than this in a sample, without one client among them, are a flood. */
 const floodAttempts = 500;
 /** Clients return to their port. A scanner tries each once or twice. */
@@ -84,11 +86,13 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
     const share = old === undefined ? leastShare : leastShare / 2;
     // Connections whose ACK would be missed must not outvote those that are seen whole.
     const whole = settled.filter(({ flow }) => flow.plainSeenMs >= handshakeMs);
+    const inRow = findTotalRun(settled) ?? pooled.get(server);
+    const isByChance =
+      old !== undefined &&
+      old.share < 1 &&
+      (inRow?.length ?? 0) < Math.min(leastAfterPartial, settled.length);
     const run =
-      findTotalRun(settled) ??
-      pooled.get(server) ??
-      findPartialRun(whole, share) ??
-      findPartialRun(settled, share);
+      (isByChance ? undefined : inRow) ?? findPartialRun(whole, share) ?? findPartialRun(settled, share);
     const finding = run && isOfServer(run, placed, share) ? describeRun(run) : undefined;
     // The first successes after a total failure are its end, and no new share.
     const isEnding = old?.share === 1 && listFailed(settled).at(-1)?.atMs === old.lastMs;

@@ -50,7 +50,8 @@ export function judgeResponse(flow: Flow, leastRequestBytes: number, nowMs: numb
   if (nowMs - endOf(flow) < closingMs) return 'pending';
   const isHung = flow.isForwardingSeen && serverEndMs === Infinity && !flow.isResetByClient;
   // Without outgoing packets, a server that has closed first looks like a client that has not waited.
-  const hasWaited = clientEndMs >= patienceMs || flow.isEndedByServer || !flow.isForwardingSeen;
+  const hasWaited =
+    clientEndMs - flow.askedMs >= patienceMs || flow.isEndedByServer || !flow.isForwardingSeen;
   if (hasWaited && (isHung || flow.requestBytes >= leastRequestBytes)) return 'EmptyResponses';
   return leastRequestBytes === Infinity ? 'served' : 'unclear';
 }

@@ -12,9 +12,9 @@ import type {
 export class ServiceIndex {
   readonly desired: DesiredState;
   readonly ownAddresses: ReadonlySet<IpAddress>;
-  readonly scope: Interest['scope'];
   readonly #marksOfVip;
   readonly #marksOfNumber;
+  #scope: Interest['scope'] | undefined;
 
   constructor(desired: DesiredState, ownAddresses: readonly IpAddress[] = []) {
     this.ownAddresses = new Set(ownAddresses);
@@ -22,15 +22,20 @@ export class ServiceIndex {
     const marks = Object.values(desired.allocations.marks);
     this.#marksOfVip = Map.groupBy(marks, ({ vip }) => vip);
     this.#marksOfNumber = Map.groupBy(marks, ({ mark }) => mark);
-    const services = [...desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
+  }
+
+  get scope(): Interest['scope'] {
+    if (this.#scope !== undefined) return this.#scope;
+    const services = [...this.desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
     const guePorts = new Set<number>();
     for (const { realServers } of services)
       for (const { config } of realServers.values())
         if (config.tunnel?.type === 'GUE') guePorts.add(config.tunnel.port);
-    this.scope = {
+    this.#scope = {
       listeners: services.flatMap((service) => this.#listenersOf(service)),
       guePorts: [...guePorts],
     };
+    return this.#scope;
   }
 
   /** Returns undefined if the service has several. */

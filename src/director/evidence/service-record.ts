@@ -80,7 +80,8 @@ export class ServiceRecord {
         .map(({ flow }) => flow.client),
     );
     const isEnough =
-      [...lost].filter((client) => this.#servedClients.has(client)).length >= Math.min(enoughFormer, 0.75 * this.#servedClients.size);
+      [...lost].filter((client) => this.#servedClients.has(client)).length >=
+      Math.min(enoughFormer, 0.75 * this.#servedClients.size);
     this.hasLostClients = this.findings.size > 0 && (this.hasLostClients || (lost.size > 0 && isEnough));
     this.#suspect(failed, service.servers, nowMs);
   }

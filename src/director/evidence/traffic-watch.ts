@@ -3,6 +3,7 @@ import { ConnectionSampler, type Flow, type SamplerOptions } from '../../capture
 import type { DesiredVirtualService } from '../../plan/index.ts';
 import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
+import type { LoadLevel, PacketLoad } from '../host/packet-load.ts';
 import { DatagramRecord } from './datagram-record.ts';
 import { findServer, isUnplaced, placeByCounters, type Surroundings } from './find-server.ts';
 import type { Findings } from './findings.ts';
@@ -11,7 +12,8 @@ import { familyOf, isKnownToRespond, type ServiceIndex } from './service-index.t
 import { ServiceRecord, type Sample } from './service-record.ts';
 
 export interface TrafficWatchOptions extends SamplerOptions {
-  readonly traffic: Pick<HostTraffic, 'observeRealServerStats' | 'observeNeighbours' | 'countSentPackets'>;
+  readonly traffic: Pick<HostTraffic, 'observeRealServerStats' | 'observeNeighbours'>;
+  readonly load: Pick<PacketLoad, 'read'>;
   readonly files: Pick<ConnectionFiles, 'readStats'>;
 }
 
@@ -22,8 +24,7 @@ export interface TrafficRecord {
 }
 
 const judgeMs = 2400;
-/** A host that sends more packets a second samples them only on suspicion, and during a survey. */
-const busyRate = 2000;
+/** What the host's load rules out is still sampled on suspicion, and during a survey. */
 const surveyMs = 5000;
 const surveyEveryMs = 60_000;
 
@@ -39,7 +40,7 @@ export class TrafficWatch {
   #judgedMs = -Infinity;
   #admittedMs = -Infinity;
   #totals: string | undefined;
-  #sent = { packets: 0, atMs: -Infinity, isBusy: false };
+  #load: LoadLevel = 'quiet';
 
   constructor(options: TrafficWatchOptions) {
     this.#options = options;
@@ -58,8 +59,10 @@ export class TrafficWatch {
   /** @returns the time until the next call, and whether findings may have changed @throws LvsError */
   sample(index: ServiceIndex, nowMs: number): { readonly pauseMs: number; readonly hasNews: boolean } {
     this.#index = index;
-    const hasOutgoing = this.#focus.length > 0 || (nowMs - this.#admittedMs < surveyEveryMs && (!this.#sent.isBusy || nowMs % surveyEveryMs < surveyMs));
-    const pauseMs = this.#sampler.read({ scope: index.scope, focus: this.#focus, hasOutgoing });
+    const isThorough = this.#focus.length > 0 || nowMs % surveyEveryMs < surveyMs;
+    const hasOutgoing = nowMs - this.#admittedMs < surveyEveryMs && (isThorough || this.#load === 'quiet');
+    const scope = isThorough || this.#load !== 'saturated' ? index.scope : { listeners: [], guePorts: [] };
+    const pauseMs = this.#sampler.read({ scope, focus: this.#focus, hasOutgoing });
     if (nowMs + pauseMs - this.#judgedMs < judgeMs) return { pauseMs, hasNews: false };
     this.#judgedMs = nowMs;
     const hadFocus = this.#focus.length > 0;
@@ -70,12 +73,7 @@ export class TrafficWatch {
   /** @throws LvsError when the kernel cannot be read */
   readCounters(index: ServiceIndex, nowMs: number): void {
     const { services } = index.desired;
-    const packets = this.#options.traffic.countSentPackets();
-    this.#sent = {
-      packets,
-      atMs: nowMs,
-      isBusy: packets - this.#sent.packets > (busyRate * (nowMs - this.#sent.atMs)) / 1000,
-    };
+    this.#load = this.#options.load.read(nowMs);
     for (const [key, record] of this.#datagrams) {
       if (services.has(key)) record.expire(nowMs);
       else this.#datagrams.delete(key);
@@ -83,12 +81,11 @@ export class TrafficWatch {
     const totals = `${services.size} ${this.#options.files.readStats() ?? nowMs}`;
     if (totals === this.#totals) return;
     this.#totals = totals;
-    const wanted = [...services]
-      .filter(([key, service]) =>
-        index.protocolOf(service) === 'UDP'
-          ? service.isForProbes !== true
-          : (this.#records.get(key)?.suspects.length ?? 0) > 0,
-      );
+    const wanted = [...services].filter(([key, service]) =>
+      index.protocolOf(service) === 'UDP'
+        ? service.isForProbes !== true
+        : (this.#records.get(key)?.suspects.length ?? 0) > 0,
+    );
     for (const [key, service] of this.counters.read(new Map(wanted), nowMs)) {
       const samples = this.#records.get(key)?.samples;
       if (samples === undefined) this.#countDatagrams(key, service, index, nowMs);
@@ -131,7 +128,8 @@ export class TrafficWatch {
       }
     }
     // New suspects go first, so that lasting faults do not hide them.
-    this.#focus = [...this.#records.values()].filter(({ suspects }) => suspects.length > 0)
+    this.#focus = [...this.#records.values()]
+      .filter(({ suspects }) => suspects.length > 0)
       .toSorted((a, b) => a.findings.size - b.findings.size)
       .flatMap(({ suspects }) => suspects);
   }

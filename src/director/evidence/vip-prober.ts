@@ -108,7 +108,7 @@ function listPortChecks(doubted: DoubtedServer, { services }: DesiredState): rea
 
 function replyOf(checkState: CheckState | undefined): Reply | undefined {
   if (checkState?.isProven !== true) return undefined;
-  if (checkState.isUp) return 'open';
+  if (checkState.isUp) return isFailing(checkState) ? undefined : 'open';
   if (checkState.reason === 'ConnectionRefused') return 'closed';
   return isFailing(checkState) ? 'silent' : undefined;
 }

@@ -55,9 +55,9 @@ export class AddressConflicts {
   constructor(
     link: Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>,
     isAsking = true,
-observeNeighbours: Link['observeNeighbours'] = () => [],
+    observeNeighbours: Link['observeNeighbours'] = () => [],
   ) {
-this.#observeNeighbours = observeNeighbours;
+    this.#observeNeighbours = observeNeighbours;
     this.#link = link;
     this.#isAsking = isAsking;
   }
@@ -78,8 +78,9 @@ this.#observeNeighbours = observeNeighbours;
     const hosts = Map.groupBy(this.#observeNeighbours(), ({ hardwareAddress }) => hardwareAddress);
     const describe = (holders: ReadonlyMap<IpAddress, Holder>, isHeld: boolean): readonly ContestedVip[] =>
       [...holders].map(([ip, { hardwareAddress }]) => {
-const neighbours = hosts.get(hardwareAddress)?.map((one) => one.ip);
-return { ip, hardwareAddress, isHeld, ...(neighbours && { neighbours }) };});
+        const neighbours = hosts.get(hardwareAddress)?.map((one) => one.ip);
+        return { ip, hardwareAddress, isHeld, ...(neighbours && { neighbours }) };
+      });
     return [...describe(this.#taken, false), ...describe(this.#claims, true)];
   }
 

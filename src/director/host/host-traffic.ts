@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import type { IpAddress } from '../../base/index.ts';
 import {
   procServiceName,
@@ -41,16 +40,6 @@ export class HostTraffic {
 
   listUnresolved(): readonly IpAddress[] {
     return this.#options.link.listUnresolved();
-  }
-
-  /** Sums the packets that all interfaces have ever sent. Returns 0 without /proc/net/dev. */
-  countSentPackets(): number {
-    try {
-      const counts = readFileSync('/proc/net/dev', 'latin1').matchAll(/: *(?:\d+ +){9}(\d+)/g);
-      return [...counts].reduce((sum, [, packets]) => sum + Number(packets), 0);
-    } catch {
-      return 0;
-    }
   }
 
   /** Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs. */

@@ -69,7 +69,9 @@ export class Host implements HostWriter {
     this.#rules = new HostRules(options);
     this.#vips = options.failover?.vips ?? options.link;
     const probes = options.failover?.probes ?? options.link;
-    this.#conflicts = new AddressConflicts(probes, options.configuration.addressCheck === 'Ask', () => options.link.observeNeighbours());
+    this.#conflicts = new AddressConflicts(probes, options.configuration.addressCheck === 'Ask', () =>
+      options.link.observeNeighbours(),
+    );
     this.#sysctls = new HostSysctls(options.link, options.configuration.sysctls);
     const { connectionFiles, logger } = options;
     this.#nodePaths = new NodePathReconciler(options.link, logger);

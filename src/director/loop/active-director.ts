@@ -5,7 +5,7 @@ import { ReportPoller } from '../../load-sources/index.ts';
 import type { VipBinding } from '../../host-network/index.ts';
 import { openPacketRing } from '../../capture/index.ts';
 import { loadLibc, type Libc } from '../../netlink/index.ts';
-import type { StatsQuery } from '../../overview/index.ts';
+import type { ConnectionQuery, StatsQuery } from '../../overview/index.ts';
 import { Peers, readKeyFile, type KeyReading } from '../../peers/index.ts';
 import { TransitionLog } from '../../runtime/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
@@ -26,9 +26,11 @@ import { openTableStore } from '../state/table-store.ts';
 import type { Host } from '../host/host.ts';
 import { backendOf, openHost } from '../host/open-host.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
+import { PacketLoad } from '../host/packet-load.ts';
 import { DirectorScripts } from '../scripts/director-scripts.ts';
 import { StatusReporter, type StatusReporterOptions } from '../status/status-reporter.ts';
 import { StatusFile } from '../status/status-file.ts';
+import { ConnectionSearch } from '../stats/connection-search.ts';
 import { startStats } from '../stats/start-stats.ts';
 import { TrafficReader } from '../endpoint/traffic-reader.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
@@ -96,6 +98,8 @@ export interface ActiveDirector extends DirectorReadings {
   explainWeights(key: string): WeightsExplanation | undefined;
   /** Yields the JSON text of `DirectorStats` in parts. @returns undefined before the first reconcile */
   writeStats(name: string, query: StatsQuery): AsyncIterable<string> | undefined;
+  /** The same for a `ConnectionList`. */
+  writeConnections(name: string, query: ConnectionQuery): AsyncIterable<string> | undefined;
   /** Stops the loop. The kernel keeps forwarding, and the source stays open. */
   stop(): Promise<void>;
 }
@@ -184,6 +188,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       refreshStatus: () => statusReporter.refresh(),
       listSchedulers: () => schedulerNames.filter((name) => host.isSchedulerAvailable(name)),
       explainWeights: (key) => weights?.explain(key),
+      writeConnections: openConnectionSearch(statusReporter, clock),
       writeStats: (name, query) => startStats({ name, clock, statusReporter, host, health, weights }, query),
       stop: async () => {
         stopFiltering?.();
@@ -279,6 +284,17 @@ function openStatusReporter(
   });
 }
 
+function openConnectionSearch(
+  statusReporter: StatusReporter,
+  clock: Clock,
+): ActiveDirector['writeConnections'] {
+  const search = new ConnectionSearch(clock);
+  return (name, query) => {
+    const whole = statusReporter.describeWhole();
+    return whole && search.write({ ...whole, name }, query);
+  };
+}
+
 function openEvidenceWatch(
   { configuration, clock, timers, logger, libc = loadLibc() }: ActiveDirectorOptions,
   parts: {
@@ -292,6 +308,7 @@ function openEvidenceWatch(
   const evidence = new EvidenceWatch({
     traffic: host.traffic,
     files: openConnectionFiles(),
+    load: new PacketLoad(),
     openRing: () => openPacketRing(libc),
     conntrackLimit: new ConntrackLimit(configuration, logger),
     clock,

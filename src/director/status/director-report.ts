@@ -208,13 +208,23 @@ function listReleasing({ host, ledger, desired }: ReconcileResult): readonly IpA
 }
 
 /** Lists addresses in use by other hosts: VIPs that this director holds or wanted, and routers inside AddressPools. */
-function listAddressesInUse({ contested, desired, host, view }: ReconcileResult): DirectorReport['addressesInUse'] {
+function listAddressesInUse({
+  contested,
+  desired,
+  host,
+  view,
+}: ReconcileResult): DirectorReport['addressesInUse'] {
   const pools = view.resources.addressPools.flatMap(({ spec }) => spec.addresses);
   const routers = host.nextHops.filter((ip) =>
     pools.some(({ first, last }) => compareIpAddresses(first, ip) <= 0 && compareIpAddresses(ip, last) <= 0),
   );
   return [
-    ...contested.map((one) => ({ ip: one.ip, hardwareAddress: one.hardwareAddress, bound: one.isHeld, ...findDirectServer(desired, one) })),
+    ...contested.map((one) => ({
+      ip: one.ip,
+      hardwareAddress: one.hardwareAddress,
+      bound: one.isHeld,
+      ...findDirectServer(desired, one),
+    })),
     ...routers.map((ip) => ({ ip, bound: false })),
   ];
 }

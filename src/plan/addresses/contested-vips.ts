@@ -47,7 +47,9 @@ export function findDirectServer(
   const vipsOfMark = vipsByMark(allocations.marks);
   const direct = [...services.values()]
     .filter(({ key }) => (key.kind === 'address' ? key.vip === ip : vipsOfMark.get(key.mark)?.includes(ip)))
-    .flatMap(({ realServers }) => [...realServers.values()].filter(({ config }) => config.forwarding !== 'NAT'));
+    .flatMap(({ realServers }) =>
+      [...realServers.values()].filter(({ config }) => config.forwarding !== 'NAT'),
+    );
   const realServer = direct.find(({ key }) => neighbours.includes(key.rip))?.key.rip;
   return direct.length === 0 ? {} : { directReturn: true, ...(realServer && { realServer }) };
 }
@@ -56,11 +58,17 @@ export function findDirectServer(
 export function describeContestedVip({
   ip,
   hardwareAddress,
-  isHeld, directReturn, realServer
-}: Pick<ContestedVip, 'ip' | 'isHeld'> & DirectServer & { readonly hardwareAddress?: string | undefined }): string {
+  isHeld,
+  directReturn,
+  realServer,
+}: Pick<ContestedVip, 'ip' | 'isHeld'> &
+  DirectServer & { readonly hardwareAddress?: string | undefined }): string {
   if (hardwareAddress === undefined) return `${ip} is a router of the network. Choose another address.`;
   const other = `the host with the hardware address ${hardwareAddress}`;
-  const [question, silence] = ipFamily(ip) === 'IPv4' ? ['ARP', 'Keep the VIP on its lo, and set arp_ignore=1 and arp_announce=2 there.'] : ['neighbour discovery', 'Move the VIP to its lo.'];
+  const [question, silence] =
+    ipFamily(ip) === 'IPv4'
+      ? ['ARP', 'Keep the VIP on its lo, and set arp_ignore=1 and arp_announce=2 there.']
+      : ['neighbour discovery', 'Move the VIP to its lo.'];
   const effect = isHeld ? 'some clients bypass this director' : 'this director leaves the address alone';
   if (realServer !== undefined)
     return `The real server ${realServer} (${hardwareAddress}) answers ${question} for ${ip}, so ${effect}. ${silence}`;

@@ -123,7 +123,7 @@ function searchField(route: Route, search: (text: string) => void): ComponentChi
     h('input', {
       type: 'search',
       value: route.search ?? '',
-      placeholder: 'Name, address, pod or state',
+      placeholder: 'Name, address, client or pod',
       'aria-label': 'Search',
       spellcheck: false,
       onInput: (event: Event) => search((event.target as HTMLInputElement).value),

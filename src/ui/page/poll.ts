@@ -9,7 +9,7 @@ export interface Polled {
 }
 
 const pollMs = 1000;
-const timeoutMs = 8000;
+const pollTimeoutMs = 8000;
 
 /** Asks the server for the view of a route, at once and then every second while the tab is visible. */
 export function usePolledView(route: Route): Polled {
@@ -18,7 +18,7 @@ export function usePolledView(route: Route): Polled {
   useEffect(() => {
     const left = new AbortController();
     const poll = async (): Promise<void> => {
-      const result = await fetchView(query, left.signal);
+      const result = await fetchJson<View>(`view.json?${query}`, left.signal, pollTimeoutMs);
       if (left.signal.aborted) return;
       setPolled((old) =>
         typeof result === 'string' ? { ...old, failure: result } : { last: { view: result, route } },
@@ -32,13 +32,17 @@ export function usePolledView(route: Route): Polled {
   return polled;
 }
 
-/** @returns the view, or why there is none */
-async function fetchView(query: string, signal: AbortSignal): Promise<View | string> {
+/** @returns the document, or why there is none */
+export async function fetchJson<Document>(
+  url: string,
+  signal: AbortSignal,
+  timeoutMs: number,
+): Promise<Document | string> {
   try {
-    const response = await fetch(`view.json?${query}`, {
+    const response = await fetch(url, {
       signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
     });
-    return response.ok ? ((await response.json()) as View) : await response.text();
+    return response.ok ? ((await response.json()) as Document) : await response.text();
   } catch {
     return '"lvs-operator ui" does not respond. Is it still running, and your SSH tunnel too?';
   }

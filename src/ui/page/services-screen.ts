@@ -2,6 +2,7 @@
 import { h, type ComponentChildren } from 'preact';
 import type { ServiceOnDirector } from '../../overview/index.ts';
 import type { ServiceView, View } from '../view.ts';
+import { ClientConnections } from './connections.ts';
 import { badge, el, pager, toneOf, type AnyState } from './elements.ts';
 import { formatBitRate, formatCount, formatFigure, formatSome, joinParts } from './format.ts';
 import { problemStrip } from './problems.ts';
@@ -23,6 +24,7 @@ export function servicesScreen(view: View, route: Route): ComponentChildren {
     route.search
       ? h('p', { class: 'muted', role: 'status' }, `${formatCount(total, 'service')} found`)
       : tiles(view),
+    view.client !== undefined && h(ClientConnections, { client: view.client }),
     total === 0 ? el('div.card.empty', nothing) : layoutSwitch(view, route),
     el(
       'div.services',

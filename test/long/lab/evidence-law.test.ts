@@ -118,8 +118,18 @@ const mistakes: readonly (readonly [
     'echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter',
     'echo 0 >/proc/sys/net/ipv4/conf/all/rp_filter',
   ],
-  ['a firewall against new connections', 'server', 'iptables-legacy -A INPUT -p tcp --syn -s 192.0.2.200 -j DROP', 'iptables-legacy -F INPUT'],
-  ['a filter against neighbour discovery', 'server', 'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1', 'ip6tables-legacy -F INPUT'],
+  [
+    'a firewall against new connections',
+    'server',
+    'iptables-legacy -A INPUT -p tcp --syn -s 192.0.2.200 -j DROP',
+    'iptables-legacy -F INPUT',
+  ],
+  [
+    'a filter against neighbour discovery',
+    'server',
+    'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1',
+    'ip6tables-legacy -F INPUT',
+  ],
   ['an application that hangs', 'server', 'true', 'true', 'hangs'],
   ['a proxy that closes every connection', 'server', 'true', 'true', 'closes'],
   [

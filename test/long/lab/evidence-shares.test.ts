@@ -1,5 +1,6 @@
 /** Partial failures, their causes, and odd but healthy clients, on a director with 300,000 connections. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { after, before, suite, test } from 'node:test';
 import fc from 'fast-check';
@@ -8,12 +9,16 @@ import { sendSpoofedSyns } from '../../lab/spoofed-syns.ts';
 
 let site: EvidenceSite;
 before(async () => {
+  execFileSync('modprobe', ['ip_vs', 'conn_tab_bits=18']);
   site = await EvidenceSite.start();
   await site.makeBusy(300_000);
 });
 after(() => site.close());
 
-const draws = fc.sample(fc.noBias(fc.nat(499)), { seed: Number(process.env['LVS_FUZZ_SEED'] ?? 1), numRuns: 5000 });
+const draws = fc.sample(fc.noBias(fc.nat(499)), {
+  seed: Number(process.env['LVS_FUZZ_SEED'] ?? 1),
+  numRuns: 5000,
+});
 let drawn = 0;
 
 /** A random client of two networks. */
@@ -37,31 +42,100 @@ function knock(services: readonly SiteService[], seconds: number, eachSecond?: (
 }
 
 /** Requires the messages after 30 s, the reports for 15 s more, and their end after the repair. */
-async function expectFault(services: readonly SiteService[], messages: readonly RegExp[], repair: () => Promise<unknown>): Promise<void> {
+async function expectFault(
+  services: readonly SiteService[],
+  messages: readonly RegExp[],
+  repair: () => Promise<unknown>,
+): Promise<void> {
   const seen: string[][] = [];
   await knock(services, 45, () => seen.push(services.map(({ name }) => site.statusOf(name).message)));
   await repair();
   await knock(services, 25);
   const left = site.troublesAtEnd;
   for (const [second, texts] of [...seen.entries()].slice(29))
-    for (const [at, text] of texts.entries()) assert.match(`${services[at].name} at ${second + 1} s: ${text}`, /s: Clients of /);
+    for (const [at, text] of texts.entries())
+      assert.match(`${services[at].name} at ${second + 1} s: ${text}`, /s: Clients of /);
   for (const [at, text] of seen.at(-1).entries()) assert.match(text, messages[at] ?? messages[0]);
   assert.deepEqual(left, {});
 }
 
 suite('a fault is reported within 30 s and stays, with its cause first', () => {
   const halfOfAll = '-m u32 --u32 "0>>22&0x3C@4>>8&1=1"';
-  const faults: [name: string, servers: number[], make: string, services: string, messages: RegExp[], repair?: string][] = [
-    ['one server drops one of two networks', [2], `${onSyn('-s 10.20.2.0/24 -j DROP')}; ip6tables-legacy -A INPUT -s 2001:db8:100:2::/64 -j DROP`, 'nat4 dr4 tun4 tun6',
-      [/real server \S+12\]?:800\d .* about [3-7]0 % .*\((10\.20\.2\.0\/24|2001:db8:100:2::\/64)\)\. Most likely the server's firewall drops/]],
-    ['all servers drop one of two networks', [1, 2], onSyn('-s 10.20.1.0/24 -j DROP'), 'nat4 dr4', [/real servers .*\(10\.20\.1\.0\/24\)/]],
-    ['one server resets one of two networks', [1], onSyn('-s 10.20.1.0/24 -j REJECT --reject-with tcp-reset'), 'nat4 dr4', [/server 198\.51\.100\.11:.*Most likely the server's firewall rejects/]],
-    ['one server drops every other connection', [2], onSyn(`--dport 8002 ${halfOfAll} -j DROP`), 'snat4', [/198\.51\.100\.12:8002 \(SNAT\).* about [3-7]0 %/]],
-    ['a firewall admits only the director', [2], onSyn('! -s 198.51.100.1 -j DROP'), 'nat4 dr4', [/100 % .*Most likely the server's firewall drops/, /Otherwise the server's firewall drops/]],
-    ['a policy drops SNAT clients, and rejects NAT clients', [2], `${onSyn('--dport 8002 -j DROP')}; ${onSyn('! -s 198.51.100.1 -j REJECT')}`, 'snat4 nat4', [/Most likely a firewall or NetworkPolicy/, /Most likely the server's firewall rejects [^.]*\.$/]],
-    ['a tunnel is down', [2], 'ip link set tunl0 down', 'tun4', [/Most likely the server lacks the VIP or the tunnel/], 'ip link set tunl0 up'],
-    ['a server filters neighbour discovery', [2], 'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1', 'dr6', [/Most likely [^.]*neighbour discovery(?!.*(arp_|lacks the VIP))/]],
-    ['a route is a black hole', [2], 'ip rule add to 10.20.0.0/16 blackhole priority 1; ip rule add to 192.0.2.200 blackhole priority 1', 'nat4 dr4', [/Most likely the server's route/, /check its route/], 'ip rule del priority 1; ip rule del priority 1'],
+  const faults: [
+    name: string,
+    servers: number[],
+    make: string,
+    services: string,
+    messages: RegExp[],
+    repair?: string,
+  ][] = [
+    [
+      'one server drops one of two networks',
+      [2],
+      `${onSyn('-s 10.20.2.0/24 -j DROP')}; ip6tables-legacy -A INPUT -s 2001:db8:100:2::/64 -j DROP`,
+      'nat4 dr4 tun4 tun6',
+      [
+        /real server \S+12\]?:800\d .* about [3-7]0 % .*\((10\.20\.2\.0\/24|2001:db8:100:2::\/64)\)\. Most likely the server's firewall drops/,
+      ],
+    ],
+    [
+      'all servers drop one of two networks',
+      [1, 2],
+      onSyn('-s 10.20.1.0/24 -j DROP'),
+      'nat4 dr4',
+      [/real servers .*\(10\.20\.1\.0\/24\)/],
+    ],
+    [
+      'one server resets one of two networks',
+      [1],
+      onSyn('-s 10.20.1.0/24 -j REJECT --reject-with tcp-reset'),
+      'nat4 dr4',
+      [/server 198\.51\.100\.11:.*Most likely the server's firewall rejects/],
+    ],
+    [
+      'one server drops every other connection',
+      [2],
+      onSyn(`--dport 8002 ${halfOfAll} -j DROP`),
+      'snat4',
+      [/198\.51\.100\.12:8002 \(SNAT\).* about [3-7]0 %/],
+    ],
+    [
+      'a firewall admits only the director',
+      [2],
+      onSyn('! -s 198.51.100.1 -j DROP'),
+      'nat4 dr4',
+      [/100 % .*Most likely the server's firewall drops/, /Otherwise the server's firewall drops/],
+    ],
+    [
+      'a policy drops SNAT clients, and rejects NAT clients',
+      [2],
+      `${onSyn('--dport 8002 -j DROP')}; ${onSyn('! -s 198.51.100.1 -j REJECT')}`,
+      'snat4 nat4',
+      [/Most likely a firewall or NetworkPolicy/, /Most likely the server's firewall rejects [^.]*\.$/],
+    ],
+    [
+      'a tunnel is down',
+      [2],
+      'ip link set tunl0 down',
+      'tun4',
+      [/Most likely the server lacks the VIP or the tunnel/],
+      'ip link set tunl0 up',
+    ],
+    [
+      'a server filters neighbour discovery',
+      [2],
+      'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1',
+      'dr6',
+      [/Most likely [^.]*neighbour discovery(?!.*(arp_|lacks the VIP))/],
+    ],
+    [
+      'a route is a black hole',
+      [2],
+      'ip rule add to 10.20.0.0/16 blackhole priority 1; ip rule add to 192.0.2.200 blackhole priority 1',
+      'nat4 dr4',
+      [/Most likely the server's route/, /check its route/],
+      'ip rule del priority 1; ip rule del priority 1',
+    ],
   ];
   for (const [name, servers, make, services, messages, repair = flush] of faults)
     test(name, async () => {
@@ -76,28 +150,73 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
     const tunnel = (settings: string): string => `forwarding: { method: TUN, tunnel: { ${settings} } }`;
     const added = [
       ['queue-nat', nat, 9001, elsewhere, /12:9001 .*Most likely [^.]*accept queue/],
-      ['queue-dr', dr, 9001, `${elsewhere}, forwarding: { method: DR }`, /12:9001 .*Most likely [^.]*accept queue/],
-      ['own', dr, 9002, 'healthCheck: { tcp: {} }, forwarding: { method: DR }', /12:9002 .*Most likely the application does not listen on the VIP/],
-      ['absent', nat, 9002, 'healthCheck: { none: {} }', /server 198\.51\.100\.77:9002 .*cannot resolve its address/],
+      [
+        'queue-dr',
+        dr,
+        9001,
+        `${elsewhere}, forwarding: { method: DR }`,
+        /12:9001 .*Most likely [^.]*accept queue/,
+      ],
+      [
+        'own',
+        dr,
+        9002,
+        'healthCheck: { tcp: {} }, forwarding: { method: DR }',
+        /12:9002 .*Most likely the application does not listen on the VIP/,
+      ],
+      [
+        'absent',
+        nat,
+        9002,
+        'healthCheck: { none: {} }',
+        /server 198\.51\.100\.77:9002 .*cannot resolve its address/,
+      ],
       ['gre', dr, 9003, tunnel('type: GRE, checksum: Checksum'), /servers .*\(TUN\)/],
       ['gue', dr, 9004, tunnel('type: GUE, port: 6080'), /servers .*\(TUN\)/],
       ['ignored', nat, 9005, 'ignoredClientFaults: [ConnectionsRefused]', /^(?!Clients of)/],
     ] as const;
     for (const port of [9001, 9002]) await site.sockets.serve(first, 'TCP', port);
     await site.sockets.serve(second, 'TCP', 9002, { address: second.rip4 });
-    second.spawn(['perl', '-MSocket', '-e', 'socket(S, AF_INET, SOCK_STREAM, 0); bind(S, pack_sockaddr_in(9001, INADDR_ANY)); listen(S, 0); sleep']);
+    second.spawn([
+      'perl',
+      '-MSocket',
+      '-e',
+      'socket(S, AF_INET, SOCK_STREAM, 0); bind(S, pack_sockaddr_in(9001, INADDR_ANY)); listen(S, 0); sleep',
+    ]);
     for (const [name, { vip }, port, spec] of added)
-      await site.add(name, vip, `ports: [{ port: ${port} }], ${spec}`, name === 'absent' ? [first.rip4, '198.51.100.77'] : undefined);
-    await knock(added.map(([name, like, port]) => ({ ...like, name, port })), 28);
+      await site.add(
+        name,
+        vip,
+        `ports: [{ port: ${port} }], ${spec}`,
+        name === 'absent' ? [first.rip4, '198.51.100.77'] : undefined,
+      );
+    await knock(
+      added.map(([name, like, port]) => ({ ...like, name, port })),
+      28,
+    );
     const messages = added.map(([name]) => `${site.statusOf(name).message} (${name})`);
     for (const [name] of added) await site.remove(name);
-    assert.deepEqual(messages.filter((text, at) => !added[at][4].test(text)), []);
+    assert.deepEqual(
+      messages.filter((text, at) => !added[at][4].test(text)),
+      [],
+    );
   });
 });
 
 suite('a healthy service', () => {
-  const isQuiet = (): void => assert.deepEqual(site.readStatus().virtualServices.filter(({ reason }) => reason !== 'Serving').map(({ message }) => message), []);
-  const isReady = (): void => assert.deepEqual(site.readStatus().virtualServices.filter(({ ready }) => !ready), []);
+  const isQuiet = (): void =>
+    assert.deepEqual(
+      site
+        .readStatus()
+        .virtualServices.filter(({ reason }) => reason !== 'Serving')
+        .map(({ message }) => message),
+      [],
+    );
+  const isReady = (): void =>
+    assert.deepEqual(
+      site.readStatus().virtualServices.filter(({ ready }) => !ready),
+      [],
+    );
 
   test('stays ready while only banned clients come, and is quiet beside others', async () => {
     const services = pick('nat4 dr4');
@@ -108,7 +227,8 @@ suite('a healthy service', () => {
     await knock(services, 15);
     await knock(services, 30, () => {
       isQuiet();
-      for (const { vip, port } of [...services, ...services, ...services]) void site.sockets.ask(site.network.client, vip, port, { from: '10.20.9.1' });
+      for (const { vip, port } of [...services, ...services, ...services])
+        void site.sockets.ask(site.network.client, vip, port, { from: '10.20.9.1' });
     });
     await onServers([1, 2], flush);
   });
@@ -117,7 +237,13 @@ suite('a healthy service', () => {
     const services = pick('nat4 snat4 dr4 tun4');
     let first = 1;
     const flood = (): void => {
-      for (const service of services) sendSpoofedSyns(site.network.client, { ...service, count: 60, first: (first += 60), hasOptions: true });
+      for (const service of services)
+        sendSpoofedSyns(site.network.client, {
+          ...service,
+          count: 60,
+          first: (first += 60),
+          hasOptions: true,
+        });
     };
     await knock(services, 30, () => (flood(), isQuiet()));
     await knock([], 40, () => (flood(), isReady()));
@@ -126,7 +252,10 @@ suite('a healthy service', () => {
 
   test('is quiet with 15 % loss, and after a pause of 6 s', async () => {
     const services = pick('nat4 dr4');
-    await onServers([1, 2], 'iptables-legacy -A INPUT -s 10.20.0.0/16 -m statistic --mode nth --every 7 --packet 0 -j DROP');
+    await onServers(
+      [1, 2],
+      'iptables-legacy -A INPUT -s 10.20.0.0/16 -m statistic --mode random --probability 0.15 -j DROP',
+    );
     await knock(services, 30, isQuiet);
     await onServers([1, 2], `${flush}; ${onSyn('-s 10.20.0.0/16 -j DROP')}`);
     setTimeout(() => void onServers([1, 2], flush), 6000);
@@ -146,13 +275,15 @@ suite('a healthy service', () => {
   };
 
   function respond(socket: Socket): void {
-    socket.on('end', () => socket.end()).once('data', (data) => {
-      const request = String(data);
-      if (request.startsWith('GET')) socket.removeAllListeners('end');
-      if (request === 'hello' || request === 'GET /events') socket.write('server sees you\n');
-      if (request === 'GET /large') socket.end(Buffer.alloc(100_000));
-      else if (request.startsWith('GET')) later(12_000, () => socket.end('at last'));
-    });
+    socket
+      .on('end', () => socket.end())
+      .once('data', (data) => {
+        const request = String(data);
+        if (request.startsWith('GET')) socket.removeAllListeners('end');
+        if (request === 'hello' || request === 'GET /events') socket.write('server sees you\n');
+        if (request === 'GET /large') socket.end(Buffer.alloc(100_000));
+        else if (request.startsWith('GET')) later(12_000, () => socket.end('at last'));
+      });
   }
 
   test(`is quiet with clients of these kinds: ${Object.keys(oddClients).join(', ')}, UDP keep-alives`, async () => {

@@ -85,11 +85,11 @@ spec:
                     director manages. ForeignHands: deprecated alias of ConflictingWriter. DirectorIsolated:
                     most real servers failed at once, so the director assumes that it lost its network and
                     ignores health changes. ChecksRunning: health checks run on schedule. ClientsServed:
-                    clients that arrive are served. Present only while the director sees that they are not.
-                    CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
-                    Present only while one of them is short. Reconciling: the object is not ready, and may
-                    still become so by itself. Present only while true. Stalled: the object needs a correction
-                    by a user. Present only while true."
+                    clients that arrive are served. Present only while the director sees that they are not, or
+                    cannot observe them. CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash
+                    table have room. Present only while one of them is short. Reconciling: the object is not
+                    ready, and may still become so by itself. Present only while true. Stalled: the object
+                    needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -376,6 +376,16 @@ spec:
                       bound:
                         description: Whether the director has also bound the address. If so, some clients reach the other host.
                         type: boolean
+                      directReturn:
+                        description: Whether the address is a VIP with DR or TUN servers.
+                        type: boolean
+                      realServer:
+                        description: The other host, if it is known to be one of these servers.
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: must be an IP address
                     required:
                       - ip
                       - bound

@@ -1,0 +1,89 @@
+import { writeFileSync } from 'node:fs';
+import { arch, release, type } from 'node:os';
+import { formatCount, formatErrorForPeople, formatTime, LvsError } from '../../base/index.ts';
+import { Bundle, collectCluster, collectHost } from '../../support-bundle/index.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
+import { configFlag } from '../flags/common-flags.ts';
+import { findPackaged } from '../flags/packaged-paths.ts';
+import { chooseTarget, viewFlags } from '../flags/view-flags.ts';
+import { openHostSource } from '../overview/host-source.ts';
+import { openCluster } from '../overview/open-source.ts';
+import { systemClock } from '../system-clock.ts';
+import { version } from '../version.ts';
+
+const ofDirector = "Default: the running director's, or the package's.";
+
+export const supportBundleCommand: Command = {
+  name: 'support-bundle',
+  summary: 'Write an archive for a bug report.',
+  usage: 'support-bundle [FLAGS]',
+  examples: ['support-bundle', 'support-bundle --file report.tar.gz'],
+  description: `
+Collects versions, statuses, objects, logs, addresses, routes and iptables rules from this host or a cluster, and sends
+them nowhere. Keys, passwords, tokens and the free text of objects are left out. Names and addresses stay, so read the
+archive before you publish it. Its missing.txt lists what could not be read.
+
+Exit status: 0 if the archive was written.`,
+  flags: [
+    {
+      name: 'file',
+      type: 'string',
+      placeholder: 'FILE',
+      description: 'The archive, which must not exist. Default: lvs-support-TIME.tar.gz.',
+    },
+    {
+      name: 'manifests',
+      type: 'string',
+      placeholder: 'DIR',
+      description: `Directory of a host's manifests. ${ofDirector}`,
+    },
+    { ...configFlag, description: `Configuration file of a host. ${ofDirector}` },
+    ...viewFlags,
+  ],
+  takesArguments: false,
+  run: async (input, io) => {
+    const nowMs = systemClock.wallMs();
+    const file = input.strings['file'] ?? `lvs-support-${formatTime(nowMs).replaceAll(/[-:]/g, '')}.tar.gz`;
+    const bundle = await collect(input, io);
+    const archive = bundle.pack(nowMs);
+    try {
+      writeFileSync(file, archive, { flag: 'wx', mode: 0o600 });
+    } catch (cause) {
+      throw new LvsError('LVS_CONFIG_INVALID', `Cannot write ${file}: ${formatErrorForPeople(cause)}.`, {
+        cause,
+        hint: 'Name a new file in a writable directory with --file.',
+      });
+    }
+    io.out(`Wrote ${file}\nIt has names and addresses, so read it before you publish it.\n`);
+    if (bundle.missing.length > 0)
+      io.out(`Its missing.txt lists ${formatCount(bundle.missing.length, 'part')} that could not be read.\n`);
+    return 0;
+  },
+};
+
+async function collect(input: CommandInput, io: CommandIo): Promise<Bundle> {
+  const target = await chooseTarget(input, io);
+  const { namespace } = target;
+  const bundle = new Bundle();
+  const source = target.kind === 'host' ? openHostSource(target) : openCluster(target, input);
+  try {
+    await bundle.add('version.json', () => ({
+      version,
+      node: process.version,
+      system: `${type()} ${release()} ${arch()}`,
+    }));
+    await bundle.add('overview.json', () => source.read({ namespace, detail: 'RealServers' }));
+    if (target.kind === 'host') {
+      const packaged = { config: findPackaged('config'), manifests: findPackaged('manifests') };
+      await collectHost(bundle, target.stateDirectory, { named: input.strings, packaged });
+    } else {
+      const ownNamespaces = ['director-namespace', 'controller-namespace'].flatMap(
+        (flag) => input.strings[flag] || [],
+      );
+      await collectCluster(bundle, target.connection, { namespace, ownNamespaces });
+    }
+    return bundle;
+  } finally {
+    await source.close();
+  }
+}

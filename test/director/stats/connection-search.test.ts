@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
+import { describe, it } from 'node:test';
+import { ConnectionSearch } from '../../../src/director/stats/connection-search.ts';
+import { parseConnectionList } from '../../../src/overview/index.ts';
+import { desire } from '../../plan/world.ts';
+
+const lineOf = (state: string): string => `TCP CB007107 1000 C000020A 0050 0A000001 1F90 ${state}     899\n`;
+
+/** Each chunk takes a second. */
+async function search(chunks: readonly string[], limit = 10) {
+  let nowMs = 0;
+  const searcher = new ConnectionSearch({ monotonicMs: () => nowMs }, async function* () {
+    for (const chunk of chunks) {
+      nowMs += 1000;
+      yield chunk;
+    }
+  });
+  const directory = { name: 'one', pass: { desired: desire({}) }, ownerOf: () => undefined };
+  return parseConnectionList(await text(searcher.write(directory, { limit, seconds: 3 })));
+}
+
+describe('a search for connections', () => {
+  it('keeps established ones at its limit, also from a split line, and counts all', async () => {
+    const last = lineOf('ESTABLISHED');
+    const { connections, gaps } = await search(
+      [lineOf('TIME_WAIT').repeat(5) + last.slice(0, 20), last.slice(20)],
+      1,
+    );
+    assert.partialDeepStrictEqual(connections, [
+      { client: '203.0.113.7:4096', server: '10.0.0.1:8080', state: 'ESTABLISHED' },
+    ]);
+    assert.match(gaps[0].message, /lists 1 of 6 /);
+  });
+
+  it('ends after its time, and says so', async () => {
+    const { matched, gaps } = await search(Array.from({ length: 9 }, () => lineOf('CLOSE')));
+    assert.equal(matched, 3);
+    assert.match(gaps[0].message, /searched only 3 entries/);
+  });
+});
