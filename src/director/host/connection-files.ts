@@ -7,12 +7,7 @@ export interface ConnectionFiles {
   /** /proc/net/ip_vs_stats */
   readonly readStats: () => string | undefined;
   /** The beginning of /proc/net/ip_vs_conn. It is in the order of a random hash, and so a fair sample. */
-  readonly readSample: () => Promise<FileBeginning | undefined>;
-}
-
-interface FileBeginning {
-  readonly text: Uint8Array;
-  readonly isWhole: boolean;
+  readonly readSample: () => Promise<Uint8Array | undefined>;
 }
 
 const sampleBytes = 128 * 1024;
@@ -37,7 +32,7 @@ export function openConnectionFiles(): ConnectionFiles {
   };
 }
 
-async function readBeginning(path: string): Promise<FileBeginning> {
+async function readBeginning(path: string): Promise<Uint8Array> {
   const buffer = Buffer.allocUnsafe(sampleBytes);
   const file = await open(path);
   try {
@@ -46,7 +41,7 @@ async function readBeginning(path: string): Promise<FileBeginning> {
       const { bytesRead } = await file.readv(listPieces(buffer.subarray(0, length + stepBytes), length));
       length += bytesRead;
       const isEnough = length === sampleBytes || (length >= stepBytes && performance.now() > endMs);
-      if (bytesRead === 0 || isEnough) return { text: buffer.subarray(0, length), isWhole: bytesRead === 0 };
+      if (bytesRead === 0 || isEnough) return buffer.subarray(0, length);
     }
   } finally {
     await file.close();

@@ -68,7 +68,7 @@ export class FloodWatch {
     const sample = await this.#files.readSample();
     this.#isSampling = false;
     if (sample === undefined) return;
-    const { connections, halfOpen } = countHalfOpen(sample.text);
+    const { connections, halfOpen } = countHalfOpen(sample);
     if (halfOpen >= fewestHalfOpen && halfOpen * 2 > connections) this.#isFloodedUntilMs = nowMs + defenceMs;
   }
 }

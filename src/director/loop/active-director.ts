@@ -138,11 +138,8 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       followers: [bgp, failover, scripts && runHooks(scripts), follower].filter((one) => one !== undefined),
       statusReporter,
     });
-    const traffic = new TrafficReader({
-      host: host.traffic,
-      clock,
-      current: () => ({ table: host.state.table, desired: agent.desired }),
-    });
+    const current = () => ({ table: host.state.table, desired: agent.desired });
+    const traffic = new TrafficReader({ host: host.traffic, clock, current });
     let stopFiltering: (() => void) | undefined;
     const reports = new ReportPoller({ clock, logger });
     return {

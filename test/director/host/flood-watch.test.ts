@@ -18,7 +18,7 @@ function watch() {
         const text = Buffer.from(
           `heading\n${line('SYN_RECV').repeat(now.halfOpen)}${line('ESTABLISHED').repeat(now.open)}`,
         );
-        return Promise.resolve({ text, isWhole: true });
+        return Promise.resolve(text);
       },
     },
     logger,
