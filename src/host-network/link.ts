@@ -182,7 +182,7 @@ export function openLink(options: LinkOptions = {}): Link {
 
   return {
     observeLinks: () => routes.listLinks(),
-    observeAddresses: () => routes.listAddresses(),
+    observeAddresses: () => routes.observeAddresses(),
     bindVips: (bindings) => {
       const outcomes = routes.bindVips(bindings);
       const fresh = outcomes.filter((outcome) => outcome.isChanged).map((outcome) => outcome.binding);

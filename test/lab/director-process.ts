@@ -87,7 +87,11 @@ export class LabDirector {
     );
     this.#child = child;
     for (const stream of [child.stdout, child.stderr]) {
-      stream?.setEncoding('utf8').on('data', (text: string) => (this.#log += text));
+      stream?.setEncoding('utf8').on('data', (text: string) => {
+        this.#log += text;
+        if (text.includes('the resync repaired'))
+          throw new Error(`the director has missed a change: ${text}`);
+      });
     }
     return child;
   }

@@ -152,8 +152,8 @@ export class Host implements HostWriter {
     this.#isFirstCheck = false;
   }
 
-  /** Updates the connection counts of these services, and yields to the event loop if there are many. */
-  countDraining(services: readonly string[]): Promise<void> {
+  /** Completes `observe` for a large table, and updates the connection counts of these services. It yields meanwhile. */
+  readRealServers(services: readonly string[]): Promise<void> {
     return this.#table.refreshInTurns(services);
   }
 

@@ -1,4 +1,5 @@
 import {
+  emptyMap,
   isEqualJson,
   isLvsError,
   listEdits,
@@ -50,6 +51,8 @@ export class KernelTable {
   #missing: readonly string[] = [];
   /** Services with real servers that the running sweep has not compared yet. */
   #unswept: string[] = [];
+  /** Services whose real servers the last `load` has left to `refreshInTurns`. */
+  #unread = new Set<string>();
 
   /**
    * @param readFingerprint returns the fingerprint of /proc/net/ip_vs, or undefined if the file cannot be read. In that
@@ -100,16 +103,14 @@ export class KernelTable {
 
   /**
    * Reads the whole table. It takes the fingerprint before the dump, so that a change during the dump shows at the
-   * next check.
+   * next check. A large table is complete only after `refreshInTurns`.
    */
   load(): void {
     // If the dump fails, the cache is kept but stays invalid.
     this.#isLoaded = false;
     this.#fingerprint = this.#readFingerprint();
     const before = this.#table;
-    const edits = listEdits(before, this.#client.observeTable({ stats: false })).filter(
-      ({ was, is }) => !isSameReading(was, is),
-    );
+    const edits = listEdits(before, this.#dump()).filter(({ was, is }) => !isSameReading(was, is));
     this.#table = withEdits(before, new Map(edits.map(({ key, is }) => [key, is])));
     const lost = edits.filter(
       ({ was, is }) => is === undefined && was !== undefined && hasOwnerFlag(was.config),
@@ -121,6 +122,19 @@ export class KernelTable {
     this.#isLoaded = true;
     this.#unswept = [];
     this.#reads++;
+  }
+
+  /** With thousands of services, reading all real servers would stop the process for a second or more. */
+  #dump(): IpvsTable {
+    if (this.#table.size <= mostLoadedAtOnce) return this.#client.observeTable({ stats: false });
+    const services = this.#client.observeServices();
+    this.#unread = new Set(services.keys());
+    return new Map(
+      [...services].map(([name, { key, config }]) => {
+        const realServers = this.#table.get(name)?.realServers ?? emptyMap;
+        return [name, { key, config, stats: undefined, realServers }];
+      }),
+    );
   }
 
   /**
@@ -201,12 +215,13 @@ export class KernelTable {
 
   /**
    * Updates the connection counts of many services, and yields to the event loop in between. After an outage, thousands
-   * of real servers may be draining.
+   * of real servers may be draining. It also completes a `load`.
    */
   async refreshInTurns(serviceKeys: Iterable<string>): Promise<void> {
     let read = 0;
-    for (const key of new Set(serviceKeys)) {
+    for (const key of new Set([...this.#unread, ...serviceKeys])) {
       read += this.#refresh(key);
+      this.#unread.delete(key);
       if (read < mostCountedAtOnce) continue;
       read = 0;
       await new Promise((resolve) => setImmediate(resolve));
@@ -218,7 +233,7 @@ export class KernelTable {
     const service = this.#table.get(key);
     if (service === undefined) return 0;
     const realServers = this.#client.observeRealServers(service.key);
-    this.#replace(key, { ...service, realServers });
+    if (!isSameReading(service, { ...service, realServers })) this.#replace(key, { ...service, realServers });
     return realServers.size;
   }
 
@@ -264,6 +279,7 @@ export class KernelTable {
 /** An unchanged service keeps its identity when the table is read again, so that no later step visits it. */
 function isSameReading(a?: ObservedVirtualService, b?: ObservedVirtualService): boolean {
   if (a === undefined || b === undefined) return false;
+  if (a.realServers === b.realServers) return isSameVirtualServiceConfig(a.config, b.config);
   return (
     isSameVirtualServiceConfig(a.config, b.config) &&
     isSameRealServers(a.realServers, b.realServers) &&
@@ -275,6 +291,9 @@ function isSameReading(a?: ObservedVirtualService, b?: ObservedVirtualService): 
 
 /** Tables up to this many services are read at once, which takes a few milliseconds. */
 const mostAtOnce = 64;
+
+/** After a change by another program, tables up to this many services are read at once. */
+const mostLoadedAtOnce = 1000;
 
 /** Counting yields to the event loop after this many real servers, which take a few milliseconds. */
 const mostCountedAtOnce = 256;

@@ -139,7 +139,7 @@ export class ReconcilePlanner {
     if (sharing !== undefined) host.conflicts.followSharing(sharing, startMs);
     host.observe(check);
     const isCountDue = check.isDriftCheck || clock.wallMs() >= this.#countAtMs;
-    await host.countDraining(this.#drainCounts.take(ledger.drains, isCountDue));
+    await host.readRealServers(this.#drainCounts.take(ledger.drains, isCountDue));
     const nowMs = clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
     const declared = await this.#declared.compute(view, ledger);

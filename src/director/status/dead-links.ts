@@ -20,9 +20,9 @@ export function findCutAddresses({
     ...(deadVrrpDevice === undefined
       ? []
       : groups.flatMap(({ vips }) => vips.map((vip) => [vip, deadVrrpDevice] as const))),
-    ...desired.vips.flatMap(({ vip, device, announce }) =>
-      announce && !hasLink(device) ? [[vip, device] as const] : [],
-    ),
+    ...desired.vips
+      .filter(({ device, announce }) => announce && !hasLink(device))
+      .map(({ vip, device }) => [vip, device] as const),
     ...findCutRoutedVips({ desired, host }, hasLink),
     ...unreachable.map(({ ip, device }) => [ip, device] as const),
   ]);

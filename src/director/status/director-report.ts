@@ -199,7 +199,9 @@ function programmedThrough({ pass, programmedThrough: before }: ReportInput): Ob
 /** This director's virtual addresses that are still on an interface, although no VirtualService uses them. */
 function listReleasing({ host, ledger, desired }: ReconcileResult): readonly IpAddress[] {
   const wanted = new Set<string>(desired.vips.map(({ vip }) => vip));
-  const listed = new Set(ledger.vips.map(({ vip, device }) => `${vip} ${device}`));
+  const listed = new Set(
+    ledger.vips.filter(({ vip }) => !wanted.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
+  );
   const bound = host.addresses.filter(
     (address) =>
       !wanted.has(address.ip) && isOwnAddress(address, listed.has(`${address.ip} ${address.device}`)),

@@ -28,6 +28,8 @@ export class SharingPolicy {
   readonly addressPools: readonly AddressPoolResource[];
   /** A director that is alone in its network binds the VIPs itself, so that its upgrade does not interrupt clients. */
   readonly isAlone: boolean;
+  /** The election asks for the instance of every VIP once a second. By the addresses of the directors, then by VIP. */
+  readonly #groups = new Map<string, Map<IpAddress, AddressGroup>>();
 
   constructor(configuration: FailoverConfiguration, source?: Sharing, isAlone = false) {
     this.configuration = configuration;
@@ -62,7 +64,15 @@ export class SharingPolicy {
 
   /** Returns a function that maps an address to its VRRP instance. @param directors those of one network */
   group(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
-    return groupAddresses(this.addressPools, directors, this.configuration);
+    const groupOf = groupAddresses(this.addressPools, directors, this.configuration);
+    const among = directors.map(({ ip }) => ip).join();
+    const known = this.#groups.get(among) ?? new Map<IpAddress, AddressGroup>();
+    this.#groups.set(among, known);
+    return (ip) => {
+      const group = known.get(ip) ?? groupOf(ip);
+      known.set(ip, group);
+      return group;
+    };
   }
 
   /** Selects the VIPs that no director of the cluster is allowed to hold. */

@@ -66,6 +66,8 @@ export interface RouteClientOptions {
 export class RouteClient {
   readonly #connection: NetlinkConnection;
   readonly #monitor: NetlinkMonitor;
+  #hasEvents = false;
+  #recent: readonly ObservedAddress[] | undefined;
 
   private constructor(connection: NetlinkConnection, monitor: NetlinkMonitor) {
     this.#connection = connection;
@@ -112,16 +114,37 @@ export class RouteClient {
     });
   }
 
+  /**
+   * Like `listAddresses`, but calls in one synchronous run share a dump unless something changes. The election asks
+   * several times in a row, and a dump of thousands of VIPs takes tens of milliseconds.
+   */
+  observeAddresses(): ObservedAddress[] {
+    this.#readEvents();
+    queueMicrotask(() => (this.#recent = undefined));
+    return [...(this.#recent ??= this.listAddresses())];
+  }
+
   /** True when links or addresses may have changed since the last call. Own changes count too. */
   pollChanged(): boolean {
-    let hasEvents = false;
-    const isComplete = this.#monitor.drainEvents(() => (hasEvents = true));
-    return hasEvents || !isComplete;
+    this.#readEvents();
+    const hasEvents = this.#hasEvents;
+    this.#hasEvents = false;
+    return hasEvents;
+  }
+
+  #readEvents(): void {
+    const note = (): void => {
+      this.#hasEvents = true;
+      this.#recent = undefined;
+    };
+    if (!this.#monitor.drainEvents(note)) note();
   }
 
   /** Adds each VIP as a host address, and creates `lvs0` if needed. A VIP that is already bound counts as success. */
   bindVips(bindings: readonly VipBinding[]): VipOutcome[] {
     if (bindings.length === 0) return [];
+    // The event of a new IPv6 address comes only after the acknowledgement.
+    this.#recent = undefined;
     let linkList = this.listLinks();
     let routedDeviceError: LvsError | undefined;
     if (bindings.some((binding) => binding.device === routedVipDevice)) {
@@ -181,6 +204,7 @@ export class RouteClient {
   /** Sets the lifetime of these addresses; undefined means forever. An address that is not bound would be added. */
   limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void {
     if (bindings.length === 0) return;
+    this.#recent = undefined;
     const links = new Map(this.listLinks().map((link) => [link.name, link]));
     this.#connection.batch(
       bindings.flatMap(({ vip, device }) => {

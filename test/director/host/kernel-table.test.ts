@@ -269,3 +269,37 @@ it('is under repair until every service that was found missing is back', () => {
   assert.deepEqual(states, [false, true, true, false]);
   assert.equal(table.losses, 1);
 });
+
+it('reads a large table again in turns, and keeps the identity of what has not changed', async () => {
+  const serversOf = (weight: number) => new Map([['server', { config: { ...serverConfig, weight } }]]);
+  const list = (length: number) =>
+    new Map(
+      Array.from({ length }, (_, port) => [
+        `${port}`,
+        { ...there, key: { ...key, port }, realServers: serversOf(1) },
+      ]),
+    );
+  let reads = 0;
+  const client = {
+    observeTable: () => list(1001),
+    observeServices: () => list(1002),
+    observeRealServers: ({ port }: typeof key) => (reads++, serversOf(port === 7 ? 5 : 1)),
+  } as unknown as IpvsClient;
+  const table = new KernelTable(client, () => undefined);
+  table.load();
+  const before = table.table;
+  table.load();
+  const reading = table.refreshInTurns([]);
+  assert.equal(reads, 256);
+  await reading;
+  await table.refreshInTurns([]);
+  const edits = [...table.table].filter(([name, service]) => service !== before.get(name));
+  assert.deepEqual(
+    edits.map(([name, { realServers }]) => [name, realServers]),
+    [
+      ['7', serversOf(5)],
+      ['1001', serversOf(1)],
+    ],
+  );
+  assert.equal(reads, 1002);
+});
