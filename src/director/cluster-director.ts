@@ -24,7 +24,7 @@ import {
 import { KubeSource } from './source/kube-source.ts';
 import { LastGoodStore } from './state/last-good.ts';
 import { readLedgerOnly } from './state/ledger.ts';
-import { ControllerWatch } from './source/controller-watch.ts';
+import { ControllerMonitor } from './source/controller-monitor.ts';
 import { watchOwnDirector } from './source/own-director.ts';
 import { askForOwnNode } from './source/own-node.ts';
 import { PeerSecret, type SecretName } from './source/peer-secret.ts';
@@ -83,12 +83,12 @@ export class ClusterDirector {
     const { connection, nodeName, clock, timers, logger } = options;
     const remembered = new LastGoodStore(options.stateDirectory, logger).load();
     const advice = new HealthAdvice(logger);
-    const controllerWatch = new ControllerWatch(clock);
+    const controllerMonitor = new ControllerMonitor(clock);
     this.#kinds = watchClusterKinds({
       connection,
       logger,
       remembered,
-      onVirtualService: (object) => controllerWatch.note(object),
+      onVirtualService: (object) => controllerMonitor.note(object),
       onHealth: (type, health) => {
         advice.report(type, health);
         this.#source.noteHealth();
@@ -107,7 +107,7 @@ export class ClusterDirector {
     });
     this.#source = new KubeSource({
       kinds: this.#kinds,
-      controllerWatch,
+      controllerMonitor,
       ownDirector: own,
       remembered,
       description: `cluster, as node ${nodeName}`,

@@ -10,7 +10,7 @@ export { describeHashRemedy, nearlyFullShare } from './evidence/capacity.ts';
 export { fittingConntrackLimit } from './host/conntrack-limit.ts';
 export { computeUplinks } from './host/facts.ts';
 export { backendOf } from './host/open-host.ts';
-export { findSettingProblems } from './host/settings-watch.ts';
+export { findSettingProblems } from './host/settings-monitor.ts';
 export { cleanUp, type CleanUpOptions } from './loop/clean-up.ts';
 export {
   previewCluster,

@@ -11,9 +11,9 @@ import { ownMetrics, type DirectorMetrics } from './endpoint/director-metrics.ts
 import { CheckReferences } from './health/check-references.ts';
 import { referencesOfFolder } from './health/reference-store.ts';
 import { LastGoodStore } from './state/last-good.ts';
-import { ConfigurationWatch } from './source/configuration-watch.ts';
+import { ConfigurationMonitor } from './source/configuration-monitor.ts';
 import { ManifestSource } from './source/manifest-source.ts';
-import { PeerWatch } from './source/peer-watch.ts';
+import { PeerMonitor } from './source/peer-monitor.ts';
 import { describeState } from './status/director-state.ts';
 import type { DirectorCondition, PeerReport } from './status/director-status.ts';
 import { PeerRoles } from './status/peer-roles.ts';
@@ -164,7 +164,7 @@ export function requireDirectors({ failover }: DirectorConfiguration): readonly 
 /** They only add to the status. */
 interface StandaloneWatches {
   readonly roles?: PeerRoles | undefined;
-  readonly edits?: ConfigurationWatch | undefined;
+  readonly edits?: ConfigurationMonitor | undefined;
 }
 
 function openWatches(
@@ -184,7 +184,7 @@ function openWatches(
   return {
     roles:
       directors && new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, onChange }),
-    edits: file === undefined ? undefined : new ConfigurationWatch({ ...options, file, onChange }),
+    edits: file === undefined ? undefined : new ConfigurationMonitor({ ...options, file, onChange }),
   };
 }
 
@@ -192,9 +192,9 @@ function watchPeers(
   { version, timers, configuration: { failover } }: RunDirectorOptions,
   source: ManifestSource,
   director: ActiveDirector,
-): PeerWatch | undefined {
+): PeerMonitor | undefined {
   if (failover === undefined) return undefined;
-  return new PeerWatch({
+  return new PeerMonitor({
     peers: director.peers,
     version,
     timers,

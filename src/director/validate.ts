@@ -10,7 +10,7 @@ import {
 } from '../manifests/index.ts';
 import { computeDesiredState, type DesiredState } from '../plan/index.ts';
 import { describeFailover } from './host/facts.ts';
-import { findSettingProblems } from './host/settings-watch.ts';
+import { findSettingProblems } from './host/settings-monitor.ts';
 import { emptyLedger } from './state/ledger.ts';
 import { describeProblem, type FolderProblem } from './source/manifest-source.ts';
 

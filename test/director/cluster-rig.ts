@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import type { Logger } from '../../src/base/index.ts';
 import type { ClusterConnection } from '../../src/cluster/index.ts';
 import { clusterKindList, watchClusterKinds } from '../../src/director/source/cluster-kinds.ts';
-import { ControllerWatch } from '../../src/director/source/controller-watch.ts';
+import { ControllerMonitor } from '../../src/director/source/controller-monitor.ts';
 import { HealthAdvice } from '../../src/director/source/cluster-health.ts';
 import { KubeSource } from '../../src/director/source/kube-source.ts';
 import type { LastGood } from '../../src/director/state/last-good.ts';
@@ -42,12 +42,12 @@ export async function startCluster(t: TestContext, options: ApiServerOptions = {
   const open: ClusterRig['open'] = (remembered = noLastGood) => {
     let changes = 0;
     const advice = new HealthAdvice(logger);
-    const controllerWatch = new ControllerWatch(surroundings.clock);
+    const controllerMonitor = new ControllerMonitor(surroundings.clock);
     const kinds = watchClusterKinds({
       connection,
       logger,
       remembered,
-      onVirtualService: (object) => controllerWatch.note(object),
+      onVirtualService: (object) => controllerMonitor.note(object),
       onHealth: (type, health) => {
         advice.report(type, health);
         source.noteHealth();
@@ -63,7 +63,7 @@ export async function startCluster(t: TestContext, options: ApiServerOptions = {
     const watched = [...clusterKindList(kinds), ownDirector];
     const source = new KubeSource({
       kinds,
-      controllerWatch,
+      controllerMonitor,
       ownDirector,
       remembered,
       description: 'cluster, as node n1',

@@ -22,7 +22,7 @@ import {
 import { AddressConflicts } from './address-conflicts.ts';
 import { findLeadingVips } from './address-order.ts';
 import type { HostWriter } from './apply.ts';
-import { FloodWatch } from './flood-watch.ts';
+import { FloodMonitor } from './flood-monitor.ts';
 import type { HostCounters, HostOptions, HostState, KernelFacts } from './host-state.ts';
 import { HostRules } from './host-rules.ts';
 import { HostSysctls } from './host-sysctls.ts';
@@ -51,7 +51,7 @@ export class Host implements HostWriter {
   #nextHops: readonly IpAddress[] = [];
   #uplinkHistory = noHistory;
   readonly #conflicts: AddressConflicts;
-  readonly #floods: FloodWatch | undefined;
+  readonly #floods: FloodMonitor | undefined;
   readonly #sysctls: HostSysctls;
   readonly #rules: HostRules;
   readonly #nodePaths: NodePathReconciler;
@@ -75,7 +75,7 @@ export class Host implements HostWriter {
     this.#sysctls = new HostSysctls(options.link, options.configuration.sysctls);
     const { connectionFiles, logger } = options;
     this.#nodePaths = new NodePathReconciler(options.link, logger);
-    this.#floods = connectionFiles && new FloodWatch(connectionFiles, logger);
+    this.#floods = connectionFiles && new FloodMonitor(connectionFiles, logger);
   }
 
   get state(): HostState {

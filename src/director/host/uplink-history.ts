@@ -3,7 +3,7 @@ import { formatCidr, type IpFamily } from '../../base/index.ts';
 import type { DefaultRoute, ObservedAddress, ObservedLink } from '../../host-network/pure.ts';
 import type { Uplink } from '../../plan/index.ts';
 import { computeUplinks } from './facts.ts';
-import { hasLinkIn } from './uplink-watch.ts';
+import { hasLinkIn } from './uplink-monitor.ts';
 
 /** What a process has seen of its network. An interface that goes down loses its routes and its IPv6 addresses. */
 export interface UplinkHistory {

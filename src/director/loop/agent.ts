@@ -12,7 +12,7 @@ import {
   type PlannedReconcile,
   type ReconcilePlannerOptions,
 } from './reconcile-planner.ts';
-import { timerSlackMs } from '../host/maintenance-watch.ts';
+import { timerSlackMs } from '../host/maintenance-monitor.ts';
 import { notifyFollowers, type Follower } from './follower.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { ResultPublisher, type ResultPublisherOptions } from './result-publisher.ts';

@@ -1,14 +1,14 @@
 import { Caches, ipBits, isEqualJson, isSameInputs, type Clock, type Logger } from '../../base/index.ts';
 import { formatVips, type Ability, type Failover } from '../../failover/index.ts';
 import { listRoutedVips, listServiceReach, type DesiredState } from '../../plan/index.ts';
-import { ClientWatch } from '../host/client-watch.ts';
+import { ClientMonitor } from '../host/client-monitor.ts';
 import type { Host } from '../host/host.ts';
 import { SharedConnections, type SharingState } from '../host/shared-connections.ts';
-import { findDeadLinkIn, hasLinkIn } from '../host/uplink-watch.ts';
+import { findDeadLinkIn, hasLinkIn } from '../host/uplink-monitor.ts';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import { isLinkLocal } from '../host/facts.ts';
 import type { HostState } from '../host/host-state.ts';
-import { timerSlackMs } from '../host/maintenance-watch.ts';
+import { timerSlackMs } from '../host/maintenance-monitor.ts';
 import type { DirectorScripts } from '../scripts/director-scripts.ts';
 import { isCutOff } from './bgp-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
@@ -33,7 +33,7 @@ export class FailoverFollower implements Follower {
   readonly #failover: Failover;
   readonly #options: FailoverFollowerOptions;
   readonly #connections: SharedConnections;
-  readonly #clients: ClientWatch;
+  readonly #clients: ClientMonitor;
   readonly #caches: Caches;
   #state: SharingState | undefined;
   #inputs = {};
@@ -43,7 +43,7 @@ export class FailoverFollower implements Follower {
     this.#failover = failover;
     this.#options = options;
     this.#connections = new SharedConnections(options.host);
-    this.#clients = new ClientWatch(options.host.traffic);
+    this.#clients = new ClientMonitor(options.host.traffic);
     this.#caches = options.caches ?? new Caches();
   }
 

@@ -10,7 +10,7 @@ import {
   type ApplyResult,
   type ChangeFailure,
 } from '../host/apply.ts';
-import { ConflictingWriterWatch } from '../host/conflicting-writer-watch.ts';
+import { ConflictingWriterMonitor } from '../host/conflicting-writer-monitor.ts';
 import type { Host } from '../host/host.ts';
 import { RetryGate } from '../host/retry-gate.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
@@ -29,7 +29,7 @@ export type Written = Pick<ReconcileResult, 'result' | 'failures' | 'conflicting
 export class KernelWriter {
   readonly #options: KernelWriterOptions;
   readonly #gate = new RetryGate();
-  readonly #conflictingWriter: ConflictingWriterWatch;
+  readonly #conflictingWriter: ConflictingWriterMonitor;
   #failures = new Map<string, ChangeFailure>();
   #dueAtMs = Infinity;
   /** What the last plan was made from, if all of it was applied. */
@@ -37,7 +37,7 @@ export class KernelWriter {
 
   constructor(options: KernelWriterOptions) {
     this.#options = options;
-    this.#conflictingWriter = new ConflictingWriterWatch(options.host, options.logger);
+    this.#conflictingWriter = new ConflictingWriterMonitor(options.host, options.logger);
   }
 
   /** The monotonic time at which a drain or a waiting change needs another reconcile. */

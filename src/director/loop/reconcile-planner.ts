@@ -13,8 +13,8 @@ import {
   type PeerFacts,
 } from '../../plan/index.ts';
 import { noHealth, type DirectorHealth, type HealthState } from '../health/director-health.ts';
-import { MaintenanceWatch, tableForHealth } from '../host/maintenance-watch.ts';
-import { UplinkWatch } from '../host/uplink-watch.ts';
+import { MaintenanceMonitor, tableForHealth } from '../host/maintenance-monitor.ts';
+import { UplinkMonitor } from '../host/uplink-monitor.ts';
 import type { DesiredSource, DesiredView } from '../source/desired-source.ts';
 import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
@@ -94,9 +94,9 @@ export class ReconcilePlanner {
   readonly #options: ReconcilePlannerOptions;
   readonly #caches: Caches;
   readonly #declared: DeclaredState;
-  readonly #uplinks = new UplinkWatch();
+  readonly #uplinks = new UplinkMonitor();
   readonly #drainCounts = new DrainCounts();
-  readonly #maintenance: MaintenanceWatch;
+  readonly #maintenance: MaintenanceMonitor;
   /** When the drains of the last plan need new connection counts, in wall-clock time. */
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
@@ -107,7 +107,7 @@ export class ReconcilePlanner {
     this.#options = options;
     this.#caches = options.caches ?? new Caches();
     this.#declared = new DeclaredState(options, this.#caches);
-    this.#maintenance = new MaintenanceWatch(options.host);
+    this.#maintenance = new MaintenanceMonitor(options.host);
   }
 
   /** The desired state of the last reconcile, before health checks and maintenance were applied. */

@@ -2,7 +2,7 @@ import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '../../
 import { diffLists, isSameInputs, type Logger } from '../../base/index.ts';
 import { rejectContestedVips, type Rejection } from '../../plan/index.ts';
 import type { Host } from '../host/host.ts';
-import { SettingsWatch } from '../host/settings-watch.ts';
+import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { TableStore } from '../state/table-store.ts';
@@ -30,14 +30,14 @@ type Outcome = Written & FollowerReport & Pick<ReconcileResult, 'ledger'>;
 export class ResultPublisher {
   readonly #options: ResultPublisherOptions;
   readonly #programmed = new ProgrammedVersions();
-  readonly #settings: SettingsWatch;
+  readonly #settings: SettingsMonitor;
   #rejections: readonly Rejection[] = [];
   /** What the last status was made from. */
   #inputs = {};
 
   constructor(options: ResultPublisherOptions) {
     this.#options = options;
-    this.#settings = new SettingsWatch(options.configuration, options.logger);
+    this.#settings = new SettingsMonitor(options.configuration, options.logger);
   }
 
   publish(reconciled: Reconciled, outcome: Outcome): void {

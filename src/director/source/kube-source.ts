@@ -11,7 +11,7 @@ import {
 import { computeClusterFacts, type WatchedKind } from '../../cluster/index.ts';
 import type { ClusterFacts, NamespaceLabels, Resources } from '../../plan/index.ts';
 import { conditionOfCluster, isRead, type KindHealth } from './cluster-health.ts';
-import type { ControllerWatch } from './controller-watch.ts';
+import type { ControllerMonitor } from './controller-monitor.ts';
 import { clusterKindList, type ClusterKinds } from './cluster-kinds.ts';
 import type { DesiredSource, DesiredView, ProblemStatus } from './desired-source.ts';
 import type { OwnDirector } from '../state/maintenance.ts';
@@ -23,7 +23,7 @@ import { ClusterObjects, listResources } from './cluster-objects.ts';
 export interface KubeSourceOptions {
   readonly kinds: ClusterKinds;
   /** Without it, the controller is not monitored. */
-  readonly controllerWatch?: ControllerWatch | undefined;
+  readonly controllerMonitor?: ControllerMonitor | undefined;
   /** The Director object of this node. */
   readonly ownDirector: WatchedKind<StoredDirector>;
   /** The last good state, which is used until the cluster was read. */
@@ -234,12 +234,12 @@ export class KubeSource implements DesiredSource {
 
   /** Adds a silent controller to the condition. Without the API server, nothing is known about the controller. */
   #conditionWithController(condition: DesiredView['condition']): DesiredView['condition'] {
-    const { controllerWatch, kinds, timers } = this.#options;
+    const { controllerMonitor, kinds, timers } = this.#options;
     this.#cancelSilence?.();
     this.#cancelSilence = undefined;
-    if (controllerWatch === undefined || condition.status !== 'True') return condition;
+    if (controllerMonitor === undefined || condition.status !== 'True') return condition;
     const { store } = kinds.virtualServices;
-    const { message, wakeInMs } = controllerWatch.check((key) => store.get(key) !== undefined);
+    const { message, wakeInMs } = controllerMonitor.check((key) => store.get(key) !== undefined);
     if (wakeInMs !== undefined) this.#cancelSilence = timers.after(wakeInMs, () => this.#touch());
     return message === undefined ? condition : { ...condition, reason: 'ControllerSilent', message };
   }

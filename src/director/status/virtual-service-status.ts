@@ -9,7 +9,7 @@ import { formatErrorForPeople, type IpAddress } from '../../base/index.ts';
 import { vipsByMark, type TroubledService } from '../../plan/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
-import { findDeadLinkIn } from '../host/uplink-watch.ts';
+import { findDeadLinkIn } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
 import { listCap, type VirtualServiceStatus } from './director-status.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { apiVersion } from '../../../src/api/index.ts';
-import { ConfigurationWatch } from '../../../src/director/source/configuration-watch.ts';
+import { ConfigurationMonitor } from '../../../src/director/source/configuration-monitor.ts';
 import { readDirectorConfiguration } from '../../../src/manifests/index.ts';
 import { FakeTime } from '../../kube/fake-time.ts';
 import { temporaryFolder } from '../../manifests/temporary-folder.ts';
@@ -14,7 +14,7 @@ it('an edit of the configuration gets a warning for as long as it differs from t
   const timers = new FakeTime();
   const { logger, problems: logged } = collectProblems();
   const configuration = readDirectorConfiguration(file);
-  const watch = new ConfigurationWatch({ file, configuration, timers, logger, onChange: () => {} });
+  const watch = new ConfigurationMonitor({ file, configuration, timers, logger, onChange: () => {} });
   const afterEdit = (text: string): string => {
     folder.write('director.yaml', head + text);
     timers.advance(20_000);

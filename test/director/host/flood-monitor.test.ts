@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Logger } from '../../../src/base/index.ts';
-import { FloodWatch } from '../../../src/director/host/flood-watch.ts';
+import { FloodMonitor } from '../../../src/director/host/flood-monitor.ts';
 import { settle } from '../../kube/fake-time.ts';
 
 function watch() {
@@ -10,7 +10,7 @@ function watch() {
   const logged: string[] = [];
   const log = (message: string) => void logged.push(message);
   const logger: Logger = { debug: log, info: log, warn: log, error: log, child: () => logger };
-  const floods = new FloodWatch(
+  const floods = new FloodMonitor(
     {
       readStats: () => `heading\nheading\n ${now.total.toString(16)} 0 0 0 0\n`,
       readSample: () => {

@@ -6,7 +6,7 @@ import { computeDigest, findDifferences, type ManifestDigest } from './manifest-
 import { PeerComparison } from './peer-comparison.ts';
 import { canTakeOver, encodeSettings, findOtherSettings, type FailoverSettings } from './settings-digest.ts';
 
-export interface PeerWatchOptions {
+export interface PeerMonitorOptions {
   readonly peers: Pick<Peers, 'heard' | 'send'>;
   readonly version: string;
   readonly timers: Timers;
@@ -25,15 +25,15 @@ const namedObjects = 5;
  * Warns when another director has other manifests or settings, because a failover would then change what clients get.
  * Directors send each other digests of both.
  */
-export class PeerWatch {
-  readonly #options: PeerWatchOptions;
+export class PeerMonitor {
+  readonly #options: PeerMonitorOptions;
   readonly #manifests = new PeerComparison();
   readonly #settings = new PeerComparison();
   #own: { readonly resources: Resources; readonly digest: ManifestDigest } | undefined;
   #problems: readonly ProblemStatus[] = [];
   #cancel: () => void;
 
-  constructor(options: PeerWatchOptions) {
+  constructor(options: PeerMonitorOptions) {
     this.#options = options;
     this.#cancel = options.timers.after(beatMs, () => this.#beat());
   }

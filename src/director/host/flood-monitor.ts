@@ -19,7 +19,7 @@ const defenceMs = 180_000;
  * A flood is assumed when most connections are half-open. An undetected one can therefore at most double the memory
  * that connections use.
  */
-export class FloodWatch {
+export class FloodMonitor {
   readonly #files: ConnectionFiles;
   readonly #logger: Logger;
   #connectionsSeen: number | undefined;

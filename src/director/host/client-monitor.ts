@@ -7,7 +7,7 @@ const leastIntervalMs = 2000;
 const msPerService = 2;
 
 /** Notices whether packets of clients reach this director. */
-export class ClientWatch {
+export class ClientMonitor {
   readonly #traffic: Host['traffic'];
   #last: { readonly packets: bigint; readonly atMs: number } | undefined;
   /** The number of readings in a row without new packets. */

@@ -20,7 +20,7 @@ export interface ControllerSilence {
  * Detects that no controller is running, in which case statuses freeze but still look healthy. The evidence is a
  * VirtualService with a status that has not caught up with its generation.
  */
-export class ControllerWatch {
+export class ControllerMonitor {
   readonly #clock: Clock;
   readonly #unanswered = new Map<ObjectKey, Unanswered>();
 

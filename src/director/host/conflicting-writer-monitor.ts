@@ -14,7 +14,7 @@ import type { Logger } from '../../base/index.ts';
 import type { Host } from './host.ts';
 
 /** Tracks repairs across reconciles, and looks for the conflicting program only while an entry is contested. */
-export class ConflictingWriterWatch {
+export class ConflictingWriterMonitor {
   readonly #host: Host;
   readonly #logger: Logger;
   #state: RepairLog = noRepairs;

@@ -13,7 +13,7 @@ export function findSettingProblems(
 }
 
 /** Checks the director's configuration against its host, and logs each new problem. */
-export class SettingsWatch {
+export class SettingsMonitor {
   readonly #configuration: DirectorConfiguration;
   readonly #logger: Logger;
   #problems: readonly ProblemStatus[] = [];

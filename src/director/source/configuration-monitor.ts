@@ -4,7 +4,7 @@ import { readDirectorConfiguration } from '../../manifests/index.ts';
 import { readText } from '../../runtime/index.ts';
 import type { ProblemStatus } from './desired-source.ts';
 
-export interface ConfigurationWatchOptions {
+export interface ConfigurationMonitorOptions {
   readonly file: string;
   /** What the director has read from the file at its start. */
   readonly configuration: DirectorConfiguration;
@@ -16,14 +16,14 @@ export interface ConfigurationWatchOptions {
 const intervalMs = 5000;
 
 /** Warns when the configuration file no longer says what the director uses, because only a start reads it. */
-export class ConfigurationWatch {
-  readonly #options: ConfigurationWatchOptions;
+export class ConfigurationMonitor {
+  readonly #options: ConfigurationMonitorOptions;
   /** Null until the first comparison, because the file may have changed since the director read it. */
   #text: string | undefined | null = null;
   #problems: readonly ProblemStatus[] = [];
   #cancel: () => void;
 
-  constructor(options: ConfigurationWatchOptions) {
+  constructor(options: ConfigurationMonitorOptions) {
     this.#options = options;
     this.#cancel = options.timers.after(intervalMs, () => this.check());
   }

@@ -12,7 +12,7 @@ import type { Uplink } from '../../plan/index.ts';
  * has ever worked, because one that is down is no longer among the uplinks. Links that never worked, such as a bridge
  * without ports, do not count.
  */
-export class UplinkWatch {
+export class UplinkMonitor {
   readonly #names = new Set<string>();
 
   /** Whether every uplink that has ever worked is down now. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { findDeadLinkIn } from '../../../src/director/host/uplink-watch.ts';
+import { findDeadLinkIn } from '../../../src/director/host/uplink-monitor.ts';
 
 const link = (name, hasCarrier) => ({ name, isUp: true, hasCarrier, hasArp: true, mtu: 1500 });
 const address = (device, ip) => ({ device, ip, prefixLength: 24, family: 'IPv4', protocol: 0 });

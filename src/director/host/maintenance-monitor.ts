@@ -21,7 +21,7 @@ export const timerSlackMs = 20;
 type MaintainedHost = Pick<Host, 'state' | 'traffic' | 'failover'>;
 
 /** Counts the connections that are left on a director in maintenance. */
-export class MaintenanceWatch {
+export class MaintenanceMonitor {
   readonly #host: MaintainedHost;
   readonly #routed = new RoutedTraffic();
   #last: { readonly atMs: number; readonly progress: MaintenanceProgress } | undefined;
