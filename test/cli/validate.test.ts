@@ -234,6 +234,13 @@ describe('validate --to cluster', () => {
       );
   });
 
+  it('warns of empty selectors, and shows the right form', async () => {
+    const head = `apiVersion: ${ours}/v1alpha1\nmetadata: { name: web }\n`;
+    const server = 'kind: RealServer\nspec: { virtualServiceRef: { name: web }, podSelector: {} }\n';
+    const pool = 'kind: AddressPool\nspec: { addresses: [192.0.2.0/28], namespaceSelector: {} }\n';
+    for (const text of [server, pool]) assert.match(await check(head + text), /^0 .*Selector is empty.*matchLabels/s);
+  });
+
   it('checks the annotations of our Services, and of no others', async () => {
     const wrong = `${ours}/scheduler: wlcc`;
     assert.match(await check(service('a', wrong)), /^1 a\.yaml:2:1: Service default\/a: .*scheduler.*"wlc"/);

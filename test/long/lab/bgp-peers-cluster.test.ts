@@ -147,6 +147,7 @@ suite('directors of a cluster with BGPPeers', () => {
     await sleep(17_000);
     assert.doesNotMatch(first.log, /BFDDown/);
     assert.equal((await statusOf('n2')).bgp?.sessions.length, 1);
+    assert.match((await statusOf('n2')).bgpEstablished ?? '', /^[01]\/1$/);
     await cluster.objects.remove(bgpPeerType, 'far');
     await router.untilLearnt(
       vip,
