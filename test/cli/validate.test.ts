@@ -238,7 +238,8 @@ describe('validate --to cluster', () => {
     const head = `apiVersion: ${ours}/v1alpha1\nmetadata: { name: web }\n`;
     const server = 'kind: RealServer\nspec: { virtualServiceRef: { name: web }, podSelector: {} }\n';
     const pool = 'kind: AddressPool\nspec: { addresses: [192.0.2.0/28], namespaceSelector: {} }\n';
-    for (const text of [server, pool]) assert.match(await check(head + text), /^0 .*Selector is empty.*matchLabels/s);
+    for (const text of [server, pool])
+      assert.match(await check(head + text), /^0 .*Selector is empty.*matchLabels/s);
   });
 
   it('checks the annotations of our Services, and of no others', async () => {
