@@ -42,8 +42,8 @@ spec:
               type: object
               properties:
                 addresses:
-                  description: "The VIPs. Default: one from the default AddressPool for each entry of `addressFamilies`. From 1
-                    to 32 entries."
+                  description: "The VIPs, or the networks to intercept. Default: one VIP from the default AddressPool for each
+                    entry of `addressFamilies`. From 1 to 32 entries."
                   type: array
                   minItems: 1
                   maxItems: 32
@@ -57,6 +57,15 @@ spec:
                         x-kubernetes-validations:
                           - rule: isIP(self)
                             message: must be an IP address
+                      network:
+                        description: A destination network instead of a VIP, up to 0.0.0.0/0 or ::/0, for a transparent cache.
+                          Directors intercept the traffic that they route there, and announce nothing.
+                          Requires sourceRanges, DR or TUN, and a `pool` whose `intercept` allows it.
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                       pool:
                         description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool.
                         type: string
@@ -362,7 +371,8 @@ spec:
                   type: boolean
                   default: false
                 sourceRanges:
-                  description: Client CIDRs that may connect. If empty, all clients may. At most 256 entries.
+                  description: Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed
+                    as usual. At most 256 entries.
                   type: array
                   default: []
                   maxItems: 256
@@ -373,6 +383,13 @@ spec:
                       - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
                         message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                   x-kubernetes-list-type: set
+                whenUnavailable:
+                  description: "Action for new connections to intercepted networks while no real server takes them. Route sends
+                    them to their destination. Refuse rejects them. Default: Route."
+                  type: string
+                  enum:
+                    - Route
+                    - Refuse
                 healthCheck:
                   description: "Health check for the real servers. A real server that fails gets no new connections. Each
                     director runs its own probes. Default: no health check, so every real server counts as
@@ -2420,6 +2437,34 @@ spec:
                     pods; use Static or CPULimit'.format([self.weightPolicy.type])"
                   fieldPath: .weightPolicy.type
                   reason: FieldValueForbidden
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || self.addresses.all(a,
+                    has(a.network) && has(a.pool) && !has(a.ip) && !has(a.family) && !has(a.sharedAs))"
+                  message: has a network, so each entry needs network and pool, and no other field
+                  fieldPath: .addresses
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || has(self.sourceRanges) &&
+                    self.sourceRanges.size() > 0"
+                  message: "is required with networks: list the clients whose traffic is intercepted"
+                  fieldPath: .sourceRanges
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || self.forwarding.method != 'NAT'"
+                  message: must be DR or TUN with networks, because a cache needs the original destination
+                  fieldPath: .forwarding.method
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || !has(self.forwarding.deliverTo)
+                    || self.forwarding.deliverTo != 'Node'"
+                  message: cannot be Node with networks, because nodes deliver only the addresses of Services
+                  fieldPath: .forwarding.deliverTo
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || self.ports.size() == 1 ||
+                    self.portGrouping == 'Together'"
+                  message: must be Together for several ports of networks
+                  fieldPath: .portGrouping
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || !has(self.missingAddresses)"
+                  message: has no effect with networks; remove it
+                  fieldPath: .missingAddresses
+                - rule: "!(has(self.addresses) && self.addresses.exists(a, has(a.network))) || !has(self.shareAddressesWith)"
+                  message: has no effect with networks; remove it
+                  fieldPath: .shareAddressesWith
+                - rule: "!has(self.whenUnavailable) || (has(self.addresses) && self.addresses.exists(a, has(a.network)))"
+                  message: applies only to networks in spec.addresses; remove it
+                  fieldPath: .whenUnavailable
                 - rule: "!has(self.sorryServer) || self.panicThresholdPercent == 0"
                   message: "cannot be combined with sorryServer: directors would ignore health before they use the sorry server;
                     remove one of them"
@@ -2579,6 +2624,33 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - ip
+                intercept:
+                  description: Present instead of addresses if the VirtualService has destination networks.
+                  type: object
+                  properties:
+                    networks:
+                      description: Accepted networks. Directors intercept only these.
+                      type: array
+                      minItems: 1
+                      maxItems: 32
+                      items:
+                        type: object
+                        properties:
+                          network:
+                            description: The destination CIDR.
+                            type: string
+                            maxLength: 64
+                          pool:
+                            description: AddressPool that allows it.
+                            type: string
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            maxLength: 253
+                        required:
+                          - network
+                          - pool
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - networks
                 ports:
                   description: Accepted ports on each of these addresses. Directors serve only these.
                   type: array
@@ -4790,6 +4862,74 @@ spec:
                     maximum: 65535
                     format: int32
                   x-kubernetes-list-type: set
+                intercept:
+                  description: Lets VirtualServices send traffic that directors route to their own real servers, such as
+                    transparent caches, which can read and change it. The pool must list its namespaces by
+                    name, and have no addresses.
+                  type: object
+                  properties:
+                    sourceRanges:
+                      description: CIDRs of the clients whose traffic may be intercepted. From 1 to 256 entries.
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
+                    networks:
+                      description: Destination CIDRs that may be intercepted. From 1 to 256 entries.
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
+                    ports:
+                      description: Destination ports that may be intercepted. From 1 to 64 entries.
+                      type: array
+                      minItems: 1
+                      maxItems: 64
+                      items:
+                        type: object
+                        properties:
+                          protocol:
+                            description: "Transport protocol. Default: TCP."
+                            type: string
+                            enum:
+                              - TCP
+                              - UDP
+                              - SCTP
+                          port:
+                            description: "Destination port, or the first port of a range. Range: 1 to 65535."
+                            type: integer
+                            minimum: 1
+                            maximum: 65535
+                            format: int32
+                          endPort:
+                            description: "Last port of the range. Range: 1 to 65535."
+                            type: integer
+                            minimum: 1
+                            maximum: 65535
+                            format: int32
+                        required:
+                          - port
+                        x-kubernetes-validations:
+                          - rule: "!has(self.endPort) || self.endPort >= self.port"
+                            message: is before the first port of its range
+                            fieldPath: .endPort
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - sourceRanges
+                    - networks
+                    - ports
               x-kubernetes-validations:
                 - rule: "!has(self.floatingAddresses) || !has(self.announce) || !has(self.announce.none)"
                   message: needs directors to hold the addresses, but announce.none is set; remove one of them
@@ -4801,6 +4941,12 @@ spec:
                   message: cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces
                   fieldPath: .allowedControlPorts
                   reason: FieldValueForbidden
+                - rule: "!has(self.intercept) || (!has(self.namespaceSelector) && !('*' in self.namespaces))"
+                  message: cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces
+                  fieldPath: .intercept
+                - rule: "!has(self.intercept) || self.addresses.size() == 0"
+                  message: needs a pool without addresses; move it to a pool of its own
+                  fieldPath: .intercept
                 - rule: "!self.default || self.addresses.size() > 0"
                   message: is true, but spec.addresses is empty; add addresses or remove it
                   fieldPath: .default

@@ -82,8 +82,8 @@ spec:
   upperThreshold: 9000
   lowerThreshold: 8000
 ---
-# Caching proxies in front of a website. lblc sends the requests for one address to one proxy, so that its cache is
-# warm, and moves to another when that one is overloaded or fails.
+# Caching proxies in front of a website. They take turns, and each keeps its own copy of a page. lblc, lblcr and dh
+# would use only one of them, because all requests go to one address; they are for the transparent cache in ../cache.
 apiVersion: networking.lvs-operator.io/v1alpha1
 kind: VirtualService
 metadata:
@@ -93,7 +93,7 @@ spec:
     - ip: 192.0.2.22
   ports:
     - port: 80
-  scheduler: lblc
+  scheduler: wrr
   healthCheck:
     # The proxy responds to this path itself. A cached page would say nothing about it.
     http:
@@ -111,5 +111,3 @@ spec:
     - 198.51.100.46
   ports:
     - port: 3128
-  # For lblc, the weight is the number of active connections above which a server is overloaded.
-  weight: 1000

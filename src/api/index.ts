@@ -30,7 +30,9 @@ export {
   maxAddresses,
   clientFaults,
   describeRequest,
+  isIntercepting,
   requestedAddresses,
+  requestedNetworks,
   schedulerFlagNames,
   maxSourceRanges,
   type AddressRequest,
@@ -69,6 +71,7 @@ export {
 } from './virtual-service/schedulers.ts';
 export {
   describeVirtualServiceStatus,
+  listDestinations,
   readVirtualServiceStatus,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,

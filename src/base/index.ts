@@ -37,6 +37,7 @@ export {
   parseCidr,
   parseIpAddress,
   parseIpRange,
+  tryParseCidr,
   tryParseIpAddress,
   type Cidr,
   type IpAddress,
@@ -57,3 +58,12 @@ export type { Problem } from './problem.ts';
 export { isSameList, isSameMap } from './same.ts';
 export { compareText, formatCount, formatNumber } from './text.ts';
 export { runAtOnce, type Sliced } from './sliced.ts';
+export {
+  anyDestination,
+  containsNetwork,
+  isAnyDestination,
+  mergeNetworks,
+  networkOfHost,
+  networksOfRange,
+  overlapsNetworks,
+} from './networks.ts';

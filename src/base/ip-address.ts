@@ -143,6 +143,14 @@ export function parseCidr(text: string): Cidr {
   return { address, prefixLength };
 }
 
+export function tryParseCidr(text: string): Cidr | undefined {
+  try {
+    return parseCidr(text);
+  } catch {
+    return undefined;
+  }
+}
+
 export function formatCidr(cidr: Cidr): string {
   return `${cidr.address}/${cidr.prefixLength}`;
 }

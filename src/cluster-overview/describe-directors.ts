@@ -1,4 +1,10 @@
-import { findUnannouncedVip, isSplitBrain, isTrouble, formatObjectRef } from '../api/index.ts';
+import {
+  findUnannouncedVip,
+  formatObjectRef,
+  isSplitBrain,
+  isTrouble,
+  listDestinations,
+} from '../api/index.ts';
 import { clientsFailing } from '../director/index.ts';
 import type {
   DirectorOverview,
@@ -90,7 +96,7 @@ export function serviceOnDirector(
   if (rejection !== undefined) return as('NotReady', rejection);
   const programmed = conditionOf(status.conditions, 'Programmed');
   if (programmed === undefined) return as('Unknown', noReport);
-  if (status.addresses.length === 0) return as('NotReady', programmed);
+  if (listDestinations(status).length === 0) return as('NotReady', programmed);
   if (programmed.reason === 'DirectorsPending' || status.counts?.programmed === 0)
     return as('Unknown', programmed);
   const failing = report.failingServices.find(({ object }) => object === key);

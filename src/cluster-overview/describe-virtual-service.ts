@@ -1,4 +1,4 @@
-import { blocksReady, describeRequest, objectRefOf } from '../api/index.ts';
+import { blocksReady, describeRequest, listDestinations, objectRefOf } from '../api/index.ts';
 import type { ReportedProblem, ServiceOverview } from '../overview/index.ts';
 import { serviceOnDirector } from './describe-directors.ts';
 import {
@@ -35,7 +35,7 @@ export function describeVirtualService(
     virtualServices: [metadata.name],
     ...stateOf(problems, conditionOf(conditions, 'Ready') ?? { reason: 'Ready', message: '' }),
     requested: describeRequest(spec),
-    addresses: status.addresses.map(({ ip, pool }) => ({ ip, pool })),
+    addresses: listDestinations(status).map(({ ip, pool }) => ({ ip, pool })),
     ports: status.ports.map(formatPort),
     scheduler: spec.scheduler,
     conditions,
@@ -74,7 +74,7 @@ function problemsOf(
   const rejection =
     conditionOf(conditions, 'Accepted', 'False') ?? conditionOf(conditions, 'AddressAssigned', 'False');
   // Without an address, directors and servers do not matter yet.
-  if (rejection !== undefined && status.addresses.length === 0)
+  if (rejection !== undefined && listDestinations(status).length === 0)
     return [problemOf('error', object, rejection)];
   const inUse = conditionOf(conditions, 'AddressInUse', 'True');
   const programmed = conditionOf(conditions, 'Programmed', 'False');

@@ -1,4 +1,4 @@
-import { requestedAddresses, type VirtualAddressSpec } from '../api/index.ts';
+import { isIntercepting, requestedAddresses, type VirtualAddressSpec } from '../api/index.ts';
 import { objectKey, type IpAddress, type ObjectKey } from '../base/index.ts';
 import { compilePools, type AddressRecords, type RealServerSummary } from '../plan/index.ts';
 import { describePools, type AddressPoolDecision } from './addresses/address-pool-decision.ts';
@@ -241,6 +241,8 @@ function isStable(
   isVirtual: (ip: IpAddress) => boolean,
 ): boolean {
   const spec = objects.virtualService?.specOnly.spec;
+  // No address ties services with overlapping networks together.
+  if (spec !== undefined && isIntercepting(spec)) return false;
   const own = decision?.assignment?.addresses.map(({ ip }) => ip) ?? [];
   const isServed =
     decision?.acceptance.kind === 'accepted' &&

@@ -102,6 +102,7 @@ export function decide(
         needed,
         wasProgrammed,
         addresses: assignment?.addresses,
+        hasNetworks: assignment?.intercept !== undefined,
       }),
       addressesInUse: assignment?.addresses.flatMap(({ ip }) => inUse.get(ip) ?? []) ?? [],
       health: health.serviceOf(key),

@@ -193,10 +193,12 @@ function assumePool(services: readonly VirtualServiceResource[]): {
     .flatMap((request) => (request.kind === 'fixed' ? parseIpRange(`${request.ip}-${request.ip}`) : []));
   const pools = parsed.ok && parsed.resource.kind === 'AddressPool' ? [parsed.resource] : [];
   const realServerCIDRs = ['0.0.0.0/0', '::/0'].map((text) => parseCidr(text));
+  const ports = (['TCP', 'UDP', 'SCTP'] as const).map((protocol) => ({ protocol, port: 1, endPort: 65_535 }));
+  const intercept = { sourceRanges: realServerCIDRs, networks: realServerCIDRs, ports };
   return {
     addressPools: pools.map((pool) => ({
       ...pool,
-      spec: { ...pool.spec, addresses: [...pool.spec.addresses, ...named], realServerCIDRs },
+      spec: { ...pool.spec, addresses: [...pool.spec.addresses, ...named], realServerCIDRs, intercept },
     })),
     virtualServices: services.map((service) => {
       const addresses = service.spec.addresses?.map((one) =>

@@ -29,6 +29,7 @@ import type {
   VipBinding,
   VipOutcome,
 } from './types.ts';
+import { InterceptRoutes } from './routes/intercept-routes.ts';
 
 export interface LinkOptions {
   /** @default the C library of this process */
@@ -162,6 +163,7 @@ export function openLink(options: LinkOptions = {}): Link {
   const nftables = new NftablesClient(socket);
   const probe = openRuleChangeProbe({ ...socket, nftables });
   const bypass = new NatBypass(nftables);
+  const intercepts = new InterceptRoutes(libc);
   let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
   const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
   const announcer = new Announcer({
@@ -213,7 +215,7 @@ export function openLink(options: LinkOptions = {}): Link {
       return netfilter.denyingChains;
     },
     listFirewalls: () => probe.listFirewalls(),
-    ...accessPacketRules(netfilter, bypass, options),
+    ...accessPacketRules(netfilter, bypass, intercepts, options),
     observeNodePaths: () => routes.listNodePaths(),
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
@@ -221,6 +223,7 @@ export function openLink(options: LinkOptions = {}): Link {
     removeEverything: () => {
       bypass.remove();
       netfilter.remove();
+      intercepts.removeAll();
       routes.keepPassingRoutes(undefined);
       routes.removeRoutedDevice();
       routes.removeNodePaths();
@@ -243,7 +246,6 @@ export function openLink(options: LinkOptions = {}): Link {
       isFirstPoll = false;
       return routes.pollChanged() || isFirst;
     },
-    pollPacketRulesChanged: () => netfilter.pollChanged(),
     close: () => {
       answers?.close();
       announcer.close();
@@ -258,18 +260,34 @@ export function openLink(options: LinkOptions = {}): Link {
 function accessPacketRules(
   netfilter: Netfilter,
   bypass: NatBypass,
+  intercepts: InterceptRoutes,
   { holdsAnswers }: LinkOptions,
 ): Pick<
   Link,
-  'observePacketRules' | 'rereadPacketRules' | 'applyPacketRules' | 'bypassForeignNat' | 'needsTrackedPeers'
+  | 'observePacketRules'
+  | 'rereadPacketRules'
+  | 'applyPacketRules'
+  | 'bypassForeignNat'
+  | 'needsTrackedPeers'
+  | 'pollPacketRulesChanged'
 > {
   return {
-    observePacketRules: (scope) => netfilter.observe(scope?.isFull),
+    observePacketRules: (scope) => {
+      const rules = netfilter.observe(scope?.isFull);
+      // Network managers remove policy rules that they do not know.
+      if (holdsAnswers === true) intercepts.add(rules);
+      return rules;
+    },
+    pollPacketRulesChanged: () => netfilter.pollChanged(),
     rereadPacketRules: () => netfilter.reread(),
     needsTrackedPeers: () => netfilter.needsTrackedPeers,
     applyPacketRules: (rules) => {
-      netfilter.apply(rules);
+      const failure = intercepts.add(rules);
+      // VIPs need their rules even if the kernel cannot intercept.
+      netfilter.apply(failure === undefined ? rules : { ...rules, interceptions: [] });
+      intercepts.prune(rules);
       bypass.apply(rules, netfilter.backend);
+      if (failure !== undefined) throw failure;
     },
     bypassForeignNat: (rules) => (holdsAnswers === true ? bypass.apply(rules, netfilter.backend) : []),
   };

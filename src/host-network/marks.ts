@@ -50,6 +50,16 @@ export const sourceNatMarks = {
 /** Routes a packet of this host's own program to its IPVS, although the host does not have the VIP. */
 export const ownClientMark = 0x60000006;
 
+/** Makes this host reject a routed packet that no cache takes. */
+export const refusedMark = 0x60000007;
+
+/** The marks of services for destination networks, which `intercept-routes.ts` delivers to IPVS. */
+export const interceptMarks = { first: 0x60000080, count: 128, mask: 0xffffff80 } as const;
+
+export function isInterceptMark(mark: number): boolean {
+  return (mark & interceptMarks.mask) === interceptMarks.first;
+}
+
 /** All marks of version 0.1.0, as value and mask. A service that is in use keeps such a mark. */
 export const legacyMarks = '0x4c560000/0xffff0000';
 

@@ -41,7 +41,7 @@ export {
   expireQuiescentTemplatePath,
   type SysctlNeeds,
 } from './sysctl-profile.ts';
-export { isLegacyMark, serviceMark, serviceMarkCount } from './marks.ts';
+export { interceptMarks, isInterceptMark, isLegacyMark, serviceMark, serviceMarkCount } from './marks.ts';
 export { coversNodePaths } from './routes/node-path-cover.ts';
 export {
   isAnnouncedOn,
@@ -52,6 +52,7 @@ export {
   withdrawnVipDevice,
   type DefaultRoute,
   type HostChain,
+  type Interception,
   type MssClamp,
   type NatAnswer,
   type NodePath,

@@ -11,6 +11,12 @@ export interface SysctlNeeds {
   readonly hasDirectRouting: boolean;
   /** Whether any claim has `sourceNAT`, including a draining one. */
   readonly hasSourceNat: boolean;
+  /** Whether a service has destination networks. @default false */
+  readonly hasInterception?: boolean;
+  /** Whether such a service sends IPv4 packets through a tunnel. @default false */
+  readonly hasInterceptionTunnel?: boolean;
+  /** Whether a firewall filters the packets that this host routes. @default false */
+  readonly filtersForwarding?: boolean;
   /** Whether an SCTP service has several addresses, between which its clients may fail over. */
   readonly hasSctpPaths: boolean;
   /** Whether this director synchronizes its connections to other directors. */
@@ -87,6 +93,9 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   if (needs.hasRoutedHash) profile.set('net/ipv4/vs/sloppy_tcp', '1');
   // The nat table only sees tracked packets. It is never turned off, because the site's own SNAT rules may need it.
   if (needs.hasSourceNat) profile.set('net/ipv4/vs/conntrack', '1');
+  // A stateful firewall forwards the responses of a cache only if conntrack has kept the request.
+  if (needs.hasInterception === true && needs.filtersForwarding === true)
+    profile.set('net/ipv4/vs/conntrack', '1');
   // When a VIP returns, conntrack still has its old entries, and would drop packets that acknowledge data which another
   // director forwarded meanwhile (tcp_in_window). IPVS translates an untracked packet into a second entry, which
   // clashes.
@@ -106,14 +115,15 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   }
   if (needs.hasTunnel) {
     // A packet that exceeds the MTU once encapsulated is rejected with "fragmentation needed", so that the client sends
-    // smaller ones (ensure_mtu_is_adequate). 0 would fragment the outer packet instead.
-    profile.set('net/ipv4/vs/pmtu_disc', '1');
+    // smaller ones (ensure_mtu_is_adequate). 0 fragments the outer packet instead. Intercepted packets need that,
+    // because the kernel cannot send the error from a destination that it does not have (icmp_route_lookup).
+    profile.set('net/ipv4/vs/pmtu_disc', needs.hasInterceptionTunnel === true ? '0' : '1');
   }
 
   // The host.
 
-  if (needs.hasIpv4Nat) {
-    profile.set('net/ipv4/ip_forward', '1');
+  if (needs.hasIpv4Nat) profile.set('net/ipv4/ip_forward', '1');
+  if (needs.hasIpv4Nat || needs.hasInterception === true) {
     // If client and server share a subnet, a redirect would make them bypass the director. The kernel sends redirects
     // if either `all` or the interface enables them, so both are set.
     profile.set('net/ipv4/conf/all/send_redirects', '0');

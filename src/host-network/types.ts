@@ -67,6 +67,22 @@ export interface NatAnswer {
   readonly endPort: number;
 }
 
+/** Routed traffic that goes to the IPVS service of a mark. All lists are sorted, and of one family. */
+export interface Interception {
+  readonly family: IpFamily;
+  readonly mark: number;
+  readonly ports: readonly Omit<PortSpan, 'vip'>[];
+  readonly sources: readonly Cidr[];
+  readonly destinations: readonly Cidr[];
+  readonly exemptSources: readonly Cidr[];
+  readonly exemptDestinations: readonly Cidr[];
+  /**
+   * With Serve, IPVS gets new connections. With Drain and Refuse, it keeps its TCP connections, and new ones are routed
+   * or rejected. With Route, it gets nothing.
+   */
+  readonly action: 'Serve' | 'Drain' | 'Refuse' | 'Route';
+}
+
 /** The chains of netfilter through which every packet of a service may pass. */
 export const hostChainNames = ['PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT'] as const;
 export type HostChainName = (typeof hostChainNames)[number];
@@ -119,6 +135,8 @@ export interface PacketRules {
   readonly sourceVips?: readonly IpAddress[];
   /** The control ports of `ip_vs_ftp`. Their VIPs admit its data connections. @default none */
   readonly ftp?: readonly PortSpan[];
+  /** The first that takes a packet has it. @default none */
+  readonly interceptions?: readonly Interception[];
   /** Only in rules that were read: they have the marks of version 0.1.0, and are to be replaced. @default false */
   readonly hasLegacyMarks?: boolean;
 }

@@ -22,6 +22,7 @@ import type {
 import type { Probe, QuorumPolicy, Thresholds } from '../health/pure.ts';
 import type {
   HostChain,
+  Interception,
   NodePath,
   NodePaths,
   ObservedAddress,
@@ -304,6 +305,8 @@ export interface HealthPolicy {
   readonly slowStartMs: number | undefined;
   /** How long the servers of a new service get no clients; undefined for no delay. */
   readonly startDelayMs: number | undefined;
+  /** Clients do better without a server than with a dead one, so the director's isolation does not apply. */
+  readonly hasBypass?: true;
 }
 
 export interface DesiredRealServer {
@@ -403,9 +406,15 @@ export interface AcceptedServices {
   readonly floating: ReadonlyMap<IpAddress, ObjectRef>;
   /** The VIPs of L2 pools that have no uplink. */
   readonly unannounced: readonly IpAddress[];
+  readonly interceptions: readonly DesiredInterception[];
   readonly refusals: readonly Rejection[];
   /** The same object as in the input if nothing new was allocated. */
   readonly allocations: Allocations;
+}
+
+/** The traffic of a service with networks, before its real servers and their health are known. */
+export interface DesiredInterception extends Omit<Interception, 'action'> {
+  readonly whenUnavailable: 'Route' | 'Refuse';
 }
 
 export interface DesiredState {

@@ -49,6 +49,7 @@ const { either, flag, ip, list, name, number, object, oneOf, optional, text, tup
 const protocol = oneOf('TCP', 'UDP', 'SCTP');
 const ports = { port: number, endPort: number };
 const span = { vip: ip, protocol, ...ports };
+const networks = list(object<Cidr>({ address: ip, prefixLength: number }));
 
 export const vipBindingSchema = object<VipBinding>({
   vip: ip,
@@ -62,7 +63,7 @@ const packetRules = object<PacketRules>({
   claims: list(
     object<Rule<'claims'>>({
       ...span,
-      sourceRanges: list(object<Cidr>({ address: ip, prefixLength: number })),
+      sourceRanges: networks,
       mark: optional(number),
     }),
   ),
@@ -82,6 +83,20 @@ const packetRules = object<PacketRules>({
   syncSources: optional(list(ip)),
   sourceVips: optional(list(ip)),
   ftp: optional(list(object<Rule<'ftp'>>(span))),
+  interceptions: optional(
+    list(
+      object<Rule<'interceptions'>>({
+        family: oneOf('IPv4', 'IPv6'),
+        mark: number,
+        ports: list(object({ protocol, ...ports })),
+        sources: networks,
+        destinations: networks,
+        exemptSources: networks,
+        exemptDestinations: networks,
+        action: oneOf('Serve', 'Drain', 'Refuse', 'Route'),
+      }),
+    ),
+  ),
   hasNodePaths: optional(flag),
   hasLegacyMarks: optional(flag),
   passing: optional(

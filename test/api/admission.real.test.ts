@@ -117,7 +117,7 @@ onRealServer(
     }
 
     const repository = path.join(import.meta.dirname, '../..');
-    for (const file of globSync('examples/{standalone,cluster}/*.yaml', { cwd: repository })) {
+    for (const file of globSync('examples/{cache,standalone,cluster}/*.yaml', { cwd: repository })) {
       it(`${file} is accepted`, async () => {
         const text = readFileSync(path.join(repository, file), 'utf8');
         const objects = parseAllDocuments(text).map((document): unknown => document.toJS());

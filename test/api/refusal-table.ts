@@ -8,6 +8,17 @@ import { weightObstacles, weightRefusals } from './weight-refusal-table.ts';
 
 const schedulerList = schedulerNames.join(', ');
 const tunnel = (method: string, fields: object) => virtualService({ forwarding: { method, tunnel: fields } });
+const network = { network: '0.0.0.0/0', pool: 'caches' };
+const intercepting = (spec: object) =>
+  virtualService({
+    addresses: [network],
+    sourceRanges: ['10.0.0.0/8'],
+    forwarding: { method: 'DR' },
+    ...spec,
+  });
+const intercept = { sourceRanges: ['10.0.0.0/8'], networks: ['0.0.0.0/0'], ports: [{ port: 80 }] };
+const onlyNetworks =
+  'InterceptMismatch: spec.addresses has a network, so each entry needs network and pool, and no other field';
 /** What one object can get wrong, and every problem that is told about it. */
 export const refusals: readonly RefusalRow[] = [
   // Structure
@@ -477,6 +488,67 @@ export const refusals: readonly RefusalRow[] = [
     addressPool({ namespaces: ['*'], allowedControlPorts: [6443] }),
     'ControlPortsForTenants: spec.allowedControlPorts cannot be given to "*" or a namespaceSelector; use a pool that ' +
       'names the namespaces',
+  ],
+  ['a network beside a VIP', intercepting({ addresses: [network, { ip: '192.0.2.1' }] }), onlyNetworks],
+  ['a network without a pool', intercepting({ addresses: [{ network: '::/0' }] }), onlyNetworks],
+  [
+    'a network without clients',
+    intercepting({ sourceRanges: [] }),
+    'InterceptMismatch: spec.sourceRanges is required with networks: list the clients whose traffic is intercepted',
+  ],
+  [
+    'a network with NAT',
+    intercepting({ forwarding: {} }),
+    'InterceptMismatch: spec.forwarding.method must be DR or TUN with networks, because a cache needs the original destination',
+  ],
+  [
+    'a network for nodes',
+    intercepting({ forwarding: { method: 'DR', deliverTo: 'Node' } }),
+    'InterceptMismatch: spec.forwarding.deliverTo cannot be Node with networks, because nodes deliver only the addresses of Services',
+  ],
+  [
+    'a network with separate ports',
+    intercepting({
+      ports: [
+        { name: 'a', port: 80 },
+        { name: 'b', port: 81 },
+      ],
+    }),
+    'InterceptMismatch: spec.portGrouping must be Together for several ports of networks',
+  ],
+  [
+    'a shared network',
+    intercepting({ shareAddressesWith: ['*'] }),
+    'InterceptMismatch: spec.shareAddressesWith has no effect with networks; remove it',
+  ],
+  [
+    'an optional network',
+    intercepting({ missingAddresses: 'LeaveOut' }),
+    'InterceptMismatch: spec.missingAddresses has no effect with networks; remove it',
+  ],
+  [
+    'whenUnavailable for a VIP',
+    virtualService({ whenUnavailable: 'Route' }),
+    'InterceptMismatch: spec.whenUnavailable applies only to networks in spec.addresses; remove it',
+  ],
+  [
+    'interception for all namespaces',
+    addressPool({ addresses: [], namespaces: ['*'], intercept }),
+    'InterceptInvalid: spec.intercept cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces',
+  ],
+  [
+    'interception in a pool of VIPs',
+    addressPool({ namespaces: ['a'], intercept }),
+    'InterceptInvalid: spec.intercept needs a pool without addresses; move it to a pool of its own',
+  ],
+  [
+    'interception of a reversed range',
+    addressPool({
+      addresses: [],
+      namespaces: ['a'],
+      intercept: { ...intercept, ports: [{ port: 80, endPort: 79 }] },
+    }),
+    'InterceptInvalid: spec.intercept.ports[0].endPort is before the first port of its range',
   ],
   [
     'a default pool without addresses',

@@ -154,7 +154,11 @@ describe('a firewall mark', () => {
     ],
     [`-A WEB -d 192.0.2.10/32 -p tcp --dport 80 ${mark}`, /rules:5: .*its chain/],
     [`-A PREROUTING -d 192.0.2.10/32 -p tcp -m tcp ! --dport 22 ${mark}`, /rules:5: .*no exceptions/],
-    [`-A PREROUTING -d 192.0.2.0/24 ${mark}`, /rules:5: .*1 to 32 destination/],
+    [`-A PREROUTING -d 192.0.2.0/24 ${mark}`, /rules:5: .*addresses\[\]\.network \(192\.0\.2\.0\/24\)/],
+    [
+      `-A PREROUTING -s 10.1.0.0/16 -p tcp --dport 80 ${mark}`,
+      /network \(0\.0\.0\.0\/0 .*sourceRanges \(10\.1\.0\.0\/16\), ports \(80\).*intercept/,
+    ],
     [`-A PREROUTING -d 192.0.2.10/32 -p icmp ${mark}`, /rules:5: .*only TCP/],
     [
       `-A PREROUTING -d 192.0.2.11/32 -p tcp --dport 443 ${mark}`,

@@ -6,6 +6,7 @@ import { addressPool, desire, podServer, realServer, slice, virtualService } fro
 /** No field of a VirtualService is accepted and ignored: each one changes the desired state. */
 
 const checked = { healthCheck: { tcp: {} } };
+const intercept = { sourceRanges: ['203.0.113.0/24'], networks: ['0.0.0.0/0'], ports: [{ port: 80 }] };
 const unnamed = { addresses: undefined };
 
 /** For each field a value, and what else the VirtualService needs for it. */
@@ -23,6 +24,14 @@ const samples = {
   onePacket: [true, { ports: [{ port: 53, protocol: 'UDP' }] }],
   ignoredClientFaults: [['NoResponse']],
   sourceRanges: [['203.0.113.0/24']],
+  whenUnavailable: [
+    'Refuse',
+    {
+      addresses: [{ network: '0.0.0.0/0', pool: 'caches' }],
+      sourceRanges: intercept.sourceRanges,
+      forwarding: { method: 'DR' },
+    },
+  ],
   healthCheck: [{ tcp: {} }],
   onFailure: ['Remove', checked],
   quorum: [{ minimum: 2 }, checked],
@@ -44,7 +53,15 @@ function stateOf(web, addresses = ['192.0.2.0/24', '2001:db8::/64']) {
     realServerSlices: [
       slice(pods, [{ address: '10.0.0.6', phase: 'Serving', podUID: 'a', advisedWeight: 7 }]),
     ],
-    addressPools: [addressPool('public', { addresses })],
+    addressPools: [
+      addressPool('public', { addresses }),
+      addressPool('caches', {
+        addresses: [],
+        default: false,
+        namespaces: [web.metadata.namespace],
+        intercept,
+      }),
+    ],
   });
   return JSON.stringify(state, (key, value) => {
     // A copy of the object itself proves nothing.

@@ -8,6 +8,8 @@ const oneAnnouncement = `has more than one of ${announcements.join(', ')}; keep 
 const notHeld = 'needs directors to hold the addresses, but announce.none is set; remove one of them';
 const notFiltered = 'cannot be Reject, because directors filter no ports with announce.none';
 const namedOnly = 'cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces';
+const ownPool = 'needs a pool without addresses; move it to a pool of its own';
+const reversedRange = 'is before the first port of its range';
 
 /** Validation rules that the AddressPool schema cannot express. Paths are relative to the object. */
 export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
@@ -96,6 +98,44 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
         message: namedOnly,
         fieldPath: '.allowedControlPorts',
         reason: 'FieldValueForbidden',
+      },
+    ],
+  },
+  {
+    name: 'InterceptInvalid',
+    promise:
+      'A pool with intercept lists its namespaces by name and has no addresses. endPort is at least port.',
+    violations: ({ intercept, addresses, namespaces, namespaceSelector }) => {
+      if (intercept === undefined) return [];
+      const path = ['spec', 'intercept'];
+      return [
+        ...(namespaces.includes('*') || namespaceSelector !== undefined
+          ? [{ path, message: namedOnly }]
+          : []),
+        ...(addresses.length > 0 ? [{ path, message: ownPool }] : []),
+        ...intercept.ports.flatMap(({ port, endPort = port }, index) =>
+          endPort < port ? { path: [...path, 'ports', index, 'endPort'], message: reversedRange } : [],
+        ),
+      ];
+    },
+    cel: [
+      {
+        at: ['spec'],
+        rule: "!has(self.intercept) || (!has(self.namespaceSelector) && !('*' in self.namespaces))",
+        message: namedOnly,
+        fieldPath: '.intercept',
+      },
+      {
+        at: ['spec'],
+        rule: '!has(self.intercept) || self.addresses.size() == 0',
+        message: ownPool,
+        fieldPath: '.intercept',
+      },
+      {
+        at: ['spec', 'intercept', 'ports', '[]'],
+        rule: '!has(self.endPort) || self.endPort >= self.port',
+        message: reversedRange,
+        fieldPath: '.endPort',
       },
     ],
   },

@@ -8,6 +8,7 @@ import {
   integer,
   ipAddress,
   ipRange,
+  list,
   namespaceOrAll,
   set,
 } from '../schema/fields.ts';
@@ -133,6 +134,24 @@ export const addressPoolSpecSchema = fields({
       'Control ports of directors and nodes, such as 6443, that the namespaces of this pool may use on servers in ' +
         'its realServerCIDRs. These may then be addresses of the API server too. The pool must list its namespaces ' +
         'by name. Default: none.',
+    ),
+  intercept: fields({
+    sourceRanges: set(cidr(), 1, 256).describe('CIDRs of the clients whose traffic may be intercepted.'),
+    networks: set(cidr(), 1, 256).describe('Destination CIDRs that may be intercepted.'),
+    ports: list(
+      fields({
+        protocol: choice(['TCP', 'UDP', 'SCTP']).default('TCP').describe('Transport protocol.'),
+        port: integer(1, 65535).describe('Destination port, or the first port of a range.'),
+        endPort: integer(1, 65535).optional().describe('Last port of the range.'),
+      }),
+      1,
+      64,
+    ).describe('Destination ports that may be intercepted.'),
+  })
+    .optional()
+    .describe(
+      'Lets VirtualServices send traffic that directors route to their own real servers, such as transparent ' +
+        'caches, which can read and change it. The pool must list its namespaces by name, and have no addresses.',
     ),
 });
 

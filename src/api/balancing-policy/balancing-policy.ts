@@ -20,6 +20,7 @@ const isOfPolicy = {
   persistence: true,
   onePacket: true,
   sourceRanges: false,
+  whenUnavailable: false,
   healthCheck: true,
   onFailure: true,
   quorum: true,

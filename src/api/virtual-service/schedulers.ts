@@ -9,9 +9,24 @@ export const schedulerTable = {
   wlc: { chooses: 'least connections', weight: 'Share', atZero: 'Skipped', countsClosed: true },
   fo: { chooses: 'highest weight', weight: 'Order', atZero: 'Skipped' },
   ovf: { chooses: 'highest weight that is not full', weight: 'Limit', atZero: 'Skipped' },
-  lblc: { chooses: 'by destination address, for caches', weight: 'Overload', atZero: 'Skipped' },
-  lblcr: { chooses: 'by destination address, for caches', weight: 'Overload', atZero: 'Skipped' },
-  dh: { chooses: 'by destination address, for caches', weight: 'Ignored', atZero: 'Refused' },
+  lblc: {
+    chooses: 'by destination address, for caches',
+    weight: 'Overload',
+    atZero: 'Skipped',
+    usesDestination: true,
+  },
+  lblcr: {
+    chooses: 'by destination address, for caches',
+    weight: 'Overload',
+    atZero: 'Skipped',
+    usesDestination: true,
+  },
+  dh: {
+    chooses: 'by destination address, for caches',
+    weight: 'Ignored',
+    atZero: 'Refused',
+    usesDestination: true,
+  },
   sh: {
     chooses: 'hash of the client address',
     weight: 'Buckets',
@@ -55,6 +70,8 @@ export interface SchedulerTraits {
   readonly hasFixedShares?: true;
   /** For Share weights: whether inactive connections also count a little (`ip_vs_dest_conn_overhead` in ip_vs.h). */
   readonly countsClosed?: true;
+  /** Whether it keeps each destination address on one real server. */
+  readonly usesDestination?: true;
 }
 
 export type SchedulerName = keyof typeof schedulerTable;

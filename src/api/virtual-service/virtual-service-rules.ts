@@ -7,6 +7,7 @@ import type { ResourceRule, FieldError } from '../schema/problem.ts';
 import { serviceHealthRules } from './service-health.ts';
 import type { VirtualPort, VirtualServiceSpec } from './virtual-service.ts';
 import { weightPolicyRules } from './weight-policy-rules.ts';
+import { interceptRules } from './intercept-rules.ts';
 
 const rangeNeedsTogether = 'needs portGrouping: Together; with Separate, list the ports one by one';
 
@@ -255,6 +256,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
     ],
   },
   ...deliveryRules,
+  ...interceptRules,
   ...serviceHealthRules,
   {
     name: 'DuplicateSourceRange',

@@ -63,6 +63,18 @@ export const virtualServiceStatusSchema = lenientFields({
   )
     .optional()
     .describe('Accepted VIPs. Directors serve only these.'),
+  intercept: lenientFields({
+    networks: list(
+      lenientFields({
+        network: words('a network', 64).describe('The destination CIDR.'),
+        pool: objectName('the name of an AddressPool').describe('AddressPool that allows it.'),
+      }),
+      1,
+      maxAddresses,
+    ).describe('Accepted networks. Directors intercept only these.'),
+  })
+    .optional()
+    .describe('Present instead of addresses if the VirtualService has destination networks.'),
   ports: list(acceptedPort, 0, maxPorts)
     .optional()
     .describe('Accepted ports on each of these addresses. Directors serve only these.'),
@@ -118,13 +130,24 @@ export function readVirtualServiceStatus({
   return readStatus(virtualServiceStatusSchema, status);
 }
 
+/** The accepted VIPs, or the networks that take their place. */
+export function listDestinations({
+  addresses,
+  intercept,
+}: Pick<VirtualServiceStatus, 'addresses' | 'intercept'>): readonly {
+  readonly ip: string;
+  readonly pool?: string | undefined;
+}[] {
+  return intercept?.networks.map(({ network, pool }) => ({ ip: network, pool })) ?? addresses;
+}
+
 /** Adds the summaries that `kubectl get` shows, which are derived from the other fields. */
 export function describeVirtualServiceStatus(status: VirtualServiceStatus): VirtualServiceStatus {
-  const { addresses, ports, counts } = status;
+  const { ports, counts } = status;
   return {
     ...status,
     addressList: firstOf(
-      addresses.map(({ ip }) => ip),
+      listDestinations(status).map(({ ip }) => ip),
       3,
     ),
     portList: firstOf(formatPorts(ports), 4),

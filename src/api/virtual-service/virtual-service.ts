@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
+import { formatCidr, ipFamily, type Cidr, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
   choice,
   cidr,
@@ -41,6 +41,13 @@ const addressSchema = fields({
   ip: ipAddress()
     .optional()
     .describe('A static address. It must be in an AddressPool that allows the namespace.'),
+  network: cidr()
+    .optional()
+    .describe(
+      'A destination network instead of a VIP, up to 0.0.0.0/0 or ::/0, for a transparent cache. Directors ' +
+        'intercept the traffic that they route there, and announce nothing. Requires sourceRanges, DR or TUN, ' +
+        'and a `pool` whose `intercept` allows it.',
+    ),
   pool: objectName('the name of an AddressPool')
     .optional()
     .describe('AddressPool to allocate the address from. If `ip` is set, it must be in this pool.'),
@@ -111,7 +118,9 @@ export const virtualServiceSpecSchema = fields(
   {
     addresses: list(addressSchema, 1, maxAddresses)
       .optional()
-      .describe('The VIPs. Default: one from the default AddressPool for each entry of `addressFamilies`.'),
+      .describe(
+        'The VIPs, or the networks to intercept. Default: one VIP from the default AddressPool for each entry of `addressFamilies`.',
+      ),
     addressFamilies: set(choice(ipFamilies), 1, 2)
       .optional()
       .describe(
@@ -159,7 +168,15 @@ export const virtualServiceSpecSchema = fields(
       ),
     sourceRanges: set(cidr(), 0, maxSourceRanges)
       .prefault([])
-      .describe('Client CIDRs that may connect. If empty, all clients may.'),
+      .describe(
+        'Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed as usual.',
+      ),
+    whenUnavailable: choice(['Route', 'Refuse'])
+      .optional()
+      .describe(
+        'Action for new connections to intercepted networks while no real server takes them. Route sends them to ' +
+          'their destination. Refuse rejects them. Default: Route.',
+      ),
     ...serviceHealthFields,
     ignoredClientFaults: set(choice(clientFaults), 0, clientFaults.length)
       .optional()
@@ -219,6 +236,7 @@ export function requestedAddresses(spec: VirtualServiceSpec): readonly AddressRe
   if (spec.addresses === undefined) {
     return (spec.addressFamilies ?? ['IPv4']).map((family) => ({ kind: 'pool', family, pool: undefined }));
   }
+  if (isIntercepting(spec)) return [];
   return spec.addresses.map(({ ip, pool, family, sharedAs }) =>
     ip === undefined
       ? { kind: 'pool', family: family ?? 'IPv4', pool, ...(sharedAs === undefined ? {} : { sharedAs }) }
@@ -226,14 +244,29 @@ export function requestedAddresses(spec: VirtualServiceSpec): readonly AddressRe
   );
 }
 
+/** Whether a VirtualService has destination networks instead of VIPs. */
+export function isIntercepting({ addresses = [] }: Pick<VirtualServiceSpec, 'addresses'>): boolean {
+  return addresses.some(({ network }) => network !== undefined);
+}
+
+export function requestedNetworks({
+  addresses = [],
+}: VirtualServiceSpec): readonly { readonly network: Cidr; readonly pool: string }[] {
+  return addresses.flatMap(({ network, pool }) =>
+    network === undefined || pool === undefined ? [] : { network, pool },
+  );
+}
+
 /** Returns the addresses and ports that a spec requests, as texts such as `IPv4 from pool public` and `80/TCP`. */
 export function describeRequest(spec: VirtualServiceSpec): Record<'addresses' | 'ports', readonly string[]> {
   return {
-    addresses: requestedAddresses(spec).map((request) =>
-      request.kind === 'fixed'
-        ? request.ip
-        : `${request.family} from ${request.pool === undefined ? 'the default pool' : `pool ${request.pool}`}`,
-    ),
+    addresses: requestedAddresses(spec)
+      .map((request) =>
+        request.kind === 'fixed'
+          ? request.ip
+          : `${request.family} from ${request.pool === undefined ? 'the default pool' : `pool ${request.pool}`}`,
+      )
+      .concat(requestedNetworks(spec).map(({ network }) => formatCidr(network))),
     ports: spec.ports.map(
       ({ port, endPort, protocol }) => `${port}${endPort === undefined ? '' : `-${endPort}`}/${protocol}`,
     ),

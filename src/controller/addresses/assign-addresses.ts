@@ -1,4 +1,4 @@
-import { apiGroup, formatWeightRange, type VirtualServiceResource } from '../../api/index.ts';
+import { apiGroup, formatWeightRange, isIntercepting, type VirtualServiceResource } from '../../api/index.ts';
 import { isEqualJson, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
 import {
   AddressWishes,
@@ -15,7 +15,7 @@ import {
 } from '../../plan/index.ts';
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
 import { addNetworkFacts } from './addresses-in-use.ts';
-import type { Assignment } from './assignment.ts';
+import { assignNetworks, type Assignment } from './assignment.ts';
 import { findCircles, withoutMembers } from './exchanges.ts';
 import { chooseFirstAddresses, type FirstAddresses, type Origin } from './first-addresses.ts';
 import { handOver } from './handover.ts';
@@ -23,6 +23,7 @@ import { assignedForm, markAdoption, recallAllocations, type LeaderState } from 
 import { OwnerClaims } from './owner-claims.ts';
 import { describeReleases, releaseAddresses } from './released-addresses.ts';
 import { findSharingMembers } from './sharing-members.ts';
+import { storedStatus } from './stored-status.ts';
 
 /** What became of the newest spec of a VirtualService. */
 export type Acceptance =
@@ -105,9 +106,9 @@ export function assignAddresses(
   const isSame = records === desired.allocations.addresses;
   const allocations = isSame ? desired.allocations : { ...desired.allocations, addresses: records };
   const recorded = recordedAssignments(allocations);
-  const assign = ({ entry: { key } }: ClusterView['virtualServices'][number]): ServiceAssignment => {
+  const assign = ({ entry: { key, object } }: ClusterView['virtualServices'][number]): ServiceAssignment => {
     const summary = virtualServices.get(key);
-    const kept = recorded.get(key)?.assignment;
+    const kept = recorded.get(key)?.assignment ?? storedNetworks(object);
     const own = key === leaving ? kept : assignmentFrom(summary, kept);
     const known = before.get(key)?.assignment;
     return {
@@ -170,7 +171,8 @@ function computeDesired(
   }: Pick<LeaderState, 'allocations' | 'releases' | 'claims'> & { readonly before: Assignments },
 ): DesiredState {
   const inForce = view.virtualServices.flatMap(
-    ({ entry, specOnly }) => assignedForm(specOnly, before.get(entry.key)?.assignment) ?? [],
+    ({ entry, specOnly }) =>
+      assignedForm(specOnly, storedNetworks(entry.object) ?? before.get(entry.key)?.assignment) ?? [],
   );
   return computeDesiredState({
     virtualServices: formsOf(view.virtualServices),
@@ -251,10 +253,18 @@ function recordedAssignments({ addresses }: Allocations): Assignments {
   return assignments;
 }
 
+/** The networks that stay in force if an edit is rejected. Directors check them against the pools again. */
+function storedNetworks(resource: VirtualServiceResource): Assignment | undefined {
+  const assignment = isIntercepting(resource.spec) ? storedStatus(resource).assignment : undefined;
+  return assignment?.intercept && assignment;
+}
+
 function assignmentFrom(
   summary: VirtualServiceSummary | undefined,
   recorded: Assignment | undefined,
 ): Assignment | undefined {
+  if (summary?.resource !== undefined && isIntercepting(summary.resource.spec))
+    return assignNetworks(summary.resource.spec);
   if (summary?.resource === undefined || recorded === undefined) return recorded;
   const isRecorded = ({ ip, pool }: VirtualServiceSummary['vips'][number], index: number): boolean =>
     recorded.addresses[index]?.ip === ip && recorded.addresses[index].pool === pool;

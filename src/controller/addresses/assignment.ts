@@ -1,18 +1,26 @@
-import type {
-  VirtualServiceStatus,
-  VirtualServiceStatusAddress,
-  VirtualServiceStatusPort,
+import {
+  requestedNetworks,
+  type VirtualServiceSpec,
+  type VirtualServiceStatus,
+  type VirtualServiceStatusAddress,
+  type VirtualServiceStatusPort,
 } from '../../api/index.ts';
-import { isEqualJson } from '../../base/index.ts';
+import { formatCidr, isEqualJson } from '../../base/index.ts';
 
 /** The addresses and ports in the status of a VirtualService. */
 export interface Assignment {
   readonly addresses: readonly VirtualServiceStatusAddress[];
   readonly ports: readonly VirtualServiceStatusPort[];
+  readonly intercept?: VirtualServiceStatus['intercept'];
 }
 
 /** Returns the assignment in a status, or undefined if it has none. */
-export function readAssignment({ addresses, ports }: VirtualServiceStatus): Assignment | undefined {
+export function readAssignment({
+  addresses,
+  ports,
+  intercept,
+}: VirtualServiceStatus): Assignment | undefined {
+  if (intercept !== undefined && ports.length > 0) return { addresses: [], ports, intercept };
   return addresses.length === 0 || ports.length === 0 ? undefined : { addresses, ports };
 }
 
@@ -27,6 +35,16 @@ export function isServedAlike(a: Assignment, b: Assignment): boolean {
       a.addresses.every(
         ({ ip }, i) => ip === b.addresses[i]?.ip || b.addresses.some((other) => other.ip === ip),
       ) &&
+      isEqualJson(a.intercept, b.intercept) &&
       isEqualJson(a.ports, b.ports))
   );
+}
+
+/** Networks have no VirtualAddress, so only the status records them. */
+export function assignNetworks(spec: VirtualServiceSpec): Assignment {
+  const networks = requestedNetworks(spec).map(({ network, pool }) => ({
+    network: formatCidr(network),
+    pool,
+  }));
+  return { addresses: [], ports: spec.ports, intercept: { networks } };
 }

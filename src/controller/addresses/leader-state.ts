@@ -229,8 +229,7 @@ export function assignedForm(
   if (assignment === undefined) return undefined;
   const last = assignedForms.get(form);
   if (last?.assignment === assignment) return last.assigned;
-  const { addresses, ports } = assignment;
-  const assigned = effectiveVirtualService({ ...form, status: { addresses, ports } });
+  const assigned = effectiveVirtualService({ ...form, status: { ...assignment } });
   assignedForms.set(form, { assignment, assigned });
   return assigned;
 }

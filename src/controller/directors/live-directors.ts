@@ -43,6 +43,8 @@ export interface LiveDirector {
   readonly isServing: boolean;
   /** It is in maintenance and takes no new clients. It is not waited for, and its health reports are ignored. */
   readonly isInMaintenance: boolean;
+  /** Its release skips VirtualServices with networks, and still reports their versions as programmed. */
+  readonly ignoresNetworks?: true;
   /** Resource versions up to which its kernel matches the objects; undefined: it has not reported yet. */
   readonly through: Readonly<Partial<Record<ProgrammedKind, string | undefined>>> | undefined;
   /** Virtual addresses that it still holds although no VirtualService claims them. */
@@ -142,6 +144,7 @@ function readDirector(director: DirectorResource): ReadDirector {
     maintenance,
     unservedServices,
     bgp,
+    version = '',
     ...health
   } = statusOfDirector(director);
   const read: ReadDirector = {
@@ -150,6 +153,7 @@ function readDirector(director: DirectorResource): ReadDirector {
     // The status counts and not the spec: clients use the director until it reports its maintenance.
     isInMaintenance: maintenance !== undefined,
     through: programmedThrough?.virtualServices === undefined ? undefined : programmedThrough,
+    ...(/^0\.[1-3]\./.test(version) && { ignoresNetworks: true }),
     releasing: new Set<string>(releasing),
     addressesInUse,
     isReleasingCut: (counts?.releasing ?? 0) > releasing.length,

@@ -44,6 +44,8 @@ export interface ProgrammingQuestion {
   readonly wasProgrammed: boolean;
   /** @default none */
   readonly addresses?: readonly VirtualServiceStatusAddress[] | undefined;
+  /** @default false */
+  readonly hasNetworks?: boolean;
 }
 
 /**
@@ -98,7 +100,7 @@ export class DirectorFleet {
     };
   }
 
-  #askServing({ object, needed, wasProgrammed }: ProgrammingQuestion): Answer {
+  #askServing({ object, needed, wasProgrammed, hasNetworks }: ProgrammingQuestion): Answer {
     const hasAllReported = this.#reported.length === this.#directors.length;
     const asked = wasProgrammed || hasAllReported ? this.#reported : this.#directors;
     if (asked.length === 0) {
@@ -107,6 +109,12 @@ export class DirectorFleet {
         : { directors: 0, programmed: 0, verdict: pending(this.#directors) };
     }
     if (needed === undefined) return { directors: asked.length, programmed: 0, verdict: pending(asked) };
+    if (hasNetworks === true)
+      return askEach(
+        asked.map((one) => (one.ignoresNetworks ? { ...one, through: undefined } : one)),
+        object,
+        needed,
+      );
     if (asked === this.#reported && !this.#rejecting.has(object) && this.#isBelowFloor(needed))
       return { directors: asked.length, programmed: asked.length, verdict: programmed };
     return askEach(asked, object, needed);

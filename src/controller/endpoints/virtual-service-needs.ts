@@ -1,10 +1,11 @@
 import {
   readVirtualServiceStatus,
   requestedAddresses,
+  requestedNetworks,
   type RealServerSpec,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import { ipFamily, isEqualJson, type IpFamily } from '../../base/index.ts';
+import { ipFamily, isEqualJson, tryParseCidr, type IpFamily } from '../../base/index.ts';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */
@@ -22,13 +23,16 @@ function needsOf(virtualService: VirtualServiceResource): Needs {
   if (last !== undefined) return last;
   // Directors serve the accepted ports. Before there are any, the requested ones are the best guess.
   const { conditions: _unused, ...status } = virtualService.status ?? {};
-  const { addresses, ports, counts } = readVirtualServiceStatus({ status });
+  const { addresses, ports, counts, intercept } = readVirtualServiceStatus({ status });
   const families =
     addresses.length > 0
       ? addresses.map(({ ip }) => ipFamily(ip))
       : requestedAddresses(virtualService.spec).map(({ family }) => family);
+  const networks =
+    intercept?.networks.flatMap(({ network }) => tryParseCidr(network) ?? []) ??
+    requestedNetworks(virtualService.spec).map(({ network }) => network);
   const needs = {
-    families: new Set(families),
+    families: new Set([...families, ...networks.map(({ address }) => ipFamily(address))]),
     ports: ports.length > 0 ? ports : virtualService.spec.ports,
     hasServers: (counts?.serving ?? 0) > 0,
   };

@@ -1,4 +1,4 @@
-import { requestedAddresses } from '../../api/index.ts';
+import { requestedAddresses, requestedNetworks } from '../../api/index.ts';
 import { parseObjectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
 import { maxServerEntries, maxServices } from '../../plan/index.ts';
 import type { Assignment } from '../addresses/assignment.ts';
@@ -72,7 +72,8 @@ export function sizeOf(
 ): TableSize {
   if (virtualService === undefined) return nothing;
   const { spec } = virtualService.specOnly;
-  const requested = requestedAddresses(spec).length + (owner?.hinted?.ips.length ?? 0);
+  const requested =
+    requestedAddresses(spec).length + requestedNetworks(spec).length + (owner?.hinted?.ips.length ?? 0);
   const services = Math.max(
     requested * spec.ports.length,
     assignment === undefined ? 0 : assignment.addresses.length * assignment.ports.length,

@@ -1,5 +1,6 @@
 import {
   describeVirtualServiceStatus,
+  listDestinations,
   noBgpSession,
   findObstacle,
   withProgress,
@@ -55,6 +56,7 @@ export function virtualServiceStatus(
     ...observed,
     conditions: withProgress(conditions, obstacle, { stored: stored.conditions, now }),
     addresses: assignment?.addresses ?? [],
+    ...(assignment?.intercept && { intercept: assignment.intercept }),
     ports: assignment?.ports ?? [],
     check,
     weightPolicy,
@@ -127,7 +129,7 @@ function addressAssigned({ acceptance, assignment, warnings }: VirtualServiceDec
     const message = outside.map((warning) => warning.message).join(' ');
     return { type, status: 'True', reason: 'OutsidePool', message };
   }
-  const list = assignment.addresses
+  const list = listDestinations(assignment)
     .map(({ ip, pool }) => (pool === undefined ? ip : `${ip} of AddressPool ${pool}`))
     .join(', ');
   const before = acceptance.kind === 'accepted' ? '' : ', as accepted for an earlier generation';

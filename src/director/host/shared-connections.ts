@@ -1,4 +1,4 @@
-import type { IpAddress } from '../../base/index.ts';
+import { isAnyDestination, type IpAddress } from '../../base/index.ts';
 import type { VirtualServiceKey } from '../../ipvs/index.ts';
 import { vipsByMark, type DesiredState } from '../../plan/index.ts';
 import type { Host } from './host.ts';
@@ -32,7 +32,7 @@ export class SharedConnections {
     } else if (nowMs - this.#countedMs >= countMs) {
       this.#countedMs = nowMs;
       const names = [...this.#host.state.table].flatMap(([name, { key }]) =>
-        hasOnlyVips(key, desired, (vip) => vips.has(vip)) ? [name] : [],
+        hasOnlyVips(key, desired, (vip) => vips.has(vip) || isAnyDestination(vip)) ? [name] : [],
       );
       const { active } = this.#host.traffic.countConnections(names);
       const last = this.#count ?? Number.NaN;

@@ -1,6 +1,7 @@
 import {
   describeRequest,
   formatObjectRef,
+  isIntercepting,
   objectRefOf,
   type ObjectRef,
   type VirtualServiceResource,
@@ -44,6 +45,8 @@ export function withWeights(
 /** The parts of the status of one object, collected in one go for all objects. */
 interface OwnedParts {
   readonly addresses: Set<IpAddress>;
+  /** What it has instead of VIPs. */
+  networks?: readonly string[];
   serving: number;
   /** The interface without a link of each serving real server that is behind one. */
   readonly deadLinks: string[];
@@ -89,6 +92,12 @@ function gatherOwnedParts(
       const deadLink = realServer.config.weight > 0 ? deadLinkTo(realServer.key.rip) : undefined;
       if (deadLink !== undefined) parts.deadLinks.push(deadLink);
     }
+  }
+  for (const resource of desired.accepted.virtualServices) {
+    const parts = isIntercepting(resource.spec)
+      ? byOwner.get(formatObjectRef(objectRefOf(resource)))
+      : undefined;
+    if (parts !== undefined) parts.networks = describeRequest(resource.spec).addresses;
   }
   for (const troubled of summarizeHealth({ health }).services) {
     const parts = byOwner.get(troubled.object);
@@ -149,7 +158,7 @@ function describeVirtualService(
       : { reason: 'Serving', message: '' });
   return {
     object,
-    addresses: [...(parts?.addresses ?? [])],
+    addresses: parts?.networks ?? [...(parts?.addresses ?? [])],
     ports: describeRequest(resource.spec).ports,
     scheduler: resource.spec.scheduler,
     ready: reason === 'Serving' || reason === 'Degraded' || reason === 'HealthIgnored',

@@ -1,5 +1,5 @@
 import type { TrackedScriptSpec } from '../../api/index.ts';
-import { isEqualJson, type Clock, type IpAddress } from '../../base/index.ts';
+import { isAnyDestination, isEqualJson, type Clock, type IpAddress } from '../../base/index.ts';
 import type { Link, VipBinding } from '../../host-network/index.ts';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 import { Candidacy, type CandidacyFacts } from './candidacy.ts';
@@ -75,6 +75,8 @@ export class Election {
   }
 
   isElsewhere(vip: IpAddress): boolean {
+    // Any shared address may be the gateway of intercepted clients.
+    if (isAnyDestination(vip)) return this.groups.length > 0 && !this.isOwner;
     if (this.#router.policy.isGateway(vip)) return !this.gatewayBindings.some((held) => held.vip === vip);
     return this.#vips.has(vip) && !this.groups.some((group) => group.isOwner && group.vips.includes(vip));
   }
@@ -185,7 +187,9 @@ export class Election {
   #coverageOf({ addresses }: InstanceAddresses): (vip: IpAddress) => boolean {
     const ips = new Set(addresses.map(({ ip }) => ip));
     // Gateway addresses without VIPs carry the responses of routed services.
-    return addresses.some(({ ip }) => this.#vips.has(ip)) ? (vip) => ips.has(vip) : () => true;
+    return addresses.some(({ ip }) => this.#vips.has(ip))
+      ? (vip) => ips.has(vip) || isAnyDestination(vip)
+      : () => true;
   }
 
   #isFaulty(instance: InstanceAddresses, { failingScripts = [] }: ElectionFacts): boolean {

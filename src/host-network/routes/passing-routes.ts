@@ -143,7 +143,10 @@ function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: Passi
   return rules.length > 0;
 }
 
-function listRules(family: IpFamily, { connection }: PassingHost): readonly PolicyRule[] {
+export function listRules(
+  family: IpFamily,
+  { connection }: Pick<PassingHost, 'connection'>,
+): readonly PolicyRule[] {
   return connection.dump(listRulesRequest(family), decodeRule);
 }
 
@@ -152,7 +155,11 @@ function isOurs({ table }: PolicyRule): boolean {
 }
 
 /** @param harmless errors that mean there is nothing to do */
-function send({ connection }: PassingHost, requests: readonly RouteRequest[], harmless: number[] = []): void {
+export function send(
+  { connection }: Pick<PassingHost, 'connection'>,
+  requests: readonly RouteRequest[],
+  harmless: number[] = [],
+): void {
   const error = connection
     .batch(requests)
     .find((each) => each !== undefined && !harmless.includes(each.errno ?? 0));

@@ -6,6 +6,7 @@ import {
   AF_INET6,
   FIB_RULE_HDR_LENGTH,
   FRA_FWMARK,
+  FRA_FWMASK,
   FRA_IIFNAME,
   FRA_PRIORITY,
   FRA_PROTOCOL,
@@ -74,7 +75,7 @@ export function decodeRule(message: MessageReader): PolicyRule | undefined {
 /** Adds or deletes one of our rules. It has priority 0, and is added after the existing rules of that priority. */
 export function ownRuleRequest(
   family: IpFamily,
-  { mark, table, device }: Pick<PolicyRule, 'mark' | 'table' | 'device'>,
+  { mark, mask, table, device }: Pick<PolicyRule, 'mark' | 'table' | 'device'> & { readonly mask?: number },
   change: Change,
 ): RouteRequest {
   return {
@@ -87,6 +88,7 @@ export function ownRuleRequest(
       if (device !== undefined) writer.attributeString(FRA_IIFNAME, device);
       writer.attributeU32(FRA_PRIORITY, 0);
       if (mark !== undefined) writer.attributeU32(FRA_FWMARK, mark);
+      if (mask !== undefined) writer.attributeU32(FRA_FWMASK, mask);
       writer.attributeU32(FRA_TABLE, table);
       writer.attributeU8(FRA_PROTOCOL, vipAddressProtocol);
     },
@@ -178,6 +180,6 @@ export function writeRouteHeader(
   writer.u32(flags);
 }
 
-function familyNumber(family: IpFamily): number {
+export function familyNumber(family: IpFamily): number {
   return family === 'IPv4' ? AF_INET : AF_INET6;
 }

@@ -112,7 +112,7 @@ export function readPorts(list: string): readonly PortRange[] {
 const multiportSlots = 15;
 
 /** A match for each list of ports. */
-export function matchPorts(spans: readonly PortSpan[]): string[] {
+export function matchPorts(spans: readonly Omit<PortSpan, 'vip'>[]): string[] {
   return [...Map.groupBy(spans, ({ protocol }) => protocol)].flatMap(([protocol, group]) =>
     portLists(group).map((ports) => `-p ${protocol.toLowerCase()} -m multiport --dports ${ports}`),
   );

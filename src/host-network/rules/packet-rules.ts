@@ -99,10 +99,15 @@ export function isTracking(rules: PacketRules, family: IpFamily): boolean {
   return enablesConntrack(rules, indexRules(rules).traits, family);
 }
 
-function enablesConntrack({ acceptIn = [] }: HostWideRules, traits: Traits, family: IpFamily): boolean {
+function enablesConntrack(
+  { acceptIn = [], interceptions = [] }: HostWideRules,
+  traits: Traits,
+  family: IpFamily,
+): boolean {
   return (
     traits.has(`${family} sourceNat`) ||
     traits.has(`${family} ftp`) ||
+    interceptions.some((one) => one.family === family) ||
     acceptIn.some((chain) => chain.startsWith(family))
   );
 }
@@ -170,9 +175,17 @@ const acceptedTraits: Readonly<Record<HostChainName, readonly Trait[]>> = {
 /** Sorts the fields, and omits those that no address needs. */
 function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules {
   const hasVips = isCounted(traits, 'vips');
+  const interceptionsOf = (family: IpFamily) =>
+    rules.interceptions?.filter((one) => one.family === family) ?? [];
+  const interceptions = families.flatMap(interceptionsOf);
+  const isServing = hasVips || interceptions.length > 0;
   const acceptIn = families.flatMap((family) =>
     hostChainNames
-      .filter((name) => acceptedTraits[name].some((trait) => traits.has(`${family} ${trait}`)))
+      .filter(
+        (name) =>
+          acceptedTraits[name].some((trait) => traits.has(`${family} ${trait}`)) ||
+          (name === 'INPUT' && interceptionsOf(family).length > 0),
+      )
       .map((name) => `${family} ${name}` as const)
       .filter((chain) => rules.acceptIn?.includes(chain) === true),
   );
@@ -181,10 +194,10 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     : [];
   const { passing } = rules;
   const isPassing = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
-  const peers = hasVips ? sortAddresses(rules.peers) : [];
-  const syncSources = hasVips ? sortAddresses(rules.syncSources) : [];
+  const peers = isServing ? sortAddresses(rules.peers) : [];
+  const syncSources = isServing ? sortAddresses(rules.syncSources) : [];
   const untrackedPeers = sortAddresses(rules.untrackedPeers).filter((ip) =>
-    enablesConntrack({ acceptIn }, traits, ipFamily(ip)),
+    enablesConntrack({ acceptIn, interceptions }, traits, ipFamily(ip)),
   );
   return {
     ...(peers.length > 0 && { peers }),
@@ -192,6 +205,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     ...(syncSources.length > 0 && { syncSources }),
     ...(isPassing && { passing: normalizePassing(passing) }),
     ...(acceptIn.length > 0 && { acceptIn }),
+    ...(interceptions.length > 0 && { interceptions }),
     ...(uplinks.length > 0 && { uplinks }),
     ...(rules.hasNodePaths === true && hasVips && { hasNodePaths: true }),
     ...(rules.hasLegacyMarks === true && { hasLegacyMarks: true }),

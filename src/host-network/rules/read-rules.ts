@@ -1,8 +1,7 @@
 import {
   isSameList,
-  parseCidr,
+  tryParseCidr,
   tryParseIpAddress,
-  type Cidr,
   type IpAddress,
   type IpFamily,
 } from '../../base/index.ts';
@@ -40,6 +39,7 @@ import {
   type PortSpan,
   type VipClaim,
 } from '../types.ts';
+import { readInterceptions } from './intercept-rules.ts';
 
 /**
  * Parses our chains back into `PacketRules`. Parsing is lenient, and the result is then verified: it is rendered again
@@ -54,7 +54,7 @@ const families = ['IPv4', 'IPv6'] as const;
 /** For each built-in chain, our chain that exists only to get packets past foreign rules there. */
 const acceptingChains: Readonly<Record<HostChainName, string>> = {
   PREROUTING: 'LVS-EVADE',
-  INPUT: 'LVS-OPEN',
+  INPUT: 'LVS-REPLY',
   FORWARD: 'LVS-ANSWER',
   OUTPUT: 'LVS-SENT',
 };
@@ -155,6 +155,7 @@ function readHostWide(tables: Tables): HostWideRules {
     syncSources: readSources(tables.IPv4, syncSourcesChain),
     untrackedPeers: both.flatMap((each) => readUntrackedPeers(each.get('raw'))),
     hasNodePaths: both.some((each) => each.get('filter')?.chains.has(strayChain) === true),
+    interceptions: families.flatMap((family) => readInterceptions(tables[family].get('mangle'), family)),
     passing: readPassing(tables),
   };
 }
@@ -207,12 +208,4 @@ function toClaim({ rule, ...span }: RuleSpan): VipClaim {
     sourceRanges: range === undefined ? [] : [range],
     mark: mark === undefined ? undefined : Number(mark),
   };
-}
-
-function tryParseCidr(text: string): Cidr | undefined {
-  try {
-    return parseCidr(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -27,6 +27,7 @@ import { proxyBypassTree, renderProxyBypass } from './proxy-firewall.ts';
 import { droppedResetTree, renderDroppedResets, renderSourceNat, sourceNatTree } from './source-nat-rules.ts';
 import { renderUntrackedPeers } from './untracked-peers.ts';
 import { nodePathDevices, type NatAnswer } from '../types.ts';
+import { renderInterceptions } from './intercept-rules.ts';
 
 /** The queue of netfilter that `AnswerQueue` reads: "LV" in ASCII. */
 export const answerQueueNumber = 0x4c56;
@@ -52,6 +53,7 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-MARK   | mangle | PREROUTING, OUTPUT | marks the ports of a service with `portGrouping: Together`   |
  * | LVS-HOLD   | mangle | FORWARD            | queues resets that clients send to NAT real servers          |
  * | LVS-ENTER  | mangle | PREROUTING         | jumps to LVS-PASS first, and then to LVS-MARK                |
+ * | LVS-ENTER-0| several| several            | takes routed packets for networks, see intercept-rules.ts    |
  * | LVS-PASS   | mangle | LVS-ENTER          | relays connections that another director knows               |
  * | LVS-OWN    | mangle | OUTPUT             | routes a backup's own clients to its own real server         |
  * | LVS-MSS    | mangle | FORWARD            | lowers the MSS that a tunnelled server's SYN-ACK offers      |
@@ -79,6 +81,7 @@ export const heldAnswersChain = 'LVS-HOLD';
 export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName, RuleTable | undefined>> {
   const { family, host, accepts, holdsAnswers, enter, uses } = rules;
   const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
+  const intercepts = renderInterceptions(host.interceptions, family);
   return {
     filter: [
       renderGuard(rules),
@@ -91,6 +94,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       family === 'IPv4' ? renderSyncSources(host.syncSources) : undefined,
       renderHeldAnswers(rules),
       host.hasNodePaths === true && uses(guardTree) ? renderStrays() : undefined,
+      intercepts.filter,
     ].reduce(mergeTables),
     mangle: [
       renderMarks(rules, uses(relayTree)),
@@ -98,8 +102,9 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       holdsAnswers && rules.hasTcp ? renderStrayResets() : undefined,
       renderOwnClients(rules),
       renderPassing(rules),
+      intercepts.mangle,
     ].reduce(mergeTables),
-    nat: [renderSourceNat(rules), renderKept(rules)].reduce(mergeTables),
+    nat: [renderSourceNat(rules), renderKept(rules), intercepts.nat].reduce(mergeTables),
     raw: [
       renderEvasion(rules),
       renderAbsentVips(rules),

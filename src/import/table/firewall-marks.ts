@@ -77,6 +77,8 @@ function listMarkRules({ name: file, text }: SourceFile): readonly MarkRule[] {
 /** Options that do not select packets, or that `readTraffic` reads. */
 const knownOptions =
   /^(?:-[Atmjdp]|--(?:comment|set-x?mark|destination|protocol|dports?|destination-ports?|dst-range))$/;
+const sourceOption = /^(?:-s|--source)$/;
+const portOption = /^--(?:dport|destination-port)s?$/;
 
 function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | undefined {
   const valueOf = (name: RegExp): string | undefined =>
@@ -84,10 +86,17 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
   const leaveOut = (why: string): undefined =>
     void notes.push(dropped(at, `This rule for mark ${mark}: ${why}.`));
   if (words.some((word, index) => word === '!' && knownOptions.test(words[index + 1] ?? '')))
-    return leaveOut('a VirtualService lists what it serves, and has no exceptions');
+    return leaveOut(
+      'a VirtualService lists what it serves, and has no exceptions. For a transparent cache, list networks in addresses[].network',
+    );
   const destination = valueOf(/^(?:-d|--destination|--dst-range)$/);
   const addresses = destination === undefined ? undefined : listAddresses(destination, at);
-  if (addresses === undefined) return leaveOut(`it must name 1 to ${maxAddresses} destination addresses`);
+  if (addresses === undefined) {
+    const isNegated = words.some((word, index) => word === '!' && sourceOption.test(words[index + 1] ?? ''));
+    return leaveOut(
+      describeInterception(destination, isNegated ? undefined : valueOf(sourceOption), valueOf(portOption)),
+    );
+  }
   const protocol = valueOf(/^(?:-p|--protocol)$/)?.toUpperCase();
   const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((one) => (protocol ?? one) === one);
   if (protocols.length === 0) return leaveOut('IPVS balances only TCP, UDP and SCTP');
@@ -103,7 +112,7 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
         `Mark ${mark} no longer depends on ${conditions.map(quote).join(', ')}. sourceRanges can limit the clients.`,
       ),
     );
-  const ranges = (valueOf(/^--(?:dport|destination-port)s?$/) ?? '1:65535').split(',').map((range) => {
+  const ranges = (valueOf(portOption) ?? '1:65535').split(',').map((range) => {
     const [first = '', last = first] = range.split(':');
     const [port, endPort] = [first || '1', last || '65535'].map((word) =>
       Math.max(1, readNumber(word, 'a port', at, 0, 65535)),
@@ -114,6 +123,19 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
     addresses,
     ports: protocols.flatMap((one) => ranges.map((range) => ({ protocol: one, ...range }))),
   };
+}
+
+/** Interception is not imported, because it takes an administrator's decision. */
+function describeInterception(
+  networks = '0.0.0.0/0 or ::/0',
+  clients = 'your clients',
+  ports = '1:65535',
+): string {
+  return (
+    `it has more than ${maxAddresses} destinations. For a transparent cache, write a VirtualService with ` +
+    `addresses[].network (${networks}), addresses[].pool, sourceRanges (${clients}), ports (${ports}) and ` +
+    'forwarding.method DR or TUN. Allow these in the field intercept of that AddressPool'
+  );
 }
 
 /** Reads an address, a CIDR or a range. @returns undefined if that is more than a VirtualService can have */

@@ -1,7 +1,13 @@
-import { ipFamily, type IpAddress } from '../../base/index.ts';
+import { ipFamily, isAnyDestination, type IpAddress } from '../../base/index.ts';
 import type { VirtualServiceResource } from '../../api/index.ts';
 import { formatVirtualServiceKey, type IpvsTable, type VirtualServiceKey } from '../../ipvs/pure.ts';
-import { isLegacyMark, serviceMark, serviceMarkCount } from '../../host-network/pure.ts';
+import {
+  interceptMarks,
+  isInterceptMark,
+  isLegacyMark,
+  serviceMark,
+  serviceMarkCount,
+} from '../../host-network/pure.ts';
 import type { MarkAllocation } from '../types.ts';
 import { ownerName } from './address-records.ts';
 
@@ -35,7 +41,7 @@ export class MarkAllocator {
     const known = [...keys.keys()]
       .flatMap((key) => this.marks[key]?.mark ?? [])
       .find((mark) => this.#keysOf.get(mark)?.every((key) => keys.has(key)));
-    const mark = known ?? this.#lowestFree();
+    const mark = known ?? (vips.some(isAnyDestination) ? this.#lowestToIntercept() : this.#lowestFree());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
     return mark;
@@ -49,6 +55,14 @@ export class MarkAllocator {
     const known = this.marks[name]?.mark;
     const mark = known === undefined || isLegacyMark(known) ? this.#lowestFree() : known;
     if (mark !== undefined) this.marks[name] = { mark, vip, claims: [] };
+    return mark;
+  }
+
+  #lowestToIntercept(): number | undefined {
+    let mark: number = interceptMarks.first;
+    while (this.#used.has(mark)) mark++;
+    if (!isInterceptMark(mark)) return undefined;
+    this.#used.add(mark);
     return mark;
   }
 

@@ -37,6 +37,7 @@ export interface Pool {
   readonly shareAddressesWith: readonly string[] | undefined;
   /** How many of the addresses each namespace may have. */
   readonly maxPerNamespace: number | undefined;
+  readonly intercept: AddressPoolResource['spec']['intercept'];
   admits(namespace: string): boolean;
   /**
    * Addresses of a family in ascending order, from the first range to the last; lazily, as pools may be huge.
@@ -119,6 +120,7 @@ function compilePool({ metadata, spec }: AddressPoolResource, labels: NamespaceL
     placedBy: placingFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
     shareAddressesWith: spec.shareAddressesWith,
     maxPerNamespace: spec.maxAddressesPerNamespace,
+    intercept: spec.intercept,
     admits: (namespace) => isNamespaceAdmitted(spec, namespace, labels?.get(namespace)),
     *ascending(family, without) {
       const gaps = without

@@ -20,6 +20,7 @@ import { addService, editService, removeService, type DiffContext } from './serv
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
 import type { ChangePlan, ChangesInput } from '../types.ts';
 import { entranceOf, leadsTo } from '../addresses/mark-allocation.ts';
+import { withInterceptions } from './intercept-actions.ts';
 
 /**
  * Computes the changes of one reconcile in a safe order (see `Phases`), and what the state file must contain before the
@@ -55,6 +56,7 @@ export function computeChanges(
   const rules = computeDesiredRules(
     {
       ...input.desired.ruleSources,
+      host: withInterceptions(input.desired.ruleSources.host, input),
       services: input.desired.services,
       table: input.observed.table,
       stray: vips.stray.map(({ vip }) => vip),

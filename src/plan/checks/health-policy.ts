@@ -1,4 +1,4 @@
-import type { QuorumSpec, VirtualServiceSpec } from '../../api/index.ts';
+import { isIntercepting, type QuorumSpec, type VirtualServiceSpec } from '../../api/index.ts';
 import { defaultQuorum, type QuorumPolicy } from '../../health/pure.ts';
 import type { HealthPolicy, DesiredVirtualService } from '../types.ts';
 
@@ -29,6 +29,7 @@ export function healthPolicyOf(spec: VirtualServiceSpec): HealthPolicy {
     expectedUp: spec.expectedUp,
     panicThresholdPercent,
     slowStartMs: slowStart === undefined ? undefined : slowStart.durationSeconds * 1000,
+    ...(isIntercepting(spec) && spec.whenUnavailable !== 'Refuse' && { hasBypass: true }),
     startDelayMs: spec.forwarding.deliverTo === 'Node' ? nodeRulesMs : undefined,
   };
 }

@@ -10,6 +10,7 @@ import type {
   VipProbe,
 } from '../types.ts';
 import { nameProbeRoute, ProbeMarks, probeService, ProbeSources, sortByKey } from './probe-services.ts';
+import { isInterceptMark } from '../../host-network/pure.ts';
 
 /** Each needs a mark and a service in the kernel. Traffic alone speaks for further servers. */
 const mostProbes = 256;
@@ -107,6 +108,7 @@ function findVip(
   const protocol = protocolOf(spec);
   if (key.kind === 'address')
     return key.protocol === protocol && key.port === target.port ? key.vip : undefined;
+  if (isInterceptMark(key.mark)) return undefined;
   return Object.values(marks).find(
     ({ mark, vip, claims }) =>
       mark === key.mark &&

@@ -1,4 +1,9 @@
-import { requestedAddresses, type VirtualAddressSpec, type VirtualServiceResource } from '../../api/index.ts';
+import {
+  isIntercepting,
+  requestedAddresses,
+  type VirtualAddressSpec,
+  type VirtualServiceResource,
+} from '../../api/index.ts';
 import { append, objectKey, type Caches } from '../../base/index.ts';
 import { keyRecords } from '../addresses/address-records.ts';
 import { namedAddresses } from '../addresses/served-addresses.ts';
@@ -40,7 +45,8 @@ const countPairs = ({ spec }: VirtualServiceResource): number =>
 
 /** What a VirtualService can compete for. */
 export function listTies(resource: VirtualServiceResource | undefined): readonly string[] {
-  return resource === undefined ? [] : namedAddresses(resource);
+  if (resource === undefined) return [];
+  return isIntercepting(resource.spec) ? ['networks'] : namedAddresses(resource);
 }
 
 /** Ties VirtualServices to each other by their addresses. */

@@ -32,6 +32,7 @@ import { AddressTies, isDecidedAsWhole, listTies, type Scope } from './acceptanc
 import { accept, listServerAddresses, warnOf } from './accepted-services.ts';
 import { findAffected, listMentions } from './host-changes.ts';
 import type { HostRules } from './host-rules.ts';
+import { listInterceptions } from '../host/interceptions.ts';
 
 /** The decisions about all VirtualServices, and what they were made from. */
 interface Decisions extends Pick<AcceptedServices, 'drafts' | 'poolNames' | 'allocations'> {
@@ -78,6 +79,7 @@ export function* acceptServices(
     bindings: caches.memo(flatten<VipBinding>, placed, {}),
     floating,
     unannounced: [...caches.map(findUnannounced, placed, { pools: rules.placement }).values()],
+    interceptions: listInterceptions({ drafts, poolNames }, input, caches),
     refusals: [...caches.keep(poolNeedsCluster, ofPools.list, isEqualJson), ...flatten(rejections)],
     allocations,
   });

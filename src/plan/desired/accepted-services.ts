@@ -1,4 +1,4 @@
-import { objectRefOf, type VirtualServiceResource } from '../../api/index.ts';
+import { isIntercepting, objectRefOf, type VirtualServiceResource } from '../../api/index.ts';
 import { emptyMap, objectKey, type IpAddress } from '../../base/index.ts';
 import { ownerName, recordAccepted, type AcceptedAddresses } from '../addresses/address-records.ts';
 import { resolveClaims } from '../addresses/claims.ts';
@@ -27,6 +27,8 @@ import type {
   VirtualServiceDraft,
 } from '../types.ts';
 import type { HostRules } from './host-rules.ts';
+import { rejectInterceptingService } from '../real-servers/intercept-servers.ts';
+import { admitInterceptions, networksOf } from '../services/intercept-admission.ts';
 
 /** VirtualServices that are decided together, with the records of their addresses. */
 export interface AcceptInput extends Pick<
@@ -94,7 +96,7 @@ function assignAddresses(
   });
   const records = { ...input.allocations.addresses, ...input.addressRecords };
   const vips = allocateVips({
-    virtualServices: candidates,
+    virtualServices: candidates.filter(({ spec }) => !isIntercepting(spec)),
     pools,
     policy,
     records,
@@ -107,7 +109,17 @@ function assignAddresses(
   });
   const valid = candidates.flatMap((resource) => claimantOf(resource, vips.get(resource), rules, refusals));
   const claimants = limitServices(valid, { records, hasTenants: rules.hasCluster }, refusals);
-  return resolveClaims({ claimants, records, releases, pools, refusals });
+  const rejectRest = (resource: VirtualServiceResource): ObjectProblem | undefined =>
+    rejectInterceptingService(resource, rules) ??
+    rejectSorryServer(
+      resource,
+      networksOf(resource.spec).map(({ address }) => address),
+      rules,
+    );
+  return [
+    ...resolveClaims({ claimants, records, releases, pools, refusals }),
+    ...admitInterceptions(candidates, { pools, facts, rejectRest }, refusals),
+  ];
 }
 
 function listWarnings(

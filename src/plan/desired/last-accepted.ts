@@ -1,5 +1,6 @@
 import {
   formatObjectRef,
+  isIntercepting,
   objectRefOf,
   requestedAddresses,
   type RealServerResource,
@@ -106,7 +107,8 @@ function withRangesOf(
   { spec }: VirtualServiceResource,
   older: VirtualServiceResource,
 ): VirtualServiceResource {
-  if (spec.sourceRanges.length === 0) return older;
+  // The ranges of networks select clients, and lock nobody out.
+  if (spec.sourceRanges.length === 0 || isIntercepting(older.spec)) return older;
   const families = new Set(requestedAddresses(older.spec).map(({ family }) => family));
   const fitting = spec.sourceRanges.filter(({ address }) => families.has(ipFamily(address)));
   const closed = [...families].filter(

@@ -108,10 +108,12 @@ function warnOfTunnelMtu(
 ): void {
   const mtu = smallestTunnelMtu(draft.services, uplinks);
   if (mtu === undefined || mtu >= ordinaryMtu) return;
+  // Intercepted IPv4 packets are fragmented instead.
+  if (draft.vips.length === 0 && draft.services.every(({ family }) => family === 'IPv4')) return;
   const hasUdp = draft.resource.spec.ports.some(({ protocol }) => protocol !== 'TCP');
   // Nodes tell TCP clients the smaller size themselves (`lvs-operator node-tunnel`).
   if (isDeliveredToNodes(draft.resource.spec) && !hasUdp) return;
-  const family = draft.vips.some((vip) => ipFamily(vip) === 'IPv6') ? 'IPv6' : 'IPv4';
+  const family = draft.services.some(({ vip }) => ipFamily(vip) === 'IPv6') ? 'IPv6' : 'IPv4';
   refusals.warn({
     object: draft.owner,
     path: ['spec', 'forwarding', 'method'],

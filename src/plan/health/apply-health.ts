@@ -145,7 +145,7 @@ function viewService(service: DesiredVirtualService, { servers }: ServiceHealth,
   let serving = 0;
   const hosts: string[] = [];
   for (const [serverKey, { entry, isUp, checkState: last }] of servers) {
-    if (!isUp || last === undefined) continue;
+    if (!isUp || last === undefined || service.policy.hasBypass) continue;
     const checkState = view.stateOf(entry);
     const server = service.realServers.get(serverKey);
     if (checkState === undefined || server === undefined) continue;

@@ -220,7 +220,11 @@ function evaluateServer(
   const { history, isUp, heldUntilMs } = dampCheckState(
     // Without earlier failures, a server that passes is never held.
     isPassing && server.check?.isDamped === false ? newFlapHistory(flaps.isUp) : flaps,
-    holdWhileIsolated(isPassing, flaps.isUp, isIsolated || graceUntilMs !== undefined),
+    holdWhileIsolated(
+      isPassing,
+      flaps.isUp,
+      input.service.policy.hasBypass !== true && (isIsolated || graceUntilMs !== undefined),
+    ),
     nowMs,
   );
   const hasRisen = isUp && known?.isUp === false;

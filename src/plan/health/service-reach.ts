@@ -55,7 +55,7 @@ function reachOf(
   return keepIfEqual(last, {
     entrance: entranceOf(service),
     isLost: counts?.up === 0 || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
-    hasFallback: isSorryServing || isPanicking,
+    hasFallback: isSorryServing || isPanicking || service.policy.hasBypass === true,
     intervalMs,
     detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
   });

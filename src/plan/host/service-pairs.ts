@@ -1,5 +1,5 @@
 import { isEqualJson, keepIfEqual, type Caches } from '../../base/index.ts';
-import type { PortSpan } from '../../host-network/pure.ts';
+import { isInterceptMark, type PortSpan } from '../../host-network/pure.ts';
 import type { IpvsTable, ObservedVirtualService } from '../../ipvs/pure.ts';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 
@@ -48,6 +48,7 @@ function spansOfMark(
   { byMark }: { readonly byMark: ReturnType<typeof groupByMark> },
   last: readonly PortSpan[] | undefined,
 ): readonly PortSpan[] {
+  if (isInterceptMark(mark)) return keepIfEqual(last, []);
   const spans = (byMark.get(mark) ?? []).flatMap(({ vip, claims }) =>
     claims.map((claim) => ({ vip, ...claim })),
   );

@@ -1,11 +1,13 @@
 import { ipFamily, type IpAddress } from '../../base/index.ts';
 import { routedVipDevice, type SysctlNeeds, type VipBinding } from '../../host-network/pure.ts';
 import type { DirectorFacts, VirtualServiceDraft } from '../types.ts';
+import { isIntercepting } from '../../api/index.ts';
 
 /** What one VirtualService needs from the host. */
 export type ForwardingNeeds = Omit<
   SysctlNeeds,
   | 'hasRoutedHash'
+  | 'filtersForwarding'
   | 'isFlooded'
   | 'reservedPages'
   | 'synchronizesConnections'
@@ -22,6 +24,7 @@ export function computeForwardingNeeds(
 ): ForwardingNeeds {
   const { method } = resource.spec.forwarding;
   const nat = { IPv4: false, IPv6: false };
+  const hasInterception = isIntercepting(resource.spec);
   let hasTunnel = false;
   let hasDirectRouting = false;
   for (const { service, family } of services) {
@@ -39,6 +42,8 @@ export function computeForwardingNeeds(
     hasTunnel,
     hasDirectRouting,
     hasSourceNat,
+    hasInterception,
+    hasInterceptionTunnel: hasInterception && hasTunnel && services.some(({ family }) => family === 'IPv4'),
     hashedVips:
       resource.spec.scheduler === 'mh' ? services.flatMap(({ claims }) => claims.map(({ vip }) => vip)) : [],
     hasSctpPaths: services.some(
@@ -54,7 +59,8 @@ export function joinSysctlNeeds(
   bindings: readonly VipBinding[],
   facts: DirectorFacts,
 ): SysctlNeeds {
-  const some = (name: Exclude<keyof ForwardingNeeds, 'hashedVips'>): boolean => needs.some((of) => of[name]);
+  const some = (name: Exclude<keyof ForwardingNeeds, 'hashedVips'>): boolean =>
+    needs.some((of) => of[name] === true);
   const hashedVips = new Set(needs.flatMap((of) => of.hashedVips));
   return {
     hasServices: some('hasServices'),
@@ -63,6 +69,11 @@ export function joinSysctlNeeds(
     hasTunnel: some('hasTunnel'),
     hasDirectRouting: some('hasDirectRouting'),
     hasSourceNat: some('hasSourceNat'),
+    hasInterception: some('hasInterception'),
+    hasInterceptionTunnel: some('hasInterceptionTunnel'),
+    filtersForwarding:
+      facts.hasOtherFirewall === true ||
+      facts.denyingChains?.some((chain) => chain.endsWith('FORWARD')) === true,
     isFlooded: facts.isFlooded === true,
     reservedPages: facts.reservedPages,
     synchronizesConnections: facts.synchronizesConnections === true,

@@ -24,6 +24,7 @@ import {
 } from './server-maker.ts';
 import { describeServerRejection, rejectServer } from './server-policy.ts';
 import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
+import { rejectCacheAddress, rejectCacheSettings } from './intercept-servers.ts';
 
 /** The entries that a RealServer object adds to kernel services, and the parts of it that are rejected. */
 export interface RealServerJoin {
@@ -56,7 +57,9 @@ export function joinRealServer(
     healthCheck: resource.spec.healthCheck ?? virtualService.resource.spec.healthCheck,
     rules,
   };
+  const asCache = rejectCacheSettings(virtualService.resource.spec, resource.spec);
   const rejection =
+    (asCache && { object: context.owner, path: ['spec'], ...asCache }) ??
     (rules.hasCluster ? undefined : realServerNeedsCluster(resource)) ??
     rejectVirtualPort(context) ??
     (resource.spec.refuse === undefined
@@ -124,6 +127,7 @@ function admitSlice(
     const { address } = endpoint;
     const destination =
       validateEndpoint(endpoint, context) ??
+      rejectCacheAddress(virtualService.resource.spec, address, context.rules) ??
       (isToNodes ? findNode(endpoint, method, context.rules) : { rip: address, host: address });
     if ('rip' in destination) endpoints.push({ endpoint, ...destination });
     else
@@ -227,7 +231,10 @@ function validateEndpoint(
   if (rejection !== undefined)
     return { reason: rejection.reason, message: describeServerRejection(ip, rejection, 'real server') };
   const family = ipFamily(ip);
-  if ((method === 'TUN' && !isToNodes) || virtualService.vips.some((vip) => ipFamily(vip) === family))
+  if (
+    (method === 'TUN' && !isToNodes) ||
+    virtualService.services.some((service) => service.family === family)
+  )
     return undefined;
   return {
     reason: 'AddressFamilyMismatch',

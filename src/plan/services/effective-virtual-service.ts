@@ -1,5 +1,10 @@
-import { ipFamily } from '../../base/index.ts';
-import { readVirtualServiceStatus, type VirtualServiceResource } from '../../api/index.ts';
+import { ipFamily, tryParseCidr } from '../../base/index.ts';
+import {
+  isIntercepting,
+  readVirtualServiceStatus,
+  type VirtualServiceResource,
+  type VirtualServiceStatus,
+} from '../../api/index.ts';
 
 /**
  * Returns the form of a VirtualService that a director in a cluster serves: the addresses and ports that the controller
@@ -12,9 +17,15 @@ import { readVirtualServiceStatus, type VirtualServiceResource } from '../../api
 export function effectiveVirtualService(
   resource: VirtualServiceResource,
 ): VirtualServiceResource | undefined {
-  const { addresses, ports } = readVirtualServiceStatus(resource);
+  const { addresses, ports, intercept } = readVirtualServiceStatus(resource);
+  if (intercept !== undefined) return withAcceptedNetworks(resource, { intercept, ports });
   if (addresses.length === 0 || ports.length === 0) return undefined;
-  const { addressFamilies: _chosen, missingAddresses: _left, ...spec } = resource.spec;
+  const {
+    addressFamilies: _chosen,
+    missingAddresses: _left,
+    whenUnavailable: _ofNetworks,
+    ...spec
+  } = resource.spec;
   const families = new Set(addresses.map(({ ip }) => ipFamily(ip)));
   const sourceRanges = spec.sourceRanges.filter(({ address }) => families.has(ipFamily(address)));
   return {
@@ -32,4 +43,20 @@ export function effectiveVirtualService(
     // Keeps the part of the status that gives the same result when the object is read back from disk.
     status: { addresses, ports },
   };
+}
+
+function withAcceptedNetworks(
+  resource: VirtualServiceResource,
+  status: Pick<VirtualServiceStatus, 'intercept' | 'ports'>,
+): VirtualServiceResource | undefined {
+  const { intercept, ports } = status;
+  const addresses = (intercept?.networks ?? []).flatMap(({ network: text, pool }) => {
+    const network = tryParseCidr(text);
+    return network === undefined ? [] : { network, pool };
+  });
+  // The settings of a spec that asks for VIPs do not fit networks.
+  if (addresses.length === 0 || ports.length === 0 || !isIntercepting(resource.spec)) return undefined;
+  const portGrouping =
+    ports.length > 1 || ports[0]?.endPort !== undefined ? 'Together' : resource.spec.portGrouping;
+  return { ...resource, spec: { ...resource.spec, addresses, ports, portGrouping }, status };
 }

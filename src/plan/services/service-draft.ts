@@ -1,4 +1,4 @@
-import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
+import { anyDestination, ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
   objectRefOf,
   type ObjectRef,
@@ -18,8 +18,10 @@ import type { RejectionList } from '../rejections.ts';
 import { healthPolicyOf } from '../checks/health-policy.ts';
 import { ownerName } from '../addresses/address-records.ts';
 import { ownerFlag, type ServiceDraft, type VirtualServiceDraft } from '../types.ts';
+import { networksOf } from './intercept-admission.ts';
+import { interceptMarks } from '../../host-network/pure.ts';
 
-/** One kernel service per address and port (Separate), or one mark service per address family (Together). */
+/** One kernel service per address and port (Separate), or one mark service per address family (Together, networks). */
 export function draftServices(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
@@ -29,7 +31,9 @@ export function draftServices(
   const { spec } = resource;
   const owner = objectRefOf(resource);
   const base = { resource, owner };
-  if (spec.portGrouping === 'Separate') {
+  const standIns = [...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)]))];
+  const hasNetworks = standIns.length > 0;
+  if (spec.portGrouping === 'Separate' && !hasNetworks) {
     const services = vips.flatMap((vip) =>
       spec.ports.map((port) => {
         const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
@@ -44,18 +48,21 @@ export function draftServices(
     port,
     endPort: endPort ?? port,
   }));
-  for (const [family, group] of Map.groupBy(vips, ipFamily)) {
+  for (const [family, group] of Map.groupBy(hasNetworks ? standIns : vips, ipFamily)) {
     const mark = marks.allocate(ownerName(resource), group, claims);
     if (mark === undefined) {
       refusals.reject({
         object: owner,
-        path: ['spec', 'portGrouping'],
+        path: ['spec', hasNetworks ? 'addresses' : 'portGrouping'],
         reason: 'MarksExhausted',
-        message: 'All 65,535 firewall marks of this director are in use; use portGrouping Separate.',
+        message: hasNetworks
+          ? `All ${interceptMarks.count} firewall marks for networks are in use; merge some VirtualServices.`
+          : 'All 65,535 firewall marks of this director are in use; use portGrouping Separate.',
       });
       return undefined;
     }
-    services.push(draft({ ...base, key: { kind: 'mark', family, mark }, vips: group, ports: spec.ports }));
+    const one = draft({ ...base, key: { kind: 'mark', family, mark }, vips: group, ports: spec.ports });
+    services.push(hasNetworks ? { ...one, claims: [] } : one);
   }
   return { ...base, vips, services };
 }

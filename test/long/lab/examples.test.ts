@@ -232,10 +232,11 @@ describe('the examples', () => {
       assert.match((await ask()).join(), /spread/.test(name) ? /^server1,server2$/ : /^(server\d,?)+$/),
     );
 
-  it('lblc sends all clients to the proxy that has the page', async () => {
-    const first = await askCache('/news', network.client.ip4);
-    assert.match(first ?? '', /^server\d MISS$/);
-    for (const from of sources) assert.equal(await askCache('/news', from), first?.replace('MISS', 'HIT'));
+  it('the page cache uses both proxies, and each fetches a page once', async () => {
+    const served = [];
+    for (const from of sources) served.push(await askCache('/news', from));
+    assert.deepEqual(distinct(served.slice(0, 2)), ['server1 MISS', 'server2 MISS']);
+    assert.deepEqual(distinct(served.slice(2)), ['server1 HIT', 'server2 HIT']);
   });
 
   it('refuse other networks where they say so', async () => {
@@ -249,13 +250,12 @@ describe('the examples', () => {
   });
 
   it('serve every client from the other host when the programs of one have ended', async () => {
-    const warm = serverIn((await askCache('/news', network.client.ip4)) ?? '');
-    const [ended, left] = servers.toSorted(({ name }) => (name === warm ? -1 : 1));
+    const [ended, left] = servers;
     assert.ok(ended && left);
     ended.killAll();
     await untilFailing(ripsOf(ended));
     await sleep(1000);
     for (const [name, ask] of Object.entries(clients)) assert.deepEqual(await ask(), [left.name], name);
-    assert.equal(await askCache('/news', network.client.ip4), `${left.name} MISS`);
+    assert.equal(await askCache('/news', network.client.ip4), `${left.name} HIT`);
   });
 });

@@ -373,6 +373,74 @@ spec:
                     maximum: 65535
                     format: int32
                   x-kubernetes-list-type: set
+                intercept:
+                  description: Lets VirtualServices send traffic that directors route to their own real servers, such as
+                    transparent caches, which can read and change it. The pool must list its namespaces by
+                    name, and have no addresses.
+                  type: object
+                  properties:
+                    sourceRanges:
+                      description: CIDRs of the clients whose traffic may be intercepted. From 1 to 256 entries.
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
+                    networks:
+                      description: Destination CIDRs that may be intercepted. From 1 to 256 entries.
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
+                    ports:
+                      description: Destination ports that may be intercepted. From 1 to 64 entries.
+                      type: array
+                      minItems: 1
+                      maxItems: 64
+                      items:
+                        type: object
+                        properties:
+                          protocol:
+                            description: "Transport protocol. Default: TCP."
+                            type: string
+                            enum:
+                              - TCP
+                              - UDP
+                              - SCTP
+                          port:
+                            description: "Destination port, or the first port of a range. Range: 1 to 65535."
+                            type: integer
+                            minimum: 1
+                            maximum: 65535
+                            format: int32
+                          endPort:
+                            description: "Last port of the range. Range: 1 to 65535."
+                            type: integer
+                            minimum: 1
+                            maximum: 65535
+                            format: int32
+                        required:
+                          - port
+                        x-kubernetes-validations:
+                          - rule: "!has(self.endPort) || self.endPort >= self.port"
+                            message: is before the first port of its range
+                            fieldPath: .endPort
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - sourceRanges
+                    - networks
+                    - ports
               x-kubernetes-validations:
                 - rule: "!has(self.floatingAddresses) || !has(self.announce) || !has(self.announce.none)"
                   message: needs directors to hold the addresses, but announce.none is set; remove one of them
@@ -384,6 +452,12 @@ spec:
                   message: cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces
                   fieldPath: .allowedControlPorts
                   reason: FieldValueForbidden
+                - rule: "!has(self.intercept) || (!has(self.namespaceSelector) && !('*' in self.namespaces))"
+                  message: cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces
+                  fieldPath: .intercept
+                - rule: "!has(self.intercept) || self.addresses.size() == 0"
+                  message: needs a pool without addresses; move it to a pool of its own
+                  fieldPath: .intercept
                 - rule: "!self.default || self.addresses.size() > 0"
                   message: is true, but spec.addresses is empty; add addresses or remove it
                   fieldPath: .default
