@@ -168,7 +168,7 @@ export {
   type ServicePort,
   type ServiceRecord,
 } from './core/service.ts';
-export { assignedAnnotation, type AddressHint } from './core/address-hints.ts';
+export { assignedAnnotation, isRestored, type AddressHint } from './core/address-hints.ts';
 export { parseServicePorts, type ServicePortsRecord } from './core/service-ports.ts';
 export {
   gatewayAnnotation,

@@ -165,3 +165,27 @@ history('a release with a mistake, a copied pool and a second installation', asy
   );
   assert.match((await kubectl(['label', 'lvspool/copy', 'a=b', asController])).stderr, /forbidden/);
 });
+
+history('a release that hands over a pool and its CRDs', async (cluster) => {
+  const [unkept, without] = ['--set=crds.keep=false', '--set=crds.enabled=false'];
+  await cluster.helm('install', withHook, values({ a: 1, moved: 2 }), unkept);
+  await assert.rejects(cluster.helm('upgrade', today, '--reuse-values', without), /would delete the CRDs/);
+  await cluster.upgrade({ a: 1, moved: 2 }, unkept);
+  await assert.rejects(cluster.helm('upgrade', today, values({}), without), /would delete the CRDs/);
+  const { metadata, ...rest } = await cluster.client.get(addressPoolType, { name: 'a' });
+  const { labels, annotations, managedFields } = metadata;
+  await cluster.client.create(addressPoolType, {
+    ...rest,
+    metadata: { name: 'restored', ...(labels && { labels }), annotations },
+  });
+  // As Velero does it.
+  await cluster.client.mergePatch(addressPoolType, { name: 'restored' }, { metadata: { managedFields } });
+  await cluster.client.mergePatch(
+    addressPoolType,
+    { name: 'moved' },
+    { metadata: { annotations: { 'meta.helm.sh/release-name': 'network' } } },
+  );
+  await cluster.helm('upgrade', today, values({}));
+  await cluster.upgrade({}, without);
+  await cluster.expect({ moved: 2, restored: 1 });
+});

@@ -62,7 +62,9 @@ metadata:
   labels:
     {{- include "lvs-operator.labels" . | nindent 4 }}
 data:
-  objects.json: {{ dict "byHelm" $byHelm "byController" $byController "fromHook" $fromHook | toJson | quote }}
+  objects.json: {{ dict "release" (print .Release.Namespace "/" .Release.Name) "byHelm" $byHelm "byController" $byController "fromHook" $fromHook | toJson | quote }}
+  {{- /* For checks.yaml of the next revision. */}}
+  ownsCRDs: {{ .Values.crds.enabled | quote }}
 {{- with $byHelm }}
 ---
 # An uninstall looks for the resource policy only at the top of a document, so it still deletes the items of a List.

@@ -1,5 +1,5 @@
 import { apiGroup } from '../../api/index.ts';
-import { fieldsOf } from '../../cluster/index.ts';
+import { fieldsOf, isRestored } from '../../cluster/index.ts';
 import type { KubeObject } from '../../kube/index.ts';
 import {
   hasLostAnnotation,
@@ -12,6 +12,8 @@ import {
 
 /** The AddressPools and BGPPeers in the values of a Helm revision, as `templates/pools-and-peers.yaml` lists them. */
 export interface ChartObjects {
+  /** NAMESPACE/NAME of the Helm release. */
+  readonly release: string;
   readonly byHelm: readonly KubeObject[];
   /** Those that the revision's manifest lacks, because it also brought their CRD. */
   readonly byController: readonly KubeObject[];
@@ -36,6 +38,7 @@ export interface ChartChanges {
 const resourcePolicy = 'helm.sh/resource-policy';
 const fromValues = `${apiGroup}/from-values`;
 const checksum = `${apiGroup}/values-checksum`;
+const markedUid = `${apiGroup}/values-uid`;
 
 /** A second owner keeps these annotations through a rollback to 0.3.0, which may be followed by one to revision 1. */
 const markManager = 'lvs-chart';
@@ -46,12 +49,15 @@ export function planChartChanges(chart: ChartObjects, stored: readonly KubeObjec
   const listed = [...chart.byHelm, ...chart.byController];
   // Helm would fail if we created one of its objects first.
   const awaited = chart.byHelm.filter((object) => findIn(stored, object) === undefined);
-  const removed = stored.filter(
-    (object) => findIn(listed, object) === undefined && isOfChart(object, chart) && !isKeptByUser(object),
-  );
+  const foreign = stored.filter((object) => isOfOtherRelease(object, chart));
+  const removed = stored
+    .filter((object) => !foreign.includes(object))
+    .filter(
+      (object) => findIn(listed, object) === undefined && isOfChart(object, chart) && !isKeptByUser(object),
+    );
   return {
     applies: listed
-      .filter((object) => !awaited.includes(object))
+      .filter((object) => !awaited.includes(object) && findIn(foreign, object) === undefined)
       .flatMap((object) => appliesFor(object, findIn(stored, object))),
     deletions: awaited.length === 0 ? removed : [],
     isWaiting: awaited.length > 0 && removed.length > 0,
@@ -60,7 +66,7 @@ export function planChartChanges(chart: ChartObjects, stored: readonly KubeObjec
 
 function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonly ChartApply[] {
   if (stored === undefined) return [{ object, fieldManager: helmManager }];
-  const { name, resourceVersion } = stored.metadata;
+  const { name, uid, resourceVersion } = stored.metadata;
   const applies: ChartApply[] = [];
   if (
     annotationOf(stored, checksum) !== annotationOf(object, checksum) ||
@@ -70,8 +76,9 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
     const preparation = managedFields && { metadata: { resourceVersion, managedFields } };
     applies.push({ object, fieldManager: helmManager, preparation });
   }
-  if (!isMarked(stored)) {
-    const marked = { ...object, metadata: { name, annotations: marks }, spec: undefined };
+  if (!isMarked(stored) || annotationOf(stored, markedUid) !== uid) {
+    const annotations = { ...marks, [markedUid]: uid };
+    const marked = { ...object, metadata: { name, annotations }, spec: undefined };
     applies.push({ object: marked, fieldManager: markManager });
   }
   return applies;
@@ -81,8 +88,21 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
 function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
   return (
     (annotationOf(object, fromValues) === 'true' || fromHook.includes(String(object.metadata.uid))) &&
-    (isMarked(object) || managedFieldsOf(object).some(isOfHelm))
+    (isMarked(object) || managedFieldsOf(object).some(isOfHelm)) &&
+    !isCopy(object)
   );
+}
+
+/** Backup tools restore the field managers too. A new object has no marked uid until the next reconcile. */
+function isCopy(object: KubeObject): boolean {
+  const uid = annotationOf(object, markedUid);
+  return uid === undefined ? isRestored(object.metadata) : uid !== object.metadata.uid;
+}
+
+/** The marks stay on an object that a user has moved to another chart. */
+function isOfOtherRelease(object: KubeObject, { release }: ChartObjects): boolean {
+  const owner = ['namespace', 'name'].map((part) => annotationOf(object, `meta.helm.sh/release-${part}`));
+  return !owner.includes(undefined) && owner.map(String).join('/') !== release;
 }
 
 /** The chart sets the same annotation, so only its field manager shows that a user has set it. */

@@ -14,9 +14,8 @@ import {
   type KubeObject,
   type ListOptions,
   type ResourceType,
-  type WorkResult,
 } from '../../kube/index.ts';
-import { planChartChanges, type ChartApply, type ChartObjects } from './chart-changes.ts';
+import { planChartChanges, type ChartApply, type ChartChanges, type ChartObjects } from './chart-changes.ts';
 
 export interface FollowChartOptions {
   readonly connection: ClusterConnection;
@@ -26,7 +25,7 @@ export interface FollowChartOptions {
 }
 
 export interface ChartFollower {
-  /** Why no attempt has succeeded yet. It keeps the pod from being ready, so that `helm install --wait` fails. */
+  /** Why the values have never been applied. It keeps the pod from being ready, so that `helm install --wait` fails. */
   readonly problem: string | undefined;
   stop(): Promise<void>;
 }
@@ -40,7 +39,7 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
   const { connection, logger, configMap } = options;
   const { clock, timers, random } = connection;
   const firstAttempt = Promise.withResolvers<void>();
-  let hasSucceeded = false;
+  let hasApplied = false;
   let lastFailure: string | undefined;
   const queue = new WorkQueue({
     clock,
@@ -49,10 +48,14 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
     retries: Infinity,
     longestDelayMs: 10_000,
     work: async () => {
-      const result = await reconcile(options);
-      [hasSucceeded, lastFailure] = [true, undefined];
+      const { applies, deletions, isWaiting } = await readChanges(options);
+      await tryEach(applies, (one) => apply(connection.client, one));
+      // A policy may protect an old object, which must not fail every later rollout.
+      hasApplied = true;
+      await tryEach(deletions, (object) => remove(options, object));
+      lastFailure = undefined;
       firstAttempt.resolve();
-      return result;
+      return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
     },
     onFailure: (_key, error) => {
       const reason = formatErrorForPeople(error);
@@ -76,7 +79,7 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
   watched.start();
   return {
     get problem() {
-      return hasSucceeded ? undefined : lastFailure;
+      return hasApplied ? undefined : lastFailure;
     },
     stop: async () => {
       await watched.stop();
@@ -85,23 +88,26 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
   };
 }
 
-async function reconcile(options: FollowChartOptions): Promise<WorkResult> {
-  const { connection, logger } = options;
-  const { client } = connection;
+async function readChanges(options: FollowChartOptions): Promise<ChartChanges> {
+  const { client } = options.connection;
   // Helm writes the ConfigMap before the objects. Read in the opposite order, it is never older than they are.
   const stored = [...(await list(client, addressPoolType)), ...(await list(client, bgpPeerType))];
   const [configMap] = await list(client, configMapType, selectConfigMap(options));
-  if (configMap === undefined) return { kind: 'done' };
-  const { applies, deletions, isWaiting } = planChartChanges(readChartObjects(configMap), stored);
+  if (configMap === undefined) return { applies: [], deletions: [], isWaiting: false };
+  return planChartChanges(readChartObjects(configMap), stored);
+}
+
+/** @throws the first failure, after all items were tried */
+async function tryEach<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
   const failures: unknown[] = [];
-  for (const one of applies) await apply(client, one).catch((error: unknown) => failures.push(error));
+  for (const item of items) await work(item).catch((error: unknown) => failures.push(error));
   if (failures.length > 0) throw failures[0];
-  for (const object of deletions) {
-    const { name, uid } = object.metadata;
-    await client.deleteIfThere(typeOf(object), { name }, String(uid));
-    logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
-  }
-  return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
+}
+
+async function remove({ connection, logger }: FollowChartOptions, object: KubeObject): Promise<void> {
+  const { name, uid } = object.metadata;
+  await connection.client.deleteIfThere(typeOf(object), { name }, String(uid));
+  logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
 }
 
 async function apply(client: KubeClient, { object, fieldManager, preparation }: ChartApply): Promise<void> {
