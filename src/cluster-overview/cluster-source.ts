@@ -14,7 +14,7 @@ import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
 import { discoverKinds, isForbidden, readCluster, type ControllerPlace } from './read-cluster.ts';
 import { readVirtualService } from './records.ts';
 import { errorOf, gapsOf, Watches } from './watches.ts';
-import { findControllerNamespace } from './controller-namespace.ts';
+import { doubtLeases, findControllerNamespace } from './controller-namespace.ts';
 
 export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerPlace {
   /** The name of the kubeconfig's context. */
@@ -29,7 +29,7 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
   const watches = new Watches(connection);
   const closed = new AbortController();
   let kinds: Awaited<ReturnType<typeof discoverKinds>> | undefined;
-  let installedIn: Promise<string | undefined> | undefined;
+  let installedIn: ReturnType<typeof findControllerNamespace> | undefined;
 
   function openLive(pace: Partial<LiveFiguresOptions>, signal: AbortSignal) {
     const figures = new LiveFigures({ ...options, ...pace }, watches, signal);
@@ -42,8 +42,11 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
     const all = await watches.read(virtualServiceType, readVirtualService, { namespace: asked.namespace });
     const isNarrowed = isForbidden(all) && asked.namespace === undefined && fallbackNamespace !== undefined;
     const query = isNarrowed ? { ...asked, namespace: fallbackNamespace } : asked;
-    const controllerNamespace =
-      options.controllerNamespace ?? (await (installedIn ??= findControllerNamespace(connection.client)));
+    const installed =
+      options.controllerNamespace === undefined
+        ? await (installedIn ??= findControllerNamespace(connection.client))
+        : undefined;
+    const controllerNamespace = options.controllerNamespace ?? installed?.namespace;
     const objects = await readCluster(watches, query, { ...options, ...kinds, controllerNamespace });
     const { virtualServices, services } = objects;
     // Services have conditions of ours, so the right to list them is enough for a first look.
@@ -53,7 +56,11 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
       name: context ?? 'in-cluster',
       nowMs: connection.serverClock.wallMs(),
     });
-    const gaps = [...(isNarrowed ? gapsOf(all, 'other namespaces') : []), ...overview.gaps];
+    const gaps = [
+      ...(isNarrowed ? gapsOf(all, 'other namespaces') : []),
+      ...overview.gaps,
+      ...(installed?.isForbidden === true ? doubtLeases(objects.leases.items) : []),
+    ];
     const detailed = await live.details.addTo(
       await live.figures.addTo({ ...overview, gaps }, query),
       objects,

@@ -55,7 +55,7 @@ export interface ControllerPlace {
 }
 
 /** The namespace of the documented installation. It is tried for a user who may not search. */
-const usualNamespace = 'lvs-system';
+export const usualNamespace = 'lvs-system';
 
 export type ClusterObjects = Awaited<ReturnType<typeof readCluster>>;
 

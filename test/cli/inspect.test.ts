@@ -71,6 +71,21 @@ describe('the command line of inspect', () => {
     );
   });
 
+  it('takes a shortened API group, an address alone, and a name that begins like a kind', () => {
+    for (const [word, kind] of [
+      ['lvsvs.v1alpha1.networking.lvs/web', 'VirtualService'],
+      ['198.51.100.1:80', 'Server'],
+      ['[2001:db8::1]:80', 'Server'],
+      ['2001:db8::1', 'Server'],
+      ['director.example.org', 'Service'],
+    ] as const)
+      assert.equal(
+        parseSubject([word], ['VirtualService', 'Server', 'Director'], 'Service').kind,
+        kind,
+        word,
+      );
+  });
+
   for (const [words, code, message] of [
     ['', 2, /name an object/],
     ['gateway', 2, /name of the gateway is missing/],

@@ -61,7 +61,7 @@ onRealServer(
       const other = await rig.client.get(realServerType, { namespace: 'default', name: 'pods' });
       assert.equal(other['spec'].state, 'Enabled');
       assert.equal((await run(`undrain RealServer ${namespace}/pods`)).code, 0);
-      for (const line of ['drain lvsrs/old', 'undrain server 198.51.100.1:80']) {
+      for (const line of ['drain lvsrs/old', 'drain 198.51.100.1:80', 'undrain server 198.51.100.1:80']) {
         const { stdout, stderr } = await run(line);
         assert.match(stdout, /RealServer default\/old/);
         assert.match(stderr, /that of the namespace default is used/);
@@ -78,6 +78,15 @@ onRealServer(
       ];
       for (const line of lines)
         assert.match((await run(line, tenant)).stdout, new RegExp(`^VirtualService ${namespace}/web`), line);
+    });
+
+    it("is never ours if the command line names another project's kind", async () => {
+      for (const line of [
+        'inspect virtualservice.networking.istio.io/web',
+        'weights explain virtualservices.networking.istio.io web',
+        'drain node.longhorn.io/a',
+      ])
+        assert.match((await run(line)).stderr, /is a kind of another API group/, line);
     });
 
     it('names the service that two drains in a row leave without pods', async () => {
@@ -112,6 +121,18 @@ onRealServer(
         (await run('drain server 10.8.1.1')).stderr.includes('L7 switch still sends'),
       );
       assert.equal((await run('drain server 10.8.1.1 --wait')).code, 1);
+    });
+
+    it("doubts a Lease if the user cannot check that it is the controller's", async () => {
+      await apply(
+        `{ ${rbac}, kind: ClusterRole, metadata: { name: leases }, rules: [{ apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch] }] }`,
+        `{ ${rbac}, kind: ClusterRoleBinding, metadata: { name: leases }, roleRef: { kind: ClusterRole, name: leases }, subjects: [{ kind: ServiceAccount, name: tenant, namespace: ${namespace} }] }`,
+      );
+      await until('it says so', async () => (await run('status', tenant)).stdout.includes("tenant's"));
+      assert.doesNotMatch(
+        (await run(`status --controller-namespace ${namespace}`, tenant)).stdout,
+        /tenant's/,
+      );
     });
 
     it('takes no Lease of another namespace for that of the installed controller', async () => {

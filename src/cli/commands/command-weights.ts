@@ -133,7 +133,9 @@ function readQuestion({ positionals }: CommandInput): { subject: Subject; addres
   if (verb !== 'explain' || first === undefined)
     throw new UsageError('name a VirtualService: weights explain NAME');
   const parse = (address: string): string | undefined => tryParseIpAddress(ipOf({ address }));
-  const length = kindOf(first) !== undefined && second !== undefined && parse(second) === undefined ? 2 : 1;
+  // Without the API group, so that the kind of another project is refused as such.
+  const isKind = kindOf(first.replace(/\.[^/]*/, '')) !== undefined;
+  const length = isKind && second !== undefined && parse(second) === undefined ? 2 : 1;
   return {
     subject: parseSubject(
       words.slice(0, length),

@@ -1,6 +1,6 @@
 /** `drain` and `undrain` in a cluster, where each is a patch. */
 import { formatObjectRef } from '../../api/index.ts';
-import { LvsError, tryParseIpAddress, type IpAddress } from '../../base/index.ts';
+import { LvsError, objectKey, tryParseIpAddress, type IpAddress } from '../../base/index.ts';
 import { DrainWatch, type Drained } from '../../cluster-overview/index.ts';
 import {
   directorType,
@@ -50,7 +50,11 @@ export async function drainInCluster(subject: Subject, drain: ClusterDrain): Pro
       const all = await Promise.all(watches.map((watch) => watch.readProgress()));
       return all.reduce((first, next) => (first.kind === 'drained' ? next : first));
     };
-    return await awaitDrained(read, { subject: `${subject.kind} ${subject.name}`, io, signal });
+    const title =
+      subject.kind === 'Server'
+        ? `Server ${subject.name}`
+        : changed.map((one) => `${one.kind} ${objectKey(one)}`).join(', ');
+    return await awaitDrained(read, { subject: title, io, signal });
   } finally {
     await Promise.all(watches.map((watch) => watch.close()));
   }

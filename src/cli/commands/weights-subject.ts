@@ -64,7 +64,7 @@ export type Leader = LeaderPod | { readonly why: string };
 
 /** Finds the leader's pod from the Lease, where the holder is the pod name followed by a process id. */
 export async function findLeader(client: KubeClient, named: ObjectName): Promise<Leader> {
-  const namespace = named.namespace ?? (await findControllerNamespace(client)) ?? usualNamespace;
+  const namespace = named.namespace ?? (await findControllerNamespace(client)).namespace ?? usualNamespace;
   const lease = { ...named, namespace };
   const where = objectKey(lease);
   try {

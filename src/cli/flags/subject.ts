@@ -1,4 +1,5 @@
 /** How a command line names an object. `stats` uses it within a memory limit, so it imports little. */
+import { isIP } from 'node:net';
 import { UsageError } from '../command.ts';
 
 /** The words that kubectl takes for each kind, and `vs`. A server is an address, and no kind of Kubernetes. */
@@ -30,10 +31,23 @@ export interface Subject {
   readonly name: string | undefined;
 }
 
-/** A kind may be followed by its API group. */
+/** As in kubectl, a kind may be followed by a version, and by its API group or the start of that. */
 export function kindOf(word: string): string | undefined {
-  const bare = word.toLowerCase().replace(/\..*/s, '');
-  return Object.keys(kindWords).find((kind) => kindWords[kind]?.includes(bare));
+  const [bare = '', ...rest] = word.toLowerCase().split('.');
+  const group = rest.join('.').replace(/^v\d\w*\.?/, '');
+  return Object.keys(kindWords).find(
+    (kind) => kindWords[kind]?.includes(bare) && groupOf(kind).startsWith(group),
+  );
+}
+
+function groupOf(kind: string): string {
+  if (['Service', 'Pod', 'Node', 'Server'].includes(kind)) return 'core';
+  if (kind === 'Ingress') return 'networking.k8s.io';
+  return /Gateway|ListenerSet|Route/.test(kind) ? 'gateway.networking.k8s.io' : 'networking.lvs-operator.io';
+}
+
+function isAddress(word: string): boolean {
+  return [word, word.replace(/^\[?(.*?)\]?:\d+$/, '$1')].some((text) => isIP(text) !== 0);
 }
 
 export function splitSubject(positionals: readonly string[]): readonly string[] {
@@ -42,6 +56,7 @@ export function splitSubject(positionals: readonly string[]): readonly string[] 
 
 /**
  * Reads `KIND/NAME` or `KIND NAME`, where a name may be `NAMESPACE/NAME`. These are the forms that outputs print.
+ * An address alone is a server.
  * @param kinds those that the command takes
  * @param usualKind that of a name without a kind, if the command takes one
  * @throws UsageError
@@ -55,7 +70,11 @@ export function parseSubject(
   const [word] = words;
   const choice = kinds.join(', ').toLowerCase();
   if (word === undefined) throw new UsageError(`name an object as KIND/NAME, with one of ${choice}`);
+  if (words.length === 1 && kinds.includes('Server') && isAddress(word))
+    return { kind: 'Server', namespace: undefined, name: word };
   const named = kindOf(word);
+  if (named === undefined && words.length > 1 && kindOf(word.replace(/\..*/s, '')) !== undefined)
+    throw new UsageError(`${JSON.stringify(word)} is a kind of another API group`);
   // An object may be called "gateway".
   const isName = words.length === 1 ? named !== 'Director' || !kinds.includes(named) : named === undefined;
   const isBare = usualKind !== undefined && positionals.length === 1 && isName;
