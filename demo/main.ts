@@ -5,11 +5,11 @@
  * This half runs on the host: it sees that the lab can boot, builds the product and the story, and boots. The story
  * itself is inside.ts. It exits with 0 only if every result is the expected one.
  */
-import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
+import { describeLabResult } from '../test/lab/kernel.ts';
 import { provideLabRoot } from '../test/lab/root.ts';
 import { LabUnavailable } from '../test/lab/unavailable.ts';
-import { buildProduct } from '../tools/build.ts';
 import { showPage } from './page.ts';
+import { playTour } from './tour.ts';
 
 async function main(argv: readonly string[]): Promise<number> {
   const hasShell = argv.includes('--shell');
@@ -29,15 +29,7 @@ async function main(argv: readonly string[]): Promise<number> {
   await provideLabRoot(console.log);
   if (argv.includes('--ui')) return showPage();
   console.log('Building the product, and booting a Linux kernel of our own (User-Mode Linux) …');
-  await buildProduct();
-  const story = await buildProduct({ entry: 'demo/inside.ts', outfile: 'build/demo/inside.mjs' });
-  const result = await bootLab(
-    {
-      argv: [process.execPath, story.file, ...(hasShell ? ['--shell'] : [])],
-      env: { DEMO_COLOR: process.stdout.isTTY && process.env['NO_COLOR'] === undefined ? '1' : '' },
-    },
-    { interactive: hasShell, ...(hasShell ? {} : { longestSilenceMs: 900_000 }) },
-  );
+  const result = await playTour(hasShell ? { interactive: true } : { longestSilenceMs: 900_000 });
   if (result.outcome === 'exited') return result.code;
   console.error(`demo: ${describeLabResult(result)}`);
   return 1;

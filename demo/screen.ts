@@ -12,7 +12,12 @@ export function chapter(title: string): void {
 }
 
 export function say(text = ''): void {
-  console.log(text);
+  console.log(text.replaceAll(/^(?=.)/gm, '  '));
+}
+
+/** Rows appear as they are measured, so the widths of the columns are fixed. */
+export function showRow(widths: readonly number[], ...cells: readonly (string | number)[]): void {
+  console.log(indent(cells.map((cell, index) => String(cell).padEnd(widths[index] ?? 0)).join('')));
 }
 
 /** Output of a command, with the command above it. */

@@ -408,6 +408,8 @@ class ApiServerCore {
     }
     if (pathname === '/version')
       return { status: 200, body: { major: '1', minor: '34', gitVersion: 'v1.34.0' } };
+    const served = this.#resources.types.find(({ group }) => pathname === `/apis/${group}`);
+    if (served !== undefined) return { status: 200, body: { kind: 'APIGroup', name: served.group } };
     return { status: 404, body: '404 page not found\n', contentType: 'text/plain' };
   }
 }

@@ -85,6 +85,19 @@ export class ClusterObjects {
     await this.patch(podType, name, { status }, 'status');
   }
 
+  /** The pod that a DaemonSet makes for the director: by it the controller knows that one works on the node. */
+  async createDirectorPod(node: string): Promise<void> {
+    const name = `director-${node}`;
+    const labels = { 'app.kubernetes.io/name': 'lvs-operator', 'app.kubernetes.io/component': 'director' };
+    await this.create(podType, name, {
+      metadata: { name, namespace: this.#namespace, labels },
+      spec: { nodeName: node, containers: [{ name: 'director', image: 'lvs' }] },
+    });
+    const state = { running: { startedAt: '2026-01-01T00:00:00Z' } };
+    const container = { name: 'director', ready: true, restartCount: 0, image: 'lvs', imageID: '', state };
+    await this.patch(podType, name, { status: { containerStatuses: [container] } }, 'status');
+  }
+
   /** The kubelet is told to end the pod, and has so many seconds for it. */
   terminatePod(name: string, graceSeconds: number): Promise<void> {
     return this.#deletePod(name, graceSeconds);

@@ -1,7 +1,6 @@
 import { readVirtualServiceStatus, type VirtualServiceStatus } from '../../src/api/index.ts';
-import { nodeType, podType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
+import { nodeType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
 import { controllerAccount, directorAccount } from '../chart/deployment.ts';
-import type { ClusterObjects } from '../cluster/cluster-objects.ts';
 import { withGatewayApi } from '../controller/gateways/gateway-rig.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabController } from '../lab/controller-process.ts';
@@ -82,7 +81,7 @@ export class OperatorRig {
       await cluster.objects.createNode(name, { 'networking.lvs-operator.io/director': '' });
       const status = { conditions: [{ type: 'Ready', status: 'True' }] };
       await cluster.objects.patch(nodeType, name, { status }, 'status');
-      await createDirectorPod(cluster.objectsIn(directorAccount.namespace), name);
+      await cluster.objectsIn(directorAccount.namespace).createDirectorPod(name);
     }
     await cluster.objects.createPool(clusterPool);
     rig.controller.start();
@@ -198,17 +197,4 @@ export class OperatorRig {
     const { conditions } = await this.status();
     return conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
   }
-}
-
-/** The pod that a DaemonSet makes for the director: by it the controller knows that one works on the node. */
-async function createDirectorPod(objects: ClusterObjects, node: string): Promise<void> {
-  const name = `director-${node}`;
-  const labels = { 'app.kubernetes.io/name': 'lvs-operator', 'app.kubernetes.io/component': 'director' };
-  await objects.create(podType, name, {
-    metadata: { name, namespace: directorAccount.namespace, labels },
-    spec: { nodeName: node, containers: [{ name: 'director', image: 'lvs' }] },
-  });
-  const state = { running: { startedAt: '2026-01-01T00:00:00Z' } };
-  const container = { name: 'director', ready: true, restartCount: 0, image: 'lvs', imageID: '', state };
-  await objects.patch(podType, name, { status: { containerStatuses: [container] } }, 'status');
 }

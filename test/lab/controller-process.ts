@@ -4,7 +4,7 @@ import { productFile } from './director-process.ts';
 import type { LabHost } from './host.ts';
 
 /** Seconds, so that a test need not wait long for the other replica. */
-const lease = { duration: '4', 'renew-deadline': '3', 'retry-period': '0.5' };
+const shortLease = { duration: '4', 'renew-deadline': '3', 'retry-period': '0.5' };
 
 /** The controller of the bundled product, beside the API server of a test. */
 export class LabController {
@@ -19,6 +19,7 @@ export class LabController {
    * @param namespace where its Lease is
    * @param host where it runs; undefined: beside the API server, where it reaches no director
    * @param flags beside those of a namespace and an identity
+   * @param lease `{}` for the product's defaults
    */
   constructor(
     kubeconfig: string,
@@ -26,6 +27,7 @@ export class LabController {
     namespace: string,
     host?: LabHost,
     flags: readonly string[] = [],
+    lease: Partial<typeof shortLease> = shortLease,
   ) {
     this.#host = host;
     this.#argv = [

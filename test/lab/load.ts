@@ -45,6 +45,10 @@ export class LabWorker {
     this.#child.stdin?.write(`service ${serviceMs}\n`);
   }
 
+  setStatus(status: number): void {
+    this.#child.stdin?.write(`status ${status}\n`);
+  }
+
   kill(): void {
     this.#child.kill('SIGKILL');
   }

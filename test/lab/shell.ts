@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 
 /** What a person should know on entering the lab. `hosts` are names of network namespaces. */
 function shellBanner(hosts: readonly string[]): string {
@@ -19,7 +20,7 @@ export function labShellArgv(hosts: readonly string[] = []): string[] {
 }
 
 /** Inside an interactive boot: gives the terminal to a shell and returns when the person leaves it. */
-export function openLabShell(hosts: readonly string[] = []): void {
+export async function openLabShell(hosts: readonly string[] = []): Promise<void> {
   const [program = 'sh', ...rest] = labShellArgv(hosts);
-  spawnSync(program, rest, { stdio: 'inherit' });
+  await once(spawn(program, rest, { stdio: 'inherit' }), 'exit');
 }

@@ -64,7 +64,8 @@ function take(): LoadCounts {
   const sorted = latencies.toSorted((a, b) => a - b);
   const quantile = (part: number): number => Math.round(sorted[Math.floor(part * (sorted.length - 1))] ?? 0);
   const [p50Ms, p99Ms] = [quantile(0.5), quantile(0.99)];
-  const counts = { answered: sorted.length, failed, byServer, opened, p50Ms, p99Ms };
+  const meanMs = Math.round(sorted.reduce((sum, ms) => sum + ms / sorted.length, 0));
+  const counts = { answered: sorted.length, failed, byServer, opened, meanMs, p50Ms, p99Ms };
   latencies = [];
   byServer = {};
   opened = {};

@@ -5,6 +5,7 @@ export interface LoadCounts {
   readonly byServer: Readonly<Record<string, number>>;
   /** New connections, by server. */
   readonly opened: Readonly<Record<string, number>>;
+  readonly meanMs: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
 }

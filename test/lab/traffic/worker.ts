@@ -1,7 +1,7 @@
 /**
  * A real server of the lab that has a capacity, as a program: `node worker.ts '{"name":"server1","port":80,"serviceMs":40}'`.
  * It works on one request at a time, each for an exponentially distributed time of that mean, and answers its name; so it
- * is a core with a queue before it. A line `service 80` on standard input makes it that slow from the next request on.
+ * is a core with a queue before it. A line `service 80` on standard input makes it that slow, and `status 503` sick.
  * Once a second it prints how long it has been busy since the start. `reportPort` answers `GET /load` in the form of ORCA.
  */
 import http from 'node:http';
@@ -16,6 +16,7 @@ interface Worker {
 
 const worker = JSON.parse(process.argv[2] ?? '{}') as Worker;
 let { serviceMs } = worker;
+let status = 200;
 /** Time of the work that was accepted and is not done. */
 let idleAtMs = performance.now();
 let acceptedMs = 0;
@@ -37,6 +38,7 @@ const server = http.createServer((_request, response) => {
   const nowMs = performance.now();
   idleAtMs = Math.max(idleAtMs, nowMs) + tookMs;
   acceptedMs += tookMs;
+  response.statusCode = status;
   setTimeout(() => response.end(worker.name), idleAtMs - nowMs);
 });
 server.keepAliveTimeout = 0;
@@ -63,8 +65,9 @@ if (worker.reportPort !== undefined)
     .listen(worker.reportPort, '::');
 
 createInterface({ input: process.stdin }).on('line', (line) => {
-  const [, number] = /^service (\d+(?:\.\d+)?)$/.exec(line) ?? [];
-  if (number !== undefined) serviceMs = Number(number);
+  const [word, number] = line.split(' ');
+  if (word === 'service') serviceMs = Number(number);
+  if (word === 'status') status = Number(number);
 });
 server.listen(worker.port, '::', () => {
   console.log('ready');

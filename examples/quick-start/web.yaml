@@ -1,0 +1,16 @@
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: VirtualService
+metadata: { name: web }
+spec:
+  ports: [{ port: 80 }] # on a virtual IP (VIP) from the default pool
+  scheduler: wlc # or rr, wrr, lc, sh, mh, sed, ...
+  forwarding: { method: NAT } # or DR, TUN
+  healthCheck: { http: { path: / } }
+  weightPolicy: { type: CapacityEstimate } # from metrics-server
+---
+apiVersion: networking.lvs-operator.io/v1alpha1
+kind: RealServer
+metadata: { name: web }
+spec:
+  virtualServiceRef: { name: web }
+  podSelector: { matchLabels: { app: web } } # or addresses of machines
