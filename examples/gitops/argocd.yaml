@@ -1,4 +1,5 @@
 # A redundant load balancer from Git, with Argo CD: directors on the control plane nodes, and one pool with failover.
+# The last object deploys a VirtualService, a RealServer and their pods.
 #
 # Replace the URL with that of your copy of this repository, and REPOSITORY with your registry.
 apiVersion: argoproj.io/v1alpha1
@@ -35,5 +36,24 @@ spec:
           healthChecks: true
   syncPolicy:
     automated: { prune: true, selfHeal: true }
-    # The CRDs are too large for a client-side apply.
     syncOptions: [ServerSideApply=true]
+---
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata:
+  name: web
+  namespace: argocd
+spec:
+  project: default
+  destination:
+    server: https://kubernetes.default.svc
+    namespace: web
+  source:
+    repoURL: https://git.example.org/platform/lvs-operator
+    targetRevision: main
+    path: examples/quick-start
+  syncPolicy:
+    automated: { prune: true, selfHeal: true }
+    syncOptions: [CreateNamespace=true]
+    # The sync fails until the other Application has brought the CRDs.
+    retry: { limit: 20, backoff: { duration: 5s, factor: 2, maxDuration: 1m } }

@@ -1,4 +1,5 @@
 # A redundant load balancer from Git, with Flux: directors on the control plane nodes, and one pool with failover.
+# The last object deploys a VirtualService, a RealServer and their pods.
 #
 # Replace the URL with that of your copy of this repository, and REPOSITORY with your registry.
 apiVersion: source.toolkit.fluxcd.io/v1
@@ -44,3 +45,19 @@ spec:
         namespaces: ['*']
         default: true
         announce: { l2: {} }
+---
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata:
+  name: web
+  namespace: flux-system
+spec:
+  sourceRef: { kind: GitRepository, name: lvs-operator }
+  path: examples/quick-start
+  targetNamespace: default
+  interval: 10m
+  # It fails until the HelmRelease has brought the CRDs. dependsOn can name only other Kustomizations.
+  retryInterval: 30s
+  prune: true
+  # It is ready once the directors serve the VirtualService.
+  wait: true

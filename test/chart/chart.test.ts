@@ -83,7 +83,9 @@ describe('the chart', () => {
     ['argocd.yaml', '.spec.source.helm.valuesObject'],
   ] as const) {
     it(`installs directors and a valid pool with the values of examples/gitops/${file}`, () => {
-      const release = readManifests(readFileSync(`examples/gitops/${file}`, 'utf8')).at(-1);
+      const release = readManifests(readFileSync(`examples/gitops/${file}`, 'utf8')).find((object) =>
+        valueAt(object, at),
+      );
       const objects = render(valueAt(release, at) as object);
       assert.ok(parseResource(find(objects, 'AddressPool', 'public')).ok);
       const args = listAt(podOf(find(objects, 'Deployment', 'lvs-controller')), '.spec.containers[0].args');

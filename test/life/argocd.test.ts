@@ -1,7 +1,7 @@
 /** The life of examples/gitops/argocd.yaml, with every feature added. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { version } from '../../src/cli/version.ts';
 import { untilPasses } from '../real-cluster/until.ts';
 import { locateRelease, previousRelease, previousVersion } from '../upgrade/releases.ts';
@@ -14,19 +14,25 @@ const application = '--namespace=argocd application/lvs-operator';
 const previous = locateRelease(previousRelease).folder;
 let uids: string;
 
+function readApplications() {
+  const text = readFileSync('examples/gitops/argocd.yaml', 'utf8');
+  return parseAllDocuments(text.replaceAll(/https:\/\/git\.\S+/g, 'file:///run/git')).map((each) =>
+    each.toJS(),
+  );
+}
+
 async function applyExample(values: object = {}): Promise<void> {
-  const example = parse(readFileSync('examples/gitops/argocd.yaml', 'utf8'));
+  const [example] = readApplications();
   const { source } = example.spec;
   const features = parse(readFileSync('test/life/values.yaml', 'utf8'));
   const controller = { ...source.helm.valuesObject.controller, ...features.controller };
-  source.repoURL = 'file:///run/git';
   Object.assign(source.helm.valuesObject, features, { controller }, values);
   await cluster.apply(JSON.stringify(example));
 }
 
 async function commitChartOf(checkout: string): Promise<void> {
   await cluster.run(`git init --initial-branch=main /run/git; rm -rf /run/git/charts; cp -r ${checkout}/charts /run/git
-    cd /run/git; git add .; git -c user.name=test -c user.email=test@example.org commit --message=change`);
+    cp -r examples /run/git; cd /run/git; git add .; git -c user.name=test -c user.email=test@example.org commit --message=change`);
 }
 
 async function untilHealthy(): Promise<void> {
@@ -53,6 +59,8 @@ async function untilHealthy(): Promise<void> {
 life.step('a first installation is healthy', async () => {
   await startArgoCd(cluster);
   await commitChartOf('.');
+  // Before its CRDs exist.
+  await cluster.apply(JSON.stringify(readApplications()[1]));
   await applyExample();
   await cluster.wait('--for=create --namespace=lvs-system configmap/lvs-argocd-health');
   const checks = await life.read('--namespace=lvs-system configmap/lvs-argocd-health', '.data');
@@ -63,6 +71,18 @@ life.step('a first installation is healthy', async () => {
   await untilHealthy();
   await life.deployApplication();
   await life.untilIngressServes();
+});
+
+life.step('the second Application serves the pods of the quick start', async () => {
+  const web = '--namespace=argocd application/web';
+  await untilPasses(
+    'it is healthy',
+    async () => (await life.read(web, '.status.sync.status} {.status.health.status')) === 'Synced Healthy',
+  );
+  await cluster.wait('--for=jsonpath={.status.realServersReady}=3/3 --namespace=web lvsvs/web');
+  const vip = await life.read('--namespace=web lvsvs/web', '.status.addresses[0].ip');
+  await untilPasses('its VIP responds', () => cluster.run(`curl --fail --max-time 2 ${vip}`));
+  await cluster.run(`kubectl delete ${web}; kubectl delete namespace web`);
 });
 
 life.step('a peer that leaves the values goes', async () => {

@@ -59,6 +59,7 @@ export async function startCluster(cluster: Cluster): Promise<void> {
     [version]: productFile,
     [previousVersion]: buildRelease(previousRelease).program,
     web: beside('web.ts'),
+    nginx: beside('web.ts'),
   };
   const env = [
     `LVS_PROGRAMS=${JSON.stringify(programs)}`,

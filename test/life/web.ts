@@ -1,4 +1,5 @@
-/** The application. */
+/** The application. On port 80 it stands in for nginx. */
 import { createServer } from 'node:http';
 
-createServer({ keepAliveTimeout: 0 }, (_request, response) => response.end('web\n')).listen(8080);
+for (const port of [80, 8080])
+  createServer({ keepAliveTimeout: 0 }, (_request, response) => response.end('web\n')).listen(port);
