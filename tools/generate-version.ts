@@ -17,7 +17,6 @@ const places: Readonly<Record<string, RegExp>> = {
   'charts/lvs-operator/charts/crds/Chart.yaml': inChart,
   'charts/lvs-operator/values.yaml': /(?<=^defaultsVersion: ).+/gm,
   'README.md': inCommands,
-  'docs/tutorials/cluster.md': inCommands,
   'docs/guides/install.md': inCommands,
   'docs/guides/packages.md': inCommands,
   'docs/upgrade.md': /(?<=status\.version\}=)\S+/g,

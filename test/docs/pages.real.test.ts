@@ -17,8 +17,9 @@ import { Reader, address } from './reader.ts';
 const elsewhere =
   /^docs\/(?:guides\/ingress\.md|upgrade\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:On a standalone host|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
 
-/** test/real-cluster follows these, beside a load balancer that stands in for MetalLB. */
-const onRealCluster = /^docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB$/;
+/** test/real-cluster follows these, and compares their output. */
+const onRealCluster =
+  /^(?:README\.md: lvs-operator|docs\/tutorials\/cluster\.md: .*|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -115,25 +116,12 @@ function followsTaskGuides(): void {
 const image = '.spec.template.spec.containers[0].image';
 
 withReader('the README', [], () => {
-  it('leads from nothing to a Service with three pods behind its address', async () => {
-    await follow('README.md');
+  it('leads from nothing to a VirtualService with three pods behind its address', async () => {
+    await follow('README.md', 'In a cluster');
     const shown = await reader.run('kubectl get lvsvs web');
     assert.match(shown, new RegExp(`^web +${address} +80/TCP +wlc +NAT +3/3 +True `, 'm'));
     await expectField('-n lvs-system deploy/lvs-controller', image, `images.example/lvs-operator:${version}`);
     await expectField('addresspool/quick-start', '.spec.announce.l2.spread', 'false');
-  });
-
-  it('continues in the tutorial, which starts with the same commands, and drains a director', async () => {
-    const page = 'docs/tutorials/cluster.md';
-    const start = [...sectionOf(page, 'Install'), ...sectionOf(page, 'Serve a request')];
-    assert.deepEqual(start.flatMap(commandsOf), commandsOf(blockWith('README.md', 'helm install')));
-    await follow(page, 'Fail over');
-    await expectField(`lvsdir/${reader.node}`, '.spec.maintenance.drain', '');
-    const owner = { type: 'Owner', status: 'True', reason: 'Elected', message: '' };
-    await reader.rig.director('a', {
-      conditions: [{ ...owner, lastTransitionTime: '2026-01-01T00:00:00Z' }],
-    });
-    assert.match(await reader.run(blockWith(page, 'MASTER').text), new RegExp(`^${reader.node} +True$`, 'm'));
   });
 
   it('lets the controller change only the director labels of a node', async () => {
@@ -197,7 +185,11 @@ withReader('without Helm', [], () => {
 });
 
 withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], () => {
-  it('installs', () => follow('docs/guides/install.md', 'Install in a cluster', 'Configure'));
+  it('installs with only the required value', async () => {
+    for (const line of commandsOf(blockWith('README.md', 'helm install')))
+      await reader.type(line.replace(/(?<=image\.repository=\S+) .*/, ''));
+    await follow('docs/guides/install.md', 'Install in a cluster', 'Configure');
+  });
 
   it('exposes a Service with failover', async () => {
     await reader.runPods('web', 8080);

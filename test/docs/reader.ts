@@ -96,8 +96,7 @@ export class Reader {
     if (waits) await this.whileDirectorReports(() => this.run(command));
     else if (command.startsWith('kubectl get ')) await this.#runUntilFound(command);
     else await this.run(command);
-    const [, deployment] = /^kubectl create deployment (\S+)/.exec(command) ?? [];
-    if (deployment !== undefined) await this.#runDeployment(deployment);
+    if (command === 'kubectl apply -f examples/quick-start') await this.runPods('web', 80);
     if (command.startsWith('helm install') || command.includes('switch.enabled=true'))
       await this.#runController();
   }
@@ -191,6 +190,7 @@ export class Reader {
         ? `helm upgrade lvs-operator charts/lvs-operator -n lvs-system --reset-then-reuse-values --values ${file}`
         : `kubectl apply --validate=strict -f ${file}`,
     );
+    if (block.text.includes('withoutClass')) await this.#runController();
   }
 
   /** With the account and the flags of the installed chart. */
@@ -223,12 +223,6 @@ export class Reader {
         numberMisscheduled: 0,
       },
     );
-  }
-
-  async #runDeployment(name: string): Promise<void> {
-    await this.runPods(name, 80);
-    const counts = { replicas: 3, updatedReplicas: 3, readyReplicas: 3, availableReplicas: 3 };
-    await this.#report('Deployment', { namespace: 'default', name }, counts);
   }
 
   async #report(kind: string, name: { namespace: string; name: string }, counts: object): Promise<void> {

@@ -31,7 +31,7 @@ function checkCommand(line: string): void {
 function checkObject(object: KubeObject): void {
   if (object.kind === 'Service') {
     assert.equal(translateService({ ...parseService(object), namespace: 'default' }).kind, 'served');
-  } else if (!foreignGroups.test(object.apiVersion)) {
+  } else if (object.kind !== 'Pod' && !foreignGroups.test(object.apiVersion)) {
     const parsed = (object.kind === 'DirectorConfiguration' ? parseDirectorConfiguration : parseResource)(
       object,
     );
@@ -92,6 +92,13 @@ for (const page of manualPages) {
     });
   });
 }
+
+it('the README and the tutorial show the objects that they apply', () => {
+  for (const page of ['README.md', 'docs/tutorials/cluster.md']) {
+    const shown = blocksOf(page).find(({ language }) => language === 'yaml');
+    assert.equal(shown?.text.replaceAll(/ +#/g, ' #'), readPage('examples/quick-start/web.yaml'), page);
+  }
+});
 
 it('mistakes in a page are found', () => {
   for (const span of [

@@ -38,6 +38,7 @@ export const nginxImage: ImageRecipe = {
   script: `install_programs /usr/sbin/nginx /usr/bin/busybox
     for name in sh sleep touch rm cat ls wget; do ln -s busybox /image/bin/$name; done
     mkdir -p /image/etc /image/var/lib/nginx; mkdir -m 1777 /image/tmp
+    install -D -m 644 /dev/null /image/usr/share/nginx/html/index.html
     cp /etc/passwd /etc/group /build/test/real-cluster/nginx.conf /image/etc`,
   settings: {
     Env: ['PATH=/bin'],

@@ -2,11 +2,13 @@
 import { useCluster } from './scenario.ts';
 import { announceByBgp } from './scenarios/bgp.ts';
 import { applySourceRanges, serveBesideIpvsMode } from './scenarios/kube-proxy.ts';
+import { followTutorial } from './scenarios/quick-start.ts';
 import { installShop } from './scenarios/shop.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
 
 const scenario = useCluster();
 
+scenario('the tutorial works as written, and prints what it shows', followTutorial);
 scenario('Helm installs two directors and switches', (cluster) => installShop(cluster));
 scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
 scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);

@@ -28,8 +28,8 @@ async function up(): Promise<void> {
   export PATH=${path.join(cluster.folder, 'bin')}:$PATH
   cd ${locateReaderFolder(cluster)}
 
-Follow the quick start of README.md from its helm command on, with NODE=node1, ADDRESS=192.0.2.112 and
-REPOSITORY=${imageRepository}. Virtual addresses can be reached only from the client's host.
+Follow docs/tutorials/cluster.md from the helm command on, with SELECTOR=kubernetes.io/os=linux, ADDRESS=192.0.2.10
+and REPOSITORY=${imageRepository}. Virtual addresses can be reached only from the client's host.
 
 ${usage}`);
 }

@@ -16,6 +16,7 @@ export async function pushRelease(cluster: Cluster): Promise<void> {
   const folder = locateReaderFolder(cluster);
   const flags = ['--kind=image,chart,yaml', '--arch=amd64', '--fast', `--out=${folder}/dist/release`];
   await runProgram([process.execPath, 'tools/release.ts', ...flags]);
-  symlinkSync(path.join(repository, 'examples'), path.join(folder, 'examples'));
+  for (const name of ['charts', 'examples'])
+    symlinkSync(path.join(repository, name), path.join(folder, name));
   await cluster.images.pushArchive(path.join(folder, imageArchive), `lvs-operator:${version}`);
 }

@@ -1,28 +1,38 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { version } from '../../../src/cli/version.ts';
+import { blocksOf, isShell } from '../../docs/pages.ts';
 import type { Cluster } from '../cluster.ts';
-import { readCommands } from '../manual.ts';
+import { readCodeBlock, readCommands } from '../manual.ts';
 import { listPodNames } from '../pods.ts';
 import { imageArchive, locateReaderFolder } from '../release.ts';
 import { imageRepository } from '../topology.ts';
 import { sample } from '../traffic.ts';
+import { expectTranscript } from '../transcript.ts';
 import { untilPasses } from '../until.ts';
 
-const address = '192.0.2.77';
+const address = '192.0.2.10';
 
-export async function runQuickStart(cluster: Cluster): Promise<void> {
-  // One director, since two slow nodes cannot keep the default timing of VRRP.
-  const words = { SELECTOR: 'kubernetes.io/hostname=node1', ADDRESS: address, REPOSITORY: imageRepository };
+async function install(cluster: Cluster, selector: string, flags = ''): Promise<void> {
+  const words = { SELECTOR: selector, ADDRESS: address, REPOSITORY: imageRepository };
   const commands = readCommands('README.md', 'helm install', words);
-  // The boot has done the work of the first two commands.
-  assert.deepEqual(commands.splice(0, 2), [
+  const helm = commands.pop();
+  // The boot has done their work.
+  assert.deepEqual(commands, [
     'npm ci && npm run release',
     `skopeo copy --all oci-archive:${imageArchive} docker://${imageRepository}/lvs-operator:${version}`,
   ]);
+  await cluster.run(`${helm} ${flags}`, { cwd: locateReaderFolder(cluster) });
+}
+
+export async function runQuickStart(cluster: Cluster): Promise<void> {
+  // One director, since two slow nodes cannot keep the default timing of VRRP.
+  await install(cluster, 'kubernetes.io/hostname=node1');
   let output = '';
-  for (const command of commands) output = await cluster.run(command, { cwd: locateReaderFolder(cluster) });
+  for (const command of readCommands('README.md', 'kubectl apply', { ADDRESS: address }))
+    output = await cluster.run(command);
   assert.match(output, /^web-\S+ /, 'the last command prints the response of a pod');
+  await expectTranscript(cluster, readCodeBlock('README.md', '$ kubectl get'));
 
   const pods = await listPodNames(cluster, '--selector=app=web');
   assert.equal(pods.length, 3);
@@ -33,5 +43,34 @@ export async function runQuickStart(cluster: Cluster): Promise<void> {
   assert.ok((await cluster.run(`${inDirector} lvs-operator status`)).includes(address));
   assert.match(await cluster.run(`${inDirector} keepalived --version 2>&1`), /^Keepalived v2\.3\./);
   assert.match(await cluster.run(`${inDirector} haproxy -v`), /^HAProxy version 3\.0\./);
-  await cluster.run('kubectl delete service/web deployment/web addresspool/quick-start');
+  await cluster.run('kubectl delete -f examples/quick-start; kubectl delete lvspool/quick-start');
+}
+
+export async function followTutorial(cluster: Cluster): Promise<void> {
+  await install(
+    cluster,
+    'kubernetes.io/os=linux',
+    '--set director.configuration.failover.advertMilliseconds=1500',
+  );
+  let master: string | undefined;
+  // The first block only shows the file that the second applies.
+  for (const block of blocksOf('docs/tutorials/cluster.md').slice(1)) {
+    if (block.heading === 'Fail over') master ??= await findMaster(cluster);
+    let text = block.text.replaceAll('ADDRESS', address).replaceAll('NODE', master ?? '');
+    // On the page, node1 has won the election.
+    if (master === 'node2')
+      text = text.replaceAll(/^node[12]/gm, (name) => (name === 'node1' ? 'node2' : 'node1'));
+    if (isShell(block)) await cluster.run(text, { cwd: locateReaderFolder(cluster) });
+    else if (block.language === 'yaml') await cluster.run('kubectl apply -f -', { input: text });
+    else await expectTranscript(cluster, text);
+  }
+  await cluster.wait('--for=delete lvspool/quick-start');
+}
+
+function findMaster(cluster: Cluster): Promise<string> {
+  return untilPasses('one node has the VIP', async () => {
+    const bound = await Promise.all(cluster.nodes.map((node) => node.run(`ip address show to ${address}`)));
+    const [master, other] = cluster.nodes.filter((_, index) => bound[index]?.includes(address));
+    return other === undefined && master?.name;
+  });
 }
