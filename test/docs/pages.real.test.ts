@@ -154,7 +154,7 @@ withReader('the README', [], () => {
   });
 
   it("gives the Service of k3s's Traefik a VIP", async () => {
-    await reader.run(`kubectl label node ${reader.node} role=edge`);
+    await reader.run(`kubectl label node ${reader.node} role=edge kubernetes.io/os=linux`);
     await reader.run('kubectl -n kube-system create service loadbalancer traefik --tcp=80:8000');
     await follow('docs/guides/k3s.md');
     await expectField('-n kube-system service/traefik', '.status.loadBalancer.ingress[0].ip', '192.0.2.200');
