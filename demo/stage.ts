@@ -4,7 +4,6 @@ import { directorAudience } from '../src/http-server/index.ts';
 import { PodMetrics } from '../test/apiserver/pod-metrics.ts';
 import { controllerAccount, directorAccount } from '../test/chart/deployment.ts';
 import { configFlags } from '../test/kernel/director-eyes.ts';
-import { clusterPool } from '../test/kernel/director-objects.ts';
 import { layOutPair, pairGateway } from '../test/kernel/director-pair.ts';
 import { LabCluster } from '../test/lab/cluster.ts';
 import { LabController } from '../test/lab/controller-process.ts';
@@ -36,7 +35,13 @@ export async function setStage(): Promise<Stage> {
   if (!first || !second || !third || !machine) throw new Error('The network lacks a server.');
   const podMetrics = new PodMetrics();
   const cluster = await LabCluster.startWithAccounts([network.client, ...network.directors], { podMetrics });
-  await cluster.objects.createPool({ ...clusterPool, default: true, announce: { l2: {} } });
+  await cluster.objects.createPool({
+    addresses: ['192.0.2.10-192.0.2.19'],
+    realServerCIDRs: [`${machine.rip4}/32`],
+    namespaces: ['default'],
+    default: true,
+    announce: { l2: {} },
+  });
   const [directors, pods] = await Promise.all([
     Promise.all(network.directors.map((host, index) => startDirector(cluster, host, `node${index + 1}`))),
     Promise.all([startPod(cluster, first), startPod(cluster, second), startPod(cluster, third)]),

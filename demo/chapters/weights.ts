@@ -45,7 +45,7 @@ export async function slowDown({ network, pods }: Stage, web: Web): Promise<void
     web.weightOf(slow) < web.weightOf(fast) && after.meanMs < before.meanMs,
   );
   say('wlc counts the connections of the last two minutes, so for that long the pod');
-  say('gets less than its weight suggests.');
+  say('may get less than its weight suggests.');
   await load.stop();
   slow.worker.setServiceMs(serviceMs);
 }
