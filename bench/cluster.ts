@@ -13,7 +13,8 @@ import { LabCluster, labApiServerPort } from '../test/lab/cluster.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { until } from '../test/support/until.ts';
 import { createContent, serviceKey, type ContentService } from './content.ts';
-import { onFreshHost, waitForTable } from './fresh-host.ts';
+import { waitForTable } from './fresh-host.ts';
+import { onFreshNode } from './real-node.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { ProductProcess } from './product-process.ts';
 import type { Measurement, PartResult } from './report.ts';
@@ -38,7 +39,7 @@ export function benchmarkCluster(
   folder: string,
   progress: (line: string) => void,
 ): Promise<PartResult> {
-  return onFreshHost(async (host) => {
+  return onFreshNode(options, async (host) => {
     const certificate = makeCertificate('bench');
     makeServiceAccount(certificate.cert);
     const cluster = await LabCluster.start(host, { tls: certificate });

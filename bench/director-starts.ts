@@ -7,6 +7,7 @@ import { formatRealServerKey, IpvsClient } from '../src/ipvs/index.ts';
 import { loadLibc } from '../src/netlink/index.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { asKeepalived, serviceKey, serviceManifest, type ContentService } from './content.ts';
+import { onFreshNode } from './real-node.ts';
 import { onFreshHost, waitForAddresses, waitForTable } from './fresh-host.ts';
 import type { BenchmarkOptions } from './options.ts';
 import { ProductProcess } from './product-process.ts';
@@ -50,7 +51,7 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
   const rounds = Math.min(bench.options.rounds, 3);
   for (let round = 0; round < rounds; round++) {
     const stateDirectory = mkdtempSync(path.join(bench.folder, 'state-'));
-    const restart = await onFreshHost(async (host) => {
+    const restart = await onFreshNode(bench.options, async (host) => {
       const { director, startMs } = await startDirector(bench, host, { stateDirectory });
       samples.first.push(startMs);
       await sleep(savedMs);
@@ -59,6 +60,7 @@ export async function measureStarts(bench: DirectorBench): Promise<PartResult> {
     });
     samples.repair.push(restart.repairMs);
     samples.edit.push(restart.editMs);
+    // After a reboot, the table is restored before kube-proxy runs.
     await onFreshHost(async (host) => {
       const startedMs = performance.now();
       const { director, startMs } = await startDirector(bench, host, { stateDirectory });

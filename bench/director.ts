@@ -9,7 +9,7 @@ import type { LabHost } from '../test/lab/host.ts';
 import { asManifests, createContent, serviceManifest, serviceKey } from './content.ts';
 import { measureStarts, startDirector, type DirectorBench } from './director-starts.ts';
 import type { ProductProcess } from './product-process.ts';
-import { onFreshHost } from './fresh-host.ts';
+import { onFreshNode } from './real-node.ts';
 import type { BenchmarkOptions } from './options.ts';
 import type { PartResult } from './report.ts';
 
@@ -147,7 +147,7 @@ function onRunningDirector<T>(
   configuration: string | undefined,
   body: (host: LabHost, director: ProductProcess) => Promise<T>,
 ): Promise<T> {
-  return onFreshHost(async (host) => {
+  return onFreshNode(bench.options, async (host) => {
     const { director } = await startDirector(bench, host, {
       stateDirectory: mkdtempSync(path.join(bench.folder, 'state-')),
       ...(configuration === undefined ? {} : { configuration }),

@@ -9,6 +9,7 @@
  * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
  * `-- evidence` is what it costs a director to watch whether clients are served.
  * `-- connections` is a pair of directors with many connections; `--connections N,N` sets the sizes.
+ * Directors run beside the rules of the real kube-proxy, and `-- --bare` leaves those out.
  * `-- page` is the live page in Chromium.
  * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
  * only its own work, so that a busy machine matters less.
@@ -21,6 +22,7 @@ import { bootLab, describeLabResult } from '../test/lab/kernel.ts';
 import { ensureHostPackages } from '../test/lab/host-packages.ts';
 import { LabUnavailable } from '../test/lab/unavailable.ts';
 import { buildProduct } from '../tools/build.ts';
+import { findKubernetesProgram } from '../tools/kubernetes-programs.ts';
 import { benchmarkConnections } from './connections/benchmark.ts';
 import { measureDirectorNatively } from './director-scale.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
@@ -36,12 +38,14 @@ import { parts, type BenchmarkOptions } from './options.ts';
 import { formatReport, formatReportAsJson, type PartResult, type Report } from './report.ts';
 
 const resultFile = 'bench-report.json';
+const partsOnNode: ReadonlySet<string> = new Set(['director', 'cluster', 'forwarding']);
 
 async function main(argv: readonly string[]): Promise<number> {
   const { values, positionals } = parseArgs({
     args: [...argv],
     options: {
       quick: { type: 'boolean' },
+      bare: { type: 'boolean' },
       json: { type: 'boolean' },
       part: { type: 'string', multiple: true },
       aspect: { type: 'string', multiple: true },
@@ -136,6 +140,7 @@ async function main(argv: readonly string[]): Promise<number> {
       ? { services: 50, realServers: 4, rounds: 2, edits: 10, idleSeconds: 3 }
       : { services: 1000, realServers: 10, rounds: 5, edits: 120, idleSeconds: 20 }),
     parts: chosen,
+    kubeProxy: chosen.some((part) => partsOnNode.has(part)) ? findKubeProxy(values) : undefined,
     product: needsProduct ? path.resolve(values.product ?? (await buildProduct()).file) : '',
     checkerProgram: chosen.includes('health') ? await buildChecker() : '',
     serverProgram: chosen.includes('health') ? await buildServers() : '',
@@ -183,9 +188,18 @@ async function main(argv: readonly string[]): Promise<number> {
   return 0;
 }
 
+function findKubeProxy({ bare }: { readonly bare?: boolean }): string | undefined {
+  return bare === true ? undefined : findKubernetesProgram('kube-proxy');
+}
+
 async function measureOnRealServer(
   isScale: boolean,
-  values: { readonly quick?: boolean; readonly services?: string; readonly product?: string },
+  values: {
+    readonly bare?: boolean;
+    readonly quick?: boolean;
+    readonly services?: string;
+    readonly product?: string;
+  },
 ): Promise<Report> {
   const services = Number(values.services ?? (isScale ? 10_000 : 500) / (values.quick === true ? 50 : 1));
   if (!(services % 10 === 0 && services > 0 && services <= 30_000))
@@ -193,7 +207,9 @@ async function measureOnRealServer(
   const load = `${(os.loadavg()[0] ?? 0).toFixed(2)} on ${os.cpus().length} CPUs before the start`;
   if (isScale) ensureHostPackages(console.error, { slirp4netns: 'connects the lab to the API server' });
   const product = path.resolve(values.product ?? (await buildProduct()).file);
-  const result = await (isScale ? benchmarkScale : benchmarkBurst)(product, services, console.error);
+  const result = isScale
+    ? await benchmarkScale({ product, kubeProxy: findKubeProxy(values) }, services, console.error)
+    : await benchmarkBurst(product, services, console.error);
   return { ...result, environment: { kernel: os.release(), node: process.version, load } };
 }
 

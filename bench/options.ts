@@ -34,6 +34,8 @@ export interface BenchmarkOptions extends TableSize {
   readonly serverProgram: string;
   /** Absolute path of the bundle of forwarding/sender-program.ts. */
   readonly senderProgram: string;
+  /** Absolute path of kube-proxy, whose rules the hosts get. Undefined for bare hosts. */
+  readonly kubeProxy: string | undefined;
   readonly healthAspects: readonly HealthAspect[];
   readonly healthSize: 'quick' | 'whole';
 }

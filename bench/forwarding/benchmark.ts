@@ -12,7 +12,10 @@ export async function benchmarkForwarding(
   const results: PartResult[] = [];
   for (const method of ['NAT', 'sourceNAT', 'DR', 'TUN'] as const) {
     progress(`forwarding: packets with ${method}`);
-    results.push(await measurePacketCost(method, options));
+    const result = await measurePacketCost(method, options);
+    for (const { title, samples } of result.measurements)
+      progress(`${title}: ${samples.map((sample) => sample.toFixed(1)).join(' ')} µs`);
+    results.push(result);
   }
   progress('forwarding: responses of 100 kB');
   results.push(await measureByteCost(options));

@@ -1,19 +1,24 @@
 /** Runs in the lab: starts a director, and answers the questions of `lab-director.ts`. Its argument is `DirectorSetup`. */
+import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { openRuleChangeProbe } from '../../src/host-network/netfilter/rule-change-probe.ts';
 import { formatRealServerKey, IpvsClient } from '../../src/ipvs/index.ts';
 import { loadLibc } from '../../src/netlink/index.ts';
 import { serviceKey } from '../content.ts';
+import { startKubeProxy } from '../kube-proxy.ts';
 import { ProductProcess } from '../product-process.ts';
 import type { DirectorSetup, Question, Usage } from './lab-director.ts';
 import { directorAddress, directorNode, targetPort } from './workload.ts';
 
 /** The loopback address of the host, as slirp4netns shows it. */
 const host = '10.0.2.2';
-const { product, access, questionPort } = JSON.parse(process.argv[2] ?? '') as DirectorSetup;
+const { product, proxy, access, questionPort } = JSON.parse(process.argv[2] ?? '') as DirectorSetup;
 
 execFileSync('ip', ['-batch', '-'], {
   input: `address add ${directorAddress}/24 dev vec0\nlink set vec0 up\n`,
@@ -23,29 +28,68 @@ mkdirSync(account, { recursive: true });
 writeFileSync(`${account}/token`, access.token);
 writeFileSync(`${account}/ca.crt`, access.ca);
 
-const questions = connect({ host, port: questionPort, noDelay: true });
-const env = { ...process.env, KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: access.port };
-const argv = [product, 'director', '--node-name', directorNode, '--state-dir', '/tmp/state'];
-const director = ProductProcess.watch(
-  spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'pipe'], env }),
-);
+Object.assign(process.env, { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: access.port });
 
+async function start(): Promise<ProductProcess> {
+  const kubeProxy = proxy && (await startKubeProxy({ ...proxy, node: directorNode }));
+  if (product === undefined) return kubeProxy ?? assert.fail('There is nothing to measure.');
+  await kubeProxy?.stop();
+  const argv = [product, 'director', '--node-name', directorNode, '--state-dir', '/tmp/state'];
+  return ProductProcess.watch(spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'pipe'] }));
+}
+
+const director = await start();
+const questions = connect({ host, port: questionPort, noDelay: true });
+
+const probe =
+  product === undefined && proxy?.mode === 'iptables' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
+const rulesPerEndpoint = 3;
+let rulesBefore = 0;
 let client: IpvsClient | undefined;
+
+/** Listing kube-proxy's rules would take longer than writing them, so their number has to tell. */
+function countRules(): number {
+  probe?.fingerprint('legacy');
+  return probe?.countLegacyRules() ?? 0;
+}
+
+async function isInKernel({
+  vip,
+  rip,
+  isServing,
+  isBound,
+}: NonNullable<Question['awaited']>): Promise<boolean> {
+  if (probe !== undefined) return (countRules() - rulesBefore) * (isServing ? 1 : -1) >= rulesPerEndpoint;
+  client ??= IpvsClient.open({ libc: loadLibc() });
+  const server = client
+    .observeRealServers(serviceKey(vip))
+    .get(formatRealServerKey({ rip, port: targetPort }));
+  return (server?.config.weight ?? 0) > 0 === isServing && (isBound !== true || (await isLocal(vip)));
+}
+
+function isLocal(address: string): Promise<boolean> {
+  const socket = createSocket('udp4').bind({ address });
+  return once(socket, 'listening')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.close());
+}
+
 for await (const line of createInterface(questions)) {
   const { awaited } = JSON.parse(line) as Question;
   director.checkAlive();
   if (awaited !== undefined) {
-    client ??= IpvsClient.open({ libc: loadLibc() });
-    const { vip, rip, isServing } = awaited;
-    const key = formatRealServerKey({ rip, port: targetPort });
+    const { vip, rip } = awaited;
     const beganMs = performance.now();
-    while ((client.observeRealServers(serviceKey(vip)).get(key)?.config.weight ?? 0) > 0 !== isServing) {
+    while (!(await isInKernel(awaited))) {
       const waitedMs = performance.now() - beganMs;
       if (waitedMs > 240_000) throw new Error(`${rip} of ${vip} never changed:\n${director.log}`);
       // Asking takes the lab's only CPU from the director.
       await sleep(Math.max(3, waitedMs / 20));
     }
-  }
+  } else rulesBefore = countRules();
   const usage: Usage = { cpuMs: director.cpuMs(), ...director.memory() };
   questions.write(`${JSON.stringify(usage)}\n`);
 }

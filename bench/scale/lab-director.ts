@@ -10,17 +10,27 @@ import type { IpAddress } from '../../src/base/index.ts';
 import { bootLab, describeLabResult } from '../../test/lab/kernel.ts';
 import { until } from '../../test/support/until.ts';
 import { buildProduct } from '../../tools/build.ts';
+import type { ProxySetup } from '../kube-proxy.ts';
 import { patiently, type PodAccess } from './real-cluster.ts';
 
 export interface DirectorSetup {
-  readonly product: string;
+  /** Without it, kube-proxy is measured instead. */
+  readonly product?: string;
+  /** Beside a director, it ends once it has written its rules, because the lab has one CPU. */
+  readonly proxy?: ProxySetup | undefined;
   readonly access: PodAccess;
   readonly questionPort: number;
 }
 
 export interface Question {
   /** The answer comes once the kernel has this real server with a weight, or without one. */
-  readonly awaited?: { readonly vip: IpAddress; readonly rip: IpAddress; readonly isServing: boolean };
+  readonly awaited?: {
+    readonly vip: IpAddress;
+    readonly rip: IpAddress;
+    readonly isServing: boolean;
+    /** Also wait for the VIP, which a director binds after its iptables rules. */
+    readonly isBound?: true;
+  };
 }
 
 export interface Usage {
@@ -55,7 +65,7 @@ export async function withLabDirector<T>(
     const questionPort = (server.address() as AddressInfo).port;
     const lab = bootLab(
       { argv: [process.execPath, program.file, JSON.stringify({ ...setup, questionPort })] },
-      { slirpSocket, memoryMiB: 3072, signal: end.signal },
+      { slirpSocket, memoryMiB: 3072, longestSilenceMs: 60 * 60_000, signal: end.signal },
     );
     const failure = lab.then((result) => Promise.reject(new Error(`The lab ${describeLabResult(result)}.`)));
     const work = async (): Promise<T> => {

@@ -5,15 +5,20 @@ import { directorLabel } from '../../src/cluster/index.ts';
 import { crdBase } from '../../test/apiserver/client.ts';
 import { valueAt } from '../../test/apiserver/objects.ts';
 import { until } from '../../test/support/until.ts';
+import { proxyModes } from '../kube-proxy.ts';
 import type { ProductProcess } from '../product-process.ts';
 import type { Measurement, PartResult } from '../report.ts';
 import { withLabDirector, type LabDirector } from './lab-director.ts';
+import { measurePeer, type PeerFigures } from './peer.ts';
 import { describeWrites, patiently, RealCluster } from './real-cluster.ts';
 import { copyFirstService } from './served-copies.ts';
 import {
   directorAddress,
   directorNode,
+  newServices,
+  pauseMs,
   podAddress,
+  podChanges,
   podsPerService,
   storedEndpointSlice,
   storedNamespace,
@@ -23,12 +28,8 @@ import {
   type Workload,
 } from './workload.ts';
 
-const podChanges = 20;
-const newServices = 7;
 /** One period of the director's full check. */
 const idleMs = 30_000;
-/** Long enough for the statuses and reports that follow a change, which count as its cost. */
-const pauseMs = 1500;
 
 /** `growth` is how much a figure may grow with ten times the size. */
 const figures = {
@@ -51,6 +52,8 @@ type Figures = Readonly<Record<keyof typeof figures, readonly number[]>>;
 interface Bench {
   readonly cluster: RealCluster;
   readonly product: string;
+  /** Undefined for a bare host, and no peer. */
+  readonly kubeProxy: string | undefined;
   readonly progress: (line: string) => void;
 }
 
@@ -60,13 +63,13 @@ interface Running extends Bench {
 }
 
 export async function benchmarkScale(
-  product: string,
+  { product, kubeProxy }: Pick<Bench, 'product' | 'kubeProxy'>,
   services: number,
   progress: (line: string) => void,
 ): Promise<PartResult> {
   const cluster = await RealCluster.start();
   try {
-    const bench = { cluster, product, progress };
+    const bench = { cluster, product, kubeProxy, progress };
     await serveFirstService(bench);
     const copyOf = await copyFirstService(cluster);
     const results = new Map<number, Figures>();
@@ -88,7 +91,19 @@ export async function benchmarkScale(
       );
       existing = size + newServices;
     }
-    return describe(results);
+    const parts = [describe(results)];
+    for (const mode of proxyModes) {
+      if (kubeProxy === undefined) break;
+      const peer = await measurePeer(cluster, services, { program: kubeProxy, mode });
+      progress(
+        `kube-proxy in ${mode} mode: pods ${peer.podMs.map(Math.round).join(' ')} ms, Services ${peer.serviceMs.map(Math.round).join(' ')} ms`,
+      );
+      parts.push(describePeer(mode, services, peer));
+    }
+    return {
+      measurements: parts.flatMap(({ measurements }) => measurements),
+      comparisons: parts.flatMap(({ comparisons }) => comparisons),
+    };
   } finally {
     await cluster.close();
   }
@@ -121,8 +136,9 @@ async function serveFirstService({ cluster, product }: Bench): Promise<void> {
 
 /** The director starts first, as the statuses would otherwise have to say that it is missing. */
 function measureAt(size: number, bench: Bench): Promise<Figures> {
-  const { cluster, product, progress } = bench;
-  return withLabDirector({ product, access: cluster.administrator }, async (director) => {
+  const { cluster, product, kubeProxy, progress } = bench;
+  const proxy = kubeProxy === undefined ? undefined : ({ program: kubeProxy, mode: 'iptables' } as const);
+  return withLabDirector({ product, proxy, access: cluster.administrator }, async (director) => {
     const directorStartMs = await timeOf(() =>
       until(
         'the director reports the whole table',
@@ -197,7 +213,9 @@ async function measureChanges(size: number, running: Running) {
   const service = await measure(
     added.map((workload) => async () => {
       await cluster.createService(workload);
-      await director.ask({ awaited: { vip: workload.vip, rip: podAddress(workload, 0), isServing: true } });
+      await director.ask({
+        awaited: { vip: workload.vip, rip: podAddress(workload, 0), isServing: true, isBound: true },
+      });
     }),
   );
   progress(`writes for each new Service: ${describeWrites(cluster.writes().slice(writes), newServices)}`);
@@ -233,6 +251,24 @@ async function costOf({ controller, director }: Running, work: () => Promise<unk
   controller.checkAlive();
   const controllerMs = controller.cpuMs() - before.controller;
   return { ms, controllerMs, directorMs: (await director.ask()).cpuMs - before.director };
+}
+
+function describePeer(mode: string, size: number, peer: PeerFigures): PartResult {
+  const ids = ['podMs', 'serviceMs'] as const;
+  return {
+    measurements: ids.map((id) => ({
+      id: `${mode}-${id}`,
+      title: `kube-proxy in ${mode} mode: ${figures[id].title}`,
+      unit: 'ms',
+      samples: peer[id],
+    })),
+    comparisons: ids.map((id) => ({
+      title: `lvs-operator / kube-proxy in ${mode} mode: ${figures[id].title}`,
+      of: `scale-${id}-${size}`,
+      to: `${mode}-${id}`,
+      aim: { statistic: 'median', atMost: 1 },
+    })),
+  };
 }
 
 function describe(results: ReadonlyMap<number, Figures>): PartResult {

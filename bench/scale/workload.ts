@@ -3,6 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { parseIpAddress, type IpAddress } from '../../src/base/index.ts';
 
 export const podsPerService = 10;
+export const podChanges = 20;
+export const newServices = 7;
+/** Long enough for the statuses and reports that follow a change, which count as its cost. */
+export const pauseMs = 1500;
 export const port = 80;
 export const targetPort = 8080;
 export const directorNode = 'director';

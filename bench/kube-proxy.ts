@@ -1,0 +1,68 @@
+/** Runs the real kube-proxy in the lab, with its default periods. */
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, symlinkSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runInLab, type LabHost } from '../test/lab/host.ts';
+import { ProductProcess } from './product-process.ts';
+
+export const proxyModes = ['iptables', 'ipvs'] as const;
+
+export interface ProxySetup {
+  readonly program: string;
+  readonly mode: (typeof proxyModes)[number];
+  /** Where Debian's ipset is unpacked, which the mode `ipvs` needs. */
+  readonly ipsetRoot?: string;
+}
+
+interface ProxyOptions extends ProxySetup {
+  readonly node: string;
+  /** @default the service account of a pod */
+  readonly kubeconfig?: string;
+  /** @default the lab's own network namespace */
+  readonly host?: LabHost;
+}
+
+/** Resolves once it has written all Services. */
+export async function startKubeProxy({
+  program,
+  mode,
+  ipsetRoot = '',
+  node,
+  kubeconfig,
+  host,
+}: ProxyOptions): Promise<ProductProcess> {
+  // The lab's kernel has NAT only for iptables-legacy.
+  const legacy = mkdtempSync('/tmp/legacy-');
+  for (const command of ['iptables', 'ip6tables'])
+    for (const verb of ['', '-save', '-restore'])
+      symlinkSync('/usr/sbin/xtables-legacy-multi', `${legacy}/${command}${verb}`);
+  if (mode === 'ipvs') execFileSync('modprobe', ['-a', 'ip_vs', 'ip_vs_rr', 'nf_conntrack']);
+  const flags = [
+    `--proxy-mode=${mode}`,
+    `--hostname-override=${node}`,
+    '--cluster-cidr=10.128.0.0/9',
+    '--conntrack-max-per-core=0',
+    '--conntrack-tcp-timeout-established=0s',
+    '--conntrack-tcp-timeout-close-wait=0s',
+    ...(kubeconfig === undefined
+      ? []
+      : [`--kubeconfig=${kubeconfig}`, '--kube-api-content-type=application/json']),
+  ];
+  const env = {
+    PATH: `${legacy}:${ipsetRoot}/sbin:${ipsetRoot}/usr/sbin:${process.env['PATH']}`,
+    LD_LIBRARY_PATH: `${ipsetRoot}/usr/lib/x86_64-linux-gnu`,
+    // It is linked without the C library, which the lab's preloaded library needs.
+    LD_PRELOAD: '',
+  };
+  const proxy = ProductProcess.watch(
+    host?.spawn([program, ...flags], { env }) ?? spawn(program, flags, { env: { ...process.env, ...env } }),
+  );
+  const scrape = ['curl', '--silent', '--noproxy', '*', 'http://127.0.0.1:10249/metrics'];
+  for (const endMs = performance.now() + 30 * 60_000; performance.now() < endMs; await sleep(1000)) {
+    proxy.checkAlive();
+    const { stdout } = await (host?.run(scrape) ?? runInLab(scrape));
+    if (/^kubeproxy_sync_proxy_rules_last_timestamp_seconds\S*IPv4\S* [1-9]/m.test(stdout)) return proxy;
+    if (/^kubeproxy_sync_proxy_rules_iptables_restore_failures_total\S*IPv4\S* [1-9]/m.test(stdout)) break;
+  }
+  throw new Error(`kube-proxy has not written its rules:\n${proxy.log}`);
+}
