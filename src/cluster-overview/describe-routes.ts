@@ -2,7 +2,7 @@
 import type { Condition, ObjectRef } from '../api/index.ts';
 import { objectKey, parseObjectKey } from '../base/index.ts';
 import { gatewayType, type GatewayRecord, type ListenerSetRecord, type ParentRef } from '../cluster/index.ts';
-import { backendsReady, gatewayController, shadowedAdvice } from '../gateway/index.ts';
+import { backendsReady, gatewayController, shadowedAdvice, shadowedType } from '../gateway/index.ts';
 import {
   compareStates,
   findService,
@@ -85,7 +85,11 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
 function findShadowing(object: ObjectRef, conditions: readonly Condition[]): readonly ReportedProblem[] {
   const accepted = conditions.filter(({ type }) => type === 'Accepted');
   const [first] = accepted;
-  return first !== undefined && accepted.every(({ message }) => message.includes(shadowedAdvice))
+  const isShadowed =
+    conditions.filter(({ type }) => type === shadowedType).length === accepted.length ||
+    // A controller of release 0.3.0 does not write that condition.
+    accepted.every(({ message }) => message.includes(shadowedAdvice));
+  return first !== undefined && isShadowed
     ? [problemOf('warning', object, { reason: 'Shadowed', message: first.message })]
     : [];
 }

@@ -1,7 +1,7 @@
 /** Tells each cause of a Gateway's trouble once, in terms of the objects that the user wrote. */
 import type { ObjectRef } from '../api/index.ts';
 import type { GatewayRecord } from '../cluster/index.ts';
-import { enableSwitch } from '../gateway/index.ts';
+import { needsSwitch } from '../gateway/index.ts';
 import { isSwitchServer } from '../gateway/pure.ts';
 import {
   isOfPortWithoutCertificate,
@@ -52,8 +52,27 @@ export function problemsOfGateway(
     }),
   );
   // The listeners have said that the L7 switch is not enabled.
-  const ofRoutes = parts.ofRoutes.filter(({ message }) => !message.endsWith(enableSwitch));
+  const lacksSwitch = hasFailedSwitchListener(parts.listeners, ['UnsupportedProtocol']);
+  const ofRoutes = parts.ofRoutes.filter(
+    ({ object: route, reason }) =>
+      !lacksSwitch ||
+      reason !== 'UnsupportedProtocol' ||
+      route?.kind === 'TCPRoute' ||
+      route?.kind === 'UDPRoute',
+  );
   return [...own, ...ofListeners, ...ofRoutes];
+}
+
+function hasFailedSwitchListener(
+  listeners: readonly ListenerOverview[],
+  reasons: readonly string[],
+): boolean {
+  return listeners.some(
+    (one) =>
+      isFailed(one) &&
+      reasons.includes(one.reason) &&
+      needsSwitch({ protocol: one.port.split('/')[1] ?? '' }),
+  );
 }
 
 function ownProblems(
@@ -65,7 +84,10 @@ function ownProblems(
   if (programmed === undefined || (programmed.observedGeneration ?? 0) < generation)
     return [notReconciled(object)];
   const inherited = parts.generated
-    .filter((problem) => !isEffect(problem, parts) && !isOfPortWithoutCertificate(problem, parts.listeners))
+    .filter(
+      (problem) =>
+        !isEffect(problem, parts) && !isOfPortWithoutCertificate(problem, parts.generated, parts.listeners),
+    )
     .map((problem) => ({ ...problem, ...reword(problem), object }));
   const rejection = conditionOf(status.conditions, 'Accepted', 'False');
   if (rejection !== undefined) return [problemOf('error', object, rejection), ...inherited];
@@ -83,7 +105,7 @@ function isEffect(
   { listeners, ofRoutes }: GatewayParts,
 ): boolean {
   const isOfSwitches = object !== undefined && isSwitchServer(object);
-  const isClosed = listeners.some((one) => isFailed(one) && one.message.includes('L7 switch'));
+  const isClosed = hasFailedSwitchListener(listeners, ['UnsupportedProtocol', 'NoResources', 'Pending']);
   if (isClosed && (isOfSwitches || reason === 'NoneUp' || isWithoutPods.has(reason))) return true;
   if (isOfSwitches) return false;
   // The route says whether clients need a backend that has no pods.

@@ -1,5 +1,5 @@
 import { apiGroup } from '../api/index.ts';
-import { formatErrorForPeople, LvsError } from '../base/index.ts';
+import { LvsError } from '../base/index.ts';
 import {
   addressPoolType,
   directorType,
@@ -156,11 +156,10 @@ async function hasGroup({ client }: ClusterConnection, group: string, cluster: s
   } catch (cause) {
     if (!isKubeError(cause)) throw cause;
     if (cause.code === 'LVS_KUBE_NOT_FOUND') return false;
-    const why = formatErrorForPeople(cause).replace(`${cause.operation}: `, '');
     const [what, hint] =
       cause.code === 'LVS_KUBE_DENIED'
         ? ['rejects your credentials', 'Log in again.']
         : ['cannot be reached', 'Check the context, and try "kubectl version".'];
-    throw new LvsError(cause.code, `The API server of ${cluster} ${what}: ${why}.`, { cause, hint });
+    throw new LvsError(cause.code, `The API server of ${cluster} ${what}: ${cause.answer}.`, { cause, hint });
   }
 }

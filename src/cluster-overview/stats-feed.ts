@@ -120,7 +120,7 @@ export class StatsFeed<Stats> {
         return this.#gap('NotResponding', `did not respond within ${timeoutMs / 1000} s.`);
       const denial = await findDenial(connection, sender);
       if (denial !== undefined) return { gap: denial };
-      const why = formatErrorForPeople(error).replace(isKubeError(error) ? `${error.operation}: ` : '', '');
+      const why = isKubeError(error) ? error.answer : formatErrorForPeople(error);
       return this.#gap(
         'NotResponding',
         `cannot be asked: ${why}. See why with "kubectl exec -n ${pod.namespace} ${pod.name} -- lvs-operator status".`,

@@ -22,6 +22,7 @@ export {
   dnsBackendName,
   formatCertificateReport,
   lastGoodInUse,
+  lastGoodName,
   listenerName,
   parseCertificateReport,
   type CertificateReport,

@@ -38,6 +38,8 @@ export type BackendReason =
   | 'AddressFamilyMismatch';
 
 export interface BackendWorld {
+  /** What users have written for a Service. @default Service */
+  readonly backendKind?: 'RealServer';
   service(namespace: string, name: string): ServicePortsRecord | undefined;
   grantsOf(namespace: string): Iterable<ReferenceGrantRecord>;
   /** Returns at least the policies that target the Service. @param service `namespace/name` */
@@ -70,6 +72,7 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
     message,
   });
   const name = objectKey(ref);
+  const { backendKind = 'Service' } = world;
   if (ref.isHost === true)
     return { kind: 'found', ref, port: unlistedPort(ref.port ?? 80), externalName: ref.name };
   if (ref.group !== serviceType.group || ref.kind !== serviceType.kind)
@@ -80,15 +83,16 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
       'RefNotPermitted',
       ref.isShared === false
         ? `The annotation auth-url names Service ${name} of another namespace. List it in the chart value ingress.loginServices, or add a ReferenceGrant for kind ${kind} of namespace ${namespace}.`
-        : `No ReferenceGrant of namespace ${ref.namespace} lets a ${kind} of namespace ${namespace} use Service ${ref.name}.`,
+        : `No ReferenceGrant of namespace ${ref.namespace} lets a ${kind} of namespace ${namespace} use ${backendKind} ${ref.name}.`,
     );
   const service = world.service(ref.namespace, ref.name);
-  if (service === undefined) return invalid('BackendNotFound', `There is no Service ${name}.`);
+  if (service === undefined) return invalid('BackendNotFound', `There is no ${backendKind} ${name}.`);
   const { externalName } = service;
+  const subject = `${externalName === undefined ? backendKind : 'Service'} ${name}`;
   if (externalName !== undefined && (kind === 'TCPRoute' || kind === 'UDPRoute'))
-    return invalid('BackendNotFound', `Service ${name} is of type ExternalName, which a ${kind} cannot use.`);
+    return invalid('BackendNotFound', `${subject} is of type ExternalName, which a ${kind} cannot use.`);
   const wanted = ref.port ?? ref.portName;
-  if (wanted === undefined) return invalid('BackendNotFound', `The port of Service ${name} is missing.`);
+  if (wanted === undefined) return invalid('BackendNotFound', `The port of ${subject} is missing.`);
   const ports = service.ports.filter((one) => one.port === wanted || one.name === wanted);
   // Kubernetes does not need the ports of such a Service, so most list none.
   if (externalName !== undefined && service.ports.length === 0 && ref.port !== undefined)
@@ -97,15 +101,15 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
   if (port !== undefined && hasRequests(kind) && lacksTls(ref, port, world))
     return invalid(
       'UnsupportedProtocol',
-      `Port ${wanted} of Service ${name} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy${ref.mayBeUnverified === false ? ', or the chart value ingress.allowUnverifiedBackends' : ''}.`,
+      `Port ${wanted} of ${subject} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy${ref.mayBeUnverified === false ? ', or the chart value ingress.allowUnverifiedBackends' : ''}.`,
     );
   if (port !== undefined)
     return { kind: 'found', ref, port, ...(externalName !== undefined && { externalName }) };
   return ports.length === 0
-    ? invalid('BackendNotFound', `Service ${name} has no port ${wanted}.`)
+    ? invalid('BackendNotFound', `${subject} has no port ${wanted}.`)
     : invalid(
         'UnsupportedProtocol',
-        `Port ${wanted} of Service ${name} is for ${ports[0]?.protocol}, and a ${kind} needs ${protocols[kind]}.`,
+        `Port ${wanted} of ${subject} is for ${ports[0]?.protocol}, and a ${kind} needs ${protocols[kind]}.`,
       );
 }
 

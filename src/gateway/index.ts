@@ -30,7 +30,6 @@ export { endsTls, findCertificateRefs, type CertificateRef, type CertificateRigh
 export {
   gatewayController,
   validateListeners,
-  enableSwitch,
   keepsClientAddresses,
   needsSwitch,
   portNameOf,
@@ -42,7 +41,7 @@ export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes 
 export { isServedDespite, reportIngresses, type IngressReport } from './ingress-reports.ts';
 export { translateIngress } from './ingress-routes.ts';
 export { countingFields, limitsOfSwitches } from './request-policy.ts';
-export { backendsReady, shadowedAdvice } from './route-conditions.ts';
+export { backendsReady, shadowedAdvice, shadowedType } from './route-conditions.ts';
 export {
   findBorrowers,
   findExcess,

@@ -24,6 +24,8 @@ export interface TranslatedIngress {
   readonly routes: readonly IngressRoute[];
   /** The problems that do not depend on other objects. */
   readonly problems: readonly Problem[];
+  /** Those of them that an annotation causes. */
+  readonly ofAnnotations?: ReadonlySet<Problem>;
 }
 
 type Rule = Extract<HttpRouteRuleRecord, { kind: 'supported' }>;
@@ -79,6 +81,7 @@ class IngressTranslator {
   readonly #isProtected: boolean;
   /** By message. */
   readonly #problems = new Map<string, Problem>();
+  readonly #ofAnnotations = new Set<Problem>();
 
   constructor(ingress: Ingress, gateway: string, permissions: IngressPermissions) {
     const { settings, closures, warnings } = readAnnotations(ingress.annotations);
@@ -94,8 +97,12 @@ class IngressTranslator {
       this.#isClosed ||
       (settings.auth ?? settings.basicAuth ?? settings.sourceRanges ?? settings.isPassthrough) !== undefined;
     if (this.#isClosed)
-      this.#report('IngressClosed', `All requests of this Ingress fail. ${causes.join(' ')}`);
-    for (const { reason, message } of warnings) this.#report(reason, message);
+      this.#report(
+        'IngressClosed',
+        `All requests of this Ingress fail. ${causes.join(' ')}`,
+        causes.length > (ingress.mistakes?.length ?? 0) ? 'annotations' : 'spec',
+      );
+    for (const { reason, message } of warnings) this.#report(reason, message, 'annotations');
   }
 
   translate(): TranslatedIngress {
@@ -116,11 +123,17 @@ class IngressTranslator {
           'CertificateUnused',
           `Secret ${secretName} is not used, because no rule has one of its hosts.`,
         );
-    return { routes: this.#settings.isCanary ? [] : routes, problems: [...this.#problems.values()] };
+    return {
+      routes: this.#settings.isCanary ? [] : routes,
+      problems: [...this.#problems.values()],
+      ofAnnotations: this.#ofAnnotations,
+    };
   }
 
-  #report(reason: string, message: string): void {
-    this.#problems.set(message, { reason, message });
+  #report(reason: string, message: string, source: 'spec' | 'annotations' = 'spec'): void {
+    const problem = { reason, message };
+    this.#problems.set(message, problem);
+    if (source === 'annotations') this.#ofAnnotations.add(problem);
   }
 
   #reportPartialRedirects(): void {
@@ -172,10 +185,11 @@ class IngressTranslator {
       this.#report(
         'PathClosed',
         `${annotation} needs a host without a wildcard, and the path /. Requests for other rules fail.`,
+        'annotations',
       );
     const { redirectsToHttps } = this.#settings;
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && !this.#tlsOf(host)))
-      this.#report('DiffersFromNginx', `${annotation} always redirects HTTP to HTTPS here.`);
+      this.#report('DiffersFromNginx', `${annotation} always redirects HTTP to HTTPS here.`, 'annotations');
     const passthrough = root && { ...this.#refTo(root), needsTls: false };
     const closed = rules.map((record) => ({ ...record, ...makeRule(record.rule.matches, {}) }));
     // Other Ingresses of the host may rely on its certificate.
@@ -267,6 +281,7 @@ class IngressTranslator {
       this.#report(
         'PathClosed',
         `Requests for ${path} fail. The annotation ${nginxPrefix}${annotation} ${target}.`,
+        'annotations',
       );
       return undefined;
     }

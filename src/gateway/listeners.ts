@@ -43,7 +43,7 @@ export type ListenerProblem = Problem<
   'UnsupportedProtocol' | 'TooManyListeners' | 'ProtocolConflict' | 'HostnameConflict'
 >;
 
-/** Ends the messages about a missing L7 switch. The reasons of the Gateway API cannot tell them from others. */
+/** Ends the messages about a missing L7 switch. */
 export const enableSwitch = 'Set the chart value switch.enabled=true.';
 
 /** Whether a listener is served by L7 switches. */

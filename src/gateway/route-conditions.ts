@@ -11,5 +11,8 @@ export const backendsReady = {
   },
 } as const;
 
-/** The Gateway API has no reason for a route that older ones shadow at all its listeners, so its message says this. */
+/** Our own condition of a route that older ones shadow at all its listeners. It exists only while it is True. */
+export const shadowedType = 'Shadowed';
+
+/** In a status of release 0.3.0, only this end of a message tells that a route is shadowed. */
 export const shadowedAdvice = 'Give it a listener, hostnames or matches of its own.';

@@ -20,7 +20,7 @@ export class KubeError extends LvsError {
   /** The delay that the API server requests before the next attempt. */
   readonly retryAfterMs: number | undefined;
 
-  /** The API server's message, without the request. */
+  /** The API server's message, or why there is none, without the request. */
   readonly answer: string;
 
   constructor(code: ErrorCode, message: string, fields: KubeErrorFields) {
@@ -103,15 +103,16 @@ export function kubeErrorFromStatusObject(operation: string, status: unknown): K
 /** Creates the error for a request that got no complete response. */
 export function kubeErrorFromNetwork(operation: string, cause: unknown): KubeError {
   const text = cause instanceof Error ? cause.message : String(cause);
-  return new KubeError('LVS_KUBE_UNREACHABLE', `${operation}: ${text}`, { operation, cause });
+  return new KubeError('LVS_KUBE_UNREACHABLE', `${operation}: ${text}`, { operation, cause, answer: text });
 }
 
 export function kubeTimeout(operation: string, timeoutMs: number): KubeError {
-  return new KubeError('LVS_KUBE_TIMEOUT', `${operation}: no response in ${timeoutMs} ms`, { operation });
+  const answer = `no response in ${timeoutMs} ms`;
+  return new KubeError('LVS_KUBE_TIMEOUT', `${operation}: ${answer}`, { operation, answer });
 }
 
 export function kubeMalformed(operation: string, what: string): KubeError {
-  return new KubeError('LVS_KUBE_MALFORMED', `${operation}: ${what}`, { operation });
+  return new KubeError('LVS_KUBE_MALFORMED', `${operation}: ${what}`, { operation, answer: what });
 }
 
 function codeOfStatus(status: number): ErrorCode {

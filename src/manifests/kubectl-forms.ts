@@ -32,7 +32,7 @@ export function parseAsKubectl<Parsed extends Result>(
 /** @returns whether the field has changed */
 function convert(
   root: unknown,
-  { path, reason, message }: FieldProblem,
+  { path, reason, expected }: FieldProblem,
   ambiguous: Map<string, AmbiguousScalar>,
 ): boolean {
   const parent = path
@@ -46,9 +46,8 @@ function convert(
   if (written === null && isRecord(parent))
     return isAnnotation(path) ? Reflect.set(parent, key, '') : Reflect.deleteProperty(parent, key);
   const scalar = ambiguous.get(field);
-  if (scalar === undefined || reason === 'UnknownField' || typeof written !== 'string') return false;
-  const wanted = typeof scalar.kubectlValue === 'boolean' ? 'true or false' : 'number';
-  return message.includes(wanted) && ambiguous.delete(field) && Reflect.set(parent, key, scalar.kubectlValue);
+  if (scalar === undefined || typeof scalar.kubectlValue !== expected) return false;
+  return ambiguous.delete(field) && Reflect.set(parent, key, scalar.kubectlValue);
 }
 
 /** kustomize gives a namespace to all kinds that it does not know, and exported objects keep their `generateName`. */

@@ -1,6 +1,7 @@
 import {
   apiGroup,
   formatFieldPath,
+  nearestWord,
   formatObjectRef,
   objectRefOf,
   parseDirectorConfiguration,
@@ -120,15 +121,17 @@ const noProblems: readonly FieldProblem[] = [];
 
 function limitProblems(all: readonly FieldProblem[]): Pick<ManifestEntry, 'problems' | 'moreProblems'> {
   // A misspelt field is not also missing.
-  const meant = new Set(
-    all.flatMap(({ path, reason, message }) => {
-      const name = reason === 'UnknownField' ? /did you mean "(\w+)"\?$/.exec(message)?.[1] : undefined;
-      return name === undefined ? [] : formatFieldPath(path.with(-1, name));
-    }),
+  const parentOf = ({ path }: FieldProblem): string => formatFieldPath(path.slice(0, -1));
+  const nameOf = ({ path }: FieldProblem): string => String(path.at(-1));
+  const unknown = Map.groupBy(
+    all.filter(({ reason }) => reason === 'UnknownField'),
+    parentOf,
   );
-  const problems = all.filter(
-    ({ path, reason }) => reason !== 'MissingField' || !meant.has(formatFieldPath(path)),
-  );
+  const isMisspelt = (missing: FieldProblem): boolean =>
+    unknown
+      .get(parentOf(missing))
+      ?.some((other) => nearestWord(nameOf(other), [nameOf(missing)]) !== undefined) === true;
+  const problems = all.filter((problem) => problem.reason !== 'MissingField' || !isMisspelt(problem));
   const listed = problems.slice(0, maxListed.perFile);
   return { problems: listed, moreProblems: problems.length - listed.length };
 }

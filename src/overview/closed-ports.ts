@@ -9,19 +9,21 @@ const ofCertificates: ReadonlySet<string> = new Set([
 /**
  * The L7 switch keeps a port closed until one of its listeners has a certificate, so directors find no server there.
  * Returns whether a problem says only that. The listeners name the cause, and the other ports are not affected.
+ * @param siblings all problems of the same service
  */
 export function isOfPortWithoutCertificate(
-  { object, reason, message }: ReportedProblem,
+  problem: ReportedProblem,
+  siblings: readonly ReportedProblem[],
   listeners: readonly ListenerOverview[] = [],
 ): boolean {
-  if (reason !== 'NoneUp' && reason !== 'ConnectionRefused') return false;
-  return [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))]
-    .filter(([, own]) => own.every(lacksCertificate))
-    .some(([port]) =>
-      reason === 'NoneUp'
-        ? new RegExp(String.raw`TCP \S+:${port}\b`).test(message)
-        : object?.name.endsWith(`-${port}.switches`),
-    );
+  const closed = [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))].filter(([, own]) =>
+    own.every(lacksCertificate),
+  );
+  const isOfClosed = ({ object }: ReportedProblem): boolean =>
+    closed.some(([port]) => object?.name.endsWith(`-${port}.switches`));
+  if (problem.reason === 'ConnectionRefused') return isOfClosed(problem);
+  if (problem.reason !== 'NoneUp' || closed.length === 0) return false;
+  return siblings.filter(({ object }) => object?.name.endsWith('.switches')).every(isOfClosed);
 }
 
 function lacksCertificate({ state, reason }: ListenerOverview): boolean {

@@ -36,10 +36,18 @@ export function withStats(statuses: Overview, all: readonly DirectorStats[]): Ov
   );
   const reported = new Set(overview.problems.flatMap(subjectsOf));
   const listeners = new Map(overview.services.map((one) => [keyOf(one.object), one.listeners]));
-  const problems = all
-    .flatMap((stats) => stats.problems.flatMap(adopt))
+  const adopted = all.flatMap((stats) => stats.problems.flatMap(adopt));
+  const siblings = Map.groupBy(adopted, ({ service }) => keyOf(service));
+  const problems = adopted
     .filter((problem) => !subjectsOf(problem).some((subject) => reported.has(subject)))
-    .filter((problem) => !isOfPortWithoutCertificate(problem, listeners.get(keyOf(problem.service))));
+    .filter(
+      (problem) =>
+        !isOfPortWithoutCertificate(
+          problem,
+          siblings.get(keyOf(problem.service)) ?? [],
+          listeners.get(keyOf(problem.service)),
+        ),
+    );
   const news = Map.groupBy(problems, ({ service }) => keyOf(service));
   return {
     ...overview,

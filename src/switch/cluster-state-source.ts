@@ -4,6 +4,7 @@ import {
   caCertificatesName,
   computeClusterFacts,
   dnsBackendName,
+  lastGoodName,
   passwordsName,
   type ClusterConnection,
   type GatewayRecord,
@@ -191,7 +192,9 @@ export class ClusterStateSource implements DesiredStateSource {
   #warnOfNames({ names }: DesiredSwitchState): void {
     const problems = new Map(
       names.flatMap((use) =>
-        listNameProblems([use]).map((text) => [dnsBackendName(use.object, use.port), text] as const),
+        listNameProblems([use]).map(
+          ({ object, message }) => [dnsBackendName(use.object, use.port), `${object}: ${message}`] as const,
+        ),
       ),
     );
     for (const [key, problem] of problems)
@@ -273,7 +276,7 @@ export class ClusterStateSource implements DesiredStateSource {
   }
 
   /** In a cluster, the controller reports problems in the statuses of the objects. */
-  problems(): readonly string[] {
+  problems(): readonly never[] {
     return [];
   }
 
@@ -289,6 +292,9 @@ export class ClusterStateSource implements DesiredStateSource {
     for (const key of this.#surplusPasswords)
       report.set(passwordsName(key), `A namespace can use ${mostPasswordSecrets} Secrets with passwords.`);
     for (const [secret, one] of refused) report.set(secret, describeRejectedCertificate(secret, one));
+    for (const secret of this.#certificates.problems.keys())
+      if (report.get(secret) !== '' && certificate(secret) !== undefined)
+        report.set(lastGoodName(secret), '');
     this.#reporter.publish(report);
   }
 

@@ -1,5 +1,6 @@
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import type { RuntimeFacts } from './desired/translate.ts';
+import type { SwitchProblem } from './switch-report.ts';
 
 /** The facts about this host that the desired state depends on, in addition to the objects. */
 export interface HostFacts extends RuntimeFacts {
@@ -24,7 +25,7 @@ export interface DesiredStateSource {
   /** Makes the next `compute` translate everything. */
   forgetTranslation(): void;
   /** The problems that users must correct. */
-  problems(desired: DesiredSwitchState): readonly string[];
+  problems(desired: DesiredSwitchState): readonly SwitchProblem[];
   /** When a server will terminate by itself, in milliseconds since the epoch, or undefined if that is unknown. */
   deadlineOf(server: string): number | undefined;
   /** Called after each computation, to report the certificates that are not served. */

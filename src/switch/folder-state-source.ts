@@ -1,7 +1,9 @@
+import { formatObjectRef } from '../api/index.ts';
 import { formatErrorForPeople, type Clock } from '../base/index.ts';
 import {
   FolderSource,
   formatManifestProblem,
+  formatPosition,
   formatOmitted,
   groupResources,
   withStandIns,
@@ -15,7 +17,7 @@ import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { listNameProblems } from './desired/named-servers.ts';
 import { SavedRoutes } from './saved-routes.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
-import { describeRejection } from './validate-routes.ts';
+import type { SwitchProblem } from './switch-report.ts';
 
 export interface FolderStateSourceOptions extends Omit<FolderSourceOptions, 'lastGood'> {
   /** Where the objects are saved, so that a restart with a broken file loses none. */
@@ -85,22 +87,30 @@ export class FolderStateSource implements DesiredStateSource {
     this.#translation = undefined;
   }
 
-  problems({ refusals, names }: DesiredSwitchState): readonly string[] {
+  problems({ refusals, names }: DesiredSwitchState): readonly SwitchProblem[] {
     if (this.#state === undefined) return [];
     const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
+    const plain = (message: string): SwitchProblem => ({ message });
     return [
-      ...(error === undefined ? [] : [formatErrorForPeople(error)]),
-      ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map(
-        formatManifestProblem,
-      ),
-      ...formatOmitted({ ...omitted, note: 0 }),
+      ...(error === undefined ? [] : [plain(formatErrorForPeople(error))]),
+      ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map((problem) => ({
+        location: formatPosition(problem),
+        object: problem.object && formatObjectRef(problem.object),
+        message: problem.message,
+      })),
+      ...formatOmitted({ ...omitted, note: 0 }).map(plain),
       ...(heldRemovals === 0
         ? []
-        : [`The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`]),
-      ...[...refusals, ...(this.#translation?.shadowed ?? [])].map((rejection) => {
-        const { where, message } = describeRejection(rejection, objects);
-        return `${where}: ${message}`;
-      }),
+        : [
+            plain(`The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`),
+          ]),
+      ...[...refusals, ...(this.#translation?.shadowed ?? [])].map(
+        ({ path, reason, message, ...rejection }) => {
+          const object = formatObjectRef(rejection.object);
+          const position = objects.get(object)?.locate(path);
+          return { location: position && formatPosition(position), object, reason, message };
+        },
+      ),
       ...listNameProblems(names),
     ];
   }

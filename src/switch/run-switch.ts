@@ -309,7 +309,7 @@ class SwitchAgent implements RunningSwitch {
     } catch (error) {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
       const problems = desired === undefined ? [] : this.#source.problems(desired);
-      this.#reporter.noteReconcile(desired, false, [...problems, formatErrorForPeople(error)]);
+      this.#reporter.noteReconcile(desired, false, [...problems, { message: formatErrorForPeople(error) }]);
       await unlessSilent(() => this.#reconciler.startAsBefore());
     }
   }

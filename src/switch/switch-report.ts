@@ -46,6 +46,21 @@ export interface SwitchReport {
     readonly expiresAt: string;
   }[];
   readonly problems: readonly string[];
+  /** The same problems in their parts. Release 0.3.0 lacks them. */
+  readonly causes?: readonly SwitchProblem[] | undefined;
+}
+
+export interface SwitchProblem {
+  /** `FILE:LINE:COLUMN` */
+  readonly location?: string | undefined;
+  /** Such as `HTTPRoute shop/web`. */
+  readonly object?: string | undefined;
+  readonly reason?: string | undefined;
+  readonly message: string;
+}
+
+export function formatSwitchProblem({ location, object, message }: SwitchProblem): string {
+  return [location, object, message].filter((part) => part !== undefined).join(': ');
 }
 
 /** Joins the counters of HAProxy with the names of what they count. */
@@ -123,6 +138,16 @@ export const reportFormat: StoredFormat<SwitchReport> = {
     oldWorkers: number,
     certificates: list(object({ secret: text, startsAt: text, expiresAt: text })),
     problems: list(text),
+    causes: optional(
+      list(
+        object<SwitchProblem>({
+          location: optional(text),
+          object: optional(text),
+          reason: optional(text),
+          message: text,
+        }),
+      ),
+    ),
   }),
   fallback: 'The status of the L7 switch is unknown until it writes one that can be read.',
 };

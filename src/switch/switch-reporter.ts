@@ -1,12 +1,20 @@
 import { X509Certificate } from 'node:crypto';
-import { isLvsError, isSameList, type Clock, type Logger } from '../base/index.ts';
+import { isEqualJson, isLvsError, type Clock, type Logger } from '../base/index.ts';
 import type { Responses } from '../overview/index.ts';
 import { warnUnusable } from '../runtime/index.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
 import type { Watchdog } from './haproxy/watchdog.ts';
 import { RecentResponses } from './recent-responses.ts';
-import { findFullLimits, nameCounters, readReport, writeReport, type SwitchReport } from './switch-report.ts';
+import {
+  findFullLimits,
+  formatSwitchProblem,
+  nameCounters,
+  readReport,
+  writeReport,
+  type SwitchProblem,
+  type SwitchReport,
+} from './switch-report.ts';
 
 export interface SwitchReporterOptions {
   readonly stateDirectory: string;
@@ -27,7 +35,7 @@ export class SwitchReporter {
   #desired: DesiredSwitchState | undefined;
   /** Whether HAProxy has had all routes at least once. After that, it can lack only later changes. */
   #hasServed = false;
-  #problems: readonly string[] = [];
+  #problems: readonly SwitchProblem[] = [];
   #full: readonly string[] = [];
   #logged = new Set<string>();
   #last: SwitchReport | undefined;
@@ -61,8 +69,12 @@ export class SwitchReporter {
    * @param desired undefined if the reconcile failed before computing it
    * @param isDone whether HAProxy has the desired state
    */
-  noteReconcile(desired: DesiredSwitchState | undefined, isDone: boolean, problems: readonly string[]): void {
-    const isNews = (isDone && !this.#hasServed) || !isSameList(problems, this.#problems);
+  noteReconcile(
+    desired: DesiredSwitchState | undefined,
+    isDone: boolean,
+    problems: readonly SwitchProblem[],
+  ): void {
+    const isNews = (isDone && !this.#hasServed) || !isEqualJson(problems, this.#problems);
     // The counters of thousands of backends take long to read, and the next change would wait for them.
     if (isNews || desired === undefined || !isLarge(desired)) this.#writtenMs = Number.NEGATIVE_INFINITY;
     this.#desired = desired ?? this.#desired;
@@ -93,7 +105,7 @@ export class SwitchReporter {
         const format = (time: string) => new Date(time).toISOString();
         return { secret, startsAt: format(validFrom), expiresAt: format(validTo) };
       }),
-      problems: [...this.#problems, ...this.#full],
+      ...this.#listProblems(),
     };
   }
 
@@ -118,7 +130,7 @@ export class SwitchReporter {
     this.#recent.add(report, this.#writtenMs);
     this.#log();
     try {
-      writeReport(stateDirectory, { ...report, problems: [...this.#problems, ...this.#full] });
+      writeReport(stateDirectory, { ...report, ...this.#listProblems() });
       this.#isFailing = false;
     } catch (error) {
       if (!this.#isFailing) logger.warn('the status was not saved', { error });
@@ -126,8 +138,13 @@ export class SwitchReporter {
     }
   }
 
+  #listProblems(): Pick<SwitchReport, 'problems' | 'causes'> {
+    const causes = [...this.#problems, ...this.#full.map((message) => ({ message }))];
+    return { problems: causes.map(formatSwitchProblem), causes };
+  }
+
   #log(): void {
-    const problems = [...this.#problems, ...this.#full];
+    const { problems } = this.#listProblems();
     for (const text of problems) if (!this.#logged.has(text)) this.#options.logger.error(text);
     this.#logged = new Set(problems);
   }

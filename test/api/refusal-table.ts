@@ -94,8 +94,8 @@ export const refusals: readonly RefusalRow[] = [
     'UnknownField: spec.weight is not a field here; known fields are addresses, addressFamilies, ' +
       'missingAddresses, ' +
       'shareAddressesWith, ports, portGrouping, scheduler, schedulerFlags, forwarding, persistence, onePacket, ' +
-      'sourceRanges, healthCheck, onFailure, quorum, expectedUp, sorryServer, panicThresholdPercent, ' +
-      'slowStart, drain, weightPolicy',
+      'sourceRanges, whenUnavailable, healthCheck, onFailure, quorum, expectedUp, sorryServer, panicThresholdPercent, ' +
+      'slowStart, ignoredClientFaults, drain, weightPolicy',
   ],
   [
     'a firewall mark',

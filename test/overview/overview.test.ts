@@ -79,22 +79,23 @@ describe('live figures in an overview of statuses', () => {
     const service = refOf('VirtualService', 'web.gateway');
     const listener = (port: string, state: string, reason: string) => ({ name: port, port, state, reason });
     const plain = listener('80/HTTP', 'Ready', 'Accepted');
-    const problems = ['http-80', 'tls-443'].flatMap((name) => [
-      {
+    const problems = [
+      { service, object: service, reason: 'NoneUp' },
+      ...['tls-443', 'http-80'].map((name) => ({
         service,
-        object: service,
-        reason: 'NoneUp',
-        message: `TCP 192.0.2.10:${name.split('-')[1]}: 0 of 2 are up.`,
-      },
-      { service, object: refOf('RealServer', `web.gateway.${name}.switches`), reason: 'ConnectionRefused' },
-    ]);
+        object: refOf('RealServer', `web.gateway.${name}.switches`),
+        reason: 'ConnectionRefused',
+      })),
+    ];
     const countWith = (...listeners: readonly object[]) => {
       const gateway = serviceOf('Gateway', 'web', { object, virtualServices: [service.name], listeners });
       return withStats(overviewOf({ services: [gateway] }), [statsOf('a', { problems })]).problems.length;
     };
     const without = listener('443/HTTPS', 'NotReady', 'InvalidCertificateRef');
     assert.equal(countWith(plain, without), 2);
-    assert.equal(countWith(plain, without, listener('443/HTTPS', 'Ready', 'Accepted')), 4);
+    assert.equal(countWith(plain, without, listener('443/HTTPS', 'Ready', 'Accepted')), 3);
+    problems.pop();
+    assert.equal(countWith(plain, without), 0, 'only the closed port fails');
   });
 
   it('leave out other namespaces, and tell a problem of two directors once', () => {

@@ -7,6 +7,7 @@ import { FolderStateSource } from '../../src/switch/folder-state-source.ts';
 import { file, objectText, realServer, virtualService } from '../kernel/director-objects.ts';
 import { backend, backendRef, httpRoute } from '../kernel/switch-objects.ts';
 import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { formatSwitchProblem } from '../../src/switch/switch-report.ts';
 
 const to = (name: string) => ({ backendRefs: [backendRef(name)] });
 const at = (value: string, more: object) => ({ matches: [{ path: { value } }], ...more });
@@ -47,7 +48,7 @@ function changesAfter(...versions: readonly string[]) {
     routes: describeRoutes(desired)
       .filter((line) => !before.includes(line))
       .map((line) => line.replace('port 80 ', '')),
-    problems: source.problems(desired),
+    problems: source.problems(desired).map(formatSwitchProblem),
   };
 }
 

@@ -33,7 +33,7 @@ export function parseWith<Schema extends z.ZodType>(
   const { issues } = result.error;
   const isTooLong = (issue: z.core.$ZodIssue) => issue.code === 'too_big' && issue.origin === 'array';
   for (const issue of [...issues.filter(isTooLong), ...issues]) {
-    for (const problem of problemsOfIssue(issue)) {
+    for (const problem of problemsOfIssue(issue, valueAt(value, issue.path))) {
       // An integer that is far out of range fails several checks with the same message.
       problems.set(JSON.stringify([problem.path, problem.message]), problem);
     }
@@ -61,7 +61,7 @@ export function problem(path: FieldPath, message: string, reason: string): Field
   return { path, message: `${path.length === 0 ? 'the object' : formatFieldPath(path)} ${message}`, reason };
 }
 
-function problemsOfIssue(issue: z.core.$ZodIssue): readonly FieldProblem[] {
+function problemsOfIssue(issue: z.core.$ZodIssue, input: unknown): readonly FieldProblem[] {
   const path = issue.path.map((step) => (typeof step === 'number' ? step : String(step)));
   if (issue.code === 'unrecognized_keys') {
     // `fields` writes one line per key.
@@ -70,11 +70,18 @@ function problemsOfIssue(issue: z.core.$ZodIssue): readonly FieldProblem[] {
       problem([...path, key], messages[index] ?? issue.message, 'UnknownField'),
     );
   }
-  const reason = issue.message.startsWith('is required') ? 'MissingField' : 'InvalidValue';
-  const isText = issue.code === 'invalid_type' && issue.expected === 'string';
-  const unquoted = isText ? /, not (\d+|true|false)$/.exec(issue.message)?.[1] : undefined;
-  const advice = unquoted === undefined ? '' : ` (put it in quotes: "${unquoted}")`;
-  return [problem(path, issue.message + advice, reason)];
+  const reason = input === undefined && issue.code !== 'custom' ? 'MissingField' : 'InvalidValue';
+  const expected = issue.code === 'invalid_type' ? issue.expected : undefined;
+  const found = problem(path, issue.message, reason);
+  const isUnwantedText = typeof input === 'string' && (expected === 'boolean' || expected === 'number');
+  return [isUnwantedText ? { ...found, expected } : found];
+}
+
+function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce<unknown>(
+    (node, step) => (typeof node === 'object' && node !== null ? Reflect.get(node, step) : undefined),
+    value,
+  );
 }
 
 /** Returns a copy of the value without the fields that the issues report as unknown, or undefined if there are none. */
@@ -83,10 +90,7 @@ function withoutUnknownFields(value: unknown, issues: readonly z.core.$ZodIssue[
   if (unknown.length === 0) return undefined;
   const copy = structuredClone(value);
   for (const issue of unknown) {
-    const parent = issue.path.reduce<unknown>(
-      (node, step) => (typeof node === 'object' && node !== null ? Reflect.get(node, step) : undefined),
-      copy,
-    );
+    const parent = valueAt(copy, issue.path);
     if (typeof parent !== 'object' || parent === null) continue;
     for (const key of issue.keys) Reflect.deleteProperty(parent, key);
   }

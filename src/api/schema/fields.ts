@@ -22,6 +22,7 @@ import { describeValue } from './describe-value.ts';
 interface Misfit {
   readonly code?: string | undefined;
   readonly input?: unknown;
+  readonly expected?: unknown;
   readonly keys?: readonly string[];
   /** The problems of an invalid map key. */
   readonly issues?: readonly { readonly message?: string }[];
@@ -38,7 +39,7 @@ export function fields<Shape extends z.ZodRawShape>(
   return z.strictObject(shape, {
     error: (misfit: Misfit) => {
       if (misfit.code !== 'unrecognized_keys')
-        return desired('a mapping of fields', misfit.input) + describeForm(shape, misfit.input);
+        return desired('a mapping of fields', misfit) + describeForm(shape, misfit.input);
       return unknownFieldMessages(misfit.keys ?? [], Object.keys(shape), hints).join('\n');
     },
   });
@@ -82,13 +83,13 @@ function unknownFieldMessages(
  * they may be one version apart. The API server prunes fields that its CRD does not define.
  */
 export function lenientFields<Shape extends z.ZodRawShape>(shape: Shape) {
-  return z.object(shape, { error: (misfit: Misfit) => desired('a mapping of fields', misfit.input) });
+  return z.object(shape, { error: (misfit: Misfit) => desired('a mapping of fields', misfit) });
 }
 
 /** An integer within inclusive limits. @param advise says what to write instead of a wrong value, if it knows */
 export function integer(minimum: number, maximum: number, advise?: (input: unknown) => string | undefined) {
   const error = ({ input }: Misfit) =>
-    [desired(`a whole number from ${minimum} to ${maximum}`, input), advise?.(input)]
+    [desired(`a whole number from ${minimum} to ${maximum}`, { input }), advise?.(input)]
       .filter(Boolean)
       .join('; ');
   return z.int({ error }).min(minimum, { error }).max(maximum, { error });
@@ -96,12 +97,12 @@ export function integer(minimum: number, maximum: number, advise?: (input: unkno
 
 /** A number within inclusive limits. */
 export function decimal(minimum: number, maximum: number) {
-  const error = (misfit: Misfit) => desired(`a number from ${minimum} to ${maximum}`, misfit.input);
+  const error = (misfit: Misfit) => desired(`a number from ${minimum} to ${maximum}`, misfit);
   return z.number({ error }).min(minimum, { error }).max(maximum, { error });
 }
 
 export function flag() {
-  return z.boolean({ error: (misfit: Misfit) => desired('true or false', misfit.input) });
+  return z.boolean({ error: (misfit: Misfit) => desired('true or false', misfit) });
 }
 
 /** A string enum. Its error message suggests the nearest value. */
@@ -110,7 +111,7 @@ export function choice<const Words extends readonly [string, ...string[]]>(words
     error: (misfit: Misfit) => {
       const nearest = typeof misfit.input === 'string' ? nearestWord(misfit.input, words) : undefined;
       const suggestion = nearest === undefined ? '' : `; did you mean "${nearest}"?`;
-      return `${desired(`one of ${words.join(', ')}`, misfit.input)}${suggestion}`;
+      return `${desired(`one of ${words.join(', ')}`, misfit)}${suggestion}`;
     },
   });
 }
@@ -120,7 +121,7 @@ export const formKey = 'x-lvs-form';
 
 /** A string that matches a pattern. `what` describes the format to users. */
 export function text(what: string, pattern: RegExp, maxLength: number) {
-  const error = (misfit: Misfit) => desired(what, misfit.input);
+  const error = (misfit: Misfit) => desired(what, misfit);
   return z
     .string({ error })
     .max(maxLength, { error })
@@ -152,7 +153,7 @@ export function namespaceOrAll() {
 
 /** Human-readable text, which may contain any characters. */
 export function words(what: string, maxLength: number) {
-  const error = (misfit: Misfit) => desired(`${what}, at most ${maxLength} characters`, misfit.input);
+  const error = (misfit: Misfit) => desired(`${what}, at most ${maxLength} characters`, misfit);
   return z
     .string({ error })
     .max(maxLength, { error })
@@ -164,7 +165,7 @@ export function timestamp() {
   const what = 'a time such as 2026-01-31T12:00:00Z';
   return text(what, /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/, 64)
     .refine((written) => Number.isFinite(Date.parse(written)), {
-      error: (misfit: Misfit) => desired(what, misfit.input),
+      error: (misfit: Misfit) => desired(what, misfit),
     })
     .meta({ [formKey]: what, format: 'date-time' });
 }
@@ -181,7 +182,7 @@ export function textMap<Key extends z.ZodType<string, string>, Value extends z.Z
   const error = (misfit: Misfit) =>
     misfit.code === 'invalid_key'
       ? (misfit.issues?.[0]?.message ?? 'is not an allowed key')
-      : desired('a mapping of text to text', misfit.input);
+      : desired('a mapping of text to text', misfit);
   return z
     .record(key, value, { error })
     .refine((map) => Object.keys(map).length <= maxProperties, {
@@ -217,7 +218,7 @@ function limitedList<Element extends z.ZodType>(element: Element, minimum: numbe
   const error = (misfit: Misfit) =>
     Array.isArray(misfit.input)
       ? `must have ${minimum} to ${maximum} entries, not ${misfit.input.length}`
-      : desired('a list', misfit.input) +
+      : desired('a list', misfit) +
         (misfit.input === undefined ? '' : '; write [ … ], or begin each entry with "- "');
   return z.array(element, { error }).min(minimum, { error }).max(maximum, { error });
 }
@@ -242,7 +243,7 @@ export function ipRange() {
 }
 
 function addressText<Parsed>(what: string, parse: (text: string) => Parsed, rule: string) {
-  const error = (misfit: Misfit) => desired(what, misfit.input);
+  const error = (misfit: Misfit) => desired(what, misfit);
   return z
     .string({ error })
     .max(maxAddressTextLength, { error })
@@ -258,6 +259,9 @@ function addressText<Parsed>(what: string, parse: (text: string) => Parsed, rule
     });
 }
 
-function desired(what: string, input: unknown): string {
-  return input === undefined ? `is required: ${what}` : `must be ${what}, not ${describeValue(input)}`;
+function desired(what: string, { input, expected }: Misfit): string {
+  if (input === undefined) return `is required: ${what}`;
+  const isBare = typeof input === 'boolean' || (Number.isSafeInteger(input) && Number(input) >= 0);
+  const advice = expected === 'string' && isBare ? ` (put it in quotes: "${JSON.stringify(input)}")` : '';
+  return `must be ${what}, not ${describeValue(input)}${advice}`;
 }

@@ -8,6 +8,8 @@ export type FieldPath = readonly (string | number)[];
 export interface FieldProblem extends Problem {
   /** The offending field, which may also be a missing or an unknown one. */
   readonly path: FieldPath;
+  /** Set if the field has a text, and needs a `boolean` or a `number` instead. */
+  readonly expected?: string;
 }
 
 /** `spec.ports[0].port`; keys that are not plain words are quoted: `metadata.labels["a/b"]`. */

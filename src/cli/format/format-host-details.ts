@@ -81,10 +81,7 @@ function formatWeights({ object, weights }: DirectorStatus['virtualServices'][nu
   return (
     [
       `Weights of ${objectKey(object)}: ${policy} (${reason})`,
-      wrap(
-        message.replace(/^Weights: (.)/, (_all, first: string) => first.toUpperCase()),
-        '  ',
-      ),
+      wrap(message, '  '),
       ...(shown.length === 0 ? [] : [wrap(shown.join(' '), '  ')]),
     ].join('\n') + more(shown.length, count)
   );

@@ -23,7 +23,7 @@ type Limits = typeof shortLimits;
  */
 export function formatStatus(overview: Overview, isWide: boolean, details: readonly string[] = []): string {
   const limits = isWide ? noLimits : shortLimits;
-  const groups = groupProblems(overview.problems);
+  const groups = groupProblems(overview);
   const sections = [
     formatHeadline(overview, groups),
     ...groups.map((group) => formatGroup(group, limits)),

@@ -1,5 +1,5 @@
 import { formatObjectRef } from '../../api/index.ts';
-import type { ReportedProblem } from '../../overview/index.ts';
+import type { Overview, ReportedProblem } from '../../overview/index.ts';
 
 /** The problems of one reason, and those that follow from them. */
 export interface ProblemGroup {
@@ -23,14 +23,17 @@ const ofChecks: ReadonlySet<string> = new Set([
 ]);
 
 /** Groups problems so that one cause is told once, however many services it affects. Errors come first. */
-export function groupProblems(problems: readonly ReportedProblem[]): readonly ProblemGroup[] {
+export function groupProblems({ problems, services }: Overview): readonly ProblemGroup[] {
+  const directorsOf = new Map(services.map(({ object, directors }) => [formatObjectRef(object), directors]));
   const byService = Map.groupBy(problems, ({ service }) => service && formatObjectRef(service));
   const general = byService.get(undefined) ?? [];
-  const causeOf = ({ reason, message, service }: ReportedProblem): ReportedProblem | undefined => {
+  const causeOf = ({ reason, service }: ReportedProblem): ReportedProblem | undefined => {
     if (reason === 'NotReconciled') return general.find((one) => one.reason === 'ControllerSilent');
     if (ofDirectors.has(reason)) {
-      const words = message.split(/[\s,:]+|\.(?: |$)/);
-      return general.find(({ object }) => object?.kind === 'Director' && words.includes(object.name));
+      const own = (service && directorsOf.get(formatObjectRef(service))) ?? [];
+      const isServing = (name: string): boolean =>
+        own.some((one) => one.name === name && one.state === 'Ready');
+      return general.find(({ object }) => object?.kind === 'Director' && !isServing(object.name));
     }
     if (!ofChecks.has(reason) || service === undefined) return undefined;
     return byService

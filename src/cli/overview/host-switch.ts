@@ -15,6 +15,7 @@ import {
   readReport,
   switchFolderOf,
   type ListenerStats,
+  type SwitchProblem,
   type SwitchReport,
 } from '../../switch/index.ts';
 import { isSwitchWell } from '../format/format-switch-status.ts';
@@ -67,8 +68,8 @@ export async function withSwitch(
       ...problems,
       ...all.flatMap(listFailing),
       // The director reads the same files, and reports their syntax errors too.
-      ...report.problems
-        .map((text) => parseProblem(text, all))
+      ...(report.causes ?? report.problems.map(parseEarlierProblem))
+        .map((cause) => describeProblem(cause, all))
         .filter(
           ({ location }) =>
             location === undefined || !overview.problems.some((one) => one.location === location),
@@ -155,15 +156,20 @@ function listFailing({ object: service, realServers = [] }: ServiceOverview): re
     }));
 }
 
-/** The status of an L7 switch has each problem as one text: `FILE:LINE:COLUMN: OBJECT: MESSAGE`, or a part of that. */
-function parseProblem(text: string, services: readonly ServiceOverview[]): ReportedProblem {
-  const [, location, name = '', message = text] =
+/** Release 0.3.0 has each problem only as one text: `FILE:LINE:COLUMN: OBJECT: MESSAGE`, or a part of that. */
+function parseEarlierProblem(text: string): SwitchProblem {
+  const [, location, object, message = text] =
     /^(?:(.+?:\d+:\d+): )?(?:([A-Z]\w+ [\w.-]+\/[\w.-]+): )?(.*)$/s.exec(text) ?? [];
+  return { location, object, message, reason: message.endsWith(shadowedAdvice) ? 'Shadowed' : undefined };
+}
+
+function describeProblem(cause: SwitchProblem, services: readonly ServiceOverview[]): ReportedProblem {
+  const { location, object: name = '', message } = cause;
   const owner = services.find(
     ({ object, routes = [] }) =>
       formatObjectRef(object) === name || routes.some((route) => formatObjectRef(route.object) === name),
   );
   const object = parseObjectRef(name);
-  const reason = message.endsWith(shadowedAdvice) ? 'Shadowed' : 'SwitchProblem';
+  const reason = cause.reason === 'Shadowed' ? cause.reason : 'SwitchProblem';
   return { severity: 'warning', object, service: owner?.object, location, reason, message };
 }

@@ -38,6 +38,7 @@ async function ask(folder: string, question: string, relay?: (part: string) => v
     const line = await askControlSocket(file, question, take);
     if (isFigures) return { line };
     const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
+    // Only a release from before `stats` says this.
     return problem.includes('version')
       ? { reason: 'Unsupported', cause: 'it runs an older version and needs a restart' }
       : { reason: 'NotRunning', cause: problem };

@@ -11,8 +11,13 @@ import { asModel, fieldsOf, textOf } from '../read-fields.ts';
  */
 export type CertificateReport = ReadonlyMap<string, string>;
 
-/** The end of a problem that leaves the listener in service. */
+/** Release 0.3.0 has no `lastGoodName`, and writes and expects this end of a problem instead. */
 export const lastGoodInUse = 'Its last good certificate is in use.';
+
+/** Returns the report key that exists while a Secret has a problem, and its last good certificate is in use. */
+export function lastGoodName(key: string): string {
+  return `${key} LastGood`;
+}
 
 /** Returns the report key of a ConfigMap with CA certificates. @param key `namespace/name` */
 export function caCertificatesName(key: string): string {
@@ -91,8 +96,14 @@ function namespaceOf(secret: string): string {
 export function parseCertificateReport(object: KubeObject, logger: Pick<Logger, 'warn'>): CertificateReport {
   const { metadata, data } = asModel<V1ConfigMap>(object);
   const decoded = decodeDocument(certificateReportFormat, textOf(fieldsOf(data)[entry]) ?? '{}');
-  if (decoded.ok) return new Map(Object.entries(decoded.value));
+  if (decoded.ok) return withLastGoodKeys(Object.entries(decoded.value));
   const name = `${entry} in ConfigMap ${objectKey(metadata)}`;
   warnUnusable(logger, `${name} ${decoded.reason}. ${certificateReportFormat.fallback}`);
   return new Map();
+}
+
+/** Completes a report of release 0.3.0 or earlier. */
+function withLastGoodKeys(entries: readonly (readonly [string, string])[]): CertificateReport {
+  const kept = entries.filter(([, problem]) => problem.endsWith(lastGoodInUse));
+  return new Map([...entries, ...kept.map(([key]) => [lastGoodName(key), ''] as const)]);
 }

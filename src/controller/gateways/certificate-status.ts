@@ -1,7 +1,7 @@
 import { objectKey } from '../../base/index.ts';
 import {
   caCertificatesName,
-  lastGoodInUse,
+  lastGoodName,
   listenerName,
   type CertificateReport,
   type GatewayListener,
@@ -132,13 +132,11 @@ function checkServed(
   const { listener, ingresses } = attached;
   if (!endsTls(listener) || isUnused(gateway, attached, rights)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
+  const isUsable = (secret: string): boolean =>
+    report.get(secret) === '' || report.get(lastGoodName(secret)) !== undefined;
   // The events of each Ingress report the problems of its own Secrets.
   const hasOthers =
-    (ingresses?.passed?.size ?? 0) > 0 ||
-    [...(ingresses?.secrets.keys() ?? [])].some((secret) => {
-      const problem = report.get(secret);
-      return problem === '' || problem?.endsWith(lastGoodInUse) === true;
-    });
+    (ingresses?.passed?.size ?? 0) > 0 || [...(ingresses?.secrets.keys() ?? [])].some(isUsable);
   if (refs.length === 0 && !hasOthers) {
     const message = 'No Ingress has a usable certificate yet.';
     return { status: 'False', reason: 'InvalidCertificateRef', message, isWithout: true };
@@ -151,6 +149,6 @@ function checkServed(
   const worst = troubles.find(({ status }) => status === 'False') ?? troubles[0];
   if (worst === undefined) return undefined;
   const message = [...new Set(troubles.map((trouble) => trouble.message))].join(' ');
-  const missing = troubles.filter((trouble) => !trouble.message.endsWith(lastGoodInUse));
-  return { ...worst, message, isWithout: missing.length === refs.length && !hasOthers };
+  const hasOwn = refs.some((ref) => ref.kind !== 'invalid' && isUsable(ref.secret));
+  return { ...worst, message, isWithout: !hasOwn && !hasOthers };
 }

@@ -5,6 +5,7 @@ import {
   gatewayController,
   remarksOnAppProtocols,
   shadowedAdvice,
+  shadowedType,
   type Attachment,
   type Backend,
   type ServedRoute,
@@ -62,6 +63,9 @@ export function routeParents(
         ...remarksOnAppProtocols(route.kind, backends),
       ]),
       ...partiallyInvalidConditions(refused),
+      ...(isShadowed(parent) && !refused.isAll
+        ? [holds(shadowedType, shadowedType, 'Older routes have all its clients.')]
+        : []),
       ...(hasClients(parent)
         ? backendsReadyConditions(
             readiness,
@@ -80,6 +84,10 @@ export function routeParents(
     };
   });
   return [...others, ...own];
+}
+
+function isShadowed(parent: EvaluatedParent): boolean {
+  return !hasClients(parent) && hasClients({ ...parent, winners: new Map() });
 }
 
 function hasClients({ attachment, winners }: EvaluatedParent): boolean {

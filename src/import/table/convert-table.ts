@@ -13,6 +13,7 @@ import { makePoolObjects } from './pool-objects.ts';
 import { adaptToHost } from './running-host.ts';
 import { makeServiceObjects } from './service-objects.ts';
 import type { Table } from './table.ts';
+import type { FittedChecks } from './fit-check.ts';
 
 /**
  * Returns the objects that give the same IPVS table, and that `validate` accepts together.
@@ -25,8 +26,9 @@ export function convertTable(written: Table, input: ImportInput): ImportResult {
     ({ ip }) => ip,
   );
   const directors = table.director?.configuration.failover?.directors ?? [];
+  const checks: FittedChecks = new Map();
   const fitted = table.services.map((service) =>
-    noteLocalServers(fitService(service, vips, input.target), directors),
+    noteLocalServers(fitService(service, vips, input.target, checks), directors),
   );
   const services = mergeServices(fitted.filter(({ addresses }) => addresses.length > 0));
   const naming = {

@@ -25,22 +25,28 @@ const userInfo = /(?:\/\/[^/]*|^[^?:]*:[^?]*)@/;
  * Returns the nearest check that our API accepts, without the fields that have their default.
  * @param serverPort the port that is probed by default, if there is only one
  */
-export function fitCheck({ at, spec }: TableCheck, serverPort: number | undefined, notes: Note[]): Check {
+export function fitCheck(
+  { at, spec }: TableCheck,
+  serverPort: number | undefined,
+  notes: Note[],
+  known: FittedChecks,
+): Check {
   const written = { ...spec, port: spec.port === serverPort ? undefined : spec.port };
   const key = JSON.stringify(written);
-  if (latest?.key !== key) {
-    const found: Adjustment[] = [];
-    latest = { key, check: simplify({ ...written, ...fitNumbers(spec, found) }, found), found };
-  }
-  for (const [makeNote, message] of latest.found) notes.push(makeNote(at, message));
-  return latest.check;
+  const found: Adjustment[] = [];
+  const fitted = known.get(key) ?? {
+    check: simplify({ ...written, ...fitNumbers(spec, found) }, found),
+    found,
+  };
+  known.set(key, fitted);
+  for (const [makeNote, message] of fitted.found) notes.push(makeNote(at, message));
+  return fitted.check;
 }
 
 type Adjustment = readonly [makeNote: typeof changed, message: string];
 
-/** The servers of a service mostly have the same check, and parsing it for each would take most of the time. */
-let latest:
-  { readonly key: string; readonly check: Check; readonly found: readonly Adjustment[] } | undefined;
+/** The results of one import. Most servers have the same check, and parsing it for each would take most of the time. */
+export type FittedChecks = Map<string, { readonly check: Check; readonly found: readonly Adjustment[] }>;
 
 function simplify(check: Check, found: Adjustment[]): Check {
   const type = healthCheckTypes.find((name) => check[name] !== undefined) ?? 'tcp';

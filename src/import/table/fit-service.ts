@@ -3,7 +3,7 @@ import { ipFamily, type IpAddress } from '../../base/index.ts';
 import { reservedReason } from '../../plan/index.ts';
 import type { ImportInput, Written } from '../importer.ts';
 import { changed, dropped, isLoss, remark, sourceError, type Note } from '../notes.ts';
-import { fitCheck } from './fit-check.ts';
+import { fitCheck, type FittedChecks } from './fit-check.ts';
 import type { TableDestination, TableForwarding, TablePort, TableServer, TableService } from './table.ts';
 
 const maxWeight = 1000;
@@ -30,6 +30,7 @@ export function fitService(
   service: TableService,
   vips: ServicesByVip,
   target: ImportInput['target'],
+  checks: FittedChecks,
 ): FittedService {
   const notes = [...service.notes];
   const { at } = service;
@@ -87,7 +88,7 @@ export function fitService(
     isGrouped: service.isGrouped === true || hasAllPorts,
     onePacket: service.onePacket === true && canSplit,
     quorum: scaleQuorum(service.quorum, scale),
-    servers: servers.map((server) => fitServer(server, fitted, scale, notes)),
+    servers: servers.map((server) => fitServer(server, fitted, { scale, checks }, notes)),
     sorryServer:
       sorryServer !== undefined && isUsable(sorryServer, 'sorry server')
         ? fitDestination(sorryServer, fitted)
@@ -189,7 +190,12 @@ function fitForwarding({ method, tunnel }: TableForwarding): TableForwarding {
   return { method, tunnel: { type: tunnel?.type, port: tunnel?.port, checksum } };
 }
 
-function fitServer(server: TableServer, service: TableService, scale: number, notes: Note[]): FittedServer {
+function fitServer(
+  server: TableServer,
+  service: TableService,
+  { scale, checks }: { readonly scale: number; readonly checks: FittedChecks },
+  notes: Note[],
+): FittedServer {
   const destination = fitDestination(server, service);
   const [first, second] = service.ports;
   const port =
@@ -208,7 +214,7 @@ function fitServer(server: TableServer, service: TableService, scale: number, no
     weight: scaleWeight(server.weight, scale),
     upperThreshold: upper || undefined,
     lowerThreshold: lower || undefined,
-    healthCheck: server.check && fitCheck(server.check, isSameProtocol ? port : undefined, notes),
+    healthCheck: server.check && fitCheck(server.check, isSameProtocol ? port : undefined, notes, checks),
   };
 }
 

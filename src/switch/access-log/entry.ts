@@ -1,6 +1,6 @@
 import { tryParseNumber, type IpAddress } from '../../base/index.ts';
 import { hasExternalAuth } from '../configuration/external-auth.ts';
-import type { LogLine } from '../configuration/log-format.ts';
+import { drainedTag, type LogLine } from '../configuration/log-format.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import { findCause, type Reason } from './reasons.ts';
@@ -27,7 +27,11 @@ export function describeRequest(
   const tag = line.target?.split('@')[1] ?? '';
   const rule = names?.rules.get(tag) ?? earlierRules?.get(tag);
   const { lines = [] } = backend ?? {};
-  const cause = findCause(line, / string "(.*)\\n"$/.exec(lines.at(-1) ?? '')?.[1], hasExternalAuth(lines));
+  const cause = findCause(line, {
+    ownResponse: / string "(.*)\\n"$/.exec(lines.at(-1) ?? '')?.[1],
+    hasAuth: hasExternalAuth(lines),
+    isDrained: lines.includes(drainedTag),
+  });
   // HAProxy notes 400 or 503 for a client that has left before any response.
   const isAbandoned = cause?.reason === 'ClientClosed' && line.responseMs === undefined;
   return {

@@ -39,15 +39,18 @@ export interface Cause {
   readonly detail?: string | undefined;
 }
 
-/**
- * Returns undefined if the server's response has reached the client, and is no error.
- * @param ownResponse the text with which the backend responds itself
- * @param hasAuth whether the backend asks an authorization server
- */
+interface BackendFacts {
+  /** The text with which it responds itself. */
+  readonly ownResponse: string | undefined;
+  /** Whether it asks an authorization server. */
+  readonly hasAuth: boolean;
+  readonly isDrained: boolean;
+}
+
+/** Returns undefined if the server's response has reached the client, and is no error. */
 export function findCause(
   line: LogLine,
-  ownResponse: string | undefined,
-  hasAuth = false,
+  { ownResponse, hasAuth, isDrained }: BackendFacts,
 ): Cause | undefined {
   const { termination = '--', slot, serverError = '', clientError = 'Success' } = line;
   const status = Number(line.status ?? 0);
@@ -56,7 +59,7 @@ export function findCause(
     if (status < 500) return { reason: 'Filter' };
     if (hasAuth) return { reason: 'AuthorizationFailed' };
     return {
-      reason: ownResponse?.includes('drained') ? 'NoReadyServer' : 'InvalidBackend',
+      reason: isDrained ? 'NoReadyServer' : 'InvalidBackend',
       detail: ownResponse,
     };
   }

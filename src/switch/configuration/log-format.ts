@@ -104,3 +104,6 @@ export function findLogPort(configuration: string): number | undefined {
   const port = /^ {2}log 127\.0\.0\.1:(\d+) /m.exec(configuration)?.[1];
   return port === undefined ? undefined : Number(port);
 }
+
+/** A line of the backend that responds for drained servers. Its status does not tell it from an invalid gRPC backend. */
+export const drainedTag = '# NoReadyServer';

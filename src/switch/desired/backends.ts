@@ -6,6 +6,7 @@ import {
   type ObjectRef,
   type Passwords,
 } from '../../api/index.ts';
+import { drainedTag } from '../configuration/log-format.ts';
 import {
   formatAllowedConnections,
   formatAllowedRequests,
@@ -266,7 +267,10 @@ function shareRequests(
     .map(({ backend }) => ({ backend, weight: 0 }));
   if (serving.length > 0) return [...serving, ...kept];
   return weighed.length > 0
-    ? [{ backend: answer(503, 'All servers of this route are drained.', cors), weight: 1 }, ...kept]
+    ? [
+        { backend: answer(503, 'All servers of this route are drained.', [drainedTag, ...cors]), weight: 1 },
+        ...kept,
+      ]
     : [{ backend: answer(missing, 'This route has no backend.', cors), weight: 1 }, ...kept];
 }
 

@@ -40,8 +40,13 @@ export function backendNameOf({ object, port }: Pick<NameUse, 'object' | 'port'>
 }
 
 /** Names the backend in each problem. */
-export function listNameProblems(names: readonly NameUse[]): readonly string[] {
-  return names.flatMap((use) => describeProblem(use, use.missed.join(', ')) ?? []);
+export function listNameProblems(
+  names: readonly NameUse[],
+): readonly { readonly object: string; readonly message: string }[] {
+  return names.flatMap((use) => {
+    const message = describeProblem(use, use.missed.join(', '));
+    return message === undefined ? [] : { object: formatUser(use), message };
+  });
 }
 
 /** Tells the controller of backends without any server. It lists no addresses, which may differ between lookups. */
@@ -49,15 +54,19 @@ export function reportNameProblems(names: readonly NameUse[]): readonly (readonl
   return names.flatMap((use) => {
     const problem =
       use.missed.length === use.addresses?.length ? describeProblem(use, 'an address') : undefined;
-    return problem === undefined ? [] : [[dnsBackendName(use.object, use.port), problem] as const];
+    return problem === undefined
+      ? []
+      : [[dnsBackendName(use.object, use.port), `${formatUser(use)}: ${problem}`] as const];
   });
 }
+
+const formatUser = ({ object }: NameUse): string => `${object.kind} ${objectKey(object)}`;
 
 function describeProblem(
   { name, addresses, object, port, missed }: NameUse,
   what: string,
 ): string | undefined {
-  const start = `${object.kind} ${objectKey(object)}: ${name} resolves to`;
+  const start = `${name} resolves to`;
   if (missed.length === 0) return addresses?.length === 0 ? `${start} no address.` : undefined;
   return (
     `${start} ${what}, which namespace ${object.namespace} may not use on port ${port}. A server must lie in the ` +

@@ -16,7 +16,8 @@ import type {
 import type { ServerAddress, WrittenCheck } from './server-choice.ts';
 
 /** The objects that an L7 switch serves. `cluster` fills this from watches, and `folder` from manifests. */
-export interface SwitchWorld extends Pick<BackendWorld, 'service' | 'tlsPoliciesOf'>, CertificateRights {
+export interface SwitchWorld
+  extends Pick<BackendWorld, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
   readonly ports: readonly BoundPort[];
   /** Whether directors replace client addresses, unless a Gateway asks for DR or TUN. @default false */
   readonly hasSourceNat?: boolean;

@@ -45,8 +45,12 @@ export function listIngresses({
         'error',
         `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
       );
-    const { routes, problems } = translateIngress(ingress, found.gateway, found.permissions);
-    return { resource, routes, problems: problems.map((problem) => ingressProblem(resource, problem)) };
+    const { routes, problems, ofAnnotations } = translateIngress(ingress, found.gateway, found.permissions);
+    return {
+      resource,
+      routes,
+      problems: problems.map((problem) => ingressProblem(resource, problem, ofAnnotations?.has(problem))),
+    };
   });
 }
 
@@ -54,9 +58,10 @@ export function listIngresses({
 export function ingressProblem(
   resource: IngressResource,
   { reason, message, severity: given }: Problem & { readonly severity?: Rejection['severity'] },
+  isOfAnnotation = false,
 ): Rejection {
   const severity = given ?? (isServedDespite({ reason }) ? 'warning' : 'error');
-  const path = message.includes('The annotation ') ? ['metadata', 'annotations'] : ['spec'];
+  const path = isOfAnnotation ? ['metadata', 'annotations'] : ['spec'];
   return { object: objectRefOf(resource), path, severity, reason, message };
 }
 

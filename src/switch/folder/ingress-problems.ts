@@ -33,7 +33,12 @@ export function findIngressProblems(
     const { problems: ofGateway = [], secrets = [] } = reports.get(objectKey(resource.metadata)) ?? {};
     const ofBackends = routes
       .flatMap((route) => findBackends(route, world))
-      .flatMap((backend) => checkBackend(backend, world));
+      .flatMap((backend) =>
+        checkBackend(backend, world).map((problem) => ({
+          ...problem,
+          isOfLogin: backend.ref.isShared === false,
+        })),
+      );
     const ofSecrets = secrets.flatMap((secret) => {
       const rejected = rejectedCertificates.get(secret);
       if (rejected === undefined && world.certificate(secret) !== undefined) return [];
@@ -49,7 +54,7 @@ export function findIngressProblems(
     return [
       ...problems,
       ...[...ofGateway, ...ofBackends, ...ofSecrets, ...ofPasswords].map((one) =>
-        ingressProblem(resource, one),
+        ingressProblem(resource, one, 'isOfLogin' in one && one.isOfLogin === true),
       ),
     ];
   });

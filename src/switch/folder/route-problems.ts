@@ -156,20 +156,14 @@ function checkFilters(filters: readonly HttpRouteFilter[], owner: FieldPath): re
 export function checkBackend(backend: Backend, world: FolderWorld): readonly RouteObjectProblem[] {
   const { ref } = backend;
   const { addresses = [] } = world.records.realServers.get(objectKey(ref))?.spec ?? {};
-  if (backend.kind === 'invalid')
-    return [
-      backend.reason === 'RefNotPermitted'
-        ? {
-            ...backend,
-            path: ['namespace'],
-            message: backend.message.replace('use Service', 'use RealServer'),
-          }
-        : world.service(ref.namespace, ref.name)?.externalName !== undefined
-          ? backend
-          : ref.needsTls === true || ref.portName !== undefined
-            ? { ...backend, message: backend.message.replace('Service', 'RealServer') }
-            : explainMissing(ref, world),
-    ];
+  if (backend.kind === 'invalid') {
+    if (backend.reason === 'RefNotPermitted') return [{ ...backend, path: ['namespace'] }];
+    const isExplained =
+      world.service(ref.namespace, ref.name)?.externalName !== undefined ||
+      ref.needsTls === true ||
+      ref.portName !== undefined;
+    return [isExplained ? backend : explainMissing(ref, world)];
+  }
   const problems = addresses.flatMap(
     (ip) => world.refusalOf(ref.namespace, { ip, port: backend.port.port }) ?? [],
   );

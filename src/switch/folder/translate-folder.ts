@@ -216,6 +216,7 @@ function makeWorld(
   const routes = Map.groupBy(parents, ({ key }) => key);
   const refusalOf = createRejectionOf(input, ports);
   return {
+    backendKind: 'RealServer',
     records,
     ports,
     labelsOf,
