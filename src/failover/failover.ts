@@ -28,7 +28,7 @@ export interface FailoverState extends ElectionState {
   /** Whether no other director replies, so that none can take over. */
   readonly isAlone: boolean;
   /** Whether another director holds the same VIPs because the two miss each other's adverts (split brain). */
-  readonly hasRival: boolean;
+  readonly hasSplitBrain: boolean;
   /** The VIPs that another director should hold, and for which no host replies. */
   readonly unheld: readonly VipBinding[];
   /** The VIPs that no director is allowed to hold. */
@@ -84,7 +84,7 @@ export class Failover {
   readonly #syncFilter: SyncFilter;
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
   #isBehind = false;
-  #hasRival = false;
+  #hasSplitBrain = false;
 
   /** @throws LvsError LVS_CONFIG_INVALID if keepalived cannot use the state directory */
   constructor(options: FailoverOptions) {
@@ -171,7 +171,7 @@ export class Failover {
     if (loopbackVips.length === 0) return undefined;
     return {
       loopbackVips,
-      heldVips: this.#hasRival
+      heldVips: this.#hasSplitBrain
         ? []
         : this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])),
       livePeers: [...(this.#options.peers?.heard('LS').keys() ?? [])].toSorted(),
@@ -205,31 +205,22 @@ export class Failover {
    */
   reconcile(ability: Ability): FailoverState | undefined {
     const election = this.#election;
-    this.vips.advanceHandover();
-    this.#routed.prepare(ability.routedVips);
-    const failure = attempt(() => this.#reconcileKeepalived(ability));
-    const state = election.observe(ability);
-    const unweighed = this.sharesAddresses ? attempt(() => election.writeWeights(ability)) : undefined;
-    const problem = failure ?? unweighed ?? this.#findProblem();
+    // The election comes first, because routed VIPs, connections and probes all follow its result.
+    const { state, problem } = this.#runElection(ability);
     const nowMs = this.#options.clock.monotonicMs();
     this.#adverts.keep(this.packetRules.rules, nowMs);
-    // Without a working election, no other director is known to serve the routed VIPs.
-    const routedMaster = problem === undefined ? this.#routed.findMaster(this.vips.lastObserved) : undefined;
-    this.#routed.reconcile(ability.routedVips ?? [], routedMaster, nowMs);
-    const hasTurned = election.observeGroups();
-    // The relay must keep working while sync does not.
-    const relayProblem = attempt(() => this.#relayConnections(hasTurned, nowMs));
-    const syncProblem = attempt(() => this.#synchronize()) ?? relayProblem;
+    this.#announceRouted(ability, problem === undefined, nowMs);
+    const syncProblem = this.#shareConnections(nowMs);
     this.probes.holders.watch(problem === undefined && state.isDecided ? election.listHeldElsewhere() : []);
     if (!this.sharesAddresses && problem === undefined) return this.#describeOnlyDirector();
     this.#lifetimes.renew(election.groups, nowMs);
     this.#lifetimes.restore(ability.hasLink);
-    this.#hasRival = this.probes.detectSplitBrain(nowMs);
+    this.#hasSplitBrain = this.probes.detectSplitBrain(nowMs);
     return {
       ...state,
       isOwner: this.isOwner,
       isAlone: election.observeIsolation(nowMs),
-      hasRival: this.#hasRival,
+      hasSplitBrain: this.#hasSplitBrain,
       unheld: this.probes.holders.unheld,
       unassigned: this.#router.policy.listUnassigned(this.vips.all),
       gatewayAddresses: this.#options.configuration.gatewayAddresses,
@@ -249,6 +240,30 @@ export class Failover {
 
   get #needsElection(): boolean {
     return this.vips.size > 0 || this.#router.electsRoutedMaster;
+  }
+
+  #runElection(ability: Ability): { readonly state: ElectionState; readonly problem: LvsError | undefined } {
+    // These two decide which addresses and instances keepalived gets.
+    this.vips.advanceHandover();
+    this.#routed.prepare(ability.routedVips);
+    const failure = attempt(() => this.#reconcileKeepalived(ability));
+    // The priorities depend on what this director is seen to hold.
+    const state = this.#election.observe(ability);
+    const unweighed = this.sharesAddresses ? attempt(() => this.#election.writeWeights(ability)) : undefined;
+    return { state, problem: failure ?? unweighed ?? this.#findProblem() };
+  }
+
+  /** Without a working election, no other director is known to serve the routed VIPs. */
+  #announceRouted({ routedVips = [] }: Ability, hasElection: boolean, nowMs: number): void {
+    const master = hasElection ? this.#routed.findMaster(this.vips.lastObserved) : undefined;
+    this.#routed.reconcile(routedVips, master, nowMs);
+  }
+
+  /** Relay and sync both need the current groups, and each must keep working while the other does not. */
+  #shareConnections(nowMs: number): LvsError | undefined {
+    const hasTurned = this.#election.observeGroups();
+    const relayProblem = attempt(() => this.#relayConnections(hasTurned, nowMs));
+    return attempt(() => this.#synchronize()) ?? relayProblem;
   }
 
   #findProblem(): LvsError | undefined {
@@ -320,7 +335,7 @@ const onlyDirector: Omit<FailoverState, 'groups'> = {
   isDecided: true,
   hasLeft: false,
   heldUnheard: [],
-  hasRival: false,
+  hasSplitBrain: false,
   unheld: [],
   unassigned: [],
   gatewayAddresses: [],

@@ -81,13 +81,13 @@ export interface Link {
   answeredVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string>;
   /** Probes whether these neighbours are still reachable. An unreachable one leaves `answeredVips` after 3 seconds. */
   probeNeighbours(bindings: readonly VipBinding[]): void;
-  /** Probes for duplicates of addresses that this host has bound. `claimedVips` has the replies a moment later. */
-  askForRivals(bindings: readonly VipBinding[]): void;
+  /** Probes for duplicates of addresses that this host has bound. `receiveClaims` has the replies a moment later. */
+  probeDuplicates(bindings: readonly VipBinding[]): void;
   /**
    * Returns the addresses that other hosts have claimed since the last call, each with the host's hardware address. The
    * first call starts listening.
    */
-  claimedVips(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
+  receiveClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
   observeNeighbours(): readonly Neighbour[];
   /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
   listUnresolved(): readonly IpAddress[];
@@ -203,8 +203,8 @@ export function openLink(options: LinkOptions = {}): Link {
     answeredVips: (bindings) => routes.listNeighbours(bindings),
     probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
     keepPassingRoutes: (route) => routes.keepPassingRoutes(route),
-    askForRivals: (bindings) => announcer.ask(bindings, routes.listLinks()),
-    claimedVips: (isOurs) => {
+    probeDuplicates: (bindings) => announcer.ask(bindings, routes.listLinks()),
+    receiveClaims: (isOurs) => {
       const heard = claims.read(isOurs);
       return heard.size === 0 ? heard : claimsOfOthers(heard, routes.listLinks());
     },

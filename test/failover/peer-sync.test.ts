@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultFailover, parseDirectorConfiguration } from '../../src/api/index.ts';
 import { warnOfSettings } from '../../src/failover/keepalived/setting-warnings.ts';
-import { SyncWatch } from '../../src/failover/connections/sync-watch.ts';
+import { SyncMonitor } from '../../src/failover/connections/sync-monitor.ts';
 import { encodeSyncMessage, readOpenConnection } from '../../src/ipvs/index.ts';
 import { HeardRecord } from '../../src/peers/heard-record.ts';
 import { decodeMessage, encodeMessage, isSameSession } from '../../src/peers/index.ts';
@@ -59,7 +59,7 @@ describe('the connection table', () => {
 
 describe('a master', () => {
   const record = new HeardRecord();
-  const resendsIn = (watch: SyncWatch, beats: number, session?: number): number =>
+  const resendsIn = (watch: SyncMonitor, beats: number, session?: number): number =>
     Array.from({ length: beats }).filter(() => {
       if (session !== undefined) {
         const bytes = Buffer.from(encodeMessage({ syncId: 7, session, entries: [] }));
@@ -70,7 +70,7 @@ describe('a master', () => {
     }).length;
 
   it('sends its table twice to a director that is new, has restarted or was away', () => {
-    const watch = new SyncWatch();
+    const watch = new SyncMonitor();
     const steps = [[20], [40, 1], [2], [40, 1], [40, 2], [5], [40, 2]];
     assert.deepEqual(
       steps.map(([beats, session]) => resendsIn(watch, beats, session)),
@@ -79,14 +79,14 @@ describe('a master', () => {
   });
 
   it('sends no second copy to a director that has fallen silent', () => {
-    const watch = new SyncWatch();
+    const watch = new SyncMonitor();
     assert.deepEqual([resendsIn(watch, 2, 3), resendsIn(watch, 40)], [1, 0]);
   });
 });
 
 describe('a backup', () => {
   it('reports the port on which it hears nothing, but not the time in which it was master', () => {
-    const watch = new SyncWatch();
+    const watch = new SyncMonitor();
     for (let beat = 0; beat < 50; beat++) watch.beat(beat >= 40);
     assert.equal(watch.findProblem('eth0', true), undefined);
     watch.beat(true);

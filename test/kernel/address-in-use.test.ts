@@ -77,13 +77,13 @@ suite('a host that claims an address which the director holds', () => {
     const vips = [network.vip4(9), network.vip6(9)];
     const isOurs = (ip: string): boolean => vips.includes(ip);
     link.bindVips(vips.map(bindingOf));
-    assert.equal(link.claimedVips(isOurs).size, 0);
+    assert.equal(link.receiveClaims(isOurs).size, 0);
     const rival = openLinkOn(network.client);
     try {
       rival.bindVips(vips.map(bindingOf));
       const heard = new Map<string, string>();
       await until('both claims are heard', () => {
-        for (const [ip, hardwareAddress] of link.claimedVips(isOurs)) heard.set(ip, hardwareAddress);
+        for (const [ip, hardwareAddress] of link.receiveClaims(isOurs)) heard.set(ip, hardwareAddress);
         return heard.size === 2;
       });
       const client = await hardwareAddressOf(network.client);

@@ -35,7 +35,7 @@ interface Holder {
  * that a repair is immediate. All times are monotonic, in milliseconds.
  */
 export class AddressConflicts {
-  readonly #link: Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>;
+  readonly #link: Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>;
   readonly #isAsking: boolean;
   readonly #observeNeighbours: Link['observeNeighbours'];
   readonly #inquiries = new Map<string, Inquiry>();
@@ -53,7 +53,7 @@ export class AddressConflicts {
 
   /** @param isAsking if false, VIPs are bound without a probe, and are probed only after another host claims them */
   constructor(
-    link: Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>,
+    link: Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>,
     isAsking = true,
     observeNeighbours: Link['observeNeighbours'] = () => [],
   ) {
@@ -158,7 +158,7 @@ export class AddressConflicts {
 
   /** Collects the claims of other hosts, and probes again for addresses that were in use. Call it once a second. */
   check(nowMs: number): void {
-    const heard = this.#link.claimedVips((ip) => this.#bound.get(ip)?.announce === true);
+    const heard = this.#link.receiveClaims((ip) => this.#bound.get(ip)?.announce === true);
     const claims = new Map(
       [...this.#claims].filter(([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < claimMs),
     );
@@ -168,7 +168,7 @@ export class AddressConflicts {
     }
     if (!isSameMap(hardwareAddresses(claims), hardwareAddresses(this.#claims))) this.#changes++;
     this.#claims = claims;
-    this.#askForRivals(nowMs);
+    this.#probeDuplicates(nowMs);
     const due = [...this.#taken.values()].filter(({ heardMs }) => nowMs - heardMs >= recheckMs);
     this.#freed = this.#inquire(
       due.map(({ binding }) => binding),
@@ -182,7 +182,7 @@ export class AddressConflicts {
     return announce && (bound === undefined || (isDual === true && !bound.announce));
   }
 
-  #askForRivals(nowMs: number): void {
+  #probeDuplicates(nowMs: number): void {
     if (this.#unasked.length === 0 && nowMs - this.#rivalsAskedMs >= rivalsEveryMs) {
       this.#rivalsAskedMs = nowMs;
       const held = this.#isAsking
@@ -193,7 +193,7 @@ export class AddressConflicts {
     if (this.#unasked.length === 0) return;
     const asked = this.#unasked.slice(0, probesPerCheck);
     this.#unasked = this.#unasked.slice(probesPerCheck);
-    this.#link.askForRivals(asked.filter(({ vip }) => this.#bound.has(vip)));
+    this.#link.probeDuplicates(asked.filter(({ vip }) => this.#bound.has(vip)));
   }
 
   /** Sends, repeats and evaluates probes. @returns the addresses for which no other host replied in time */

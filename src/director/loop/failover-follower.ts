@@ -128,9 +128,9 @@ export class FailoverFollower implements Follower {
       });
     if (problem !== undefined && problem.message !== before?.problem?.message)
       logger.error('the VRRP election does not work', { error: problem });
-    if (state.hasRival && before?.hasRival !== true)
+    if (state.hasSplitBrain && before?.hasSplitBrain !== true)
       logger.error('another director has the virtual addresses too (split brain); check that VRRP passes');
-    if (!state.hasRival && before?.hasRival === true) logger.info('the split brain has ended');
+    if (!state.hasSplitBrain && before?.hasSplitBrain === true) logger.info('the split brain has ended');
     for (const { virtualRouterId, isOwner, vips } of groups) {
       const last = before?.groups.find((group) => group.virtualRouterId === virtualRouterId);
       if (isOwner === (last?.isOwner ?? false)) continue;
@@ -166,7 +166,7 @@ function describe(state: SharingState | undefined): string | undefined {
     JSON.stringify([
       state.groups,
       state.isAlone,
-      state.hasRival,
+      state.hasSplitBrain,
       state.unheld,
       state.unassigned,
       state.deadVrrpDevice,

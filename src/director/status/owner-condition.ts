@@ -39,7 +39,7 @@ export function describeOwner(
 function describeMaster(failover: SharingState, contested: ReconcileResult['contested']): ReasonAndMessage {
   const own = formatVips(failover.groups.flatMap((group) => (group.isOwner ? group.vips : [])));
   const gateways = listContestedGateways({ contested, failover });
-  if (failover.hasRival)
+  if (failover.hasSplitBrain)
     return [
       'TwoOwners',
       `Another director has some of these addresses, too: ${own}. ` +

@@ -19,7 +19,7 @@ import {
   type Peers,
 } from '../../peers/index.ts';
 import type { SourceNatSync } from './source-nat-sync.ts';
-import { SyncWatch } from './sync-watch.ts';
+import { SyncMonitor } from './sync-monitor.ts';
 import { TableResend } from './table-resend.ts';
 
 /** This many IPv6 connections fit the smallest MTU. */
@@ -56,7 +56,7 @@ export interface SyncRole {
 export class SyncSession {
   readonly #options: SyncSessionOptions;
   readonly #session = randomInt(2 ** 32);
-  readonly #watch = new SyncWatch();
+  readonly #watch = new SyncMonitor();
   readonly #resend: TableResend;
   #socket: SyncSocket;
   /** Listens on the kernel's port until one datagram arrives, because that port may carry thousands per second. */

@@ -1,16 +1,16 @@
 import type { Clock, IpAddress } from '../../base/index.ts';
 import type { Link, VipBinding } from '../../host-network/index.ts';
 import type { Election } from './election.ts';
-import { HolderWatch } from './holder-watch.ts';
-import { RivalWatch } from './rival-watch.ts';
+import { HolderMonitor } from './holder-monitor.ts';
+import { SplitBrainDetector } from './split-brain-detector.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
 import { listAddresses } from '../vrrp/vrrp-instances.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-type ProbeLink = Pick<Link, 'askForVips' | 'answeredVips' | 'askForRivals' | 'claimedVips'>;
+type ProbeLink = Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>;
 
 /** The kind of host that holds an address. It is `Unknown` where directors cannot be told from foreign hosts. */
-type Holder = 'Director' | 'Unknown' | 'Stranger';
+type Holder = 'Director' | 'Unknown' | 'Foreign';
 type Claim = readonly [vip: IpAddress, hardwareAddress: string];
 
 interface ProbeOptions {
@@ -26,13 +26,13 @@ interface ProbeOptions {
 /** Duplicate address detection among directors. It reports only foreign hosts; the rest concerns the election. */
 export class SharedProbes implements ProbeLink {
   readonly #options: ProbeOptions;
-  readonly #rivals: RivalWatch;
-  readonly holders: HolderWatch;
+  readonly #splitBrain: SplitBrainDetector;
+  readonly holders: HolderMonitor;
 
   constructor(options: ProbeOptions) {
     this.#options = options;
-    this.#rivals = new RivalWatch(options.link);
-    this.holders = new HolderWatch(options.link);
+    this.#splitBrain = new SplitBrainDetector(options.link);
+    this.holders = new HolderMonitor(options.link);
   }
 
   /** The other directors are probed too, so that their MAC addresses are known when the replies arrive. */
@@ -45,50 +45,56 @@ export class SharedProbes implements ProbeLink {
     const holders = this.#options.link.answeredVips(bindings);
     if (holders.size === 0) return holders;
     const recognize = this.#recognizeDirectors();
-    const strangers = new Map<VipBinding, string>();
+    const foreign = new Map<VipBinding, string>();
     for (const [binding, holder] of holders) {
-      if (recognize([binding.vip, holder], binding.device) === 'Stranger') strangers.set(binding, holder);
+      if (recognize([binding.vip, holder], binding.device) === 'Foreign') foreign.set(binding, holder);
       else this.#options.router.joining.noteHeld(binding.vip);
     }
-    return strangers;
+    return foreign;
   }
 
   /** VIPs on another director are not probed, because their master would reply. */
-  askForRivals(bindings: readonly VipBinding[]): void {
-    this.#options.link.askForRivals(bindings.filter(({ vip }) => !this.#options.election.isElsewhere(vip)));
+  probeDuplicates(bindings: readonly VipBinding[]): void {
+    this.#options.link.probeDuplicates(
+      bindings.filter(({ vip }) => !this.#options.election.isElsewhere(vip)),
+    );
   }
 
-  claimedVips(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
+  /**
+   * Each claim can be received only once, so this also passes it to the monitors, and ends the handover of its VIP.
+   * @returns the claims of foreign hosts
+   */
+  receiveClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
     const { router, vips, election, link, clock } = this.#options;
     const { handover, policy } = router;
     // Conflicts over a VIP on another director are that director's concern.
     const isHere = (ip: IpAddress): boolean => isOurs(ip) && !election.isElsewhere(ip);
     const isWatched = (ip: IpAddress): boolean => isHere(ip) || (election.isOwner && policy.isGateway(ip));
-    const heard = link.claimedVips((ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip));
-    this.holders.hear(heard.keys(), clock.monotonicMs());
+    const heard = link.receiveClaims((ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip));
+    this.holders.receive(heard.keys(), clock.monotonicMs());
     // A claim on a VIP in handover means that another director has been elected for it.
     handover.end(handover.bindings.filter(({ vip }) => heard.has(vip) && vips.has(vip)));
-    const strangers = this.#findStrangers([...heard].filter(([ip]) => isWatched(ip)));
-    return new Map(strangers.filter(([ip]) => isHere(ip)));
+    const foreign = this.#findForeign([...heard].filter(([ip]) => isWatched(ip)));
+    return new Map(foreign.filter(([ip]) => isHere(ip)));
   }
 
   /** Whether another director holds the same VIPs. Call it once a second. */
   detectSplitBrain(nowMs: number): boolean {
-    if (this.#options.election.isOwner) this.#rivals.patrol(this, nowMs);
-    return this.#rivals.hasRival(this, nowMs);
+    if (this.#options.election.isOwner) this.#splitBrain.probe(this, nowMs);
+    return this.#splitBrain.hasSplitBrain(this, nowMs);
   }
 
-  /** Passes the claims that may be a director's to the `RivalWatch`. @returns those of foreign hosts */
-  #findStrangers(claims: readonly Claim[]): readonly Claim[] {
+  /** Passes the claims that may be a director's to the `SplitBrainDetector`. @returns those of foreign hosts */
+  #findForeign(claims: readonly Claim[]): readonly Claim[] {
     const { clock, hasProxy } = this.#options;
     const recognize = claims.length === 0 ? undefined : this.#recognizeDirectors();
     const classified = claims
       .map((claim) => ({ vip: claim[0], hardwareAddress: claim[1], holder: recognize?.(claim) }))
-      .filter(({ vip, holder }) => holder === 'Director' || !hasProxy || !this.#rivals.isPatrolled(vip));
-    const known = classified.filter(({ holder }) => holder === 'Stranger');
-    const found = this.#rivals.hear(
+      .filter(({ vip, holder }) => holder === 'Director' || !hasProxy || !this.#splitBrain.isProbed(vip));
+    const known = classified.filter(({ holder }) => holder === 'Foreign');
+    const found = this.#splitBrain.receive(
       classified
-        .filter(({ holder }) => holder !== 'Stranger')
+        .filter(({ holder }) => holder !== 'Foreign')
         .map(({ holder, ...claim }) => ({ ...claim, isDirector: holder === 'Director' })),
       claims.length > 0 && this.canRecognize,
       clock.monotonicMs(),
@@ -105,9 +111,9 @@ export class SharedProbes implements ProbeLink {
     );
     const own = this.#vrrpDevice;
     return ([vip, hardwareAddress], device = devices.get(vip)) => {
-      if (!router.policy.isShared(vip) && !router.policy.isGateway(vip)) return 'Stranger';
+      if (!router.policy.isShared(vip) && !router.policy.isGateway(vip)) return 'Foreign';
       if (directors.has(hardwareAddress)) return 'Director';
-      return device === own ? 'Stranger' : 'Unknown';
+      return device === own ? 'Foreign' : 'Unknown';
     };
   }
 

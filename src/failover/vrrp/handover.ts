@@ -23,8 +23,8 @@ type HandoverLink = Pick<
   | 'releaseVips'
   | 'removeAddresses'
   | 'limitVips'
-  | 'askForRivals'
-  | 'claimedVips'
+  | 'probeDuplicates'
+  | 'receiveClaims'
 >;
 
 /**
@@ -141,14 +141,14 @@ export class Handover {
     const own = bindings.filter(this.#observe());
     this.begin(own);
     // The first call starts to listen.
-    if (own.length > 0) this.#link.claimedVips(() => false);
+    if (own.length > 0) this.#link.receiveClaims(() => false);
     stopKeepalived();
     if (own.length === 0) return;
     this.#awaitRemoval(own);
     block(answerMs);
-    this.#link.askForRivals(own);
+    this.#link.probeDuplicates(own);
     block(answerMs);
-    const claims = this.#link.claimedVips((ip) => this.has(ip));
+    const claims = this.#link.receiveClaims((ip) => this.has(ip));
     this.#link.bindVips(own.filter(({ vip }) => !claims.has(vip)));
     this.end(own);
   }

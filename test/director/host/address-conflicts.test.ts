@@ -23,13 +23,13 @@ class Neighbours {
       }),
     );
   /** Hosts that still have what they once claimed answer. */
-  askForRivals = (bindings: readonly VipBinding[]): void => {
+  probeDuplicates = (bindings: readonly VipBinding[]): void => {
     for (const { vip } of bindings) {
       const owner = this.owners.get(vip);
       if (owner !== undefined) this.claims.set(vip, owner);
     }
   };
-  claimedVips = (isOurs: (address: IpAddress) => boolean): ReadonlyMap<IpAddress, string> => {
+  receiveClaims = (isOurs: (address: IpAddress) => boolean): ReadonlyMap<IpAddress, string> => {
     const heard = new Map([...this.claims].filter(([address]) => isOurs(address)));
     this.claims.clear();
     return heard;

@@ -184,9 +184,9 @@ it('an idle loop publishes a change of the election', async (t) => {
     unheld: [],
     unassigned: [],
     heldUnheard: [],
-    hasRival: true,
+    hasSplitBrain: true,
   }));
-  assert.equal((await converge()).published.failover?.hasRival, true);
+  assert.equal((await converge()).published.failover?.hasSplitBrain, true);
 });
 
 it('an idle loop publishes a change of BGP', async (t) => {

@@ -8,7 +8,7 @@ const deafBeats = 10;
 const resendBeats = [1, 15];
 
 /** Tracks which ports are heard, and decides when a director needs the whole connection table. */
-export class SyncWatch {
+export class SyncMonitor {
   #beat = 0;
   /** The beat in which a director last appeared. */
   #appeared = Number.NEGATIVE_INFINITY;

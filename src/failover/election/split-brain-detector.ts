@@ -5,7 +5,7 @@ import type { Link, VipBinding } from '../../host-network/index.ts';
 const provenMs = 5000;
 const askMs = 2000;
 const forgetMs = 5000;
-const patrolMs = 5000;
+const probeMs = 5000;
 
 export interface Claim {
   readonly vip: IpAddress;
@@ -29,15 +29,15 @@ interface HeardClaim extends Claim {
  * In a split brain, the other director takes all VIPs. A host that keeps claiming some is therefore a foreign host if
  * no director claims a VIP on the interface where directors can be recognised.
  */
-export class RivalWatch {
-  readonly #link: Pick<Link, 'askForRivals' | 'announceVips'>;
+export class SplitBrainDetector {
+  readonly #link: Pick<Link, 'probeDuplicates' | 'announceVips'>;
   readonly #claims = new Map<IpAddress, HeardClaim>();
   #askedMs = Number.NEGATIVE_INFINITY;
-  #patrolledMs = Number.NEGATIVE_INFINITY;
-  #patrolled: readonly VipBinding[] = [];
+  #probedMs = Number.NEGATIVE_INFINITY;
+  #probed: readonly VipBinding[] = [];
   #listenedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: Pick<Link, 'askForRivals' | 'announceVips'>) {
+  constructor(link: Pick<Link, 'probeDuplicates' | 'announceVips'>) {
     this.#link = link;
   }
 
@@ -46,7 +46,7 @@ export class RivalWatch {
    * @param canRecognize whether this director has a VIP on the interface where directors can be recognised
    * @returns the claims of foreign hosts
    */
-  hear(claims: readonly Claim[], canRecognize: boolean, nowMs: number): readonly Claim[] {
+  receive(claims: readonly Claim[], canRecognize: boolean, nowMs: number): readonly Claim[] {
     this.#listenedMs = nowMs;
     for (const claim of claims) {
       const { sinceMs = nowMs } = this.#claims.get(claim.vip) ?? {};
@@ -60,7 +60,7 @@ export class RivalWatch {
    * Whether there is a split brain. Call it once a second.
    * @param own this director's VIPs, which are read lazily because that costs system calls
    */
-  hasRival(
+  hasSplitBrain(
     own: { readonly ownBindings: readonly VipBinding[]; readonly canRecognize: boolean },
     nowMs: number,
   ): boolean {
@@ -74,7 +74,7 @@ export class RivalWatch {
       if (!open.some((binding) => binding.vip === vip)) this.#claims.delete(vip);
     if (open.length > 0 && nowMs - this.#askedMs >= askMs) {
       this.#askedMs = nowMs;
-      this.#link.askForRivals(open);
+      this.#link.probeDuplicates(open);
     }
     return [...this.#claims.values()].some(
       ({ vip, isDirector }) => this.#isProven(vip) && (isDirector || !own.canRecognize),
@@ -85,16 +85,16 @@ export class RivalWatch {
    * Probes one address on each interface. The director that became master last has heard no announcement, and would
    * otherwise learn of the split brain only from the slow round through all VIPs. Call it once a second on a master.
    */
-  patrol(own: { readonly ownBindings: readonly VipBinding[] }, nowMs: number): void {
-    if (this.#claims.size > 0 || nowMs - this.#patrolledMs < patrolMs) return;
-    this.#patrolledMs = nowMs;
-    this.#patrolled = [...new Map(own.ownBindings.map((one) => [one.device, one])).values()];
-    this.#link.askForRivals(this.#patrolled);
+  probe(own: { readonly ownBindings: readonly VipBinding[] }, nowMs: number): void {
+    if (this.#claims.size > 0 || nowMs - this.#probedMs < probeMs) return;
+    this.#probedMs = nowMs;
+    this.#probed = [...new Map(own.ownBindings.map((one) => [one.device, one])).values()];
+    this.#link.probeDuplicates(this.#probed);
   }
 
-  /** Whether a claim of this address may be the reply to `patrol`. */
-  isPatrolled(ip: IpAddress): boolean {
-    return this.#listenedMs <= this.#patrolledMs && this.#patrolled.some(({ vip }) => vip === ip);
+  /** Whether a claim of this address may be the reply to `probe`. */
+  isProbed(ip: IpAddress): boolean {
+    return this.#listenedMs <= this.#probedMs && this.#probed.some(({ vip }) => vip === ip);
   }
 
   #announceFree(claimed: readonly VipBinding[]): void {

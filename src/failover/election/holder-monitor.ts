@@ -1,7 +1,7 @@
 import type { IpAddress } from '../../base/index.ts';
 import type { Link, VipBinding } from '../../host-network/index.ts';
 
-type ProbingLink = Pick<Link, 'askForRivals' | 'askForVips' | 'answeredVips'>;
+type ProbingLink = Pick<Link, 'probeDuplicates' | 'askForVips' | 'answeredVips'>;
 
 interface Watched {
   readonly binding: VipBinding;
@@ -22,7 +22,7 @@ const probesPerRound = 64;
  * Finds the shared VIPs that no host holds. Adverts show a backup that there is a master, but not which VIPs it has: it
  * may lack a manifest, have rejected it, or be on another VLAN. So the backup probes the VIPs as a client would.
  */
-export class HolderWatch {
+export class HolderMonitor {
   readonly #link: ProbingLink;
   #watched = new Map<IpAddress, Watched>();
   readonly #pending = new Set<Watched>();
@@ -56,7 +56,7 @@ export class HolderWatch {
   }
 
   /** Evaluates the last probes and sends the next. Call it once a second. @param claimed what other hosts have claimed */
-  hear(claimed: Iterable<IpAddress>, nowMs: number): void {
+  receive(claimed: Iterable<IpAddress>, nowMs: number): void {
     for (const vip of claimed) this.#noteHeld(vip, nowMs);
     if (nowMs - this.#askedMs < answerMs) return;
     this.#askedMs = nowMs;
@@ -72,7 +72,7 @@ export class HolderWatch {
     // A probe without a sender leaves nothing in the neighbour table. Some switches drop it, so the kernel's own
     // address resolution has the last word.
     const trusted = due.flatMap(({ binding, misses }) => (misses === 0 ? [binding] : []));
-    if (trusted.length > 0) this.#link.askForRivals(trusted);
+    if (trusted.length > 0) this.#link.probeDuplicates(trusted);
     if (trusted.length < due.length) this.#link.askForVips(doubted(due));
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { parseIpAddress, type IpAddress } from '../../src/base/index.ts';
-import { HolderWatch } from '../../src/failover/election/holder-watch.ts';
+import { HolderMonitor } from '../../src/failover/election/holder-monitor.ts';
 import type { VipBinding } from '../../src/host-network/index.ts';
 
 /** A backup with this many VIPs, all of which the master holds at first. */
@@ -15,8 +15,8 @@ function watchVips(count: number, { dropsProbes = false } = {}) {
   const replies: IpAddress[] = [];
   const sent = { probes: 0, resolutions: 0 };
   const answering = (asked: readonly VipBinding[]) => asked.filter(({ vip }) => held.has(vip));
-  const watch = new HolderWatch({
-    askForRivals: (asked) => {
+  const watch = new HolderMonitor({
+    probeDuplicates: (asked) => {
       sent.probes += asked.length;
       if (!dropsProbes) replies.push(...answering(asked).map(({ vip }) => vip));
     },
@@ -29,7 +29,7 @@ function watchVips(count: number, { dropsProbes = false } = {}) {
     const reported = new Set<IpAddress>();
     for (let n = 0; n < seconds; n++) {
       watch.watch(bindings);
-      watch.hear(replies.splice(0), (nowMs += 1000));
+      watch.receive(replies.splice(0), (nowMs += 1000));
       for (const { vip } of watch.unheld) reported.add(vip);
     }
     return [...reported];
