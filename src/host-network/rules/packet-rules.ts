@@ -81,12 +81,16 @@ export function hasTrait(rules: PacketRules, trait: Trait): boolean {
 /** Whether both sets of rules treat every packet alike. */
 export function isSamePacketRules(a: PacketRules, b: PacketRules): boolean {
   const [one, other] = [indexRules(a), indexRules(b)];
-  return (
-    one.byAddress?.size === other.byAddress?.size &&
-    isEqualJson(one.host, other.host) &&
-    listChangedAddresses(a, b).length === 0
-  );
+  const [mine, theirs] = [one.byAddress, other.byAddress];
+  if (mine?.size !== theirs?.size || !isEqualJson(one.host, other.host)) return false;
+  if (mine === undefined || theirs === undefined || equalMaps.get(mine)?.has(theirs) === true) return true;
+  if (listChangedAddresses(a, b).length > 0) return false;
+  equalMaps.set(mine, (equalMaps.get(mine) ?? new WeakSet()).add(theirs));
+  return true;
 }
+
+/** After a restart, the rules that were read share nothing with the desired ones, and each reconcile compares them. */
+const equalMaps = new WeakMap<object, WeakSet<object>>();
 
 export function listChangedAddresses(a: PacketRules, b: PacketRules): readonly IpAddress[] {
   return listEdited(indexRules(a).byAddress, indexRules(b).byAddress).filter(

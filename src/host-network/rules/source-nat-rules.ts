@@ -66,7 +66,8 @@ export const sourceNatTree: Dispatch = {
             const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
             return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
           }),
-          // These end the chain and so have no effect, but can be read back.
+          // Only the relay rules depend on these ports, and those exist only once a peer is known. This record lets a
+          // restarted director and `plan` find the kernel complete meanwhile. It ends the chain, and changes no packet.
           ...matchPorts(mixed).map((match) => `${match} -j RETURN`),
         ],
 };
