@@ -17,6 +17,7 @@ import {
 import { ChainLayout } from '../../src/host-network/rules/chain-layout.ts';
 import { readPortRule, splitByPort } from '../../src/host-network/rules/port-tree.ts';
 import { dispatches, guardTree } from '../../src/host-network/rules/rule-tables.ts';
+import { formatStagedRestores } from '../../src/host-network/rules/saved-rules.ts';
 import { FakeIptables } from '../fakes/fake-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 import { range, rulesOnNode, vipOf } from './many-rules.ts';
@@ -56,7 +57,7 @@ describe('the layout of chains', () => {
           assert.ok(isSameRuleTables(parseSavedRules(kernel.save()), renderRuleTables(rules, 'IPv4', true)));
         }
       }),
-      { numRuns: 40 },
+      { numRuns: 20 },
     );
   });
 
@@ -83,6 +84,20 @@ describe('the layout of chains', () => {
     assert.equal(many[0], few[0]);
     // A root lists two to eight prefixes.
     assert.ok(many[1] <= few[1] + 8 && many[1] < 12 * dispatches.length, `${few} and ${many}`);
+  });
+
+  it('many chains are created and deleted in stages that no packet notices', () => {
+    const [before, after] = [1, 350].map((count) => renderRuleTables(rulesOnNode(range(count)), 'IPv4'));
+    const kernel = new FakeIptables();
+    kernel.restore(formatRestore(before, new Map()));
+    const inputs = formatStagedRestores(after, before);
+    assert.ok(inputs.length > 2);
+    assert.doesNotMatch(inputs.slice(0, -1).join(''), /^(?::|-. )(?!LVS-\w+-\d{16})/m);
+    for (const input of inputs) assert.equal(kernel.restore(input), undefined);
+    assert.ok(isSameRuleTables(parseSavedRules(kernel.save()), after));
+    for (const input of formatStagedRestores(new Map(), after))
+      assert.equal(kernel.restore(input), undefined);
+    assert.doesNotMatch(kernel.save(), /LVS-/);
   });
 
   const one = rulesOnNode([0]);

@@ -4,7 +4,7 @@ import type { CommandResult, RunCommand, StartCommand, Steps } from './run-comma
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { cutChains, type SavedChains } from './saved-chains.ts';
 import type { RuleTables, TableName } from '../rules/chain-parts.ts';
-import { formatRestore, parseSavedRules } from '../rules/saved-rules.ts';
+import { formatRestore, formatStagedRestores, parseSavedRules } from '../rules/saved-rules.ts';
 
 export const ipFamilies = ['IPv4', 'IPv6'] as const;
 
@@ -111,15 +111,17 @@ export class IptablesCommands {
   }
 
   /**
-   * Turns `observed` into `desired`, each table in one commit. Where they are equal nothing is run.
+   * Turns `observed` into `desired`, so that packets see each table change at once. Where they are equal nothing is run.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   replace(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
     for (const family of ipFamilies) {
-      const input = formatRestore(desired[family], observed[family]);
-      if (input === undefined) continue;
-      const result = this.restore(backend, family, input);
-      if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
+      // The legacy backend copies the whole table for each commit.
+      const format = backend === 'nft' ? formatStagedRestores : formatRestore;
+      for (const input of [format(desired[family], observed[family]) ?? []].flat()) {
+        const result = this.restore(backend, family, input);
+        if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
+      }
     }
   }
 

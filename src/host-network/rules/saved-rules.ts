@@ -1,4 +1,4 @@
-import { isSameList } from '../../base/index.ts';
+import { inParts, isSameList } from '../../base/index.ts';
 import { classifyRules, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
 import {
   emptyTable,
@@ -186,6 +186,53 @@ export function formatRestore(desired: RuleTables, observed: RuleTables): string
     return isSameTable(want, have) ? [] : [`*${name}`, ...formatTable(want, have), 'COMMIT'];
   });
   return parts.length === 0 ? undefined : `${parts.join('\n')}\n`;
+}
+
+/**
+ * Like `formatRestore`, but many chains are created before, or deleted after, the input that changes the way of packets.
+ * The time of iptables-nft-restore grows with the product of lines and chains.
+ */
+export function formatStagedRestores(desired: RuleTables, observed: RuleTables): readonly string[] {
+  const [added, stale] = [stageMissing(desired, observed), stageMissing(observed, desired)];
+  return [
+    ...added.stages.map((stage) => formatRestore(stage, new Map())),
+    formatRestore(stale.completed, added.completed),
+    ...stale.stages.toReversed().map((stage) => formatRestore(new Map(), stage)),
+  ].filter((input) => input !== undefined);
+}
+
+/** Cuts the chains that `others` lacks into stages, if they are many, and completes it with them. */
+function stageMissing(
+  tables: RuleTables,
+  others: RuleTables,
+): { stages: readonly RuleTables[]; completed: RuleTables } {
+  const completed = new Map(others);
+  const stages = [...tables].flatMap(([name, table]) => {
+    const other = others.get(name) ?? emptyTable;
+    // kube-proxy's jumps move in the input in which the bypass comes or goes.
+    const missing = listNewChains(table, other).filter(([chain]) => chain !== proxyBypassChain);
+    if (missing.length <= chainsPerStage) return [];
+    completed.set(name, { ...other, chains: new Map([...other.chains, ...missing]) });
+    return inParts(missing, chainsPerStage).map(
+      (part) => new Map([[name, { chains: new Map(part), jumps: [] }]]),
+    );
+  });
+  return { stages, completed };
+}
+
+const chainsPerStage = 400;
+
+/** Each chain comes after those that it leads to. */
+function listNewChains(want: RuleTable, have: RuleTable): readonly (readonly [string, readonly string[]])[] {
+  const added = new Map<string, readonly string[]>();
+  const visit = (name: string): void => {
+    const rules = want.chains.get(name);
+    if (rules === undefined || have.chains.has(name) || added.has(name)) return;
+    for (const rule of rules) visit(rule.slice(rule.lastIndexOf(' ') + 1));
+    added.set(name, rules);
+  };
+  for (const name of want.chains.keys()) visit(name);
+  return [...added];
 }
 
 export function isSameRuleTables(a: RuleTables, b: RuleTables): boolean {
