@@ -140,7 +140,7 @@ const ofService = { [ownerKindAnnotation]: 'Service' };
 /** Drops fields that a director never reads, because the store holds thousands of these objects for months. */
 function slim<T extends SlimResource>(resource: T): T {
   const { name, namespace, uid, creationTimestamp, controller } = resource.metadata;
-  const { addresses, ports } = resource.status ?? {};
+  const { addresses, ports, intercept } = resource.status ?? {};
   const { status: _whole, ...rest } = resource;
   return {
     ...(rest as T),
@@ -152,8 +152,8 @@ function slim<T extends SlimResource>(resource: T): T {
       ...(resource.kind === 'VirtualService' && controller?.kind === 'Service' && { annotations: ofService }),
     },
     // A director reads only the status of VirtualServices.
-    ...(resource.kind === 'VirtualService' && addresses !== undefined && ports !== undefined
-      ? { status: { addresses, ports } }
+    ...(resource.kind === 'VirtualService' && (addresses ?? intercept) !== undefined && ports !== undefined
+      ? { status: { addresses, ports, ...(intercept !== undefined && { intercept }) } }
       : {}),
   };
 }
