@@ -80,7 +80,12 @@ export class VrrpRouter {
 
   /** Records whether there are routed VIPs. Until the cluster has been read, those of an earlier process count too. */
   setRouted(hasRouted: boolean): void {
-    this.#hasRouted = hasRouted || (this.#hasRouted && this.policy.source === undefined);
+    const { configuration, addressPools } = this.policy;
+    // Intercepted networks are routed here too. The pool decides, so that no tenant can remove the clients' gateway.
+    const isGateway =
+      configuration.gatewayAddresses.length > 0 &&
+      addressPools.some(({ spec }) => spec.intercept !== undefined);
+    this.#hasRouted = hasRouted || isGateway || (this.#hasRouted && this.policy.source === undefined);
   }
 
   /** Reads the addresses that keepalived has put on this host, including gateway addresses. */
