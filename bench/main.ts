@@ -10,6 +10,7 @@
  * `-- evidence` is what it costs a director to watch whether clients are served.
  * `-- connections` is a pair of directors with many connections; `--connections N,N` sets the sizes.
  * Directors run beside the rules of the real kube-proxy, and `-- --bare` leaves those out.
+ * `-- cache` is the hit ratio of three Squids with each scheduler for caches.
  * `-- page` is the live page in Chromium.
  * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
  * only its own work, so that a busy machine matters less.
@@ -36,6 +37,7 @@ import { benchmarkSwitch } from './switch.ts';
 import { benchmarkWeights, weightsAspects } from './weights/benchmark.ts';
 import { parts, type BenchmarkOptions } from './options.ts';
 import { formatReport, formatReportAsJson, type PartResult, type Report } from './report.ts';
+import { provideSquid } from '../test/lab/example-servers.ts';
 
 const resultFile = 'bench-report.json';
 const partsOnNode: ReadonlySet<string> = new Set(['director', 'cluster', 'forwarding']);
@@ -112,6 +114,10 @@ async function main(argv: readonly string[]): Promise<number> {
     );
     return ended.outcome === 'exited' && ended.code === 0 ? 0 : 1;
   }
+  if (asked.includes('cache')) {
+    if (asked.length > 1) throw new Error('"cache" is a benchmark of its own: name no part beside it.');
+    return measureHitRatio();
+  }
   if (asked.includes('connections')) {
     if (asked.length > 1) throw new Error('"connections" is a benchmark of its own: name no part beside it.');
     print(await measureConnections(values), values.json);
@@ -127,7 +133,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
     throw new Error(
-      `There is no part "${unknown}": ${parts.join(', ')}, burst, scale, connections, evidence, weights, real-weights, scrape, page, switch.`,
+      `There is no part "${unknown}": ${parts.join(', ')}, burst, cache, scale, connections, evidence, weights, real-weights, scrape, page, switch.`,
     );
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   const inside = await buildProduct({ entry: 'bench/inside.ts', outfile: 'build/bench/inside.mjs' });
@@ -190,6 +196,22 @@ async function main(argv: readonly string[]): Promise<number> {
 
 function findKubeProxy({ bare }: { readonly bare?: boolean }): string | undefined {
   return bare === true ? undefined : findKubernetesProgram('kube-proxy');
+}
+
+async function measureHitRatio(): Promise<number> {
+  await provideSquid(console.error);
+  await buildProduct();
+  const { file } = await buildProduct({ entry: 'bench/cache-program.ts', outfile: 'build/bench/cache.mjs' });
+  console.log('| scheduler | hits | requests of each cache |\n|---|---|---|');
+  // Each gets empty caches, because the pages of an earlier round lower the hit ratio for long.
+  for (const scheduler of ['rr', 'dh', 'lblc', 'lblcr']) {
+    const ended = await bootLab(
+      { argv: [process.execPath, file, scheduler] },
+      { onStdout: (text) => process.stdout.write(text), hasOwnTime: true },
+    );
+    if (ended.outcome !== 'exited' || ended.code !== 0) return 1;
+  }
+  return 0;
 }
 
 async function measureOnRealServer(

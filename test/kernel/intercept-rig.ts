@@ -11,9 +11,11 @@ import type { LabHost } from '../lab/host.ts';
 import { LabSockets, type HeldConnection } from '../lab/sockets.ts';
 import { addressPoolObject, realServerObject, toYaml, virtualServiceObject } from '../support/objects.ts';
 import { until } from '../support/until.ts';
+import { hasStatus, readStatus } from './director-eyes.ts';
+import type { LabNetwork } from '../lab/network.ts';
 
-export const everywhere = ['0.0.0.0/0', '::/0'];
-export const destinations = [destination4(0), destination6(0)];
+const everywhere = ['0.0.0.0/0', '::/0'];
+const destinations = [destination4(0), destination6(0)];
 /** A cache gets port 80 of all destinations on this port. */
 const cachePort = 3129;
 
@@ -58,8 +60,8 @@ export class InterceptRig {
     this.site = site;
   }
 
-  static async start(directors: 1 | 2 = 1): Promise<InterceptRig> {
-    const site = await layOutCacheSite(2, directors);
+  static async start(network: LabNetwork): Promise<InterceptRig> {
+    const site = await layOutCacheSite(network);
     const rig = new InterceptRig(site);
     for (const cache of site.caches) {
       const rule = '-t nat -A PREROUTING -p tcp --dport 80 -j DNAT --to-destination';
@@ -139,4 +141,14 @@ export async function assertEchoes(held: readonly HeldConnection[]): Promise<voi
     await until(`the echo reaches ${seen}`, () => received === bytes, { timeoutMs: 20_000 });
     socket.end();
   }
+}
+
+/** Waits until so many real servers of the service for all destinations get new connections. */
+export function untilServing(director: LabDirector, count: number): Promise<void> {
+  const serving = (): number | undefined =>
+    readStatus(director).virtualServices.find(({ addresses }) => addresses.includes('0.0.0.0/0'))?.realServers
+      .serving;
+  return director.waitUntil(`${count} caches serve`, () => hasStatus(director) && serving() === count, {
+    timeoutMs: 60_000,
+  });
 }

@@ -3,9 +3,9 @@ import { after, before, describe, it } from 'node:test';
 import { destination4, destination6, inBothFamilies } from '../lab/cache-site.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { addressPoolObject, realServerObject, toYaml, virtualServiceObject } from '../support/objects.ts';
-import { hasStatus, readStatus } from './director-eyes.ts';
-import { assertEchoes, interceptManifest, InterceptRig } from './intercept-rig.ts';
+import { assertEchoes, interceptManifest, InterceptRig, untilServing } from './intercept-rig.ts';
 import { until } from '../support/until.ts';
+import { layOutNetwork } from '../lab/network.ts';
 
 describe('a VirtualService for networks', () => {
   const vip = '192.0.2.150';
@@ -16,19 +16,9 @@ describe('a VirtualService for networks', () => {
     director.write('cache.yaml', interceptManifest(service, servers));
     await rig.untilResponds(who, director);
   };
-  const untilServing = (count: number): Promise<void> =>
-    director.waitUntil(
-      `${count} servers serve`,
-      () =>
-        hasStatus(director) &&
-        readStatus(director).virtualServices.some(
-          ({ object, realServers }) => object.name === 'cache' && realServers.serving === count,
-        ),
-      { timeoutMs: 30_000 },
-    );
 
   before(async () => {
-    rig = await InterceptRig.start();
+    rig = await InterceptRig.start(await layOutNetwork());
     const web = [
       addressPoolObject('vips', { addresses: [`${vip}/32`, `${destination4(99)}/32`], namespaces: ['*'] }),
       virtualServiceObject('web', { addresses: [{ ip: vip }] }),
@@ -39,7 +29,7 @@ describe('a VirtualService for networks', () => {
       'cache.yaml': interceptManifest(),
     });
     await director.start();
-    await untilServing(4);
+    await untilServing(director, 4);
   });
   after(() => rig.remove());
 
@@ -93,7 +83,7 @@ describe('a VirtualService for networks', () => {
     await assertEchoes(cached);
     const routed = await rig.hold();
     await rig.setFailing(false);
-    await untilServing(4);
+    await untilServing(director, 4);
     assert.equal(await rig.whoResponds(), 'cache');
     await assertEchoes(routed);
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { LabHost } from './host.ts';
-import { layOutNetwork, type LabNetwork, type RealServerHost } from './network.ts';
+import type { LabNetwork, RealServerHost } from './network.ts';
 
 /** The lab's network with directors as routers. Its last server stands in for the Internet, and the others are caches. */
 export interface CacheSite extends LabNetwork {
@@ -12,8 +12,7 @@ export interface CacheSite extends LabNetwork {
 export const destination4 = (n: number): string => `198.18.0.${n + 1}`;
 export const destination6 = (n: number): string => `2001:2::${(n + 1).toString(16)}`;
 
-export async function layOutCacheSite(caches: number, directors: 1 | 2 = 1): Promise<CacheSite> {
-  const network = await layOutNetwork({ realServers: caches + 1, directors });
+export async function layOutCacheSite(network: LabNetwork): Promise<CacheSite> {
   const origin = network.realServers.at(-1) ?? assert.fail();
   await origin.ip(['route add local 198.18.0.0/24 dev lo', 'route add local 2001:2::/64 dev lo']);
   for (const host of network.directors)

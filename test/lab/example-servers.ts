@@ -22,6 +22,13 @@ export function provideExampleServers(progress: (line: string) => void): Promise
   return provideBesideRoot(exampleServersRoot, servers, progress);
 }
 
+/** For the transparent cache. */
+export const squidRoot = 'build/squid';
+
+export function provideSquid(progress: (line: string) => void): Promise<void> {
+  return provideBesideRoot(squidRoot, ['squid'], progress);
+}
+
 /** For the comparison with `import ldirectord`. */
 export const ldirectordRoot = 'build/ldirectord';
 

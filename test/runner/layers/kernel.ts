@@ -3,11 +3,17 @@ import { dirname } from 'node:path';
 import { assembleImage } from '../../../tools/assemble-image.ts';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
 import { findImageProgram, provideImagePrograms } from '../../lab/image-programs.ts';
-import { provideExampleServers, provideFrr, provideLdirectord } from '../../lab/example-servers.ts';
+import {
+  provideExampleServers,
+  provideFrr,
+  provideLdirectord,
+  provideSquid,
+} from '../../lab/example-servers.ts';
 import { labRoot } from '../../lab/root.ts';
 import { buildPackages, provideSystemdRoot } from '../../lab/systemd-root.ts';
 import { distribution } from './distribution.ts';
 import type { Layer, Part, Place, Preparation } from './layer.ts';
+import { buildRelease } from '../../upgrade/releases.ts';
 
 /** One or two files for each feature. Together they may take 650 CPU seconds, so that `npm test` stays under ten minutes. */
 const ofEveryFeature = [
@@ -145,6 +151,8 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
     await provideExampleServers(progress);
   if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) await provideLdirectord(progress);
+  if (files.includes('test/long/lab/intercept-squid.test.ts')) await provideSquid(progress);
+  if (files.includes('test/long/lab/intercept-cluster.test.ts')) buildRelease('084eba8');
   if (files.includes('test/kernel/image.test.ts'))
     await assembleImage('build/image', { root: labRoot, architecture: 'amd64' });
 }
