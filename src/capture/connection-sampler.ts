@@ -51,7 +51,7 @@ export class ConnectionSampler {
   /** Why there is no usable sample, and what to do about it. */
   get obstacle(): string | undefined {
     if (this.#failure !== undefined)
-      return `It cannot capture packets (${this.#failure.text}). Give it CAP_NET_RAW, and allow AF_PACKET sockets.`;
+      return `It cannot capture packets (${this.#failure.text}). It needs CAP_NET_RAW, AF_PACKET sockets, and 20 KiB of net.core.optmem_max.`;
     const { firstMs, lastMs } = this.#overload;
     return lastMs - firstMs >= overloadMs && this.#readMs - lastMs < calmMs
       ? 'It gets more packets than it can sample. Check for a flood, and whether the host has free CPU time.'

@@ -145,3 +145,14 @@ test('the kernel replaces the largest filter of the sample within 20 KiB of opti
   assert.deepEqual([ring.setFilter(filter), ring.setFilter(filter)], [undefined, undefined]);
   ring.close();
 });
+
+test('a director that cannot sample says so, and claims no served clients', async () => {
+  await site.director.waitUntil('clients have proven it', () => site.statusOf('nat4').provenBy === 'Traffic');
+  writeFileSync('/proc/sys/net/core/optmem_max', '256');
+  await site.remove('flat');
+  await site.director.waitUntil('the proof is gone', () => site.statusOf('nat4').provenBy === 'None');
+  assert.partialDeepStrictEqual(site.readStatus().conditions, [
+    { type: 'ClientsServed', status: 'Unknown', reason: 'NotObserved' },
+  ]);
+  assert.ok(site.statusOf('nat4').ready);
+});

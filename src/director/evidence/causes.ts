@@ -9,6 +9,8 @@ export interface Facts {
   readonly family: IpFamily;
   readonly protocol: Protocol | undefined;
   readonly isOnePacket: boolean;
+  /** Whether the service has destination networks instead of VIPs. */
+  readonly isForNetworks: boolean;
   /** Which of its clients fail. `certain` ones share an address or networks, and `some` have nothing in common. */
   readonly failing: 'all' | 'certain' | 'some';
   /** What the director's own connections to the server's address and the service's port get. */
@@ -69,6 +71,13 @@ function listCauses(facts: Facts): Causes {
       'this director drops the responses, which do reach it: check its route to the clients, its firewall and its reverse path filter',
     ];
   if (failing === 'some') return [facts.protocol !== 'UDP' && overload, lossy];
+  if (facts.isForNetworks)
+    return [
+      facts.failing === 'all' &&
+        'the server does not take packets for other destinations: check its REDIRECT or TPROXY rule',
+      facts.isRefused ? rejected : firewall,
+      "the server's responses do not reach the clients: check its route to them",
+    ];
   return method === 'NAT' || method === 'SNAT' ? listNatCauses(facts) : listDirectCauses(facts);
 }
 

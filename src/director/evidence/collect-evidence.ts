@@ -104,7 +104,7 @@ function listFaults(
   return faults.map(({ realServer, facts, extent }) => ({
     object: service.owner,
     service: key,
-    place: service.key.kind === 'address' ? key : index.vipsOf(service).join(', '),
+    place: service.key.kind === 'address' ? key : index.describeAddresses(service),
     realServer,
     reason: facts.reason,
     facts,
@@ -149,6 +149,7 @@ function gatherFacts(
     method: forwarding === 'NAT' && index.hasSourceNat(service) ? 'SNAT' : forwarding,
     family: familyOf(service),
     protocol: index.protocolOf(service),
+    isForNetworks: index.interceptionOf(service) !== undefined,
     isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
     failing: share === 1 ? 'all' : partly,
     port:

@@ -1,4 +1,11 @@
-import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
+import {
+  formatCidr,
+  ipFamily,
+  isInCidr,
+  type Cidr,
+  type IpAddress,
+  type IpFamily,
+} from '../../base/index.ts';
 import type { Flow, Interest } from '../../capture/index.ts';
 import { formatVirtualServiceKey, type Protocol } from '../../ipvs/index.ts';
 import type {
@@ -7,6 +14,9 @@ import type {
   DesiredVirtualService,
   MarkAllocation,
 } from '../../plan/index.ts';
+
+type Interception = DesiredState['acceptedServices']['interceptions'][number];
+type Ends = Pick<Flow, 'client' | 'vip' | 'port'> & { readonly protocol: Protocol };
 
 /** Finds the IPVS services and real servers of a desired state that traffic belongs to. */
 export class ServiceIndex {
@@ -55,6 +65,19 @@ export class ServiceIndex {
     return vips.filter((vip) => ipFamily(vip) === key.family);
   }
 
+  /** Returns undefined unless the service takes the traffic of whole networks. */
+  interceptionOf({ key }: DesiredVirtualService): Interception | undefined {
+    if (key.kind === 'address') return undefined;
+    return this.desired.acceptedServices.interceptions.find(
+      ({ family, mark }) => family === key.family && mark === key.mark,
+    );
+  }
+
+  /** Names the VIPs or networks of a service. */
+  describeAddresses(service: DesiredVirtualService): string {
+    return (this.interceptionOf(service)?.destinations.map(formatCidr) ?? this.vipsOf(service)).join(', ');
+  }
+
   hasSourceNat(service: DesiredVirtualService): boolean {
     const { key } = service;
     const vips = this.vipsOf(service);
@@ -72,6 +95,8 @@ export class ServiceIndex {
 
   #listenersOf(service: DesiredVirtualService): Interest['scope']['listeners'] {
     const { key } = service;
+    const intercepted = this.interceptionOf(service)?.ports.filter(({ protocol }) => protocol !== 'UDP');
+    if (intercepted !== undefined) return intercepted.map((span) => ({ ...span, vip: undefined }));
     const claims = key.kind === 'address' ? [{ ...key, endPort: key.port }] : this.#claimsOf(service);
     return claims
       .filter(({ protocol }) => protocol !== 'UDP')
@@ -79,7 +104,8 @@ export class ServiceIndex {
   }
 
   /** Returns the key that the service of a connection would have. */
-  serviceOf({ protocol, vip, port }: Pick<Flow, 'vip' | 'port'> & { readonly protocol: Protocol }): string {
+  serviceOf(ends: Ends): string {
+    const { protocol, vip, port } = ends;
     const marked = this.#marksOfVip
       .get(vip)
       ?.filter(({ claims }) =>
@@ -87,8 +113,22 @@ export class ServiceIndex {
       )
       .map(({ mark }) => formatVirtualServiceKey({ kind: 'mark', family: ipFamily(vip), mark }))
       .find((key) => this.desired.services.has(key));
-    return marked ?? formatVirtualServiceKey({ kind: 'address', protocol, vip, port });
+    const key = marked ?? formatVirtualServiceKey({ kind: 'address', protocol, vip, port });
+    if (this.desired.services.has(key) || this.ownAddresses.has(vip)) return key;
+    const interception = this.desired.acceptedServices.interceptions.find((one) => intercepts(one, ends));
+    return interception === undefined ? key : formatVirtualServiceKey({ ...interception, kind: 'mark' });
   }
+}
+
+function intercepts(one: Interception, { protocol, client, vip, port }: Ends): boolean {
+  const has = (cidrs: readonly Cidr[], ip: IpAddress): boolean => cidrs.some((cidr) => isInCidr(ip, cidr));
+  return (
+    one.ports.some((span) => span.protocol === protocol && span.port <= port && port <= span.endPort) &&
+    has(one.sources, client) &&
+    has(one.destinations, vip) &&
+    !has(one.exemptSources, client) &&
+    !has(one.exemptDestinations, vip)
+  );
 }
 
 export function familyOf({ key }: DesiredVirtualService): IpFamily {

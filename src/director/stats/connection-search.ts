@@ -125,7 +125,7 @@ function prepareSearch(
     const key =
       protocol === undefined
         ? formatVirtualServiceKey({ kind: 'mark', family, mark })
-        : index.serviceOf({ protocol, vip, port });
+        : index.serviceOf({ protocol, client, vip, port });
     const service = index.desired.services.get(key);
     const prefixLength = service?.config.persistencePrefixLength ?? ipBits(family);
     if (!isOfClient && !isInCidr(clients.address, { address: client, prefixLength })) return undefined;
@@ -139,7 +139,7 @@ function prepareSearch(
       client: isSticky ? network : formatAddressAndPort(client, clientPort),
       destination:
         protocol === undefined
-          ? (service && index.vipsOf(service).join(', ')) || key
+          ? (service && index.describeAddresses(service)) || key
           : `${protocol} ${formatAddressAndPort(vip, port)}`,
       virtualService,
       server,

@@ -12,6 +12,7 @@ const anyFacts = fc.record<Facts>({
   protocol: fc.constantFrom('TCP', 'UDP'),
   failing: fc.constantFrom('all', 'certain', 'some'),
   port: fc.constantFrom('open', 'closed', 'silent', undefined),
+  isForNetworks: rarely,
   isOnePacket: rarely,
   isUnresolved: fc.constant(false),
   isHeldHere: rarely,
@@ -30,7 +31,7 @@ it('there is always a cause of failing clients, and none contradicts a fact', ()
       if (facts.port === 'open') assert.doesNotMatch(text, /nothing listens|is down/);
       if (facts.isUp) assert.doesNotMatch(text, /is down/);
       if (facts.family === 'IPv6') assert.doesNotMatch(text, /ARP|arp_|rp_filter/);
-      if (facts.hasVip) assert.doesNotMatch(text, /lacks the VIP|listen on the VIP/);
+      if (facts.hasVip || facts.isForNetworks) assert.doesNotMatch(text, /lacks the VIP|listen on the VIP/);
       if (facts.method !== 'NAT') assert.doesNotMatch(text, /gateway/);
       if (facts.protocol === 'UDP' && facts.port === undefined) assert.doesNotMatch(text, /accept queue/);
       if (facts.doOthersServe) assert.doesNotMatch(text, /nat table/);
