@@ -89,7 +89,8 @@ function listFaults(
       ...(isStranger && { failing: 'certain' }),
     };
     const isConfirmed =
-      isProbeFailed || (!index.hasPortRange(service) && isNatFaultConfirmed(facts, hasLostClients));
+      isProbeFailed ||
+      (!index.hasPortRange(service) && isNatFaultConfirmed(facts, { hasLostClients, servedAtMs }));
     const before = reported.get(key)?.find((one) => one.realServer === realServer)?.extent;
     return [
       {
@@ -117,8 +118,12 @@ function listFaults(
  * A server may ban any number of strangers, so their failures prove nothing. Those of its former clients do, and so do
  * those of the director itself, unless a firewall that admits only clients can explain them.
  */
-function isNatFaultConfirmed({ reason, method, port }: Facts, hasLostClients: boolean): boolean {
-  if (reason === 'ConnectionsRefused') return hasLostClients || port === 'closed' || method === 'SNAT';
+function isNatFaultConfirmed(
+  { reason, method, port }: Facts,
+  { hasLostClients, servedAtMs }: { readonly hasLostClients: boolean; readonly servedAtMs: number },
+): boolean {
+  if (reason === 'ConnectionsRefused')
+    return hasLostClients || (port === 'closed' && servedAtMs === -Infinity) || method === 'SNAT';
   return reason === 'NoResponse' && (hasLostClients || (port === 'silent' && method === 'SNAT'));
 }
 

@@ -64,9 +64,9 @@ export class DatagramRecord {
     });
   }
 
-  expire(nowMs: number): void {
+  expire(nowMs: number, getsClients: (server: string) => boolean): void {
     for (const [server, { lastMs }] of this.findings)
-      if (nowMs - lastMs > findingMs) this.findings.delete(server);
+      if (nowMs - lastMs > findingMs || !getsClients(server)) this.findings.delete(server);
     for (const [server, trials] of this.#trials)
       if (trials.every(({ atMs }) => nowMs - atMs > windowMs)) this.#trials.delete(server);
   }

@@ -60,7 +60,7 @@ export function findPartialRun<T extends Trial>(
 export function hasRecovered(settled: readonly Trial[], share: number): boolean {
   const since = settled.slice(settled.findLastIndex(({ outcome }) => isFault(outcome)) + 1);
   if (since.length > 0 && since.length === settled.length) return true;
-  // The share of a small sample is taken as half at most, unless all have failed.
-  const successChance = share === 1 ? 0.02 : Math.max(0.5, 1 - share);
-  return spanOf(since) >= leastRecoveryMs && successChance ** since.length < recoveryChance;
+  if (share === 1) return since.length >= leastInRow;
+  // A small sample may overstate the share.
+  return spanOf(since) >= leastRecoveryMs && Math.max(0.5, 1 - share) ** since.length < recoveryChance;
 }

@@ -86,6 +86,13 @@ export class ServiceRecord {
     this.#suspect(failed, service.servers, nowMs);
   }
 
+  /** Forgets the failures of a server that is out of service, so that it returns without them. */
+  acquit(server: string, nowMs: number): void {
+    this.#recoveredMs.set(server, nowMs);
+    for (const [stage, findings] of this.#byStage)
+      this.#byStage.set(stage, new Map([...findings].filter(([name]) => name !== server)));
+  }
+
   /** Removes the connections that are too old to count. */
   expire(nowMs: number, forget: (flow: Flow) => void): void {
     this.samples = this.samples.filter(({ flow, isNat }) => {

@@ -8,7 +8,7 @@ import { DatagramRecord } from './datagram-record.ts';
 import { findServer, isUnplaced, placeByCounters, type Surroundings } from './find-server.ts';
 import type { Findings } from './findings.ts';
 import { ServerCounters } from './server-counters.ts';
-import { familyOf, isKnownToRespond, type ServiceIndex } from './service-index.ts';
+import { familyOf, getsClients, isKnownToRespond, type ServiceIndex } from './service-index.ts';
 import { ServiceRecord, type Sample } from './service-record.ts';
 
 export interface TrafficWatchOptions extends SamplerOptions {
@@ -75,7 +75,8 @@ export class TrafficWatch {
     const { services } = index.desired;
     this.#load = this.#options.load.read(nowMs);
     for (const [key, record] of this.#datagrams) {
-      if (services.has(key)) record.expire(nowMs);
+      if (services.has(key))
+        record.expire(nowMs, (server) => getsClients(services.get(key)?.realServers.get(server)));
       else this.#datagrams.delete(key);
     }
     const totals = `${services.size} ${this.#options.files.readStats() ?? nowMs}`;
@@ -121,6 +122,8 @@ export class TrafficWatch {
       if (service === undefined) this.#records.delete(key);
       else {
         this.#place(record.samples, service, host);
+        for (const server of record.findings.keys())
+          if (!getsClients(service.realServers.get(server))) record.acquit(server, nowMs);
         record.judge(
           { servers: service.realServers.size, responds: isKnownToRespond(service, 'TCP') },
           nowMs,

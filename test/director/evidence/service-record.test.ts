@@ -144,6 +144,13 @@ describe('the record of a service', () => {
         assert.deepEqual(new Set(run(traffic, { isNat }).reported), new Set(['']));
     });
 
+  it('forgets the failures of a server that was taken out of service', () => {
+    const { record } = run(() => [lost]);
+    record.acquit('a', 60_000);
+    record.judge({ servers: 2, responds: true }, 60_000);
+    assert.deepEqual([...record.findings.keys()], ['b']);
+  });
+
   it('has lost clients only if those fail that it has served', () => {
     const hasLost = (network: number): boolean =>
       run((at) => [at < 20 ? { ...served, ...from(1, at) } : { ...lost, ...from(network, at % 20) }]).record
