@@ -77,7 +77,7 @@ export function resolveFilter(
     : listPods(overview).flatMap(({ ip, podName }) => (podName === server ? ip : []));
   if (servers.length === 0)
     throw unknown(`pod ${server} among the real servers`, 'Name the server by its address.');
-  return { ...search, virtualServices, servers };
+  return { ...search, virtualServices, servers: [...new Set(servers)] };
 }
 
 /** Joins the answers of directors, and names the pods. */
