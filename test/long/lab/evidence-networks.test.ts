@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readStatus } from '../../kernel/director-eyes.ts';
-import { interceptManifest, InterceptRig, untilServing } from '../../kernel/intercept-rig.ts';
+import { interceptManifest, InterceptRig } from '../../kernel/intercept-rig.ts';
 import { destination4 } from '../../lab/cache-site.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork } from '../../lab/network.ts';
@@ -14,7 +14,8 @@ test('a cache that passes its check and takes no intercepted clients is named', 
     'cache.yaml': interceptManifest({ scheduler: 'rr' }),
   });
   await director.start();
-  await untilServing(director, 4);
+  await rig.untilResponds('cache', director);
+  await sleep(5000);
   await rig.site.caches[1].check('iptables-legacy -t nat -F PREROUTING'.split(' '));
   for (let count = 0; count < 60; count++) {
     void rig.sockets.ask(rig.site.client, destination4(count % 7), 80);
