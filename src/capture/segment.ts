@@ -26,7 +26,8 @@ export function decodeSegment(frame: Frame, ip = frame.network, isInError = fals
   if (ip + 28 > end) return undefined;
   const isIpv6 = isIpv6At(bytes, ip);
   const at = ip + (isIpv6 ? 40 : 4 * (bytes.readUInt8(ip) & 0xf));
-  if (at + 20 > end) return undefined;
+  // The shortest packet is an SCTP ABORT.
+  if (at + 16 > end) return undefined;
   const protocol = bytes.readUInt8(ip + (isIpv6 ? 6 : 9));
   const isTcp = protocol === uapi.IPPROTO_TCP;
   if (!isTcp && protocol !== uapi.IPPROTO_SCTP) {
@@ -50,7 +51,7 @@ export function decodeSegment(frame: Frame, ip = frame.network, isInError = fals
       ? bytes.readUInt8(at + 13) & (uapi.FIN | uapi.SYN | uapi.RST | uapi.ACK)
       : (uapi.flagsOfChunks.get(bytes.readUInt8(at + 12)) ?? 0),
     // An INIT ACK repeats the tag of its INIT, as a SYN-ACK acknowledges the sequence number of its SYN.
-    seq: bytes.readInt32BE(at + (isTcp ? 4 : 16)),
+    seq: bytes.readInt32BE(at + (isTcp || at + 20 > end ? 4 : 16)),
     ack: isTcp ? bytes.readInt32BE(at + 8) : (bytes.readInt32BE(at + 4) + 1) | 0,
     dataBytes: isTcp ? length - (at - ip) - headerBytes : 0,
     isBare: isTcp && headerBytes < 28,
