@@ -62,6 +62,13 @@ export function listEdits<Key, Value>(
   return edits;
 }
 
+/** For two maps with the same keys. `listEdits` does not see a new order. */
+export function haveSameOrder<Key>(a: ReadonlyMap<Key, unknown>, b: ReadonlyMap<Key, unknown>): boolean {
+  if (isEdited(a) && isEdited(b) && a.keyOrder === b.keyOrder) return true;
+  const keys = [...b.keys()];
+  return [...a.keys()].every((key, position) => key === keys[position]);
+}
+
 /** Sorts keys of a map into its order. */
 export function inOrderOf<Key>(
   map: ReadonlyMap<Key, unknown>,

@@ -12,6 +12,7 @@ import {
   compareText,
   isEqualJson,
   isSameList,
+  haveSameOrder,
   listEdits,
   objectKey,
   withEdits,
@@ -140,7 +141,7 @@ export function regroupResources(
   after: ReadonlyMap<string, ManifestObject>,
 ): GroupedResources | undefined {
   const edits = listEdits(before, after).filter(({ was, is }) => was?.resource !== is?.resource);
-  if (edits.length > mostRegrouped) return undefined;
+  if (edits.length > mostRegrouped || !haveSameOrder(before, after)) return undefined;
   let result = grouped;
   for (const { was, is } of edits) {
     if (was === undefined || is === undefined) return undefined;

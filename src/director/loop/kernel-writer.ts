@@ -48,7 +48,8 @@ export class KernelWriter {
   async write({ plan, desired, view: { isComplete } }: PlannedReconcile): Promise<Written> {
     const { host, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const inputs = { desired, isComplete, version: host.state.version };
+    const { version, table } = host.state;
+    const inputs = { desired, isComplete, version, table, rules: plan.packetRules };
     // A write that the host has accepted without effect would otherwise be repeated each second.
     const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
     const uncontested = this.#conflictingWriter.select(due, nowMs);

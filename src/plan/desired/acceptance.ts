@@ -134,7 +134,9 @@ function findScopes(
   caches: Caches,
 ): Iterable<Scope> | undefined {
   const { virtualServices, addressRecords, allocations, resync = [] } = input;
-  const isSame = last?.rules === rules && isSameInputs(inputsOf(last.input), inputsOf(input));
+  const edits = listEdits(last?.input.virtualServices, virtualServices);
+  const isSame =
+    last?.rules === rules && edits.length === 0 && isSameInputs(inputsOf(last.input), inputsOf(input));
   if (last === undefined || last.isWhole || isWhole) {
     const skipped = last?.serverAddresses;
     if (isSame && (skipped === undefined || isSameList(skipped, listServerAddresses(input, rules.pools))))
@@ -144,7 +146,6 @@ function findScopes(
   }
   if (isSame && resync.length === 0) return undefined;
   const ties = new AddressTies(input, caches);
-  const edits = listEdits(last.input.virtualServices, virtualServices);
   const addresses = [
     ...edits.flatMap(({ was }) => listTies(was)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
@@ -162,14 +163,13 @@ function findScopes(
 }
 
 function inputsOf({
-  virtualServices,
   addressRecords,
   allocations,
   releases,
   addressClaims,
   otherAddresses,
 }: PlanInput): object {
-  return { virtualServices, addressRecords, allocations, releases, addressClaims, otherAddresses };
+  return { addressRecords, allocations, releases, addressClaims, otherAddresses };
 }
 
 /** New allocations can free a mark, or change who is named as the winner of a conflict. */

@@ -38,7 +38,7 @@ export function* keepLastAccepted(
   // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
   // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
   while (rounds.length < maxRounds) {
-    const older = fallBack(current, answer.refusals, replaced);
+    const older = fallBack(current, answer.refusals, replaced, caches);
     if (older === undefined) break;
     const own = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
     rounds.push(own);
@@ -70,6 +70,7 @@ function fallBack(
   input: PlanInput,
   rejections: readonly Rejection[],
   replaced: Map<string, readonly Rejection[]>,
+  caches: Caches,
 ): PlanInput | undefined {
   const { lastAccepted, facts } = input;
   if (lastAccepted === undefined) return undefined;
@@ -92,7 +93,9 @@ function fallBack(
     return withEdits(present, edits);
   };
   const services = [input.virtualServices, lastAccepted.virtualServices] as const;
-  const virtualServices = restore('VirtualService', services, hasCluster(facts) ? withRangesOf : undefined);
+  const virtualServices = restore('VirtualService', services, (newest, older) =>
+    hasCluster(facts) ? caches.memo(withRangesOf, newest, older) : older,
+  );
   const realServers = restore('RealServer', [input.realServers, lastAccepted.realServers]);
   return replaced.size === count ? undefined : { ...input, virtualServices, realServers };
 }

@@ -44,10 +44,11 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
   const isIsolated = isolation !== undefined;
   const isMoved = isIsolated !== (memory.isolation !== undefined);
   const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
+  const timed = caches.map(wakeOf, memory.services);
   const keys = new Set([
     ...caches.join(ifEdited, [desired.services, memory.services]).keys(),
     ...((isMoved ? undefined : changed) ?? memory.services.keys()),
-    ...[...caches.map(wakeOf, memory.services)].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
+    ...[...timed].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
   ]);
   const edits = new Map<string, ServiceHealth | undefined>();
   for (const key of keys) {

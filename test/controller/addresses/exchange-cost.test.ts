@@ -64,7 +64,8 @@ for (const [what, request, more] of [
   ['many circles that cannot exchange', byAddress, [{ pool: 'side-0' }]],
 ] as const)
   it(`the work of a decision grows linearly with ${what}`, async () => {
-    const [few, many] = [await countWork(8, request, more), await countWork(32, request, more)];
+    // Maps of up to 32 entries are native, and their work is not counted. Both sizes are above that.
+    const [few, many] = [await countWork(17, request, more), await countWork(68, request, more)];
     assert.ok(many.get('controller/addresses/exchanges.ts') >= 64, 'the search has run');
     // Four times the services take 4 times the work, and about 6 times to sort. A quadratic search takes 16 times.
     const steep = [...many].filter(([file, count]) => count > 9 * (few.get(file) ?? 1));

@@ -56,7 +56,11 @@ const events: readonly (readonly [string, number, Event])[] = [
   ['a new scheduler', 1, (cluster) => cluster.putStatus(8, { scheduler: 'rr' })],
   ['new source ranges', 0, (cluster) => cluster.putStatus(9, { sourceRanges: ['192.0.2.0/24'] })],
   ['a change to grouped ports', 8, (cluster) => cluster.putStatus(10, { portGrouping: 'Together' })],
-  ['a status with the VIP of another', 0, (cluster) => cluster.putStatus(11, {}, vipOf(12))],
+  [
+    'a status with the VIP of another',
+    0,
+    (cluster) => cluster.putStatus(11, { sourceRanges: ['192.0.2.0/24'] }, vipOf(12)),
+  ],
   ['a new pod beside that mistake', 1, (cluster) => cluster.putPods(13, 3)],
   ['the correction of the status', 0, (cluster) => cluster.putStatus(11)],
   ['a new node', 0, (cluster) => cluster.putNode(3)],
@@ -111,9 +115,10 @@ describe('with 100 and with 1,000 services, a director does the same work for', 
     assert.deepEqual([visits > 2000, operations], [true, 0]);
   });
 
-  it('and the resync has nothing to repair', async () => {
+  it('and neither the resync nor a drift check has anything else to repair', async () => {
     for (let second = 0; second < 110; second++) await small.pass(1000);
     assert.doesNotMatch(JSON.stringify([small.logger, large.logger]), /resync/);
+    assert.equal(small.status.describeWhole()?.status.counters.driftRepairs, 3);
   });
 
   it('unless a change has escaped the plan', async () => {

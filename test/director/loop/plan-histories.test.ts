@@ -47,7 +47,7 @@ const serviceSpecs = (vip: string) => [
   { addresses: [{ ip: '192.0.2.12' }], ports: [{ port: 21 }] },
   { addresses: [{ ip: '192.0.2.200' }], healthCheck },
   { addresses: [{ pool: 'public' }], portGrouping: 'Together' },
-  { addresses: [{ ip: '203.0.113.1' }] },
+  { addresses: [{ ip: '203.0.113.1' }], sourceRanges: ['198.51.100.0/24'] },
   { addresses: [{ ip: vip }], portGrouping: 'Together' },
   { addresses: [{ ip: '192.0.2.10' }, { ip: '192.0.2.11' }] },
   { addresses: [{ ip: vip }], forwarding: { method: 'DR', deliverTo: 'Node' } },
