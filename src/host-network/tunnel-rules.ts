@@ -1,8 +1,7 @@
 import { formatCidr, ipFamily, isLvsError, type Cidr, type IpFamily } from '../base/index.ts';
-import type { Jump, RuleTable } from './rules/chain-parts.ts';
+import { type Jump, type RuleTable, type RuleTables } from './rules/chain-parts.ts';
 import { noTables, type FamilyTables, type IptablesCommands } from './netfilter/iptables-commands.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './netfilter/rule-change-probe.ts';
-import type { RuleTables } from './rules/chain-parts.ts';
 import { isSameRuleTables } from './rules/saved-rules.ts';
 import { tunnelDevices } from './routes/tunnel-ends.ts';
 

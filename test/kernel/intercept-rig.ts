@@ -87,11 +87,7 @@ export class InterceptRig {
   }
 
   /** Who responds at these addresses: `cache`, `origin`, `director` or an error, each named once. */
-  async whoResponds({
-    from = this.site.client as LabHost,
-    to = destinations,
-    port = 80,
-  } = {}): Promise<string> {
+  async whoResponds({ from = this.site.client, to = destinations, port = 80 } = {}): Promise<string> {
     const answers = await this.sockets.askMany(
       from,
       to.map((vip) => ({ vip, port, timeoutMs: 2500 })),

@@ -87,11 +87,11 @@ export class FamilyMirror {
       [...this.listChains(table).filter((name) => !chains.has(name)), ...chains.keys()],
       chains,
     );
+    if (table !== 'nat') return;
     // oxlint-disable-next-line require-yield -- all chains are at hand
-    if (table === 'nat')
-      yield* this.#trace(function* () {
-        return chains;
-      });
+    yield* this.#trace(function* () {
+      return chains;
+    });
   }
 
   /** Reads some chains of a table again. */
