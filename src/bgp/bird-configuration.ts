@@ -17,10 +17,18 @@ protocol direct vips { ipv4; ipv6; interface "${routedVipDevice}"; }
 /** Binding single addresses leaves the BFD ports of the others to another speaker. */
 const bfdProtocol = 'protocol bfd liveness { strict bind yes; }\n';
 
-/** @param sessions those without an obstacle */
-export function formatBirdConfiguration(sessions: readonly Session[]): string {
+/**
+ * @param sessions those without an obstacle
+ * @param version that of BIRD. Without it, the text suits all
+ */
+export function formatBirdConfiguration(sessions: readonly Session[], version = ''): string {
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  // These versions have TCP-AO too, and warn of a password without a method. Earlier ones refuse the option.
+  const namesMethod = major > 3 || (major === 3 && minor >= 1) || (major === 2 && minor >= 17);
   const hasBfd = sessions.some(({ spec }) => spec.bfd !== undefined);
-  return [head + (hasBfd ? bfdProtocol : ''), ...sessions.map(formatSession)].join('\n');
+  return [head + (hasBfd ? bfdProtocol : ''), ...sessions.map((one) => formatSession(one, namesMethod))].join(
+    '\n',
+  );
 }
 
 /** Returns the protocols of the sessions in a configuration, each with its password if it has one. */
@@ -34,11 +42,15 @@ export function isUsablePassword(password: string): boolean {
   return /^[ !#-~]{1,80}$/.test(password);
 }
 
-function formatSession({ protocol, spec, routerId, source, password, pools }: Session): string {
+function formatSession(
+  { protocol, spec, routerId, source, password, pools }: Session,
+  namesMethod: boolean,
+): string {
   const { address, bfd, multihop, keepaliveSeconds, connectRetrySeconds } = spec;
   const family = ipFamily(address);
   const lines = [
     password !== undefined && `password "${password}";`,
+    password !== undefined && namesMethod && 'authentication md5;',
     `router id ${routerId};`,
     `local ${source === undefined ? '' : `${source} `}port ${listenPort} as ${spec.localASN};`,
     `neighbor ${address} port ${spec.port} as ${spec.asn};`,

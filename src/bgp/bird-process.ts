@@ -29,6 +29,7 @@ export class BirdProcess {
   #isLoaded = false;
   #startedMs = Number.NEGATIVE_INFINITY;
   #silences = 0;
+  #version: { readonly program: string; readonly text: string | undefined } | undefined;
   /** The last log line of a BIRD that has exited. */
   #lastWords = '';
 
@@ -49,6 +50,17 @@ export class BirdProcess {
   /** The configuration on disk, or undefined if there is none. */
   get configuration(): string | undefined {
     return this.#written;
+  }
+
+  /** The version of the BIRD that runs, which may be older than the program on disk, or else of that program. */
+  get version(): string | undefined {
+    const { pid } = this.#daemon;
+    // Another container has the same image, and a program of its choice must not run here.
+    const program =
+      pid === undefined || this.#mode === 'Wait' ? findDaemonProgram('bird') : `/proc/${pid}/exe`;
+    if (program === undefined) return undefined;
+    if (this.#version?.program !== program) this.#version = { program, text: readBirdVersion(program) };
+    return this.#version.text;
   }
 
   /**
@@ -94,7 +106,7 @@ export class BirdProcess {
     if (refusal === undefined) return reply;
     throw unavailable(
       `BIRD refuses "${command}": ${refusal}.`,
-      'lvs-operator needs BIRD 2.0.10 or a later 2.x.',
+      'lvs-operator needs BIRD 2 (from 2.0.10) or 3.',
     );
   }
 

@@ -1,5 +1,5 @@
 /**
- * bgp: runs BIRD 2, which announces the routed VIPs to the routers of the BGPPeers.
+ * bgp: runs BIRD, which announces the routed VIPs to the routers of the BGPPeers.
  *
  * Owns BIRD's configuration, its process and its control socket. Promises that BIRD outlives the director, leaves port
  * 179 alone and installs no route, and that nothing runs without a BGPPeer. Refuses to know which VIPs are announced:

@@ -38,7 +38,7 @@ export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf'
 }
 
 export interface SpeakerOptions {
-  readonly bird: Pick<BirdProcess, 'configuration' | 'ensure' | 'stop' | 'ask'>;
+  readonly bird: Pick<BirdProcess, 'configuration' | 'version' | 'ensure' | 'stop' | 'ask'>;
   readonly readPassword: PasswordReader;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -158,7 +158,7 @@ export class BgpSpeaker {
       (protocol) => !usable.some((session) => session.protocol === protocol),
     );
     if (configuration !== undefined && endsSession && !isComplete) await bird.ensure(configuration);
-    else if (usable.length > 0) await bird.ensure(formatBirdConfiguration(usable));
+    else if (usable.length > 0) await bird.ensure(formatBirdConfiguration(usable, bird.version));
     else if (configuration !== undefined) await bird.stop();
   }
 

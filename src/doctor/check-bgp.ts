@@ -43,10 +43,10 @@ function checkBird(peerCount: number): readonly Outcome[] {
 
 export function checkBirdVersion(version: string | undefined): Outcome {
   const [major, minor = 0, patch = 0] = version?.split('.').map(Number) ?? [];
-  if (major === 2 && (minor > 0 || patch >= 10)) return ok(`BIRD ${version}.`);
+  if (major === 3 || (major === 2 && (minor > 0 || patch >= 10))) return ok(`BIRD ${version}.`);
   const message =
     version === undefined ? '"bird --version" prints no version.' : `This host has BIRD ${version}.`;
-  return (major === undefined || major > 2 ? warning : error)(message, 'Install BIRD 2.0.10 or a later 2.x.');
+  return (major === undefined || major > 2 ? warning : error)(message, 'Install BIRD 2 (from 2.0.10) or 3.');
 }
 
 function describeSessions(conditions: DirectorStatus['conditions']): readonly Outcome[] {

@@ -11,7 +11,7 @@ const extensions =
     .split(' ')
     .map((name) => `xt_${name}`);
 
-const modulesOfBackend: Readonly<Record<NetfilterBackend, readonly string[]>> = {
+export const modulesOfBackend: Readonly<Record<NetfilterBackend, readonly string[]>> = {
   legacy: ['iptable_filter', 'iptable_mangle', 'iptable_nat', 'iptable_raw', 'ipt_REJECT', ...extensions],
   nft: ['nf_tables', 'nft_compat', 'nft_chain_nat', 'ipt_REJECT', ...extensions],
 };

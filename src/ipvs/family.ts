@@ -109,7 +109,7 @@ function resolveFamily(connection: NetlinkConnection): number {
         cause,
         operation: 'CTRL_CMD_GETFAMILY',
         errno: errno.ENOENT,
-        hint: 'Run "modprobe ip_vs" on the host, or install the package with the modules of this kernel.',
+        hint: 'Run "modprobe ip_vs" on the host, or install the package with the modules of this kernel. On Talos, list it in machine.kernel.modules.',
       },
     );
   }

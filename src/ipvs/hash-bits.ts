@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 
 /** The size that the packages configure, and the largest that Linux 6.1 accepts. */
 export const recommendedHashBits = 20;
@@ -12,5 +12,16 @@ export function readHashBits(): number | undefined {
     return Number(readFileSync('/sys/module/ip_vs/parameters/conn_tab_bits', 'latin1'));
   } catch {
     return undefined;
+  }
+}
+
+/** Reads the present number of buckets from the heading of the table. */
+export function readHashSize(): number {
+  const heading = Buffer.alloc(80);
+  const file = openSync('/proc/net/ip_vs', 'r');
+  try {
+    return Number(/size=(\d+)/.exec(heading.toString('latin1', 0, readSync(file, heading)))?.[1] ?? 0);
+  } finally {
+    closeSync(file);
   }
 }

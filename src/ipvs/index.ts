@@ -8,5 +8,5 @@
  */
 export { IpvsClient, type ApplyOptions, type IpvsClientOptions } from './client.ts';
 export type { OperationOutcome } from './retry-refused.ts';
-export { readHashBits, recommendedHashBits } from './hash-bits.ts';
+export { readHashBits, readHashSize, recommendedHashBits } from './hash-bits.ts';
 export * from './pure.ts';

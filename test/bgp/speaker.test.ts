@@ -38,6 +38,7 @@ const routes = `1007-Table master4:
 /** Stands for BIRD and the Secret, which both outlive a director. */
 class Host {
   configuration: string | undefined;
+  version: string | undefined;
   up: readonly string[] = [];
   password: string | { problem: string } = 'first\n';
   failure: LvsError | undefined;
@@ -153,6 +154,17 @@ describe('the sessions of a director', () => {
     const state = await host.start()(objects);
     assert.match(host.configuration ?? '', /password "second";/);
     assert.equal(state?.warnings[0]?.reason, 'BGPPasswordUnusable');
+  });
+
+  it('name the method of a password only to a BIRD that knows the option', async () => {
+    for (const version of [undefined, '2.0.12', '2.17.1', '3.0.2', '3.1.8']) {
+      const host = Object.assign(new Host(), { version });
+      await host.start()([pool(), bgpPeer(secret)]);
+      assert.equal(
+        host.configuration?.includes('authentication md5;'),
+        version === '2.17.1' || version === '3.1.8',
+      );
+    }
   });
 
   it('end only when the objects are known to be complete', async () => {

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { modulesOfBackend } from '../../src/doctor/check-iptables.ts';
+import { readText } from '../../src/runtime/index.ts';
 import { checkBirdVersion } from '../../src/doctor/check-bgp.ts';
 import { checkRelease } from '../../src/doctor/check-kernel.ts';
 import type { CheckResult } from '../../src/doctor/index.ts';
@@ -61,10 +63,20 @@ spec: { address: 192.0.2.254, asn: 1, localASN: 2, nodeSelector: { matchLabels: 
 
   it('compares the versions of BIRD as numbers', () => {
     assert.deepEqual(
-      ['1.6.8', '2.0.9', '2.0.10', '2.13', '2.17.1', '3.1.0', undefined].map(
+      ['1.6.8', '2.0.9', '2.0.10', '2.13', '2.17.1', '3.1.0', '4.0', undefined].map(
         (one) => checkBirdVersion(one).status,
       ),
-      ['error', 'error', 'ok', 'ok', 'ok', 'warning', 'warning'],
+      ['error', 'error', 'ok', 'ok', 'ok', 'ok', 'warning', 'warning'],
+    );
+  });
+
+  it('asks only for modules that the manual lists', () => {
+    const page = readText('docs/reference/platforms.md') ?? '';
+    assert.deepEqual(
+      Object.values(modulesOfBackend)
+        .flat()
+        .filter((name) => !page.includes(`\`${name}\``)),
+      [],
     );
   });
 

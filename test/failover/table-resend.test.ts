@@ -8,9 +8,13 @@ const line = 'TCP C00002C8 A1B2 C0000296 0050 C633640B 0050 ESTABLISHED     899\
 
 describe('the connections for a director that has appeared', () => {
   /** @param eachMs how long the kernel takes for each of 100 connections */
-  async function read(eachMs: number, open = () => Readable.from([`heading\n${line.repeat(100)}`])) {
+  async function read(
+    eachMs: number,
+    open = () => Readable.from([`heading\n${line.repeat(100)}`]),
+    sizes: number[] = [],
+  ) {
     const seen = { nowMs: 0, connections: 0 };
-    const resend = new TableResend({ monotonicMs: () => seen.nowMs }, open);
+    const resend = new TableResend({ monotonicMs: () => seen.nowMs }, open, () => sizes.shift() ?? 4096);
     await resend.read(() => {
       seen.nowMs += eachMs;
       seen.connections++;
@@ -18,6 +22,11 @@ describe('the connections for a director that has appeared', () => {
     }, 900);
     return { seen, resend };
   }
+
+  it('are read again if the kernel has resized its table meanwhile', async () => {
+    const { seen, resend } = await read(1, undefined, [256]);
+    assert.deepEqual([seen.connections, resend.problem], [200, undefined]);
+  });
 
   it('are all read if the kernel lists them within a minute', async () => {
     const { seen, resend } = await read(500);

@@ -7,7 +7,7 @@ import {
   type Heir,
   type VipLink,
 } from '../../failover/index.ts';
-import type { IpvsOperation, OperationOutcome } from '../../ipvs/index.ts';
+import { readHashBits, type IpvsOperation, type OperationOutcome } from '../../ipvs/index.ts';
 import {
   isAnnouncedOn,
   routedVipDevice,
@@ -174,7 +174,10 @@ export class Host implements HostWriter {
 
   readKernelFacts(): KernelFacts {
     const info = this.#options.client.getInfo();
-    return { release: release(), ipvsVersion: info.version, connectionTableSize: info.connectionTableSize };
+    // A kernel that resizes its table reports the present size, which is 0 before the first service.
+    const bits = readHashBits();
+    const connectionTableSize = bits === undefined ? info.connectionTableSize : 2 ** bits;
+    return { release: release(), ipvsVersion: info.version, connectionTableSize };
   }
 
   /** Sets the IPVS timeouts if the kernel's differ. */

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { LvsError, type Clock } from '../../base/index.ts';
-import { readOpenConnection, type OpenConnection } from '../../ipvs/index.ts';
+import { readHashSize, readOpenConnection, type OpenConnection } from '../../ipvs/index.ts';
 
 const path = '/proc/net/ip_vs_conn';
 /**
@@ -14,12 +14,15 @@ const longestMs = 60_000;
 export class TableResend {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #open: () => NodeJS.ReadableStream & { destroy(): void };
+  readonly #readSize: () => number;
   #problem: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
     open: () => NodeJS.ReadableStream & { destroy(): void } = () => createReadStream(path, 'latin1'),
+    readSize = readHashSize,
   ) {
+    this.#readSize = readSize;
     this.#clock = clock;
     this.#open = open;
   }
@@ -41,9 +44,8 @@ export class TableResend {
       const error = new LvsError('LVS_SYNC_FAILED', message, options);
       this.#problem = { error, untilMs: startMs + 1000 * idleSeconds };
     };
-    const input = this.#open();
     try {
-      for await (const line of createInterface({ input })) {
+      for await (const line of this.#readLines()) {
         const connection = readOpenConnection(line);
         if (connection !== undefined && !take(connection)) return;
         if (this.#clock.monotonicMs() - startMs > longestMs)
@@ -58,8 +60,20 @@ export class TableResend {
       this.#problem = undefined;
     } catch (cause) {
       fail(`${path} could not be read, so a new director does not learn idle connections.`, { cause });
-    } finally {
-      input.destroy();
     }
+  }
+
+  /** A kernel that resizes the table moves entries behind the reader, so the reading starts again then. */
+  async *#readLines(): AsyncGenerator<string> {
+    let size: number;
+    do {
+      size = this.#readSize();
+      const input = this.#open();
+      try {
+        yield* createInterface({ input });
+      } finally {
+        input.destroy();
+      }
+    } while (this.#readSize() !== size);
   }
 }
