@@ -22,6 +22,7 @@ export {
   type ScriptSpec,
   type TrackedScriptSpec,
 } from './director/scripts.ts';
+export type { VirtualRoutingSpec } from './director/virtual-routing.ts';
 export type { BgpPeerResource, BgpPeerSpec } from './bgp-peer/bgp-peer.ts';
 export { nearestWord } from './schema/nearest-word.ts';
 export { formatObjectRef, objectRefOf, parseObjectRef, type ObjectRef } from './schema/object-ref.ts';

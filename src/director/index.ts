@@ -26,6 +26,7 @@ export {
   type RunDirectorOptions,
   type RunningDirector,
 } from './run-director.ts';
+export { awaitRestart, runStopHooks, type StopHooks } from './scripts/stop-hooks.ts';
 export type { ProblemStatus } from './source/desired-source.ts';
 export { describeStatus } from './stats/describe-status.ts';
 export { otherFirewall, type DirectorCondition, type DirectorStatus } from './status/director-status.ts';

@@ -34,6 +34,14 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
         hint: 'Remove scripts, hooks and trackedScripts. Only a director that runs from files runs programs.',
       },
     );
+  if (given.configuration.virtualRouting !== undefined)
+    throw new LvsError(
+      'LVS_CONFIG_INVALID',
+      'The director configuration has virtualRouting, and this director is in a cluster.',
+      {
+        hint: 'Remove it, and put the routes into the network configuration of the nodes.',
+      },
+    );
   // In a cluster, the list of directors comes from the Nodes.
   const { directors: _, ...failover } = given.configuration.failover ?? defaultFailover();
   const options = { ...given, configuration: { ...given.configuration, failover } };

@@ -16,7 +16,7 @@ import {
 import { checkFailover, checkUplinks, observeNetwork } from './check-network.ts';
 import { checkHaproxy, checkKeepalived, checkRivals } from './check-programs.ts';
 import { checkScripts } from './check-scripts.ts';
-import { error, outcomeOf, type CheckResult, type Outcome } from './finding.ts';
+import { error, runCheck, type CheckResult, type Outcome } from './finding.ts';
 import type { Subject } from './subject.ts';
 
 export interface ExamineOptions {
@@ -60,11 +60,7 @@ export function examineHost(options: ExamineOptions): readonly CheckResult[] {
     clients: () => checkClients(subject),
     conflicts: () => checkRivals(observeNetwork().links.map(({ name }) => name)),
   };
-  return Object.entries(checks).flatMap(([check, run]) => {
-    try {
-      return [run()].flat().map((outcome) => ({ check, ...outcome }));
-    } catch (thrown) {
-      return { check, ...outcomeOf(thrown) };
-    }
-  });
+  return Object.entries(checks).flatMap(([check, run]) =>
+    runCheck(run).map((outcome) => ({ check, ...outcome })),
+  );
 }

@@ -28,3 +28,12 @@ export function outcomeOf(thrown: unknown, remedy = 'Correct that, and run this 
   if (!isLvsError(thrown)) throw thrown;
   return error(thrown.message, thrown.hint ?? remedy);
 }
+
+/** A check that fails does not stop the others. */
+export function runCheck(check: () => Outcome | readonly Outcome[]): readonly Outcome[] {
+  try {
+    return [check()].flat();
+  } catch (thrown) {
+    return [outcomeOf(thrown)];
+  }
+}

@@ -3,7 +3,11 @@
  *
  * It asks the questions that those processes would meet at their start, with their own code, and gives a remedy for each
  * fault. It changes nothing, and loads no kernel module. A check that needs privileges is skipped without them, and one
- * that fails does not stop the others.
+ * that fails does not stop the others. `import` and `init` try their results with the same checks and with a plan,
+ * which may load the module of a scheduler.
  */
 export { examineHost, type ExamineOptions } from './examine-host.ts';
 export type { CheckResult } from './finding.ts';
+export { tryStart, type TrialOptions } from './try-start.ts';
+export { findHolder, tryHealthCheck } from './try-service.ts';
+export { findModule } from './kernel-modules.ts';

@@ -1,6 +1,6 @@
 import type { DirectorConfiguration } from '../api/index.ts';
 import { LvsError, type Clock, type IpAddress } from '../base/index.ts';
-import { vipAddressProtocol, type Link, type VipBinding } from '../host-network/index.ts';
+import { findAdoptable, vipAddressProtocol, type Link, type VipBinding } from '../host-network/index.ts';
 import type { Peers } from '../peers/index.ts';
 import type { VrrpRole } from '../plan/index.ts';
 import type { SharedGroup } from './keepalived/address-groups.ts';
@@ -85,6 +85,7 @@ export class Failover {
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
   #isBehind = false;
   #hasSplitBrain = false;
+  #priorityChanges = 0;
 
   /** @throws LvsError LVS_CONFIG_INVALID if keepalived cannot use the state directory */
   constructor(options: FailoverOptions) {
@@ -160,6 +161,31 @@ export class Failover {
   /** Whether this director is the master of any VRRP instance. */
   get isOwner(): boolean {
     return this.#election.isOwner;
+  }
+
+  /** Whether keepalived runs. Before the first reconcile, it is that of the last director. */
+  get isRunning(): boolean {
+    return this.#router.keepalived.isRunning;
+  }
+
+  /** Whether this host has shared addresses, also those that it has yet to adopt. */
+  get isHolding(): boolean {
+    const { link, configuration } = this.#options;
+    return this.isOwner || findAdoptable(link.observeAddresses(), configuration).size > 0;
+  }
+
+  /** @param onChange called when the scripts of another director have changed its priority */
+  onPriorities(onChange: () => void): void {
+    this.#options.peers?.listen('LP', (bytes, _from, previous) => {
+      if (previous?.equals(bytes) === true) return;
+      this.#priorityChanges++;
+      onChange();
+    });
+  }
+
+  /** Grows with each such change, after which `reconcile` is due. */
+  get priorityChanges(): number {
+    return this.#priorityChanges;
   }
 
   /** Undefined unless a host without a cluster has a shared VIP on `lo` too, as a DR server does. */

@@ -11,6 +11,7 @@
  * It knows neither the objects that checks belong to, nor the IPVS table.
  */
 export { Checker, type CheckerOptions, type ProbeRecord, type ProberHealth } from './prober/checker.ts';
+export { probeOnce } from './prober/probe-once.ts';
 export { sharedNowMs } from './prober/shared-clock.ts';
 export { startProbeWorker } from './prober/worker-thread.ts';
 export { latencyBucketsMs, type ProbeTotals, type Punctuality } from './prober/worker-protocol.ts';

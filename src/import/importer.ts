@@ -47,6 +47,8 @@ export interface ImportResult {
   readonly objects: readonly ImportedObject[];
   /** The notes that belong to no object. */
   readonly notes: readonly Note[];
+  /** Whether this host serves the source now. @default false */
+  readonly isServedHere?: boolean;
 }
 
 export interface Importer {

@@ -8,4 +8,5 @@
 export { formatImport, formatNotes } from './format-import.ts';
 export type { ImportInput, ImportResult, Importer, SourceFiles } from './importer.ts';
 export { importers } from './importers.ts';
-export { isLoss } from './notes.ts';
+export { changed, isLoss, type Note } from './notes.ts';
+export { withoutUndefined } from './valid-objects.ts';

@@ -8,7 +8,13 @@
  */
 export { answerMs, repeatMs } from './address-question.ts';
 export { compiledCodeFolder, keepCompiledCode } from './compiled-code.ts';
-export { acquireDirectorLock, findDirectorOf, lockDirectory, withFileLock } from './lock.ts';
+export {
+  acquireDirectorLock,
+  type DirectorLock,
+  findDirectorOf,
+  lockDirectory,
+  withFileLock,
+} from './lock.ts';
 export { restoreTable, type RestoredTable } from './restore-table.ts';
 export { formatSavedTable, savedTableFile, type SavedTable } from './saved-table.ts';
 export { vipBindingSchema } from './table-format.ts';

@@ -214,13 +214,26 @@ export function findExposure(path: string, uid = 0): string | undefined {
 
 export const dropInFile = '/etc/systemd/system/lvs-operator-director.service.d/scripts.conf';
 
+/** Undoes the whole sandbox. Any mount namespace that is left would hide the mounts of a hook from the host. */
+const withoutSandbox = [
+  'CapabilityBoundingSet=~',
+  ...['ReadWritePaths', 'RestrictAddressFamilies', 'SystemCallArchitectures', 'SystemCallFilter'].map(
+    (list) => `${list}=`,
+  ),
+  ...`NoNewPrivileges PrivateDevices LockPersonality ProtectSystem ProtectHome ProtectClock ProtectControlGroups
+    ProtectHostname ProtectKernelLogs ProtectKernelModules ProtectKernelTunables RestrictNamespaces RestrictRealtime
+    RestrictSUIDSGID`
+    .split(/\s+/)
+    .map((flag) => `${flag}=no`),
+];
+
 /** Returns the lines of `dropInFile`, which opens the sandbox of the director as far as its scripts may need. */
 export function listDropInLines(scripts: readonly Pick<Script, 'user'>[]): readonly string[] {
   const hasRoot = scripts.some(({ user }) => user === 'root' || user === '0');
   return [
     '[Service]',
     ...(hasRoot
-      ? ['CapabilityBoundingSet=~', 'ProtectSystem=no', 'ProtectHome=no', 'ProtectKernelTunables=no']
+      ? withoutSandbox
       : ['CapabilityBoundingSet=CAP_SETUID CAP_KILL', 'ProtectSystem=full', 'ProtectHome=read-only']),
   ];
 }

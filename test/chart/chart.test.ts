@@ -206,6 +206,7 @@ describe('what the chart runs', () => {
       '.scripts',
       '.hooks',
       '.trackedScripts',
+      '.virtualRouting',
     ]);
   });
 

@@ -13,11 +13,13 @@ const own = [
   { ip: '2001:db8::1', subnet: parseCidr('2001:db8::/64') },
 ];
 
-function init(folder: string, line: string): string {
+async function init(folder: string, line: string, addresses = own): Promise<string> {
   let printed = '';
   const out = (text: string) => (printed += text);
   const input = parseCommandLine(initCommand, [...line.split(' '), '--output', folder]);
-  assert.equal(runInit(input, { out, err: out, env: {}, isTerminal: false }, own), 0);
+  // The lab tests the probes.
+  const host = { addresses, tryService: () => Promise.resolve([]) };
+  assert.equal(await runInit(input, { out, err: out, env: {}, isTerminal: false }, host), 0);
   return printed.replaceAll(/\s+/g, ' ');
 }
 
@@ -39,7 +41,7 @@ describe('init', () => {
     it(`writes valid files for ${line}`, async () => {
       using temporary = temporaryFolder();
       const folder = temporary.path;
-      assert.match(init(folder, line), advice);
+      assert.match(await init(folder, line), advice);
       assert.deepEqual(await validate(folder), []);
     });
 
@@ -49,26 +51,29 @@ describe('init', () => {
     const folder = temporary.path;
     const settings = path.join(folder, 'director.yaml');
     writeFileSync(settings, packaged);
-    init(folder, '192.0.2.10:80 198.51.100.11 --peer 192.0.2.2');
+    await init(folder, '192.0.2.10:80 198.51.100.11 --peer 192.0.2.2');
     const written = readFileSync(settings, 'utf8');
     assert.ok(written.startsWith(packaged) && written.endsWith('  directors: [192.0.2.1, 192.0.2.2]\n'));
-    init(folder, '192.0.2.11:25 198.51.100.13 --name mail --peer 192.0.2.2');
+    await init(folder, '192.0.2.11:25 198.51.100.13 --name mail --peer 192.0.2.2');
     assert.deepEqual(await validate(folder), []);
-    assert.throws(() => init(folder, '192.0.2.12:80 198.51.100.11'), /web\.yaml exists/);
-    assert.throws(
+    await assert.rejects(() => init(folder, '192.0.2.12:80 198.51.100.11'), /web\.yaml exists/);
+    await assert.rejects(
       () => init(folder, '192.0.2.12:80 198.51.100.11 --name b --peer 192.0.2.3'),
       /other failover/,
     );
-    assert.throws(() => init(folder, '192.0.2.10:80 198.51.100.11 --name b'), /192\.0\.2\.10/);
+    await assert.rejects(() => init(folder, '192.0.2.10:80 198.51.100.11 --name b'), /192\.0\.2\.10/);
     assert.equal(readFileSync(settings, 'utf8'), written);
     assert.equal(existsSync(path.join(folder, 'manifests/b.yaml')), false);
   });
 
-  it('adds a second port to a VIP', async () => {
+  it('adds ports to a VIP that the director has bound, also with other servers', async () => {
     using temporary = temporaryFolder();
     const folder = temporary.path;
-    init(folder, '192.0.2.10:80 198.51.100.11');
-    init(folder, '192.0.2.10:443 198.51.100.11 --name https');
+    await init(folder, '192.0.2.10:80 198.51.100.11');
+    const bound = [...own, { ip: '192.0.2.10', subnet: parseCidr('192.0.2.10/32') }];
+    await init(folder, '192.0.2.10:443 198.51.100.11 --name https', bound);
+    await init(folder, '192.0.2.10:25 198.51.100.13 --name a', bound);
+    await init(folder, '192.0.2.10:53 198.51.100.14 --name z --udp', bound);
     assert.deepEqual(await validate(folder), []);
   });
 
@@ -83,10 +88,10 @@ describe('init', () => {
     ['192.0.2.10:80 192.0.2.21:8080 --method DR', /8080/],
     ['192.0.2.10:80 198.51.100.11 --peer 203.0.113.2', /another host in a subnet of this one/],
   ] as const)
-    it(`writes nothing for ${line}`, () => {
+    it(`writes nothing for ${line}`, async () => {
       using temporary = temporaryFolder();
       const folder = temporary.path;
-      assert.throws(() => init(folder, line), message);
+      await assert.rejects(() => init(folder, line), message);
       assert.equal(existsSync(path.join(folder, 'director.yaml')), false);
     });
 });

@@ -177,36 +177,59 @@ for (const [definitions, lines, expected] of [
     );
   });
 
-it('hooks add and delete virtual routes', async () => {
-  const route = ['proto', '18', '0.0.0.0/0', 'via', '192.0.2.254'];
-  assert.partialDeepStrictEqual(await importTracking('', 'virtual_routes { 0.0.0.0/0 gw 192.0.2.254 }'), {
-    scripts: [
-      { command: ['ip', 'route', 'prepend', ...route] },
-      { command: ['ip', 'route', 'del', ...route] },
-    ],
-    hooks: [{ events: ['Master'] }, { events: ['Backup', 'Fault'] }],
-  });
-});
-
-it('hooks add and delete virtual rules, with the priorities that keepalived gives them', async () => {
+it('routes, rules and prefix lengths are declared, with the priorities that keepalived gives', async () => {
   const rules = [
     'from 192.0.2.0/24 table 2',
     'to 2001:db8::/32 table 2',
     'inet6 fwmark 1 table 3 priority 7',
     'iif eth1 table 4',
   ];
-  const { scripts, hooks } = await importTracking('', `virtual_rules {\n${rules.join('\n')}\n}`);
-  assert.deepEqual(
-    (scripts as { command: string[] }[]).map(({ command }) => command.join(' ')),
-    [
-      '-4 rule VERB from 192.0.2.0/24 table 2 priority 16384',
-      '-6 rule VERB to 2001:db8::/32 table 2 priority 16384',
-      '-6 rule VERB fwmark 1 table 3 priority 7',
-      '-4 rule VERB iif eth1 table 4 priority 16383',
-    ].flatMap((rule) => ['add', 'del'].map((verb) => `ip ${rule.replace('VERB', verb)} protocol 18`)),
+  const { scripts, virtualRouting } = await importTracking(
+    '',
+    `virtual_routes { 0.0.0.0/0 gw 192.0.2.254 }\n virtual_rules {\n${rules.join('\n')}\n}
+     virtual_ipaddress_excluded {\n 203.0.113.10/24\n 203.0.113.11/32\n 10.0.0.1/8 noprefixroute\n}`,
   );
-  assert.partialDeepStrictEqual(hooks, [
-    { script: 'rule-add', events: ['Master'] },
-    { script: 'rule-del', events: ['Backup', 'Fault'] },
+  assert.equal(scripts, undefined);
+  assert.deepEqual(virtualRouting, [
+    {
+      vip: '192.0.2.10',
+      routes: ['0.0.0.0/0 via 192.0.2.254'],
+      rules: [
+        `${rules[0]} priority 16384`,
+        `${rules[1]} priority 16384`,
+        rules[2],
+        `${rules[3]} priority 16383`,
+      ],
+    },
+    { vip: '203.0.113.10', prefixLength: 24 },
   ]);
 });
+
+it('init_fail is carried over', async () => {
+  const { trackedScripts } = await importTracking(script('init_fail'), 'track_script { chk }');
+  assert.partialDeepStrictEqual(trackedScripts, [{ initiallyFailed: true }]);
+});
+
+it('the replacement for a hook that stops keepalived is imported without a difference', async () => {
+  const hook = 'notify_backup "/bin/systemctl stop keepalived"';
+  const message = await importTracking('', hook).catch(String);
+  const [, command, definition = '', tracking] =
+    /with "(.*?)"\. Add '(.*?)' .* '(.*?)'/.exec(message as string) ?? [];
+  assert.partialDeepStrictEqual(
+    await importTracking(definition, `notify_backup "${command}"\n ${tracking}`),
+    {
+      hooks: [{ script: 'touch' }],
+      trackedScripts: [{ script: 'resigned', weight: 0 }],
+    },
+  );
+});
+
+for (const [globals, lines] of [
+  ['vrrp_startup_delay 30', ''],
+  ['', 'down_timer_adverts 10'],
+  ['umask 077', 'notify /bin/true'],
+  ['', 'dont_track_primary\n virtual_ipaddress_excluded { 10.0.0.1 dev eth1 }'],
+  ['', 'virtual_ipaddress_excluded { 10.0.0.1 peer 10.0.0.2 }'],
+] as const)
+  it(`counts ${JSON.stringify(globals + lines)}`, () =>
+    assert.rejects(importTracking(`global_defs { ${globals} }`, lines), /found 1 difference/));

@@ -109,5 +109,5 @@ it('a script that others can write does not run, and a stop is an event', async 
   await sleep((pace.intervalSeconds + 1) * 1000);
   for (const director of pair) await director.stop();
   assert.equal(existsSync('/tmp/has-run'), false);
-  assert.match(eventsOf(0), /Stop by nobody\n$/);
+  await until('no restart has followed', () => eventsOf(0).endsWith('Stop by nobody\n'));
 });

@@ -4,6 +4,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { certificateReportFormat } from '../../src/cluster/gateway-api/certificate-report.ts';
+import { scriptMemoryFormat } from '../../src/director/scripts/script-memory.ts';
+import { routingFormat } from '../../src/director/scripts/virtual-routing.ts';
 import { lastGoodFormat } from '../../src/director/state/last-good-format.ts';
 import { ledgerFormat } from '../../src/director/state/ledger-format.ts';
 import { statusFormat } from '../../src/director/status/status-format.ts';
@@ -22,6 +24,8 @@ export const storedFormats: Readonly<Record<string, StoredFormat<unknown>>> = {
   'last-good.json': lastGoodFormat,
   'status.json': statusFormat,
   'drained-servers.json': drainedServersFormat,
+  'scripts.json': scriptMemoryFormat,
+  'routing.json': routingFormat,
   'table.json': {
     ...tableFormat,
     schema: stored.object({ owner: tableFormat.schema, head: tableHeadSchema, service: savedServiceSchema }),

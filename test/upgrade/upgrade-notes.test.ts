@@ -20,6 +20,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'namespace of your context': [],
   "this host's": [],
   '`Stalled`': [],
+  '`Stop` hook': [],
+  'Import from keepalived': [],
   'ignore VRRP adverts': ['adverts that have passed a router'],
   'raise the conntrack limit': [],
   'DNAT in an nftables table': ["a container's published port"],

@@ -7,6 +7,7 @@ import type { ObjectRule } from '../schema/problem.ts';
 import { duplicateViolations } from '../schema/duplicates.ts';
 import { routedMasterId } from './router-ids.ts';
 import { scriptFields, scriptRules } from './scripts.ts';
+import { virtualRoutingField, virtualRoutingRule } from './virtual-routing.ts';
 
 const maxTimeoutSeconds = 7 * 24 * 3600;
 
@@ -232,6 +233,7 @@ export const directorConfigurationSchema = fields({
         'cluster, the controller queries it, and has flags for it.',
     ),
   ...scriptFields,
+  virtualRouting: virtualRoutingField,
   massRemoval: fields({
     fraction: decimal(0, 1).default(0.5).describe('Limit as a fraction of all objects.'),
     entries: integer(0, 1_000_000).default(10).describe('Limit as a number of objects.'),
@@ -336,6 +338,7 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
     },
   },
   ...scriptRules,
+  virtualRoutingRule,
   {
     name: 'CheckOrder',
     promise: 'fullCheckSeconds is at least driftCheckSeconds.',

@@ -26,8 +26,8 @@ const scriptSchema = fields({
 const hookSchema = fields({
   script: scriptName().describe('Name of the script to run.'),
   events: list(choice(hookEvents), 1, hookEvents.length).describe(
-    'Master, Backup and Fault are VRRP states, and Stop is the exit of the director. The others are changes of a ' +
-      'real server or of the quorum of a virtual service.',
+    'Master, Backup and Fault are VRRP states, and Stop is an exit of the director without a restart. The others ' +
+      'are changes of a real server or of the quorum of a virtual service.',
   ),
   vip: ipAddress()
     .optional()
@@ -50,6 +50,11 @@ const trackedScriptSchema = fields({
         'Default: any director where the script passes is preferred.',
     ),
   reverse: flag().default(false).describe('Inverts the result of the script.'),
+  initiallyFailed: flag()
+    .optional()
+    .describe(
+      'The script starts as failed, and needs successThreshold successes. Default: its first result decides.',
+    ),
   intervalSeconds: integer(1, 3600).default(1).describe('Interval between runs. Runs never overlap.'),
   timeoutSeconds: integer(1, 3600)
     .default(5)

@@ -68,6 +68,8 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const stopped = waitForStop();
   // Without a listener, SIGHUP would terminate the process. A starting director reads the manifests anyway.
   process.on('SIGHUP', () => {});
+  if (io.env['LVS_AWAITS_RESTART'] !== undefined)
+    return (await import('../process/stop-hook-process.ts')).takeStopHooks(input, io, stopped);
   const origin = describeOrigin(input);
   const stateDirectory = requireString(input, 'state-dir');
   const restored = await withoutOptimizing(() =>

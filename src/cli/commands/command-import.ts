@@ -23,6 +23,7 @@ import {
   type CommandInput,
   type CommandIo,
 } from '../command.ts';
+import { tryImport } from './try-result.ts';
 
 const sourceFlags = [...new Set(importers.flatMap(({ flags }) => flags))].map((flag) => {
   const sources = importers.filter(({ flags }) => flags.includes(flag)).map(({ name }) => name);
@@ -43,6 +44,7 @@ ${importers.map(({ name, reads }) => `  ${name.padEnd(12)}${reads}`).join('\n')}
 
 Whatever is not imported or behaves differently is listed with its file and line, on standard error and in comments.
 What clients would not notice is only a note. On a host that serves FILE, its sysctls and NAT rules are read too.
+There and on the other directors, whatever would keep a director from serving the result is a difference.
 
 Exit status: 0 with manifests, 1 without.`,
   flags: [
@@ -76,14 +78,14 @@ Exit status: 0 with manifests, 1 without.`,
     ...sourceFlags,
   ],
   takesArguments: true,
-  run: (input, io) => {
+  run: async (input, io) => {
     try {
-      return Promise.resolve(runImport(input, io));
+      return await runImport(input, io);
     } catch (error) {
       if (!isLvsError(error, 'LVS_IMPORT_INVALID')) throw error;
       // Editors and terminals look for the place at the start of the line.
       io.err(`${error.message}\n`);
-      return Promise.resolve(1);
+      return 1;
     }
   },
 };
@@ -103,7 +105,7 @@ function savePacketRules(): string | undefined {
   return status === 0 ? results.map(({ stdout }) => stdout).join('') : undefined;
 }
 
-function runImport(input: CommandInput, io: CommandIo): number {
+async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
   const [source, path, ...rest] = input.positionals;
   const importer = importers.find(({ name }) => name === source);
   if (importer === undefined) {
@@ -119,7 +121,14 @@ function runImport(input: CommandInput, io: CommandIo): number {
   const read = readInput(path, { acceptsAnyBytes: true });
   if (!read.ok) throw new LvsError('LVS_IMPORT_INVALID', `${name}:${read.line}: ${read.message}`);
 
-  const result = importer.convert({ ...settings, file: { name, text: read.text }, files, savePacketRules });
+  const converted = importer.convert({
+    ...settings,
+    file: { name, text: read.text },
+    files,
+    savePacketRules,
+  });
+  const obstacles = settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];
+  const result = { ...converted, notes: [...converted.notes, ...obstacles] };
   const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];
   const losses = formatNotes(notes.filter(isLoss)).length;
   const differences = losses === 0 ? 'no differences' : formatCount(losses, 'difference');

@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { formatErrorForPeople, isEqualJson, LvsError } from '../../base/index.ts';
 import { validateManifests } from '../../director/index.ts';
+import { groupResources, readManifestPaths } from '../../manifests/index.ts';
 import { requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import {
   firstServiceFlags,
@@ -29,6 +30,7 @@ import {
   formatManifests,
 } from '../format/format-first-service.ts';
 import { listOwnSubnets } from '../process/host-addresses.ts';
+import { tryFirstService } from './try-result.ts';
 
 export const initCommand: Command = {
   name: 'init',
@@ -37,9 +39,10 @@ export const initCommand: Command = {
   description: `
 Writes commented manifests that balance one port of a VIP across real servers, with a health check. The VIP is an
 unused address, which the director adds to this host. The command then says what the servers need, and how to start.
+It probes the VIP and the servers once, and warns of whatever would keep this host from serving.
 
 It overwrites nothing. With --peer, it appends the failover settings to director.yaml. Run it again with another --name
-to add a service.`,
+to add a service, also on another port of the same VIP.`,
   examples: [
     'init 192.0.2.10:80 198.51.100.11 198.51.100.12',
     'init 192.0.2.10:80 198.51.100.11:8080 --peer 192.0.2.2',
@@ -55,7 +58,7 @@ to add a service.`,
     },
   ],
   takesArguments: true,
-  run: (input, io) => Promise.resolve(runInit(input, io, listOwnSubnets())),
+  run: (input, io) => runInit(input, io, { addresses: listOwnSubnets(), tryService: tryFirstService }),
 };
 
 /** Text for a new file, or for the end of one. */
@@ -65,9 +68,17 @@ interface Addition {
   readonly isNew: boolean;
 }
 
-export function runInit(input: CommandInput, io: CommandIo, own: readonly OwnAddress[]): number {
-  const service = readFirstService(input, own);
+interface ThisHost {
+  readonly addresses: readonly OwnAddress[];
+  readonly tryService: typeof tryFirstService;
+}
+
+export async function runInit(input: CommandInput, io: CommandIo, host: ThisHost): Promise<number> {
   const folder = resolve(requireString(input, 'output'));
+  // A running director has put these on the host.
+  const vips = listVips(folder);
+  const own = host.addresses.filter(({ ip }) => !vips.includes(ip));
+  const service = readFirstService(input, own);
   const manifests = {
     path: join(folder, 'manifests', `${service.name}.yaml`),
     text: formatManifests(service),
@@ -86,7 +97,24 @@ export function runInit(input: CommandInput, io: CommandIo, own: readonly OwnAdd
     ...describeStart(service, folder),
   ];
   io.out(`${paragraphs.map((one) => (one.startsWith(' ') ? one : foldText(one, '', 80))).join('\n\n')}\n`);
+  const configuration = readConfiguration(join(folder, 'director.yaml'));
+  const isVipKnown = vips.includes(service.vip.ip);
+  for (const warning of await host.tryService({ service, file: manifests.path, configuration, isVipKnown }))
+    io.err(`\n${foldText(`Warning: ${warning}`, '', 80)}\n`);
   return 0;
+}
+
+/** Returns the folder of the manifests, unless it has none. */
+function listManifestPaths(folder: string): readonly string[] {
+  const cwd = join(folder, 'manifests');
+  return globSync('**/*.{yaml,yml,json}', { cwd }).length > 0 ? [cwd] : [];
+}
+
+function listVips(folder: string): readonly string[] {
+  return listManifestPaths(folder)
+    .flatMap((path) => groupResources(readManifestPaths([path]).objects.values()).virtualServices)
+    .flatMap(({ spec }) => spec.addresses ?? [])
+    .flatMap(({ ip }) => ip ?? []);
 }
 
 function notWritten(cause: string, hint = 'Nothing was written.'): LvsError {
@@ -123,10 +151,7 @@ function findNewErrors(
       validateManifests(paths, readConfiguration(config))
         .problems.filter(({ severity }) => severity === 'error')
         .map(({ message }) => message.replaceAll(added, manifests.path));
-    const existing =
-      globSync('**/*.{yaml,yml,json}', { cwd: dirname(manifests.path) }).length > 0
-        ? [dirname(manifests.path)]
-        : [];
+    const existing = listManifestPaths(folder);
     const known = existing.length > 0 ? errorsOf(existing) : [];
     return errorsOf([...existing, added]).filter((message) => !known.includes(message));
   } finally {

@@ -1,6 +1,12 @@
 import { existsSync, statSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
-import { cleanUp, runClusterDirector, runDirector, type RunningDirector } from '../../director/index.ts';
+import {
+  cleanUp,
+  runClusterDirector,
+  runDirector,
+  type RunningDirector,
+  type StopHooks,
+} from '../../director/index.ts';
 import type { Logger } from '../../base/index.ts';
 import { isLoopback } from '../../http-server/index.ts';
 import { systemTimers } from '../../kube/index.ts';
@@ -17,6 +23,7 @@ import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { takeServiceManager } from '../process/service-manager.ts';
+import { deliverStopHooks } from '../process/stop-hook-process.ts';
 import { sizeHeapFor } from '../process/v8-flags.ts';
 import { readProtectedConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
@@ -66,6 +73,8 @@ export async function serveAsDirector(
     netlinkDebug: netlinkDebugSink(io),
     listen,
     origin,
+    deliverStopHooks: (hooks: StopHooks) =>
+      deliverStopHooks(hooks, input.strings['on-stop'] === 'keep', logger),
     restoredVips: await finishRestoring(restored, logger),
   };
   let running: RunningDirector | undefined = undefined;

@@ -1,6 +1,7 @@
 import type { DirectorConfiguration } from '../../api/index.ts';
 import type { Logger } from '../../base/index.ts';
 import { warnOfSettings, type SettingFacts } from '../../failover/index.ts';
+import { nodePathAddress, nodePathDevices, type ObservedAddress } from '../../host-network/index.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
 /** Returns the settings that do not take effect as they are written. */
@@ -10,6 +11,20 @@ export function findSettingProblems(
 ): readonly ProblemStatus[] {
   const warnings = failover === undefined ? [] : warnOfSettings(failover, facts);
   return warnings.map((warning) => ({ ...warning, object: undefined, severity: 'warning' }));
+}
+
+/** A network manager that runs DHCP on these devices also routes through them, where ARP is off. */
+function findManagedDevices(addresses: readonly ObservedAddress[]): readonly ProblemStatus[] {
+  return Object.values(nodePathDevices).flatMap((name) => {
+    const foreign = addresses.find(
+      ({ ip, device }) => device === name && ip !== nodePathAddress && !ip.startsWith('fe80:'),
+    );
+    if (foreign === undefined) return [];
+    const message =
+      `Another program has put ${foreign.ip} on ${name}, which can break the connections of this node. Tell the ` +
+      'network manager to leave lvs* alone: for systemd-networkd, by a .network file with Unmanaged=yes.';
+    return { where: name, object: undefined, severity: 'warning', reason: 'DeviceManaged', message };
+  });
 }
 
 /** Checks the director's configuration against its host, and logs each new problem. */
@@ -25,7 +40,10 @@ export class SettingsMonitor {
 
   check(facts: SettingFacts): readonly ProblemStatus[] {
     const known = new Set(this.#problems.map(({ message }) => message));
-    this.#problems = findSettingProblems(this.#configuration, facts);
+    this.#problems = [
+      ...findSettingProblems(this.#configuration, facts),
+      ...findManagedDevices(facts.addresses),
+    ];
     for (const { where, reason, message } of this.#problems)
       if (!known.has(message)) this.#logger.warn(message, { reason, at: where });
     return this.#problems;

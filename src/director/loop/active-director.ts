@@ -11,6 +11,7 @@ import { TransitionLog } from '../../runtime/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { DirectorAgent } from './agent.ts';
 import { BgpFollower } from './bgp-follower.ts';
+import { openScripts } from './open-scripts.ts';
 import type { DirectorReadings } from '../endpoint/director-readings.ts';
 import { EvidenceWatch } from '../evidence/evidence-watch.ts';
 import { openConnectionFiles } from '../host/connection-files.ts';
@@ -27,7 +28,8 @@ import type { Host } from '../host/host.ts';
 import { backendOf, openHost } from '../host/open-host.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
 import { PacketLoad } from '../host/packet-load.ts';
-import { DirectorScripts } from '../scripts/director-scripts.ts';
+import type { DirectorScripts } from '../scripts/director-scripts.ts';
+import type { StopHooks } from '../scripts/stop-hooks.ts';
 import { StatusReporter, type StatusReporterOptions } from '../status/status-reporter.ts';
 import { StatusFile } from '../status/status-file.ts';
 import { ConnectionSearch } from '../stats/connection-search.ts';
@@ -58,6 +60,8 @@ export interface DirectorOptions {
   readonly origin?: string | undefined;
   /** Addresses that were bound with the restored table. @default none */
   readonly restoredVips?: readonly VipBinding[] | undefined;
+  /** Decides when the `Stop` hooks run. @default at once */
+  readonly deliverStopHooks?: ((hooks: StopHooks) => Promise<void>) | undefined;
   /** Counts reconciles and changes. @default nothing is counted */
   readonly metrics?: DirectorMetrics | undefined;
   /** Address of the HTTP endpoint. @default there is none */
@@ -119,7 +123,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
     const transitionLog = new TransitionLog(logger, timers);
     const statusReporter = openStatusReporter({ ...options, kernel, transitionLog, peers }, () => weights);
-    const { health, scripts } = openChecks(options, () => agent.wake());
+    const { health, scripts } = openChecks(options, host, () => agent.wake());
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
       onWeights: () => agent.wake(),
       onBasisChange: () => statusReporter.refresh(),
@@ -221,6 +225,7 @@ function filterResets({ timers, clock }: DirectorOptions, host: Host, agent: Dir
 
 function openChecks(
   options: ActiveDirectorOptions,
+  host: Host,
   wake: () => void,
 ): { readonly health: DirectorHealth; readonly scripts: DirectorScripts | undefined } {
   const { configuration, clock, timers, logger, references } = options;
@@ -228,7 +233,7 @@ function openChecks(
   const scripts = options.isStandalone === true ? configuration.scripts : undefined;
   return {
     health: openDirectorHealth({ clock, timers, logger, references, scripts, onCheckStates: wake }),
-    scripts: scripts && new DirectorScripts(configuration, options, wake),
+    scripts: options.isStandalone === true ? openScripts(options, host.failover, wake) : undefined,
   };
 }
 

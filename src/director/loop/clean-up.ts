@@ -14,6 +14,8 @@ import { hasOwnerFlag, ownerFlag } from '../../plan/index.ts';
 import { acquireDirectorLock, compiledCodeFolder, savedTableFile } from '../../restart/index.ts';
 import { drainedServersFile, drainedServersLock } from '../../manifests/index.ts';
 import { peersFolder } from '../../peers/index.ts';
+import { scriptMemoryFile } from '../scripts/script-memory.ts';
+import { readRouting, removeRouting, routingFile } from '../scripts/virtual-routing.ts';
 import { LedgerStore, readLedgerOnly, type Ledger } from '../state/ledger.ts';
 import type { Host } from '../host/host.ts';
 import { openHost } from '../host/open-host.ts';
@@ -30,6 +32,21 @@ export interface CleanUpOptions {
   /** Gets one line for each step. */
   readonly report: (step: string) => void;
 }
+
+/** The files and folders of the state directory, besides the ledger. */
+const storedNames = [
+  'last-good.json',
+  'status.json',
+  savedTableFile,
+  drainedServersFile,
+  drainedServersLock,
+  routingFile,
+  scriptMemoryFile,
+  'failover',
+  bgpFolder,
+  peersFolder,
+  compiledCodeFolder,
+];
 
 /**
  * Removes everything that a director has created on this host, as identified by its marks in the kernel and its ledger.
@@ -71,6 +88,8 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     }
     for (const [path, value] of findSysctlsToRestore(host, ledger))
       report(`${would(isDryRun, 'restore')} ${path.replaceAll('/', '.')} = ${value}`);
+    for (const entry of readRouting(options, false))
+      report(`${would(isDryRun, keepsServing ? 'keep' : 'delete')} ${entry}`);
     const bird = new BirdProcess(options.stateDirectory, options.clock, options.configuration.bird);
     const hasSessions = bird.configuration !== undefined;
     if (hasSessions) report(`${would(isDryRun, keepsServing ? 'keep' : 'end')} the BGP sessions of BIRD`);
@@ -86,6 +105,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
       await bird.stop().catch((error: unknown) => failures.push(String(error)));
     for (const ip of host.endFailover(options, keepsServing ? 'OtherProgram' : 'None'))
       report(`keep ${ip} on lo for a minute: start the program that adds it now`);
+    if (!keepsServing) removeRouting(options);
     if (!keepsServing) host.releaseVips(vips).forEach(note);
     const operations = services.map(([, { key, config }]): IpvsOperation =>
       keepsServing
@@ -109,16 +129,8 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     for (const failure of new Set(failures)) report(`Failed: ${failure}`);
     if (failures.length > 0) return false;
     store.remove();
-    for (const file of [
-      'last-good.json',
-      'status.json',
-      savedTableFile,
-      drainedServersFile,
-      drainedServersLock,
-    ])
-      rmSync(join(options.stateDirectory, file), { force: true });
-    for (const folder of ['failover', bgpFolder, peersFolder, compiledCodeFolder])
-      rmSync(join(options.stateDirectory, folder), { recursive: true, force: true });
+    for (const name of storedNames)
+      rmSync(join(options.stateDirectory, name), { recursive: true, force: true });
     report(
       keepsServing
         ? 'Done. The kernel keeps forwarding, without health checks.'

@@ -66,6 +66,7 @@ export class FailoverFollower implements Follower {
       packetRules,
       pools: view.resources.addressPools,
       cluster: view.cluster?.facts,
+      priorities: this.#failover.priorityChanges,
     };
     // The election handles all VIPs at once, and a new weight or pod is no reason for that.
     if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))

@@ -1,68 +1,76 @@
-import type { DirectorConfiguration, HookSpec, ScriptSpec, TrackedScriptSpec } from '../../api/index.ts';
-import { isEqualJson } from '../../base/index.ts';
+import type { DirectorConfiguration, ScriptSpec, TrackedScriptSpec } from '../../api/index.ts';
 import type { DesiredState, HealthMemory } from '../../plan/index.ts';
 import { findScriptProblem } from '../../runtime/index.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
-import {
-  isHookFor,
-  listInstances,
-  listServices,
-  listVariables,
-  type HookSubject,
-  type VrrpView,
-} from './hook-events.ts';
-import { HookRunner, type ScriptOptions } from './hook-runner.ts';
-import { TrackedScript } from './tracked-script.ts';
+import { describeInstance, listInstances, listServices, type VrrpView } from './hook-events.ts';
+import { HookRunner, type HookRun } from './hook-runner.ts';
+import { HookStates } from './hook-states.ts';
+import type { ScriptMemory } from './script-memory.ts';
+import { TrackedScript, type TrackingOptions } from './tracked-script.ts';
+import type { VirtualRouting } from './virtual-routing.ts';
 
 type Settings = Pick<DirectorConfiguration, 'scripts' | 'hooks' | 'trackedScripts'>;
-type Subjects = ReadonlyMap<string, HookSubject>;
+
+interface DirectorScriptsOptions extends TrackingOptions {
+  readonly routing?: VirtualRouting | undefined;
+  readonly remember: (memory: ScriptMemory) => void;
+  /** Gets the `Stop` hooks, if there are any. */
+  readonly onStop: (runs: readonly HookRun[]) => Promise<void>;
+}
 
 /** How often the files of the scripts are examined for the status. Each start examines them too. */
 const examineMs = 10_000;
+/** One broken hook may fail for thousands of servers. The log has them all. */
+const mostListed = 10;
 
-/** The hooks and tracked scripts of a director that runs from files. The prober runs the scripts of health checks. */
+/** The hooks, tracked scripts and routes of a director that runs from files. The prober runs the scripts of checks. */
 export class DirectorScripts {
-  readonly #options: ScriptOptions;
+  readonly #options: DirectorScriptsOptions;
   readonly #scripts: ReadonlyMap<string, ScriptSpec>;
-  readonly #hooks: readonly HookSpec[];
+  readonly #hasHooks: boolean;
   readonly #tracked: readonly TrackedScript[];
   readonly #runner: HookRunner;
-  #instances: Subjects = new Map();
-  #services: Subjects = new Map();
+  readonly #instances: HookStates;
+  readonly #services: HookStates;
+  readonly #groups = new Map<number, VrrpView['groups'][number]>();
   #compared: { readonly declared: DesiredState; readonly health: HealthMemory } | undefined;
   #examinedMs = Number.NEGATIVE_INFINITY;
   #refused: readonly ProblemStatus[] = [];
   #problems: readonly ProblemStatus[] = [];
 
-  /** @param onChange called when a tracked script begins or ceases to lower the priority */
-  constructor(
-    { scripts = [], hooks = [], trackedScripts = [] }: Settings,
-    options: ScriptOptions,
-    onChange: () => void,
-  ) {
+  constructor({ scripts = [], hooks = [], trackedScripts = [] }: Settings, options: DirectorScriptsOptions) {
     this.#options = options;
     this.#scripts = new Map(scripts.map((script) => [script.name, script]));
-    this.#hooks = hooks;
-    this.#runner = new HookRunner(options);
+    this.#hasHooks = hooks.length > 0;
+    this.#instances = new HookStates(hooks, this.#scripts, options.memory?.instances);
+    this.#services = new HookStates(hooks, this.#scripts);
+    this.#runner = new HookRunner(options, (run, failure) => {
+      for (const states of [this.#instances, this.#services]) states.finish(run, failure);
+      if (failure === undefined) this.#remember();
+      else options.onChange();
+    });
     this.#tracked = trackedScripts.flatMap((spec) => {
       const script = this.#scripts.get(spec.script);
-      return script === undefined ? [] : new TrackedScript(spec, script, options, onChange);
+      return script === undefined ? [] : new TrackedScript(spec, script, options);
     });
   }
 
   start(): void {
+    this.#options.routing?.start();
     for (const tracked of this.#tracked) tracked.run();
   }
 
-  /** The tracked scripts that fail now, except those that only change the configured priority. */
+  /** The tracked scripts that fail or have no result yet, except those that only change the configured priority. */
   get failing(): readonly TrackedScriptSpec[] {
-    return this.#tracked.flatMap(({ spec, fault }) => (fault === undefined || spec.weight ? [] : spec));
+    return this.#tracked.flatMap(({ spec, fault, isUntested }) =>
+      !spec.weight && (isUntested || fault !== undefined) ? spec : [],
+    );
   }
 
   /** The tracked scripts whose weight is added to the configured priority now. */
   get weighing(): readonly TrackedScriptSpec[] {
-    return this.#tracked.flatMap(({ spec, fault }) =>
-      Math.sign(spec.weight ?? 0) === (fault === undefined ? 1 : -1) ? spec : [],
+    return this.#tracked.flatMap(({ spec, fault, isUntested }) =>
+      !isUntested && Math.sign(spec.weight ?? 0) === (fault === undefined ? 1 : -1) ? spec : [],
     );
   }
 
@@ -70,47 +78,46 @@ export class DirectorScripts {
     return this.#problems;
   }
 
-  /**
-   * Starts the hooks for what has changed. Call it once the kernel has the change.
-   * @returns whether `problems` has changed
-   */
-  observe(declared: DesiredState, health: HealthMemory, vrrp: VrrpView | undefined): boolean {
-    if (this.#hooks.length > 0) {
-      const instances = vrrp === undefined ? [] : listInstances(vrrp, this.failing);
-      // An instance keeps its state while keepalived restarts, so that no event is repeated.
-      this.#instances = new Map([...this.#instances, ...this.#compare(this.#instances, instances)]);
-      if (this.#compared?.declared !== declared || this.#compared.health !== health)
-        this.#services = this.#compare(this.#services, listServices(declared, health));
+  /** Starts the hooks for what has changed. Call it once the kernel has the change. */
+  observe(declared: DesiredState, health: HealthMemory, vrrp: VrrpView | undefined): void {
+    const { routing } = this.#options;
+    for (const group of vrrp?.groups ?? []) this.#groups.set(group.virtualRouterId, group);
+    // A hook may need the routes. An instance keeps its state while keepalived restarts, so no event is repeated.
+    if (routing?.reconcile() !== false && vrrp !== undefined) {
+      const untested = this.#tracked.flatMap(({ spec, isUntested }) => (isUntested ? spec : []));
+      this.#runner.add(this.#instances.update(listInstances(vrrp, { failing: this.failing, untested })));
+    }
+    if (this.#hasHooks && (this.#compared?.declared !== declared || this.#compared.health !== health)) {
+      const subjects = [...listServices(declared, health)];
+      this.#services.keepOnly(subjects);
+      this.#runner.add(this.#services.update(subjects));
       this.#compared = { declared, health };
     }
-    const before = this.#problems;
-    this.#problems = [...this.#listRejected(), ...this.#tracked.flatMap(describeTracked)];
-    return !isEqualJson(before, this.#problems);
+    this.#remember();
+    this.#problems = [
+      ...this.#listRejected(),
+      ...warn('trackedScripts', 'TrackedScriptFails', this.#tracked.flatMap(describeTracked)),
+      ...warn('hooks', 'HookFailed', [
+        ...this.#instances.failures,
+        ...this.#services.failures.slice(0, mostListed),
+      ]),
+      ...warn('virtualRouting', 'RouteFailed', routing?.failures ?? []),
+    ];
   }
 
   async close(): Promise<void> {
     for (const tracked of this.#tracked) tracked.close();
-    const stopped = Array.from(this.#instances.values(), (one) => ({ ...one, event: 'Stop' as const }));
-    this.#compare(this.#instances, stopped);
-    await this.#runner.close();
+    await Promise.all([this.#runner.close(), this.#options.routing?.close()]);
+    const { delivered } = this.#instances;
+    const runs = Array.from(this.#groups.values(), (group) => describeInstance(group, 'Stop'))
+      .filter(({ name }) => name in delivered)
+      .flatMap((subject) => this.#instances.listRuns(subject));
+    if (runs.length > 0) await this.#options.onStop(runs);
   }
 
-  #compare(before: Subjects, subjects: Iterable<HookSubject>): Subjects {
-    const after = new Map(Array.from(subjects, (subject) => [subject.name, subject]));
-    const changed = [...after.values()].filter(({ name, event, runsAtStart }) =>
-      before.has(name) ? before.get(name)?.event !== event : runsAtStart,
-    );
-    this.#runner.add(
-      changed.flatMap((subject) =>
-        this.#hooks.flatMap((hook) => {
-          const script = isHookFor(hook, subject) ? this.#scripts.get(hook.script) : undefined;
-          return script === undefined
-            ? []
-            : { hook, script, subject: subject.name, variables: listVariables(subject) };
-        }),
-      ),
-    );
-    return after;
+  #remember(): void {
+    const results = Object.fromEntries(this.#tracked.flatMap((tracked) => tracked.results));
+    this.#options.remember({ instances: this.#instances.delivered, results });
   }
 
   #listRejected(): readonly ProblemStatus[] {
@@ -136,17 +143,12 @@ export class DirectorScripts {
   }
 }
 
-function describeTracked({ spec, fault }: TrackedScript): readonly ProblemStatus[] {
+function describeTracked({ spec, fault }: TrackedScript): readonly string[] {
   if (fault === undefined) return [];
   const effect = spec.weight === 0 ? 'has left the VRRP election' : 'has a lower VRRP priority';
-  const message = `The script ${spec.script} ${fault}, so this director ${effect}.`;
-  return [
-    {
-      where: 'trackedScripts',
-      object: undefined,
-      severity: 'warning',
-      reason: 'TrackedScriptFails',
-      message,
-    },
-  ];
+  return [`The script ${spec.script} ${fault}, so this director ${effect}.`];
+}
+
+function warn(where: string, reason: string, messages: readonly string[]): readonly ProblemStatus[] {
+  return messages.map((message) => ({ where, object: undefined, severity: 'warning', reason, message }));
 }

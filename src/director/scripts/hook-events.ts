@@ -29,15 +29,23 @@ export interface VrrpView {
  */
 export function listInstances(
   { groups, isDecided, deadVrrpDevice }: VrrpView,
-  failing: readonly { readonly vip?: IpAddress | undefined }[],
+  { failing, untested }: Readonly<Record<'failing' | 'untested', readonly Pick<HookSpec, 'vip'>[]>>,
 ): readonly HookSubject[] {
-  return groups.flatMap(({ virtualRouterId, vips, isOwner }) => {
-    if (!isOwner && !isDecided && deadVrrpDevice === undefined) return [];
-    const isFaulty =
-      deadVrrpDevice !== undefined || failing.some(({ vip }) => vip === undefined || vips.includes(vip));
-    const event = isOwner ? 'Master' : isFaulty ? 'Fault' : 'Backup';
-    return { name: `VRRP instance ${virtualRouterId}`, event, runsAtStart: true, vips };
+  return groups.flatMap((group) => {
+    const affects = ({ vip }: Pick<HookSpec, 'vip'>): boolean =>
+      vip === undefined || group.vips.includes(vip);
+    if (group.isOwner) return describeInstance(group, 'Master');
+    if (deadVrrpDevice !== undefined) return describeInstance(group, 'Fault');
+    if (!isDecided || untested.some(affects)) return [];
+    return describeInstance(group, failing.some(affects) ? 'Fault' : 'Backup');
   });
+}
+
+export function describeInstance(
+  { virtualRouterId, vips }: VrrpView['groups'][number],
+  event: HookEvent,
+): HookSubject {
+  return { name: `VRRP instance ${virtualRouterId}`, event, runsAtStart: true, vips };
 }
 
 /** Lists the quorum of each virtual service, and its checked real servers. */

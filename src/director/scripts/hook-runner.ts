@@ -19,28 +19,37 @@ export interface HookRun {
 }
 
 interface Running extends HookRun {
-  /** Until when later runs for the same subject wait for this one. */
-  readonly blocksUntilMs: number;
-  readonly kill: () => void;
+  readonly startedMs: number;
+  /** @param why the rest of a sentence about the script */
+  readonly kill: (why: string) => void;
 }
 
 const mostRunning = 64;
 /** One script that hangs for every server must leave room for the others. */
 const mostOfOneScript = 8;
 const mostWaiting = 4096;
-const orderMs = 2000;
+/** How long a hook may keep others of its subject waiting. One that runs a daemon never ends. */
+const patienceMs = 60_000;
+const stoppingPatienceMs = 2000;
+const wakeMs = 500;
 const stopMs = 5000;
 
-/** Runs hooks beside the reconcile loop. Those of one subject run in order, unless one takes longer than `orderMs`. */
+/** @param failure the rest of a sentence about the script, or undefined after a success */
+type OnEnd = (run: HookRun, failure: string | undefined) => void;
+
+/** Runs hooks beside the reconcile loop. Those of one subject run in order, and none outlasts that of a later event. */
 export class HookRunner {
   readonly #options: ScriptOptions;
   readonly #log: TransitionLog;
   readonly #running = new Set<Running>();
+  readonly #onEnd: OnEnd;
+  #patienceMs = patienceMs;
   #waiting: HookRun[] = [];
   #cancelWake = (): void => {};
   #onIdle = (): void => {};
 
-  constructor(options: ScriptOptions) {
+  constructor(options: ScriptOptions, onEnd: OnEnd = () => {}) {
+    this.#onEnd = onEnd;
     this.#options = options;
     this.#log = new TransitionLog(options.logger, options.timers);
   }
@@ -57,6 +66,7 @@ export class HookRunner {
 
   /** Gives the remaining hooks a few seconds, and then kills them. */
   async close(): Promise<void> {
+    this.#patienceMs = stoppingPatienceMs;
     if (this.#running.size + this.#waiting.length > 0) {
       let cancel = (): void => {};
       await new Promise<void>((resolve) => {
@@ -67,24 +77,31 @@ export class HookRunner {
     }
     this.#waiting = [];
     this.#cancelWake();
-    for (const { kill } of this.#running) kill();
+    for (const { kill } of this.#running) kill('was killed, because the director stops');
     this.#log.flush();
   }
 
   #advance(): void {
     const { clock, timers } = this.#options;
     const nowMs = clock.monotonicMs();
-    const blocking = [...this.#running].filter(({ blocksUntilMs }) => blocksUntilMs > nowMs);
+    const blocking = [...this.#running].filter(({ startedMs }) => nowMs - startedMs < this.#patienceMs);
     const blocked = new Set(blocking.map(({ subject }) => subject));
     this.#waiting = this.#waiting.filter((run) => {
+      if (!blocked.has(run.subject)) this.#endOutdated(run);
       const mustWait = blocked.has(run.subject) || !this.#hasRoomFor(run);
       blocked.add(run.subject);
       if (!mustWait) this.#start(run, nowMs);
       return mustWait;
     });
     this.#cancelWake();
-    if (this.#waiting.length > 0) this.#cancelWake = timers.after(orderMs / 4, () => this.#advance());
+    if (this.#waiting.length > 0) this.#cancelWake = timers.after(wakeMs, () => this.#advance());
     else if (this.#running.size === 0) this.#onIdle();
+  }
+
+  #endOutdated({ subject, variables: { LVS_EVENT: event } }: HookRun): void {
+    for (const other of this.#running)
+      if (other.subject === subject && other.variables['LVS_EVENT'] !== event)
+        other.kill(`was killed, because ${event} has followed`);
   }
 
   #hasRoomFor({ script }: HookRun): boolean {
@@ -95,22 +112,25 @@ export class HookRunner {
   #start(run: HookRun, nowMs: number): void {
     const { timers, start = startScript } = this.#options;
     const { timeoutSeconds } = run.hook;
-    let isLate = false;
-    const kill = start(run.script, run.variables, (result) => {
+    let whyKilled: string | undefined;
+    const end = start(run.script, run.variables, (result) => {
       cancel();
       this.#running.delete(running);
-      this.#report(run, isLate ? `was killed after ${timeoutSeconds} s` : describeFailure(result));
+      this.#report(run, whyKilled ?? describeFailure(result));
       this.#advance();
     });
-    const cancel = timers.after(timeoutSeconds * 1000, () => {
-      isLate = true;
-      kill();
-    });
-    const running = { ...run, blocksUntilMs: nowMs + orderMs, kill };
+    const kill = (why: string): void => {
+      whyKilled ??= why;
+      end();
+    };
+    const cancel = timers.after(timeoutSeconds * 1000, () => kill(`was killed after ${timeoutSeconds} s`));
+    const running = { ...run, startedMs: nowMs, kill };
     this.#running.add(running);
   }
 
-  #report({ script, subject, variables }: HookRun, failure: string | undefined): void {
+  #report(run: HookRun, failure: string | undefined): void {
+    const { script, subject, variables } = run;
+    this.#onEnd(run, failure);
     const keys = { script: script.name, event: variables['LVS_EVENT'], subject };
     if (failure === undefined) this.#log.write('info', 'hook has run', keys);
     else this.#log.write('warn', 'hook has failed', { ...keys, cause: `it ${failure}` });

@@ -1,24 +1,50 @@
 import type { ScriptSpec, TrackedScriptSpec } from '../../api/index.ts';
 import { startScript, type ScriptResult } from '../../runtime/index.ts';
 import { describeFailure, type ScriptOptions } from './hook-runner.ts';
+import type { ScriptMemory } from './script-memory.ts';
+
+export interface TrackingOptions extends ScriptOptions {
+  /** What the last director has left, if keepalived has run ever since. */
+  readonly memory?: ScriptMemory | undefined;
+  /** Whether this host had VIPs before the director started. Only a result may take them away. */
+  readonly isHolding: boolean;
+  /** Called when a reconcile has something new to apply or to report. */
+  readonly onChange: () => void;
+}
 
 /** Runs one script again and again, and says whether it lowers the priority of this director. */
 export class TrackedScript {
   readonly spec: TrackedScriptSpec;
   readonly #script: ScriptSpec;
-  readonly #options: ScriptOptions;
-  readonly #onChange: () => void;
+  readonly #options: TrackingOptions;
   /** Undefined until the first result, which needs no threshold. */
   #isPassing: boolean | undefined;
   #cause = '';
   #contradictions = 0;
   #cancel = (): void => {};
 
-  constructor(spec: TrackedScriptSpec, script: ScriptSpec, options: ScriptOptions, onChange: () => void) {
+  constructor(spec: TrackedScriptSpec, script: ScriptSpec, options: TrackingOptions) {
     this.spec = spec;
     this.#script = script;
     this.#options = options;
-    this.#onChange = onChange;
+    const { memory, isHolding } = options;
+    const earlier = new Map(Object.entries(memory?.results ?? {})).get(spec.script);
+    const wasFit = (earlier === null) !== spec.reverse;
+    if (earlier === undefined) {
+      if (spec.initiallyFailed === true && !isHolding)
+        [this.#isPassing, this.#cause] = [false, 'has not passed yet'];
+      // An old result may keep VIPs here or away, but must not fetch them.
+    } else if (isHolding || !wasFit) [this.#isPassing, this.#cause] = [earlier === null, earlier ?? 'passed'];
+  }
+
+  /** Whether the director has to wait for the first result before it competes for VIPs. */
+  get isUntested(): boolean {
+    return this.#isPassing === undefined && !this.#options.isHolding;
+  }
+
+  /** Its entry of `ScriptMemory.results`, once it has one. */
+  get results(): readonly (readonly [string, string | null])[] {
+    return this.#isPassing === undefined ? [] : [[this.spec.script, this.#isPassing ? null : this.#cause]];
   }
 
   /** Why the priority is lowered, as the rest of a sentence about the script; undefined if it is not. */
@@ -61,11 +87,11 @@ export class TrackedScript {
     if (this.#contradictions < (this.#isPassing === undefined ? 1 : threshold)) return;
     const before = this.fault;
     [this.#isPassing, this.#cause, this.#contradictions] = [isPassing, failure ?? 'passed', 0];
+    this.#options.onChange();
     if (this.fault === before) return;
     const { logger } = this.#options;
     const script = this.#script.name;
     if (this.fault === undefined) logger.info('a tracked script no longer lowers the priority', { script });
     else logger.warn('a tracked script lowers the priority', { script, cause: `it ${this.fault}` });
-    this.#onChange();
   }
 }

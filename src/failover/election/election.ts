@@ -1,8 +1,10 @@
 import type { TrackedScriptSpec } from '../../api/index.ts';
 import { isAnyDestination, isEqualJson, type Clock, type IpAddress } from '../../base/index.ts';
 import type { Link, VipBinding } from '../../host-network/index.ts';
+import type { Peers } from '../../peers/index.ts';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 import { Candidacy, type CandidacyFacts } from './candidacy.ts';
+import { PriorityExchange, type Bid } from './priority-exchange.ts';
 import { readPeers, type AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import { faultWeight, homeWeight, joiningWeight, sumScriptWeights } from '../keepalived/priority.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
@@ -14,7 +16,7 @@ export interface ElectionFacts extends Omit<CandidacyFacts, 'hasContact' | 'isAl
   readonly hasConnections: boolean;
   /** Whether an interface is up and has a carrier. */
   readonly hasLink: (device: string) => boolean;
-  /** The tracked scripts whose weight is added to the configured priority. @default none */
+  /** The tracked scripts whose weight is added to the configured priority. Undefined without scripts. */
   readonly weighingScripts?: readonly TrackedScriptSpec[] | undefined;
 }
 
@@ -46,6 +48,7 @@ export class Election {
   readonly #link: Link;
   readonly #clock: Clock;
   readonly #candidacy: Candidacy;
+  readonly #priorities: PriorityExchange;
   #listeningSinceMs: number | undefined;
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
@@ -53,7 +56,12 @@ export class Election {
   /** The VRRP instances at the last `observeGroups`. */
   groups: readonly SharedGroup[] = [];
 
-  constructor(router: VrrpRouter, vips: SharedVips, { configuration, link, clock }: RouterOptions) {
+  constructor(
+    router: VrrpRouter,
+    vips: SharedVips,
+    { configuration, link, clock, peers }: RouterOptions & { readonly peers?: Peers | undefined },
+  ) {
+    this.#priorities = new PriorityExchange(peers);
     this.#candidacy = new Candidacy(configuration.preemptDelaySeconds);
     this.#router = router;
     this.#vips = vips;
@@ -167,20 +175,30 @@ export class Election {
   writeWeights(facts: ElectionFacts): undefined {
     const { instances, configured, keepalived } = this.#router;
     const isMaster = this.#observeMasters();
+    const bids: Bid[] = [];
     for (const instance of instances) {
       const { virtualRouterId: id, addresses, preference } = instance;
       const covers = this.#coverageOf(instance);
       // An instance that lacks some of its addresses must not be won.
       const isJoining = listAddresses(configured, id).length < Math.max(1, addresses.length);
-      const isPreferred =
-        preference?.preempts === true && this.mayPreempt && isMaster(preference.virtualRouterId);
-      const weight = this.#candidacy.weigh(isMaster(id), covers) + (isPreferred ? homeWeight : 0);
       const fault = this.#isFaulty(instance, facts) ? faultWeight : undefined;
+      let isPreferred = false;
+      if (preference !== undefined) {
+        const { virtualRouterId, preempts } = preference;
+        const added = sumScriptWeights(
+          (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
+        );
+        keepalived.writeWeight(virtualRouterId, fault ?? added);
+        const takesPart = fault === undefined && facts.canServe && this.#listeningSinceMs !== undefined;
+        const priority = takesPart ? Math.max(1, Math.min(254, preference.priority + added)) : 0;
+        const bid = { virtualRouterId, priority, isMaster: isMaster(virtualRouterId) };
+        bids.push(bid);
+        isPreferred = preempts && this.mayPreempt && this.#priorities.isWinning(bid);
+      }
+      const weight = this.#candidacy.weigh(isMaster(id), covers) + (isPreferred ? homeWeight : 0);
       keepalived.writeWeight(id, fault ?? (isJoining ? joiningWeight : weight));
-      if (preference === undefined) continue;
-      const scripts = (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip));
-      keepalived.writeWeight(preference.virtualRouterId, fault ?? sumScriptWeights(scripts));
     }
+    if (facts.weighingScripts !== undefined) this.#priorities.announce(bids, this.#clock.monotonicMs());
   }
 
   /** Returns a test for whether a VIP depends on the instance. */

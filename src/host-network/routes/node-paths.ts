@@ -14,7 +14,7 @@ import { nodePathDevices, type NodePaths, type ObservedLink, type SysctlProfile 
  * The device needs an address for `rp_filter=2` to accept packets with a reverse path through another device. Without
  * one, it drops them all.
  */
-const ownAddress = '169.254.76.86' as IpAddress;
+export const nodePathAddress = '169.254.76.86' as IpAddress;
 
 export interface NodePathHost {
   readonly connection: Pick<NetlinkConnection, 'batch'>;
@@ -76,7 +76,7 @@ export function makeNodePaths(paths: NodePaths, host: NodePathHost): void {
   const links = new Map(host.listLinks().map((link) => [link.name, link]));
   const [into, out] = [links.get(nodePathDevices.in), links.get(nodePathDevices.out)];
   if (into === undefined || out === undefined) return;
-  request(setLinkUpRequest(into), setLinkUpRequest(out), addLinkAddressRequest(ownAddress, into));
+  request(setLinkUpRequest(into), setLinkUpRequest(out), addLinkAddressRequest(nodePathAddress, into));
   request(
     ...paths.nodes.flatMap(({ addresses, hardwareAddress }) =>
       addresses.flatMap((ip) => [setRouteRequest(ip, out), setNeighbourRequest(ip, hardwareAddress, out)]),

@@ -25,7 +25,11 @@ export const RTM_GETRULE = 34;
 // include/uapi/linux/rtnetlink.h: enum rtnetlink_groups
 export const RTNLGRP_LINK = 1;
 export const RTNLGRP_IPV4_IFADDR = 5;
+export const RTNLGRP_IPV4_ROUTE = 7;
+export const RTNLGRP_IPV4_RULE = 8;
 export const RTNLGRP_IPV6_IFADDR = 9;
+export const RTNLGRP_IPV6_ROUTE = 11;
+export const RTNLGRP_IPV6_RULE = 19;
 
 // include/uapi/linux/rtnetlink.h: enum rt_scope_t, rt_class_t and the type of a route
 export const RT_SCOPE_UNIVERSE = 0;

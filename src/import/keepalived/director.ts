@@ -5,6 +5,7 @@ import { changed, dropped, quote, remark, type Note } from '../notes.ts';
 import type { Table, TableService } from '../table/table.ts';
 import { integer, seconds, type Statement } from './statement.ts';
 import { takeNotes } from './unread.ts';
+import { readVirtualRouting } from './virtual-routing.ts';
 import { readInstances } from './vrrp-instances.ts';
 
 type Settings = Written<DirectorConfiguration>;
@@ -55,12 +56,14 @@ export function readDirector(
     advertMilliseconds: readAdvertMs(instances),
     synchronizeConnections: syncLines.length > 0,
   };
+  // The nodes of a cluster have their own network configuration, as the note on unread keywords says.
+  const virtualRouting = options.target === 'files' ? readVirtualRouting(root, failover) : undefined;
   return {
     ownAddresses: vips,
     floatingAddresses: floating,
     director: {
       at: first.at,
-      configuration: { timeouts, failover },
+      configuration: { timeouts, failover, virtualRouting },
       notes: [...notes, ...instances.flatMap(takeNotes)],
     },
   };

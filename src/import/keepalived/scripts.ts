@@ -6,8 +6,8 @@ import { generalize, ScriptList, type Declared } from '../table/script-list.ts';
 import type { TableService } from '../table/table.ts';
 import { splitValues, splitWords } from './shell-words.ts';
 import type { Statement } from './statement.ts';
+import { createStopFinder } from './stopping-scripts.ts';
 import { TrackingReader } from './tracking.ts';
-import { RoutingReader } from './virtual-routing.ts';
 import { readPriority } from './vrrp-instances.ts';
 
 type Filter = Omit<Written<HookSpec>, 'script' | 'events'>;
@@ -28,20 +28,15 @@ const vrrpHooks = {
 /** keepalived never ends a notify script. This is our longest timeout. */
 const timeoutSeconds = 3600;
 
-const stopsKeepalived =
-  /^[^#\n]*(?:kill(?:all)?\b(?! +-0 )[^\n;&]*keepalived|\bstop +keepalived|keepalived(?:\.service)? +stop)/m;
-
 /** Reads the keywords that run programs into a `ScriptList`. */
 export class ScriptReader {
   readonly list: ScriptList;
   readonly #account: readonly string[];
-  readonly #files: ImportInput['files'];
-  /** Whether each file that a command names stops keepalived. */
-  readonly #stoppers = new Map<string, boolean>();
+  readonly #findStop: ReturnType<typeof createStopFinder>;
 
   constructor(root: Statement, { target, files }: Pick<ImportInput, 'target' | 'files'>) {
     this.list = new ScriptList(target);
-    this.#files = files;
+    this.#findStop = createStopFinder(files);
     const written = root.blocks('global_defs').flatMap((block) => block.all('script_user'));
     const users = files.read('/etc/passwd');
     const usual = users.ok && /^keepalived_script:/m.test(users.text) ? 'keepalived_script' : 'root';
@@ -78,7 +73,7 @@ export class ScriptReader {
       }
   }
 
-  /** Reads the notify scripts, routes and tracking of VRRP instances and sync groups. */
+  /** Reads the notify scripts and tracking of VRRP instances and sync groups. */
   readVrrp(root: Statement, services: readonly TableService[]): void {
     const served = new Set(services.flatMap(({ addresses }) => addresses));
     const instances = root.blocks('vrrp_instance');
@@ -86,7 +81,6 @@ export class ScriptReader {
     const tracking = new TrackingReader(root, this.list, (line, block) =>
       this.#declare(line, { account: block.all('user').at(-1)?.words ?? [], name: block.words[0] }),
     );
-    const routing = new RoutingReader(this.list);
     const membersOf = (group: Statement): readonly Statement[] => {
       const names = group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
       return instances.filter(({ words }) => names.includes(words[0] ?? ''));
@@ -108,7 +102,6 @@ export class ScriptReader {
       }
       // A gateway address does not select an instance, so the address of a virtual server comes first.
       const vip = instances.length > 1 ? (addresses.find((ip) => served.has(ip)) ?? addresses[0]) : undefined;
-      if (isInstance) routing.read(block, vip);
       this.#readHooks(block, vrrpHooks, { vip });
       const [kind, priority] = isInstance ? ['INSTANCE', readPriority(block)] : ['GROUP', 0];
       const more = [kind, block.words[0] ?? '', '$(LVS_STATE)', String(priority)];
@@ -150,20 +143,8 @@ export class ScriptReader {
       return {
         why: 'keepalived reads the words after the program as a user and a group. Quote the whole command.',
       };
-    if (stopsKeepalived.test(words.join(' ')) || words.some((word) => this.#fileStopsKeepalived(word))) {
-      const message =
-        'This script stops keepalived to give up the VIPs, which a director does not follow. Let a tracked script fail instead.';
-      line.notes.push(changed(line.at, message));
-    }
+    const rewrite = this.#findStop(words, line.keyword === 'script' ? 'tracked' : 'other');
+    if (rewrite !== undefined) line.notes.push(changed(line.at, rewrite));
     return this.list.declare({ at: line.at, command: edit(words), user, group }, name);
-  }
-
-  #fileStopsKeepalived(path: string): boolean {
-    if (!/^\/(?!proc\/|sys\/|dev\/)/.test(path)) return false;
-    if (!this.#stoppers.has(path)) {
-      const file = this.#files.read(path);
-      this.#stoppers.set(path, file.ok && !file.text.includes('\0') && stopsKeepalived.test(file.text));
-    }
-    return this.#stoppers.get(path) === true;
   }
 }

@@ -15,17 +15,19 @@ export class Statement {
   readonly text: string;
   readonly keyword: string;
   readonly words: readonly string[];
+  readonly parent: Statement | undefined;
   /** Undefined without braces. */
   children: Statement[] | undefined;
   state: 'unread' | 'read' | 'skipped' = 'unread';
   readonly notes: Note[] = [];
 
-  constructor({ at, text }: Line) {
+  constructor({ at, text }: Line, parent?: Statement) {
     const [keyword = '', ...words] = Array.from(
       text.matchAll(/"([^"]*)"|[^\s"]+/g),
       ([word, quoted]) => quoted ?? word,
     );
     this.at = at;
+    this.parent = parent;
     this.text = text;
     this.keyword = keyword;
     this.words = words.map((word) => word.replaceAll(/\\([#!])/g, '$1'));
@@ -49,7 +51,7 @@ export class Statement {
   /** Returns the lines of the blocks that list values instead of keywords. */
   entries(...keywords: readonly string[]): readonly Statement[] {
     const entries = this.blocks(...keywords).flatMap(({ children = [] }) => children);
-    for (const entry of entries) entry.state = 'read';
+    for (const entry of entries) if (entry.state === 'unread') entry.state = 'read';
     return entries;
   }
 
@@ -137,7 +139,7 @@ export function parseStatements(lines: readonly Line[], file: string): Statement
         open.push(owner);
       } else if (part === '}') {
         if (open.pop() === root) throw sourceError(at, '"}" closes no block');
-      } else if (part.trim() !== '') siblings.push(new Statement({ at, text: part.trim() }));
+      } else if (part.trim() !== '') siblings.push(new Statement({ at, text: part.trim() }, open.at(-1)));
     }
   }
   const unclosed = open.at(-1) ?? root;

@@ -75,9 +75,9 @@ export class TrackingReader {
     const declared = this.#declare(line, block);
     if (declared.name === undefined) return block.skip(`vrrp_script. ${declared.why}`);
     const interval = toWhole(block.value('interval', seconds));
-    block.all('init_fail');
     return {
       script: declared.name,
+      initiallyFailed: block.all('init_fail').length > 0 || undefined,
       intervalSeconds: interval,
       timeoutSeconds: toWhole(block.value('timeout', seconds)) ?? interval ?? 1,
       successThreshold: block.value('rise', threshold),

@@ -1,10 +1,10 @@
-import { dropped, quote, remark, type Note } from '../notes.ts';
+import { changed, dropped, quote, remark, type Note } from '../notes.ts';
 import type { Statement } from './statement.ts';
 
 interface Advice {
   readonly keywords: RegExp;
-  /** The keyword of the enclosing block, where that decides. */
-  readonly within?: RegExp;
+  /** Whether it applies, where that depends on a value or on the rest of the file. */
+  readonly applies?: (line: Statement) => boolean;
   readonly note: typeof dropped;
   readonly text: string;
   /** Whether each statement gets its own note, because each needs its own replacement. */
@@ -13,8 +13,64 @@ interface Advice {
 
 const words = (pattern: string): RegExp => new RegExp(`^(?:${pattern.trim().replaceAll(/\s+/g, '|')})$`);
 
+function contains({ keyword, children = [] }: Statement, keywords: RegExp): boolean {
+  return keywords.test(keyword) || children.some((child) => contains(child, keywords));
+}
+
+function rootOf(line: Statement): Statement {
+  return line.parent === undefined ? line : rootOf(line.parent);
+}
+
+function hasAddressElsewhere({ children = [] }: Statement): boolean {
+  const own = children.find(({ keyword }) => keyword === 'interface')?.words[0];
+  return children
+    .flatMap((one) => (one.keyword.startsWith('virtual_ipaddress') ? (one.children ?? []) : []))
+    .some((line) => line.words.some((word, index) => line.words[index - 1] === 'dev' && word !== own));
+}
+
 /** What to tell the user about each keyword that has no field. The first match counts. */
-const advice: readonly Advice[] = [
+export const advice: readonly Advice[] = [
+  {
+    keywords: words('vrrp_(?:startup_delay|delay_after_boot)'),
+    applies: (line) => Number(line.words[0]) > 0,
+    note: changed,
+    text: 'A director joins the election as it starts. To wait, add ExecStartPre=/bin/sleep SECONDS to its unit.',
+  },
+  {
+    keywords: words('(?:vrrp_)?down_timer_adverts'),
+    applies: (line) => line.words[0] !== '3',
+    note: changed,
+    text: 'A backup takes over after three missed adverts. Scale failover.advertMilliseconds instead.',
+  },
+  {
+    keywords: words('interface_up_down_delays'),
+    note: changed,
+    text: 'A director acts at once when a link fails or returns. failover.preemptDelaySeconds delays the way back.',
+  },
+  {
+    keywords: words('dont_track_primary'),
+    applies: ({ parent }) => parent !== undefined && hasAddressElsewhere(parent),
+    note: changed,
+    text: 'A director gives up all VIPs when its VRRP link fails. List addresses of the link of the VIPs in --directors.',
+  },
+  {
+    keywords: words('omega'),
+    applies: ({ parent }) => parent !== undefined && contains(parent, /^(?:quorum|notify)_down$/),
+    note: changed,
+    text: 'A director that stops runs no ServerDown or QuorumDown hook, because the kernel keeps forwarding.',
+  },
+  {
+    keywords: words('rs_init_notifies'),
+    applies: (line) => contains(rootOf(line), /^notify_(?:up|down)$/),
+    note: changed,
+    text: 'ServerUp and ServerDown hooks run only for changes. Those of the quorum run at the start too.',
+  },
+  {
+    keywords: words('set_supplementary_groups umask'),
+    applies: (line) => contains(rootOf(line), /^(?:script|misc_path|notify\w*|quorum_(?:up|down))$/),
+    note: changed,
+    text: 'A script has one group, and the umask of the director. Set its group, or UMask= in the unit.',
+  },
   {
     keywords: words(
       String.raw`notify notify_(?:up|down|master\w*|backup|fault|stop|deleted) quorum_(?:up|down) \w*notify_fifo\w* (?:startup|shutdown)_script`,
@@ -100,9 +156,7 @@ const advice: readonly Advice[] = [
     text: 'Directors remove only their own entries.',
   },
   {
-    keywords: words(
-      String.raw`track_interface dont_track_primary track_src_ip linkbeat_\w+ interface_up_down_delays`,
-    ),
+    keywords: words(String.raw`track_interface dont_track_primary track_src_ip linkbeat_\w+`),
     note: remark,
     text: 'Directors watch the links that have VIPs or gateway addresses.',
   },
@@ -138,8 +192,7 @@ export function takeNotes(block: Statement): readonly Note[] {
   const { children = [] } = block;
   const unread = Map.groupBy(
     children.filter(({ state }) => state === 'unread'),
-    ({ keyword }) =>
-      advice.find((one) => one.keywords.test(keyword) && one.within?.test(block.keyword) !== false),
+    (line) => advice.find((one) => one.keywords.test(line.keyword) && one.applies?.(line) !== false),
   );
   const own = [...unread].flatMap(([found, statements]) => {
     if (found === undefined) return statements.map((statement) => describeUnknown(statement, block));

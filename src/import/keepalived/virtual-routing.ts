@@ -1,69 +1,73 @@
-import type { IpAddress } from '../../base/index.ts';
-import { remark } from '../notes.ts';
-import type { ScriptList } from '../table/script-list.ts';
+import type { VirtualRoutingSpec } from '../../api/index.ts';
+import { ipBits, ipFamily, isInCidr, maskAddress, type IpAddress } from '../../base/index.ts';
 import type { Statement } from './statement.ts';
 
-/** The number with which keepalived marks its routes and rules (RTPROT_KEEPALIVED), so that no others are deleted. */
-const protocol = '18';
 /** keepalived counts down from here for rules without a priority. */
 const firstRulePriority = 16_384;
 
-const addVerbs = { route: 'prepend', rule: 'add' } as const;
-type Kind = keyof typeof addVerbs;
-type MakeCommand = (verb: string) => readonly string[];
+type Addresses = Partial<
+  Record<'adoptAddresses' | 'gatewayAddresses' | 'directors', readonly IpAddress[] | undefined>
+>;
 
-/** Turns `virtual_routes` and `virtual_rules` into hooks that run ip(8), whose syntax they have. */
-export class RoutingReader {
-  readonly #list: ScriptList;
-  readonly #nextPriority = { '-4': firstRulePriority, '-6': firstRulePriority };
-
-  constructor(list: ScriptList) {
-    this.#list = list;
-  }
-
-  read(instance: Statement, vip: IpAddress | undefined): void {
-    for (const kind of ['route', 'rule'] as const)
-      for (const line of instance.entries(`virtual_${kind}s`)) {
-        const words = [line.keyword, ...line.words].filter((word) => word !== 'no_track');
-        if (words.some((word) => !/^[\w.:/-]+$/.test(word) || /^(?:or|default6|track_group)$/.test(word)))
-          line.skip(
-            `This ${kind} is not in the syntax of ip-${kind}(8). Write hooks that add and delete it.`,
-          );
-        else this.#addHooks(line, kind, vip, kind === 'route' ? toRoute(words) : this.#toRule(words));
-      }
-  }
-
-  /** With a priority, the kernel refuses a second copy, which a restart of the master would add. */
-  #toRule(words: readonly string[]): MakeCommand {
-    const isIpv6 = words.some(
-      (word, index) =>
-        word === 'inet6' || (/^(?:from|to)$/.test(words[index - 1] ?? '') && word.includes(':')),
-    );
-    const family = isIpv6 ? '-6' : '-4';
-    const rule = words.filter((word) => !/^inet6?$/.test(word));
-    if (!rule.some((word) => /^(?:preference|order|priority)$/.test(word)))
-      rule.push('priority', String(this.#nextPriority[family]--));
-    if (!rule.includes('protocol')) rule.push('protocol', protocol);
-    return (verb) => ['ip', family, 'rule', verb, ...rule];
-  }
-
-  #addHooks(line: Statement, kind: Kind, vip: IpAddress | undefined, makeCommand: MakeCommand): void {
-    for (const [verb, events] of [
-      [addVerbs[kind], ['Master']],
-      ['del', ['Backup', 'Fault']],
-    ] as const) {
-      const script = { at: line.at, command: makeCommand(verb), user: 'root' };
-      const declared = this.#list.declare(script, `${kind}-${verb}`);
-      if (declared.name === undefined) line.skip(`virtual_${kind}s. ${declared.why}`);
-      else this.#list.hooks.push({ script: declared.name, events, vip });
-    }
-    line.skip(`Hooks add and delete the virtual_${kind}s, within a second of the VIPs.`, remark);
-  }
+/** Reads the prefix lengths of addresses, and `virtual_routes` and `virtual_rules`, which have the syntax of ip(8). */
+export function readVirtualRouting(
+  root: Statement,
+  { adoptAddresses, gatewayAddresses = [], directors = [] }: Addresses,
+): readonly VirtualRoutingSpec[] | undefined {
+  const isKept = new Set(adoptAddresses);
+  const nextPriority = { IPv4: firstRulePriority, IPv6: firstRulePriority };
+  const withPriority = (rule: string): string => {
+    if (/\b(?:preference|order|priority) /.test(rule)) return rule;
+    return `${rule} priority ${nextPriority[/\binet6\b|\b(?:from|to) \S*:/.test(rule) ? 'IPv6' : 'IPv4']--}`;
+  };
+  const listKept = (instance: Statement) =>
+    listAddresses(instance, [...directors, ...gatewayAddresses]).filter(({ vip }) => isKept.has(vip));
+  const specs = root.blocks('vrrp_instance').flatMap((instance): VirtualRoutingSpec[] => {
+    const own = listKept(instance);
+    const vip = (own[0] ?? listPartners(root, instance).flatMap(listKept)[0])?.vip;
+    if (vip === undefined) return [];
+    const routes = readLines(instance, 'route').map((route) => route.replaceAll(/(?<=^| )gw /g, 'via '));
+    const rules = readLines(instance, 'rule').map(withPriority);
+    const first = {
+      ...own[0],
+      vip,
+      ...(routes.length > 0 && { routes }),
+      ...(rules.length > 0 && { rules }),
+    };
+    return [first, ...own.slice(1)].filter((spec) => Object.keys(spec).length > 1);
+  });
+  return specs.length > 0 ? specs : undefined;
 }
 
-function toRoute(written: readonly string[]): MakeCommand {
-  const words = written.map((word) => (word === 'gw' ? 'via' : word));
-  // The next hops of a multipath route must come last.
-  const route = words.some((word) => /^proto(?:col)?$/.test(word)) ? words : ['proto', protocol, ...words];
-  return (verb) => ['ip', 'route', verb, ...route];
+/** @param connected addresses in subnets that every director has anyway */
+function listAddresses(instance: Statement, connected: readonly IpAddress[]): readonly VirtualRoutingSpec[] {
+  return instance.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').map((line) => {
+    const vip = line.address(line.keyword);
+    const prefixLength = Number(/\/(\d+)$/.exec(line.keyword)?.[1]);
+    const hasSubnet = prefixLength > 0 && prefixLength < ipBits(ipFamily(vip));
+    if (!hasSubnet || line.words.includes('noprefixroute')) return { vip };
+    const subnet = { address: maskAddress(vip, prefixLength), prefixLength };
+    return connected.some((ip) => isInCidr(ip, subnet)) ? { vip } : { vip, prefixLength };
+  });
+}
+
+/** Lists the instances in the same sync group. */
+function listPartners(root: Statement, { words: [name = ''] }: Statement): readonly Statement[] {
+  const names = root
+    .blocks('vrrp_sync_group')
+    .map((group) => group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]))
+    .find((members) => members.includes(name));
+  return root.blocks('vrrp_instance').filter(({ words }) => names?.includes(words[0] ?? ''));
+}
+
+function readLines(instance: Statement, kind: 'route' | 'rule'): readonly string[] {
+  return instance.entries(`virtual_${kind}s`).flatMap((line) => {
+    const words = [line.keyword, ...line.words].filter((word) => word !== 'no_track');
+    if (words.every((word) => /^[\w:][\w.:/-]*$/.test(word) && !/^(?:or|track_group)$/.test(word)))
+      return words.map((word) => (word === 'default6' ? '::/0' : word)).join(' ');
+    line.skip(
+      `This ${kind} is not in the syntax of ip-${kind}(8). Rewrite it, and list it in virtualRouting.`,
+    );
+    return [];
+  });
 }

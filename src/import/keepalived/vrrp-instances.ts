@@ -145,6 +145,8 @@ function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: str
     notes.push(
       remark(at, `The addresses after ${ip} are left out. keepalived too reads one from each line.`),
     );
+  else if (words.includes('peer'))
+    notes.push(changed(at, `${ip} has no peer. List a route to the peer in virtualRouting.`));
   else if (words.some((word) => word !== 'dev' && word !== device))
     notes.push(remark(at, 'Directors add addresses without options such as label, scope or brd.'));
 }

@@ -10,7 +10,7 @@ import { fitService } from './fit-service.ts';
 import { mergeServices } from './merge-services.ts';
 import { createNamer } from './names.ts';
 import { makePoolObjects } from './pool-objects.ts';
-import { adaptToHost } from './running-host.ts';
+import { adaptToHost, findServedPlace } from './running-host.ts';
 import { makeServiceObjects } from './service-objects.ts';
 import type { Table } from './table.ts';
 import type { FittedChecks } from './fit-check.ts';
@@ -46,7 +46,8 @@ export function convertTable(written: Table, input: ImportInput): ImportResult {
     ...table.notes,
     ...fitted.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
   ];
-  return noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
+  const result = noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
+  return { ...result, isServedHere: findServedPlace(written, input) !== undefined };
 }
 
 function makeConfiguration({ director }: Table): readonly ImportedObject[] {

@@ -28,13 +28,19 @@ export function readPacketRules({ flags, files, savePacketRules }: Host): Source
   return { name, text: file.text };
 }
 
-/** Adds what the sysctls, NAT rules and sockets of this host mean for the table, if this host serves it. */
-export function adaptToHost(table: Table, host: Host): Table {
+/** Returns the place of something that this host serves now, if there is any. */
+export function findServedPlace(table: Table, host: Host): Place | undefined {
   const kernel = readText(host, '/proc/net/ip_vs');
   const local = readText(host, '/proc/net/fib_trie');
-  const at =
+  return (
     table.services.find((service) => isInKernel(service, kernel))?.at ??
-    (table.floatingAddresses?.some((ip) => local.includes(`-- ${ip}\n`)) ? table.director?.at : undefined);
+    (table.floatingAddresses?.some((ip) => local.includes(`-- ${ip}\n`)) ? table.director?.at : undefined)
+  );
+}
+
+/** Adds what the sysctls, NAT rules and sockets of this host mean for the table, if this host serves it. */
+export function adaptToHost(table: Table, host: Host): Table {
+  const at = findServedPlace(table, host);
   const rules = at === undefined && host.flags['iptables'] === undefined ? undefined : readPacketRules(host);
   const notes = [...table.notes, ...(rules === undefined ? [] : noteNatRules(rules, table))];
   const isOn = (sysctl: string): boolean =>

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { apiVersion, parseDirectorConfiguration } from '../../../src/api/index.ts';
 import { DirectorScripts } from '../../../src/director/scripts/director-scripts.ts';
-import type { ScriptResult } from '../../../src/runtime/index.ts';
+import type { ScriptMemory } from '../../../src/director/scripts/script-memory.ts';
+import { listDropInLines, type ScriptResult } from '../../../src/runtime/index.ts';
 import { FakeTime } from '../../kube/fake-time.ts';
 import { HealthWorld } from '../../plan/health/health-world.ts';
 import { clusterFacts, desire, realServer, virtualService } from '../../plan/world.ts';
@@ -23,7 +25,7 @@ interface Run {
 }
 
 /** Scripts that run until the test ends them. */
-function open(settings: object, servers = 2) {
+function open(settings: object, servers = 2, earlier: { memory?: ScriptMemory; isHolding?: boolean } = {}) {
   const parsed = parse(settings);
   assert.ok(parsed.ok, JSON.stringify(parsed));
   const time = new FakeTime();
@@ -34,7 +36,18 @@ function open(settings: object, servers = 2) {
     runs.push(run);
     return () => void (run.isKilled = true);
   };
-  const scripts = new DirectorScripts(parsed.value, { clock: time, timers: time, logger, start }, () => {});
+  const left: { memory?: ScriptMemory; stops?: number } = {};
+  const scripts = new DirectorScripts(parsed.value, {
+    clock: time,
+    timers: time,
+    logger,
+    start,
+    isHolding: false,
+    ...earlier,
+    onChange() {},
+    remember: (memory) => void (left.memory = structuredClone(memory)),
+    onStop: ({ length }) => Promise.resolve(void (left.stops = length)),
+  });
   const rips = Array.from({ length: servers }, (_, index) => `10.1.0.${index + 1}`);
   const web = new HealthWorld({
     virtualServices: [virtualService('web', { healthCheck: { tcp: {}, flapDamping: false } })],
@@ -49,7 +62,7 @@ function open(settings: object, servers = 2) {
     for (const run of runs) run.end({ kind: 'exited', status });
     return runs.splice(0).map(({ text }) => text);
   };
-  return { scripts, time, runs, web, observe, finish };
+  return { scripts, time, runs, web, observe, finish, left };
 }
 
 describe('hooks', () => {
@@ -84,21 +97,66 @@ describe('hooks', () => {
     );
   });
 
-  it('follow VRRP in order, but wait neither for a hanging one nor for ever', async () => {
-    const hooks = [{ script: 'one', events: ['Master', 'Backup', 'Stop'], timeoutSeconds: 10 }];
-    const { scripts, time, runs, observe, finish } = open({ hooks });
+  const ofVrrp = { script: 'one', events: ['Master', 'Backup', 'Fault', 'Stop'], timeoutSeconds: 3600 };
+
+  it('follow VRRP in order, and an outdated one is killed after a minute', () => {
+    const { time, runs, observe, finish } = open({ hooks: [ofVrrp] });
     observe(false, false);
     assert.equal(runs.length, 0, 'the election is not decided');
     observe(true);
     observe(false);
-    assert.equal(runs.length, 1);
-    time.advance(2500);
-    assert.deepEqual([runs.length, runs[0]?.isKilled], [2, false]);
-    time.advance(8000);
+    time.advance(59_000);
+    assert.deepEqual([runs.length, runs[0]?.isKilled], [1, false]);
+    time.advance(2000);
     assert.equal(runs[0]?.isKilled, true);
-    const closed = scripts.close();
-    assert.deepEqual(finish(), ['one MASTER', 'one BACKUP', 'one STOP']);
-    await closed;
+    assert.deepEqual(finish(), ['one MASTER', 'one BACKUP']);
+  });
+
+  it('leave one of the present state running until its timeout', () => {
+    const { time, runs, observe } = open({ hooks: [ofVrrp, { ...ofVrrp, script: 'two' }] });
+    observe(true);
+    time.advance(61_000);
+    assert.deepEqual([runs.length, runs[0]?.isKilled], [2, false]);
+    time.advance(3_600_000);
+    assert.equal(runs[0]?.isKilled, true);
+  });
+
+  for (const [what, status, isOwner, expected] of [
+    ['only a new hook', 0, true, ['two MASTER']],
+    ['a hook that has failed', 1, true, ['one MASTER', 'two MASTER']],
+    ['a hook that was interrupted', undefined, true, ['one MASTER', 'two MASTER']],
+    ['those of a state that has changed meanwhile', 0, false, ['one BACKUP', 'two BACKUP']],
+  ] as const)
+    it(`after a restart, run ${what}`, async () => {
+      const first = open({ hooks: [ofVrrp] });
+      first.observe(true);
+      if (status !== undefined) first.finish(status);
+      const closed = first.scripts.close();
+      first.time.advance(5000);
+      await closed;
+      assert.equal(first.left.stops, 1);
+      const { observe, finish } = open({ hooks: [ofVrrp, { ...ofVrrp, script: 'two' }] }, 2, first.left);
+      observe(false, false);
+      observe(isOwner);
+      assert.deepEqual(finish(), expected);
+    });
+
+  it('are a problem while that of the present state has failed', () => {
+    const { scripts, observe, finish } = open({ hooks: [ofVrrp] });
+    const after = (isOwner: boolean, status: number) => {
+      observe(isOwner);
+      finish(status);
+      observe(isOwner);
+      return scripts.problems.flatMap(({ reason, message }) => (reason === 'HookFailed' ? message : []));
+    };
+    assert.deepEqual(after(true, 32), ['The hook one for Master of VRRP instance 77 exited with status 32.']);
+    assert.deepEqual(after(false, 0), []);
+  });
+
+  it('wait for the first result of a tracked script', () => {
+    const { observe, finish } = open({ hooks: [ofVrrp], trackedScripts: [{ script: 'two', weight: 0 }] });
+    observe();
+    assert.deepEqual(finish(), []);
   });
 
   it('of one script leave room for others, and all run in the end', () => {
@@ -132,11 +190,35 @@ it('a tracked script lowers the priority by its thresholds, and when it hangs', 
   assert.match(scripts.problems.at(-1)?.message ?? '', /one was killed after 5 s, so .* lower VRRP priority/);
 });
 
+const memoryOf = (one: string | null) => ({ instances: {}, results: { one } });
+for (const [what, more, earlier, status, expected] of [
+  ['keeps a director out until its first result', {}, {}, 0, [1, 0, 0]],
+  ['that starts as failed needs its successes', { initiallyFailed: true }, {}, 0, [1, 1, 0]],
+  ['moves no VIP in a takeover', { initiallyFailed: true }, { isHolding: true }, 0, [0, 0, 0]],
+  ['stays failed through a restart', {}, { memory: memoryOf('exited') }, 0, [1, 1, 0]],
+  ['keeps its threshold through a restart', {}, { memory: memoryOf(null), isHolding: true }, 1, [0, 0, 1]],
+] as const)
+  it(`a tracked script ${what}`, () => {
+    const trackedScripts = [{ script: 'one', weight: 0, successThreshold: 2, failureThreshold: 2, ...more }];
+    const { scripts, time, finish } = open({ trackedScripts }, 2, earlier);
+    scripts.start();
+    const next = () => (finish(status), time.advance(1000), scripts.failing.length);
+    assert.deepEqual([scripts.failing.length, next(), next()], expected);
+  });
+
+it('the drop-in for root undoes each restriction of the unit', () => {
+  const unit = readFileSync('packaging/root/usr/lib/systemd/system/lvs-operator-director.service', 'utf8');
+  const sandbox = unit.slice(unit.indexOf('\nCapabilityBoundingSet'), unit.indexOf('[Install]'));
+  const namesIn = (text: string) => new Set(text.match(/^(?!SystemCallErrorNumber)\w+(?==)/gm));
+  assert.deepEqual(namesIn(listDropInLines([{ user: 'root' }]).join('\n')), namesIn(sandbox));
+});
+
 it('a weight counts while its script passes or fails, and only weight 0 is a fault', () => {
   const trackedScripts = [10, -20, 0].map((weight) => ({ script: 'one', weight }));
   const { scripts, time, finish } = open({ trackedScripts, failover: { priority: 100 } });
   const weights = () => [scripts.weighing, scripts.failing].map((list) => list.map(({ weight }) => weight));
   scripts.start();
+  assert.deepEqual(weights(), [[], [0]]);
   finish(0);
   assert.deepEqual(weights(), [[10], []]);
   time.advance(1000);
@@ -159,6 +241,8 @@ for (const [settings, problem] of [
   [{ scripts: [{ name: 'a', command: ['./check'] }] }, /absolute path/],
   [{ hooks: [{ script: 'three', events: ['Master'] }] }, /is three, which scripts lacks/],
   [{ hooks: [{ script: 'one', events: ['QuorumUp'], rip: '10.0.0.1' }] }, /does not apply to QuorumUp/],
+  [{ virtualRouting: [{ vip: '192.0.2.10', rules: ['table 5'] }] }, /needs a priority/],
+  [{ virtualRouting: [{ vip: '192.0.2.10', prefixLength: 64 }] }, /at most 31/],
   [{ failover: undefined, trackedScripts: [{ script: 'one' }] }, /needs failover/],
 ] as const)
   it(`refuses ${JSON.stringify(settings)}`, () => assert.match(JSON.stringify(parse(settings)), problem));

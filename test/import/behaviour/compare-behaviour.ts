@@ -129,8 +129,6 @@ async function play(site: Site, expected?: Record): Promise<Record> {
   // After a takeover, the addresses of the standby have yet to return.
   await look('at the start', expected === undefined ? 0 : 60_000);
   if (service !== undefined) await playChecks(site, service, record, look);
-  // Directors first elect the preferred one by the weights of scripts, and then the master.
-  const elections = expected === undefined ? 1 : 2;
   if (scenario.tracks === true)
     for (const [event, file, exists] of [
       ['the script fails on the first director', 'ill-0', true],
@@ -139,7 +137,7 @@ async function play(site: Site, expected?: Record): Promise<Record> {
       ['the script passes on both', 'ill-1', false],
     ] as const) {
       site.setFile(file, exists);
-      await look(event, elections * electionMs + 2000);
+      await look(event, electionMs + 2000);
     }
   const connection = service && (await site.holdConnection(service));
   await sleep(2000);

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { pairGateway } from '../../kernel/director-pair.ts';
+import type { inertLines } from './inert-keywords.ts';
 import { page, type Scenario } from './site.ts';
 
 const [vip, floating] = ['192.0.2.150', '192.0.2.151'];
@@ -25,17 +26,19 @@ export function chooseFeatures(seed: number): Features {
   return Object.fromEntries(Object.entries(choices).map(pick)) as Features;
 }
 
-/** @param globals further lines of `global_defs` */
-export function makeScenario(features: Features, globals = ''): Scenario {
+type Lines = Partial<typeof inertLines>;
+
+/** @param more further lines of each kind of block */
+export function makeScenario(features: Features, more: Lines = {}): Scenario {
   return {
     configure: (host, folder) => `global_defs {
   notification_email_from lb@example.org
   script_user root
   ${features.isSynchronized ? 'lvs_sync_daemon eth1 main' : ''}
-  ${globals}
+  ${more.globals ?? ''}
 }
-${formatVrrp(features, host, folder)}
-${formatService(features, folder)}`,
+${formatVrrp(features, host, folder, more)}
+${formatService(features, folder, more)}`,
     services: [{ vip, port: 80 }],
     vips: features.isDivided ? [vip, floating] : [vip],
     ports: [80, 8080],
@@ -54,6 +57,7 @@ function formatVrrp(
   { method, election, weight, isDivided, hasRoutes }: Features,
   host: number,
   folder: string,
+  more: Lines,
 ): string {
   const instance = (
     name: string,
@@ -72,6 +76,7 @@ vrrp_instance ${name} {
     auth_type PASS
     auth_pass 1111
   }
+${more.instance ?? ''}
 ${lines}
 }`;
   const block = (keyword: string, ...lines: string[]): string =>
@@ -96,7 +101,11 @@ ${lines}
   ].join('\n');
 }
 
-function formatService({ method, check, failed, hasSorryServer }: Features, folder: string): string {
+function formatService(
+  { method, check, failed, hasSorryServer }: Features,
+  folder: string,
+  more: Lines,
+): string {
   const url = (path: string, expected: string): string => `url {\n path ${path}\n ${expected}\n }`;
   const settings = (rip: string): string =>
     ({
@@ -109,6 +118,7 @@ function formatService({ method, check, failed, hasSorryServer }: Features, fold
     weight ${index + 1}
     ${check} {
       ${settings(rip)}
+      ${more.check ?? ''}
       retry 2
       delay_before_retry 2
     }
@@ -119,6 +129,7 @@ function formatService({ method, check, failed, hasSorryServer }: Features, fold
   lb_algo wrr
   lb_kind ${method === 'DR' ? 'DR' : 'NAT'}
   protocol TCP
+  ${more.service ?? ''}
   ${failed === 'inhibit_on_failure' ? failed : ''}
   ${hasSorryServer ? 'sorry_server 127.0.0.1 80\n  sorry_server_lvs_method DR' : ''}
 ${servers.join('\n')}

@@ -268,6 +268,9 @@ spec:
     const [director = ''] = await mainPids();
     // CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_KILL, CAP_SETUID and their neighbours.
     assert.match(read(`/proc/${director}/status`), /^CapEff:\t\w+ff$/m);
+    // The mounts of a hook must reach the host.
+    assert.match(read(`/proc/${director}/status`), /^NoNewPrivs:\t0$/m);
+    await debian.check(`test /proc/${director}/ns/mnt -ef /proc/1/ns/mnt`);
     await debian.check(`rm -r $(dirname ${dropInFile}) /etc/lvs-operator/manifests/scripts.yaml`);
     configure();
     await debian.check('systemctl daemon-reload; systemctl restart lvs-operator-director');

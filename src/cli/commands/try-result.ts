@@ -1,0 +1,110 @@
+/** `import` and `init` try on this host what they write. */
+import { existsSync } from 'node:fs';
+import { type } from 'node:os';
+import { dirname, resolve } from 'node:path';
+import {
+  defaultDirectorConfiguration,
+  parseDirectorConfiguration,
+  type DirectorConfiguration,
+} from '../../api/index.ts';
+import { isLvsError } from '../../base/index.ts';
+import { findHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '../../doctor/index.ts';
+import { changed, formatImport, withoutUndefined, type ImportResult, type Note } from '../../import/index.ts';
+import { systemTimers } from '../../kube/index.ts';
+import { groupResources, readManifestPaths } from '../../manifests/index.ts';
+import { findExposure, readText } from '../../runtime/index.ts';
+import type { FirstService } from '../flags/first-service-flags.ts';
+import { listHostAddresses } from '../process/host-addresses.ts';
+import { createLogger } from '../process/logger.ts';
+import { systemClock } from '../system-clock.ts';
+
+function withRuntime(configuration: DirectorConfiguration): TrialOptions {
+  return {
+    configuration,
+    clock: systemClock,
+    timers: systemTimers,
+    logger: createLogger({ level: 'warn' }, 'text', () => {}),
+  };
+}
+
+/**
+ * Returns a difference for each obstacle, if this host is one of the directors or serves the source.
+ * @param folder where director.yaml will be
+ */
+export async function tryImport(
+  { objects, isServedHere }: ImportResult,
+  folder: string | undefined,
+): Promise<readonly Note[]> {
+  const settings = objects.find(({ manifest }) => manifest.kind === 'DirectorConfiguration');
+  const parsed = settings && parseDirectorConfiguration(withoutUndefined(settings.manifest));
+  const configuration = parsed?.ok === true ? parsed.value : defaultDirectorConfiguration();
+  const own = listHostAddresses();
+  // A container that only converts files may have the same private address as a director.
+  const isDirector =
+    configuration.failover?.directors?.some((ip) => own.includes(ip)) === true &&
+    findModule('ip_vs') !== 'unknown';
+  const [first] = objects;
+  if (first === undefined || !(isDirector || isServedHere === true)) return [];
+  const manifests = formatImport({ objects: objects.filter((one) => one !== settings), notes: [] }, 'files');
+  const notes = (await tryStart(manifests, withRuntime(configuration))).map(({ object = '', message }) => {
+    const [kind, name] = object.split(/ (?:.*\/)?/);
+    const { at } =
+      objects.find(({ manifest }) => manifest.kind === kind && manifest.metadata?.name === name) ?? first;
+    return changed(at, `On this host: ${message}`);
+  });
+  const exposure =
+    configuration.scripts && folder !== undefined ? findExposure(findExisting(resolve(folder))) : undefined;
+  if (exposure === undefined) return notes;
+  return [
+    ...notes,
+    changed(first.at, `A director refuses a configuration with scripts, because ${exposure}.`),
+  ];
+}
+
+function findExisting(path: string): string {
+  return existsSync(path) ? path : findExisting(dirname(path));
+}
+
+export interface WrittenService {
+  readonly service: FirstService;
+  readonly file: string;
+  readonly configuration: DirectorConfiguration;
+  /** Whether other manifests have the VIP, so that a director may hold it already. */
+  readonly isVipKnown: boolean;
+}
+
+/** Returns a warning for each reason why clients would not be served. */
+export async function tryFirstService({
+  service,
+  file,
+  configuration,
+  isVipKnown,
+}: WrittenService): Promise<readonly string[]> {
+  if (type() !== 'Linux') return [];
+  const { vip, servers } = service;
+  const options = withRuntime(configuration);
+  const obstacles = await tryStart(readText(file) ?? '', options);
+  const check = groupResources(readManifestPaths([file]).objects.values()).virtualServices[0]?.spec
+    .healthCheck;
+  const failures = await Promise.all(
+    servers.map(async (server) => {
+      const why = check && (await tryHealthCheck(check, server, systemTimers));
+      return why === undefined
+        ? []
+        : `${server.ip} fails the health check on port ${server.port}: ${why}. It gets clients once it passes.`;
+    }),
+  );
+  // `tryStart` has reported a network that cannot be read.
+  const holder = isVipKnown ? undefined : await findHolder(vip.ip, options).catch(ignoreLvsError);
+  return [
+    ...obstacles.map(({ message }) => message),
+    ...(holder === undefined
+      ? []
+      : [`The host ${holder} has ${vip.ip}. Unless that is the other director, choose an unused VIP.`]),
+    ...failures.flat(),
+  ];
+}
+
+function ignoreLvsError(error: unknown): undefined {
+  if (!isLvsError(error)) throw error;
+}

@@ -1,0 +1,48 @@
+import { join } from 'node:path';
+import type { DirectorConfiguration } from '../../api/index.ts';
+import type { Failover } from '../../failover/index.ts';
+import { readStoredFile } from '../../runtime/index.ts';
+import { DirectorScripts } from '../scripts/director-scripts.ts';
+import type { ScriptOptions } from '../scripts/hook-runner.ts';
+import { ScriptMemoryFile } from '../scripts/script-memory.ts';
+import { runStopHooks, type StopHooks } from '../scripts/stop-hooks.ts';
+import { removeRouting, VirtualRouting } from '../scripts/virtual-routing.ts';
+import { statusFormat } from '../status/status-format.ts';
+
+interface OpenScriptsOptions extends ScriptOptions {
+  readonly configuration: DirectorConfiguration;
+  readonly stateDirectory: string;
+  readonly pid: number;
+  readonly deliverStopHooks?: ((hooks: StopHooks) => Promise<void>) | undefined;
+}
+
+/**
+ * Continues the scripts and routes of the last director. Call it before the first reconcile.
+ * @returns undefined if the configuration has none
+ */
+export function openScripts(
+  options: OpenScriptsOptions,
+  failover: Failover | undefined,
+  wake: () => void,
+): DirectorScripts | undefined {
+  const { configuration, stateDirectory, logger, pid } = options;
+  const { deliverStopHooks = (hooks) => runStopHooks(hooks, options) } = options;
+  const { scripts, virtualRouting } = configuration;
+  if (virtualRouting === undefined) removeRouting(options);
+  if ((scripts ?? virtualRouting) === undefined) return undefined;
+  const file = new ScriptMemoryFile(stateDirectory, logger);
+  const memory = file.read();
+  // Another release may have run hooks since, without a record.
+  const last = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, { keepAside: false }).value;
+  const isCurrent = failover?.isRunning === true && (last === undefined || last.pid === memory?.pid);
+  failover?.onPriorities(wake);
+  return new DirectorScripts(configuration, {
+    ...options,
+    memory: isCurrent ? memory : undefined,
+    isHolding: failover?.isHolding === true,
+    routing: virtualRouting && new VirtualRouting(virtualRouting, options, wake),
+    remember: (next) => file.write(next, pid),
+    onChange: wake,
+    onStop: (runs) => deliverStopHooks({ runs, stateDirectory, pid, canWait: failover?.isRunning === true }),
+  });
+}

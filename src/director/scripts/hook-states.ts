@@ -1,0 +1,88 @@
+import type { HookSpec, ScriptSpec } from '../../api/index.ts';
+import { isHookFor, listVariables, type HookSubject } from './hook-events.ts';
+import type { HookRun } from './hook-runner.ts';
+import type { ScriptMemory } from './script-memory.ts';
+
+interface State {
+  readonly subject: HookSubject;
+  /** The runs for its present event. */
+  readonly runs: readonly HookRun[];
+  readonly done: string[];
+}
+
+/** Knows the last event of some subjects, and what has become of its hooks. */
+export class HookStates {
+  readonly #hooks: readonly HookSpec[];
+  readonly #scripts: ReadonlyMap<string, ScriptSpec>;
+  readonly #earlier: ScriptMemory['instances'];
+  readonly #states = new Map<string, State>();
+  readonly #failures = new Map<string, string>();
+
+  /** @param earlier what the last director has delivered */
+  constructor(
+    hooks: readonly HookSpec[],
+    scripts: ReadonlyMap<string, ScriptSpec>,
+    earlier: ScriptMemory['instances'] = {},
+  ) {
+    this.#hooks = hooks;
+    this.#scripts = scripts;
+    this.#earlier = earlier;
+  }
+
+  /** A sentence for each subject with a failed hook for its present state. */
+  get failures(): readonly string[] {
+    return [...this.#failures.values()];
+  }
+
+  get delivered(): ScriptMemory['instances'] {
+    const present = Array.from(
+      this.#states,
+      ([name, { subject, done }]) => [name, { event: subject.event, done }] as const,
+    );
+    return { ...this.#earlier, ...Object.fromEntries(present) };
+  }
+
+  /** @returns the runs that bring the hooks up to date with these subjects */
+  update(subjects: readonly HookSubject[]): readonly HookRun[] {
+    return subjects.flatMap((subject) => {
+      const { name, event, runsAtStart } = subject;
+      const before = this.#states.get(name);
+      if (before?.subject.event === event) {
+        this.#states.set(name, { ...before, subject });
+        return [];
+      }
+      const earlier = before === undefined ? this.#earlier[name] : undefined;
+      const done = earlier?.event === event ? [...earlier.done] : [];
+      const due = before !== undefined || runsAtStart ? this.listRuns(subject) : [];
+      const runs = due.filter(({ script }) => !done.includes(script.name));
+      this.#states.set(name, { subject, runs, done });
+      this.#failures.delete(name);
+      return runs;
+    });
+  }
+
+  /** Forgets all other subjects. */
+  keepOnly(subjects: readonly HookSubject[]): void {
+    const names = new Set(subjects.map(({ name }) => name));
+    for (const known of [this.#states, this.#failures])
+      for (const name of known.keys()) if (!names.has(name)) known.delete(name);
+  }
+
+  /** Records the end of a run, unless its event is outdated. */
+  finish(run: HookRun, failure: string | undefined): void {
+    const state = this.#states.get(run.subject);
+    if (state?.runs.includes(run) !== true) return;
+    const { name, event } = state.subject;
+    if (failure === undefined) state.done.push(run.script.name);
+    else this.#failures.set(name, `The hook ${run.script.name} for ${event} of ${name} ${failure}.`);
+  }
+
+  listRuns(subject: HookSubject): readonly HookRun[] {
+    return this.#hooks.flatMap((hook) => {
+      const script = isHookFor(hook, subject) ? this.#scripts.get(hook.script) : undefined;
+      return script === undefined
+        ? []
+        : { hook, script, subject: subject.name, variables: listVariables(subject) };
+    });
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * A director that exits cannot know whether this is a restart, which moves no VIP and must not stop the application. So
+ * it leaves its `Stop` hooks to a process that waits for the next director.
+ */
+import { isLvsError } from '../../base/index.ts';
+import { acquireDirectorLock, type DirectorLock } from '../../restart/index.ts';
+import { HookRunner, type HookRun, type ScriptOptions } from './hook-runner.ts';
+import { ScriptMemoryFile } from './script-memory.ts';
+
+/** Plain data, which can be sent to another process. */
+export interface StopHooks {
+  readonly runs: readonly HookRun[];
+  readonly stateDirectory: string;
+  /** The director that has stopped. */
+  readonly pid: number;
+  /** Whether keepalived runs on, so that a restart would move no VIP. */
+  readonly canWait: boolean;
+}
+
+const pollMs = 250;
+/** Another director takes the VIPs after 15 s, and should find the application stopped. */
+const restartMs = 12_000;
+/** `cleanup` holds the lock for less than this, so whoever holds it longer is a director. */
+const cleanUpMs = 15_000;
+
+export async function runStopHooks(
+  { runs, stateDirectory }: StopHooks,
+  options: ScriptOptions,
+): Promise<void> {
+  new ScriptMemoryFile(stateDirectory, options.logger).remove();
+  const runner = new HookRunner(options);
+  runner.add(runs);
+  await runner.close();
+}
+
+/** Runs the hooks unless a director starts in time. A cleanup ends the wait, and so does `isUrgent`. */
+export async function awaitRestart(
+  hooks: StopHooks,
+  options: ScriptOptions,
+  isUrgent: () => boolean,
+): Promise<void> {
+  const { clock, timers, logger } = options;
+  const file = new ScriptMemoryFile(hooks.stateDirectory, logger);
+  const dueMs = clock.monotonicMs() + restartMs;
+  do {
+    await new Promise<void>((resolve) => void timers.after(pollMs, resolve));
+    const writer = file.read()?.pid;
+    if (writer !== undefined && writer !== hooks.pid) return;
+    if (writer !== undefined && !isUrgent() && clock.monotonicMs() < dueMs) continue;
+    // The lock keeps the hooks of a late director from overtaking these.
+    const lock = await tryLock(hooks, options);
+    if (lock === undefined) continue;
+    await runStopHooks(hooks, options);
+    return lock.release();
+  } while (clock.monotonicMs() < dueMs + cleanUpMs);
+}
+
+async function tryLock(
+  { stateDirectory }: StopHooks,
+  { logger }: ScriptOptions,
+): Promise<DirectorLock | undefined> {
+  try {
+    return await acquireDirectorLock({ stateDirectory, logger });
+  } catch (error) {
+    if (isLvsError(error, 'LVS_LEDGER_LOCKED')) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,152 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { VirtualRoutingSpec } from '../../api/index.ts';
+import { isSameList, type IpAddress, type Logger } from '../../base/index.ts';
+import {
+  openRoutingWatch,
+  runCommand,
+  startCommand,
+  type ObservedAddress,
+} from '../../host-network/index.ts';
+import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '../../runtime/index.ts';
+import type { ScriptOptions } from './hook-runner.ts';
+import { computeEntries, listArguments, locateAddresses, type RoutingEntry } from './routing-entries.ts';
+
+interface Place {
+  readonly stateDirectory: string;
+  readonly logger: Logger;
+}
+
+export const routingFile = 'routing.json';
+
+export const routingFormat: StoredFormat<{ readonly entries: readonly RoutingEntry[] }> = {
+  version: 1,
+  schema: stored.object({ entries: stored.list(stored.text) }),
+  fallback: 'Routes and rules that this host should no longer have stay until a reboot.',
+};
+
+const pollMs = 100;
+/** The pause between repairs doubles while another program keeps undoing them. */
+const shortestPauseMs = 1000;
+const longestPauseMs = 30_000;
+
+/** Returns the routes and rules that an earlier process has added. */
+export function readRouting({ stateDirectory, logger }: Place, keepAside: boolean): readonly RoutingEntry[] {
+  return (
+    loadStoredFile(join(stateDirectory, routingFile), routingFormat, { logger, keepAside })?.entries ?? []
+  );
+}
+
+/** Deletes them. One that has gone with its address or link is no error. */
+export function removeRouting(place: Place): void {
+  const entries = readRouting(place, true);
+  for (const entry of entries.toReversed()) runCommand('ip', listArguments('del', entry));
+  if (entries.length > 0) rmSync(join(place.stateDirectory, routingFile), { force: true });
+}
+
+/** Keeps the routes and rules of the addresses that this host holds. It follows the kernel, beside the reconcile loop. */
+export class VirtualRouting {
+  readonly #specs: readonly VirtualRoutingSpec[];
+  readonly #options: ScriptOptions & Place;
+  readonly #onChange: () => void;
+  readonly #watch = openRoutingWatch();
+  #addresses: readonly ObservedAddress[] = [];
+  /** Read before the first reconcile, which may take an address from its link. */
+  #devices: ReadonlyMap<IpAddress, string> = locateAddresses(this.#watch.readAddresses(), new Map());
+  #desired: readonly RoutingEntry[] = [];
+  #applied: readonly RoutingEntry[];
+  #failures: ReadonlyMap<RoutingEntry, string> = new Map();
+  #pass: Promise<void> | undefined;
+  #mayHaveDrifted = true;
+  #passedMs = Number.NEGATIVE_INFINITY;
+  #pauseMs = shortestPauseMs;
+  #cancel = (): void => {};
+
+  /** @param onChange called when entries have moved, or `failures` has changed */
+  constructor(specs: readonly VirtualRoutingSpec[], options: ScriptOptions & Place, onChange: () => void) {
+    this.#specs = specs;
+    this.#options = options;
+    this.#onChange = onChange;
+    this.#applied = readRouting(options, true);
+  }
+
+  /** A sentence for each entry that the kernel lacks. */
+  get failures(): readonly string[] {
+    return [...this.#failures.values()];
+  }
+
+  start(): void {
+    this.#cancel = this.#options.timers.after(pollMs, () => this.start());
+    this.reconcile();
+  }
+
+  /** Starts what is due. @returns whether the entries have followed the addresses */
+  reconcile(): boolean {
+    this.#observe();
+    const isSettled = isSameList(this.#desired, this.#applied);
+    const idleMs = this.#options.clock.monotonicMs() - this.#passedMs;
+    const isDue = this.#mayHaveDrifted ? idleMs >= this.#pauseMs : idleMs >= longestPauseMs;
+    if (!isSettled || isDue)
+      this.#pass ??= this.#apply(this.#desired, isSettled)
+        .catch((error: unknown) => this.#options.logger.warn('ip could not be started', { error }))
+        .finally(() => (this.#pass = undefined));
+    return isSettled;
+  }
+
+  /** The entries stay, as the VIPs do. */
+  async close(): Promise<void> {
+    this.#cancel();
+    await this.#pass;
+    this.#watch.close();
+  }
+
+  #observe(): void {
+    try {
+      const addresses = this.#watch.readAddresses();
+      if (this.#watch.pollRoutes()) this.#mayHaveDrifted = true;
+      if (addresses === this.#addresses) return;
+      // IPv4 routes leave with their address or link, and without an event of their own.
+      this.#mayHaveDrifted = true;
+      this.#addresses = addresses;
+      this.#devices = locateAddresses(addresses, this.#devices);
+      this.#desired = computeEntries(this.#specs, this.#devices, addresses);
+    } catch (error) {
+      // The reconcile loop reads them too, and reports an error that lasts.
+      this.#options.logger.debug('the addresses of this host could not be read', { error });
+    }
+  }
+
+  async #apply(desired: readonly RoutingEntry[], isRepair: boolean): Promise<void> {
+    const { clock, logger } = this.#options;
+    this.#mayHaveDrifted = false;
+    for (const entry of this.#applied.filter((one) => !desired.includes(one)).toReversed())
+      await startCommand('ip', listArguments('del', entry));
+    if (!isRepair) this.#save(desired);
+    const failures = new Map<RoutingEntry, string>();
+    const added: RoutingEntry[] = [];
+    for (const entry of desired) {
+      const { status, stderr } = await startCommand('ip', listArguments('add', entry));
+      const [cause] = status === undefined ? ['ip is not installed'] : stderr.split(/\.?\n/);
+      if (status === 0) added.push(entry);
+      else if (!stderr.includes('File exists')) failures.set(entry, `"${entry}" cannot be added (${cause}).`);
+    }
+    const hasRestored = isRepair && added.length > 0;
+    if (hasRestored) logger.warn('missing routes or rules were restored', { entries: added.join(', ') });
+    for (const [entry, message] of failures)
+      if (!this.#failures.has(entry)) logger.warn(message, { reason: 'RouteFailed' });
+    const hasNews = !isRepair || !isSameList(this.failures, [...failures.values()]);
+    this.#pauseMs = hasRestored ? Math.min(2 * this.#pauseMs, longestPauseMs) : shortestPauseMs;
+    [this.#applied, this.#failures, this.#passedMs] = [desired, failures, clock.monotonicMs()];
+    if (hasNews) this.#onChange();
+  }
+
+  #save(entries: readonly RoutingEntry[]): void {
+    const { stateDirectory, logger } = this.#options;
+    const text = JSON.stringify({ schemaVersion: routingFormat.version, entries });
+    try {
+      writeFileAtomically(join(stateDirectory, routingFile), text, { sync: false });
+    } catch (error) {
+      logger.warn('the list of routes and rules could not be saved', { error });
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { defaultDirectorConfiguration } from '../../../src/api/index.ts';
+import { SettingsWatch } from '../../../src/director/host/settings-watch.ts';
+import { nodePathAddress } from '../../../src/host-network/index.ts';
+
+it("a network manager's address on a node path is a problem", () => {
+  const watch = new SettingsWatch(defaultDirectorConfiguration(), { warn() {} });
+  const reasonsWith = (...ips: string[]) =>
+    watch
+      .check({
+        addresses: ips.map((ip) => ({ ip, device: 'lvs-in' })),
+        addressPools: [],
+        lacksElection: false,
+      })
+      .map(({ reason }) => reason);
+  assert.deepEqual(reasonsWith(nodePathAddress, 'fe80::1'), []);
+  assert.deepEqual(reasonsWith(nodePathAddress, '192.0.2.77'), ['DeviceManaged']);
+});
