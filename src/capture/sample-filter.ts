@@ -220,7 +220,7 @@ function sample({ endpoints, others, muted }: Selection): Code {
   ];
 }
 
-/** Returns the compiler of filters for a scope. Two filters fit into the 20 KiB that `net.core.optmem_max` may allow. */
+/** Returns the compiler of filters for a scope. Two filters fit into a `net.core.optmem_max` of 20 KiB. */
 export function prepareFilter({ listeners, guePorts }: Scope): (selection: Selection) => Uint8Array {
   const addresses = listeners.map(({ vip }): Span => {
     const last = vip && Buffer.from(ipToBytes(vip).subarray(-4)).readUInt32BE();

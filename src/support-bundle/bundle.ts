@@ -26,7 +26,7 @@ export class Bundle {
   readonly missing: string[] = [];
   readonly #files = new Map<string, unknown>();
 
-  /** @param read returns text, a value for a JSON file, or undefined for no file. It may be asynchronous, and may fail. */
+  /** @param read returns text, a value for a JSON file, or undefined for no file. It may be async, and may fail. */
   async add(path: string, read: () => unknown): Promise<void> {
     try {
       const content = await read();

@@ -2,7 +2,7 @@ import { isRecord } from '../base/index.ts';
 
 const mask = 'REDACTED';
 
-/** Fields that hold names, times or words of an enumeration. Any other text may be a secret, also in a misspelt field. */
+/** Fields that hold names, times or fixed words. Any other text may be a secret, also in a misspelt field. */
 const harmlessField = new RegExp(
   `^(?:${[
     'apiVersion|kind|group|uid|names?|namespaces?|type|status|reason|phase|state|since|deadline|image|container',

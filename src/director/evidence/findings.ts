@@ -102,7 +102,7 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
   return findings;
 }
 
-/** Each client has one vote, however often it retries. One that all servers turn away while they serve others is banned. */
+/** Each client has one vote, however often it retries. One that fails everywhere while others are served is banned. */
 function isOfServer(run: readonly Attempt[], ofService: readonly Attempt[], share: number): boolean {
   const byClient = [...Map.groupBy(run, ({ flow }) => flow.client).values()];
   const votes = byClient.reduce((sum, own) => sum + listFailed(own).length / own.length, 0);

@@ -33,8 +33,9 @@ export function judgeHandshake(flow: Flow, isNat: boolean, nowMs: number): Outco
   return reply === 'passed' ? 'unclear' : 'HandshakeIncomplete';
 }
 
-export function hasResponse({ protocol, receivedBytes, hasServerFin, isForwardingSeen }: Flow): boolean {
-  return protocol === 'TCP' && receivedBytes > (hasServerFin || !isForwardingSeen ? 1 : 0);
+/** A single acknowledged byte may be a FIN that was not seen. */
+export function hasResponse({ protocol, receivedBytes, responseBytes, hasServerFin }: Flow): boolean {
+  return protocol === 'TCP' && receivedBytes > (hasServerFin || responseBytes === 0 ? 1 : 0);
 }
 
 /** When the first side has closed the connection, or else when it began. */

@@ -132,6 +132,18 @@ describe('the record of a service', () => {
       'a monitor that leaves at once after a slow handshake',
       () => [{ ...open, askedMs: 1000, clientEndMs: 1001 }],
     ],
+    [
+      'unused connections, of which one lacks the FIN of its server',
+      (at) => [
+        {
+          ...open,
+          requestBytes: 0,
+          receivedBytes: 1,
+          clientEndMs: 900,
+          ...(at === 0 ? { controlSeenMs: 500 } : { serverEndMs: 900, hasServerFin: true }),
+        },
+      ],
+    ],
     ['a stream that viewers leave', () => [{ ...served, clientEndMs: 900 }]],
     [
       'a monitor that sends less than any request',
