@@ -33,7 +33,9 @@ export class DatagramRecord {
     if (!isError && packetsOut >= packetsIn)
       this.#leastRequestBytes = Math.min(this.#leastRequestBytes, requestBytes);
     const isRequest =
-      requestBytes >= 0.9 * this.#leastRequestBytes || (service.responds && requestBytes > keepAliveBytes);
+      requestBytes > keepAliveBytes
+        ? service.responds || requestBytes >= 0.9 * this.#leastRequestBytes
+        : requestBytes === this.#leastRequestBytes;
     // Keep-alives use the flow that they keep alive.
     const asked = service.responds ? packetsIn : connections;
     const share = isRequest && asked > packetsOut ? 1 - packetsOut / asked : 0;

@@ -212,3 +212,17 @@ describe('the record of a UDP service that has responded to requests of 100 byte
       assert.equal(record.findings.get('a')?.share.toPrecision(1), share?.toPrecision(1));
     });
 });
+
+it('a UDP service whose requests are even shorter is quiet about keep-alives too', () => {
+  const record = new DatagramRecord();
+  for (const [at, bytes] of [1, 4, 4, 4, 4].entries()) {
+    const packetsOut = Number(at === 0);
+    record.add(
+      'a',
+      { connections: 1, packetsIn: 1, bytesIn: 28 + bytes, packetsOut, bytesOut: 300 * packetsOut },
+      { family: 'IPv4', responds: false },
+      5000 * at,
+    );
+  }
+  assert.equal(record.findings.size, 0);
+});

@@ -304,5 +304,7 @@ suite('a healthy service', () => {
         socket.once('connect', () => oddClients[name](socket.resume()));
       }
     });
+    // The last keep-alives must time out before their sockets are closed.
+    await knock([], 6, isQuiet);
   });
 });
