@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { LabHost } from './host.ts';
 import type { LabNetwork, RealServerHost } from './network.ts';
 
-/** The lab's network with directors as routers. Its last server stands in for the Internet, and the others are caches. */
+/** The lab's network with directors as routers. Its last server is the Internet, and the others are caches. */
 export interface CacheSite extends LabNetwork {
   readonly caches: readonly RealServerHost[];
   readonly origin: RealServerHost;

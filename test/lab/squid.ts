@@ -45,10 +45,11 @@ export async function startSquids({ caches, origin }: CacheSite, sockets: LabSoc
       seen: () => log,
     });
   }
+  const fields = ['Cache-Control: max-age=86400', `Content-Length: ${pageBytes}`, 'Connection: close'];
   await sockets.serve(origin, 'TCP', 80, {
     onConnection: (socket) =>
       socket.on('data', () => {
-        const head = `HTTP/1.1 200 OK\r\nDate: ${new Date().toUTCString()}\r\nCache-Control: max-age=86400\r\nContent-Length: ${pageBytes}\r\nConnection: close`;
+        const head = ['HTTP/1.1 200 OK', `Date: ${new Date().toUTCString()}`, ...fields].join('\r\n');
         socket.end(
           `${head}\r\n\r\n${`site ${socket.localAddress?.replace('::ffff:', '')}`.padEnd(pageBytes)}`,
         );

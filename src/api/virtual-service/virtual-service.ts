@@ -119,7 +119,8 @@ export const virtualServiceSpecSchema = fields(
     addresses: list(addressSchema, 1, maxAddresses)
       .optional()
       .describe(
-        'The VIPs, or the networks to intercept. Default: one VIP from the default AddressPool for each entry of `addressFamilies`.',
+        'The VIPs, or the networks to intercept. Default: one VIP from the default AddressPool for each ' +
+          'entry of `addressFamilies`.',
       ),
     addressFamilies: set(choice(ipFamilies), 1, 2)
       .optional()

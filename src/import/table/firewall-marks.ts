@@ -87,7 +87,8 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
     void notes.push(dropped(at, `This rule for mark ${mark}: ${why}.`));
   if (words.some((word, index) => word === '!' && knownOptions.test(words[index + 1] ?? '')))
     return leaveOut(
-      'a VirtualService lists what it serves, and has no exceptions. For a transparent cache, list networks in addresses[].network',
+      'a VirtualService lists what it serves, and has no exceptions. For a transparent cache, list ' +
+        'networks in addresses[].network',
     );
   const destination = valueOf(/^(?:-d|--destination|--dst-range)$/);
   const addresses = destination === undefined ? undefined : listAddresses(destination, at);

@@ -70,7 +70,9 @@ function rejectFamilies(spec: VirtualServiceSpec): Problem | undefined {
     .flat()
     .find((one) => !lists.every((list) => list.some((other) => isSameFamily(one, other))));
   if (stray === undefined) return undefined;
-  const message = `${formatCidr(stray)} matches nothing without both an ${ipFamily(stray.address)} network and a source range; add the other, or remove it.`;
+  const message =
+    `${formatCidr(stray)} matches nothing without both an ${ipFamily(stray.address)} network and a ` +
+    'source range; add the other, or remove it.';
   return { path: ['spec', 'sourceRanges'], reason: 'SourceRangeFamilyMismatch', message };
 }
 

@@ -12,7 +12,7 @@ const routes = (gateways: readonly string[]): string[] =>
   gateways.map((ip) => `route replace default via ${ip}`);
 
 for (const synchronizeConnections of [true, false])
-  it(`a firewalled pair without VIPs fails over ${synchronizeConnections ? 'with its connections' : 'without them if sync is off'}`, async (t) => {
+  it(`a firewalled pair without VIPs fails over ${synchronizeConnections ? 'with' : 'without'} sync`, async (t) => {
     const rig = await InterceptRig.start(await layOutNetwork({ directors: 2 }));
     const { site } = rig;
     const watch = new AddressWatch(site);

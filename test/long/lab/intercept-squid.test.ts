@@ -35,6 +35,14 @@ it('examples/cache stores each page in one Squid, and survives the end of all', 
   assert.equal(code, 0, stdout);
   assert.match(stdout, /no problems/i);
 
+  for (const cache of site.caches) {
+    await cache.prepareForTunnel([]);
+    await cache.ip([`addr add ${cache.rip4}/32 dev tunl0`, `addr add ${cache.rip6}/128 dev ip6tnl0 nodad`]);
+  }
+  director.edit('cache.yaml', 'method: DR', 'method: TUN');
+  await director.waitForTable('TUN', (lines) => lines.filter((line) => line.includes(' -i ')).length === 6);
+  assert.ok((await fetchAll()).every((result) => result.startsWith('HIT')));
+
   site.caches[0]?.killAll();
   await untilServing(director, 4);
   assert.deepEqual(
@@ -45,4 +53,9 @@ it('examples/cache stores each page in one Squid, and survives the end of all', 
   for (const cache of site.caches) cache.killAll();
   await untilServing(director, 0);
   assert.deepEqual(new Set(await fetchAll()), new Set(['direct']));
+
+  await director.stop();
+  assert.equal((await director.command(['cleanup', '--state-dir', director.stateDirectory])).code, 0);
+  const traces = 'iptables-legacy-save; ip rule; ip -6 rule; ip route show table all; ip xfrm policy';
+  assert.doesNotMatch(await director.host.check(['sh', '-ec', traces]), /LVS|0x6000008|19544/);
 });
