@@ -12,7 +12,7 @@ export function closeAliases(routes: readonly IngressRoute[]): readonly IngressR
   // ingress-nginx takes the aliases of the oldest Ingress that has any.
   const aliases = routes.find(({ ingress }) => ingress.aliases)?.ingress.aliases ?? [];
   return aliases.flatMap((alias) =>
-    routes.flatMap(({ sourceRanges: _, ...route }): readonly IngressRoute[] => {
+    routes.flatMap((route): readonly IngressRoute[] => {
       if (route.ingress.protocol === 'HTTP') return [];
       const matches = route.rules
         .flatMap((record) => (record.isProtected === true ? (ruleOf(record)?.matches ?? []) : []))

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { defaultDirectorConfiguration } from '../../../src/api/index.ts';
-import { SettingsWatch } from '../../../src/director/host/settings-watch.ts';
+import { SettingsMonitor } from '../../../src/director/host/settings-monitor.ts';
 import { nodePathAddress } from '../../../src/host-network/index.ts';
 
 it("a network manager's address on a node path is a problem", () => {
-  const watch = new SettingsWatch(defaultDirectorConfiguration(), { warn() {} });
+  const monitor = new SettingsMonitor(defaultDirectorConfiguration(), { warn() {} });
   const reasonsWith = (...ips: string[]) =>
-    watch
+    monitor
       .check({
         addresses: ips.map((ip) => ({ ip, device: 'lvs-in' })),
         addressPools: [],
