@@ -3,6 +3,7 @@ import type { HealthCheckSpec } from '../api/index.ts';
 import { isInCidr, type IpAddress, type Timers } from '../base/index.ts';
 import { computeUplinks } from '../director/index.ts';
 import { failureReasons, probeOnce, voidReasons, type Target } from '../health/index.ts';
+import { probeSpecOf } from '../health/pure.ts';
 import { openLink } from '../host-network/index.ts';
 import type { TrialOptions } from './try-start.ts';
 
@@ -14,7 +15,9 @@ export async function tryHealthCheck(
   target: Target,
   timers: Timers,
 ): Promise<string | undefined> {
-  const outcome = await probeOnce(check, target, timers);
+  const { ok, spec } = probeSpecOf(check);
+  if (spec === undefined) return ok ? undefined : voidReasons.Misconfigured;
+  const outcome = await probeOnce(spec, target, check.timeoutSeconds * 1000, timers);
   if (outcome.kind === 'passed') return undefined;
   if (outcome.kind === 'void') return voidReasons[outcome.reason];
   return `${failureReasons[outcome.reason]}${outcome.status === undefined ? '' : ` (${outcome.status})`}`;

@@ -1,27 +1,23 @@
 import { randomInt } from 'node:crypto';
-import type { HealthCheckSpec } from '../../api/index.ts';
 import type { Timers } from '../../base/index.ts';
 import { loadLibc } from '../../netlink/index.ts';
-import { passed, voided, type ProbeOutcome } from '../policy/outcome.ts';
-import { probeSpecOf } from '../probe-spec-of.ts';
-import type { Target } from '../probe-spec.ts';
+import { voided, type ProbeOutcome } from '../policy/outcome.ts';
+import type { ProbeSpec, Target } from '../probe-spec.ts';
 import { EchoSockets } from '../probes/icmp/echo-sockets.ts';
 import { prepareProbe } from '../probes/prepare-probe.ts';
 import { isForbiddenTarget } from '../probes/target-guard.ts';
 
 /** Sends one probe of a check that needs no script or Secret, on this thread. */
 export async function probeOnce(
-  check: HealthCheckSpec,
+  spec: ProbeSpec,
   target: Target,
+  timeoutMs: number,
   timers: Timers,
 ): Promise<ProbeOutcome> {
-  const { ok, spec } = probeSpecOf(check);
-  if (spec === undefined) return ok ? passed : voided('Misconfigured');
   if (isForbiddenTarget(target.ip)) return voided('TargetForbidden');
   const echoSockets = new EchoSockets(loadLibc, timers);
   const chance = (): number => randomInt(2 ** 32) / 2 ** 32;
   const probe = prepareProbe(spec, { timers, chance, libc: loadLibc, echoSockets });
-  const timeoutMs = check.timeoutSeconds * 1000;
   const { promise, resolve } = Promise.withResolvers<ProbeOutcome>();
   const attempt = probe(target, timeoutMs, resolve);
   return promise.finally(timers.after(timeoutMs, () => resolve(attempt.abandon())));
