@@ -164,12 +164,25 @@ const examples: (readonly [string, number])[][] = [
     ['serverA', 4],
     ['serverA', 5],
   ],
+  // The last accepted version is rejected too.
+  [
+    ['a', 0],
+    ['a', 7],
+    ['nextHops', 1],
+    ['nextHops', 0],
+  ],
   // The host gets a firewall.
   [
     ['denyingChains', 0],
     ['denyingChains', 1],
   ],
 ];
+
+/** The inner list may still explain why an older version was dropped. Users get `refusals` of the state. */
+const asReported = (state: DesiredState) => ({
+  ...state,
+  acceptedServices: { ...state.acceptedServices, refusals: [] },
+});
 
 /** The steps of `ReconcilePlanner` on a model host. Each is compared with a computation that has no caches. */
 class Director {
@@ -228,7 +241,7 @@ class Director {
     const ledger = { allocations: this.#plan.allocations, vips: this.#plan.ownedVips } as never;
     const fresh = await this.#openState(new Caches(), this.#declared.current?.accepted).compute(view, ledger);
     const declared = await this.#declared.compute(view, ledger);
-    assert.deepEqual(inAnyOrder(declared), inAnyOrder(fresh));
+    assert.deepEqual(inAnyOrder(asReported(declared)), inAnyOrder(asReported(fresh)));
     assert.deepEqual(await this.#declared.resync(), []);
     return declared;
   }
