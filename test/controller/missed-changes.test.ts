@@ -107,10 +107,12 @@ it('a resync writes nothing in an idle cluster, and repairs and counts what each
   await rig.virtualService('web', { ports: [{ port: 81 }] });
   await rig.pod('web', '10.8.1.1', { app: 'web' });
   await rig.gateway('edge', [{ ...tcp, port: 81 }]);
-  // Each step from a Service to its status now takes a resync.
+  // Each step from a Service to its status now takes at least one resync.
   await sleep(50_000);
   for (const name of ['lb', 'web', 'edge.gateway'])
-    assert.match(JSON.stringify((await rig.get(virtualServiceType, name))?.['status']), /"port":81/);
+    await time.until(`${name} has its new port`, async () =>
+      JSON.stringify((await rig.get(virtualServiceType, name))?.['status'] ?? {}).includes('"port":81'),
+    );
   assert.deepEqual(await rig.endpoints('web'), ['10.8.1.1']);
   const counted = resyncWrites.splice(0).join('\n');
   for (const path of [

@@ -92,7 +92,10 @@ function withoutRulesOfNewFields(name: string, facts: Facts, release: Surface, t
   if (facts['rules'] === undefined) return facts;
   const isNew = (field: string): boolean => field in today && !(field in release);
   const isAboutNewField = (rule: unknown): boolean =>
-    [...String(rule).matchAll(/(?<=\bself)(?:\.\w+)+/g)].some(([fields]) => isNew(name + fields));
+    [...String(rule).matchAll(/(?<=\bself)(?:\.\w+)+/g)].some(([fields]) => isNew(name + fields)) ||
+    [...String(rule).matchAll(/\bself((?:\.\w+)+)\.exists\((\w+), has\(\2(\.\w+)\)\)/g)].some(
+      ([, list, , field]) => isNew(`${name}${list}[]${field}`),
+    );
   return { ...facts, rules: listOf(facts['rules']).filter((rule) => !isAboutNewField(rule)) };
 }
 
