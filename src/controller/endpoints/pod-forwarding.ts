@@ -1,4 +1,4 @@
-import type { RealServerResource, VirtualServiceResource } from '../../api/index.ts';
+import { isIntercepting, type RealServerResource, type VirtualServiceResource } from '../../api/index.ts';
 import type { Problem } from '../../base/index.ts';
 import type { PodRecord } from '../../cluster/index.ts';
 
@@ -13,8 +13,11 @@ export function warnOfPodForwarding(
   if (method === 'NAT' || inherited?.deliverTo === 'Node' || pod.isHostNetwork || pod.isNetworkAdmin)
     return undefined;
   const message =
-    `With ${method}, a server must have the VIP itself, and pods without hostNetwork or NET_ADMIN cannot add it, so ` +
-    'their clients get no response. Write forwarding: { method: NAT }, or use a Service with ' +
-    'externalTrafficPolicy: Local to keep the client address.';
+    virtualService !== undefined && isIntercepting(virtualService.spec)
+      ? 'A cache must redirect the intercepted packets to itself, and pods without hostNetwork or NET_ADMIN cannot, so ' +
+        'their clients get no response. Give the pods hostNetwork: true, and load the REDIRECT rules on their nodes.'
+      : `With ${method}, a server must have the VIP itself, and pods without hostNetwork or NET_ADMIN cannot add it, so ` +
+        'their clients get no response. Write forwarding: { method: NAT }, or use a Service with ' +
+        'externalTrafficPolicy: Local to keep the client address.';
   return { reason: 'PodsLackVIP', message };
 }

@@ -20,6 +20,7 @@ export function joinPorts(
   ports: RealServerSpec['ports'],
   virtualPorts: readonly VirtualPort[],
   method: ForwardingMethod | 'Node',
+  { isCache = false }: { readonly isCache?: boolean } = {},
 ): PortJoin {
   if (ports.length === 0) {
     return { kind: 'joined', ports: virtualPorts.map((virtual) => ({ virtual, port: virtual.port })) };
@@ -39,7 +40,9 @@ export function joinPorts(
         'port',
         'PortMismatch',
         `${port} differs from the virtual port ${virtual.port}, and ${method} delivers packets unchanged; ` +
-          `let the real server listen on ${virtual.port}, or use NAT.`,
+          (isCache
+            ? `leave the port out, and redirect ${virtual.port} to ${port} on the cache.`
+            : `let the real server listen on ${virtual.port}, or use NAT.`),
       );
     }
     if (virtual.endPort !== undefined && port !== virtual.port) {

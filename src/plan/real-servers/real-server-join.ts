@@ -1,5 +1,6 @@
 import { ipFamily, type IpAddress } from '../../base/index.ts';
 import {
+  isIntercepting,
   objectRefOf,
   type Endpoint,
   type FieldPath,
@@ -142,7 +143,8 @@ function admitSlice(
     admitted: undefined,
     findings: [...findings, { object: owner, path, reason, message }],
   });
-  const join = joinPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method);
+  const isCache = isIntercepting(virtualService.resource.spec);
+  const join = joinPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, { isCache });
   if (join.kind === 'refused') return reject(join.problem);
   const { ports } = join;
   const isTogether = virtualService.resource.spec.portGrouping === 'Together';

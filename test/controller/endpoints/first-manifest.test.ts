@@ -128,4 +128,16 @@ onEveryServer('a RealServer for pods', (environment) => {
       );
       assert.equal((await outcomeOf(name))[0], endpoints);
     });
+
+  it('advises the host network, not NAT, for caches', async () => {
+    const [network, sourceRanges] = ['0.0.0.0/0', ['172.20.0.0/16']];
+    const intercept = { sourceRanges, networks: [network], ports: [{ port: 80 }] };
+    await rig.pool('caches', { namespaces: [rig.namespace], intercept });
+    const addresses = [{ network, pool: environment.clusterName('caches') }];
+    await rig.virtualService('cache', { addresses, sourceRanges, ...by('DR') });
+    await rig.realServer('cache', 'cache', { podSelector: { matchLabels: { app: 'web' } } });
+    await time.until('the warning has the remedy', async () =>
+      /^A cache must redirect.*hostNetwork: true/.test((await outcomeOf('cache'))[1]),
+    );
+  });
 });

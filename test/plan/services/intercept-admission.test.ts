@@ -94,6 +94,11 @@ describe('a VirtualService with networks', () => {
   ] as const)
     it(name, () => assert.deepEqual(errorsOf(desire({ ...world, ...input })), errors));
 
+  it('advises a redirect, not NAT, for a cache on another port', () => {
+    const { refusals } = desire({ ...world, ...servedBy('10.0.0.5', { ports: [{ port: 3128 }] }) });
+    assert.match(refusals.map(({ message }) => message).join(), /redirect 80 to 3128 on the cache/);
+  });
+
   it('binds nothing, and exempts caches, directors, pools and the cluster', () => {
     const cluster = {
       nodeAddresses: ['10.0.0.3'],
