@@ -66,8 +66,7 @@ export class DirectorReconciler {
   }
 
   async reconcile(name: string, signal: AbortSignal): Promise<WorkResult> {
-    const reported = await this.#reports.write(name, signal);
-    const collected = await this.#garbage.collect(name);
-    return collected.kind === 'done' ? reported : collected;
+    await this.#reports.write(name, signal);
+    return this.#garbage.collect(name);
   }
 }

@@ -155,6 +155,13 @@ export class StatusWriter {
     try {
       return await client.apply(type, object, { fieldManager, subresource: 'status', signal });
     } catch (error) {
+      // An apply cannot remove a condition of which another manager owns a part, because that part alone is invalid.
+      if (/status\.conditions\[\d+\]\.\w+: Required value/.test(String(error)))
+        return client.mergePatch(type, object.metadata, object, {
+          fieldManager,
+          subresource: 'status',
+          signal,
+        });
       const [, path] = /\.status\.(\S+): field not declared in schema/.exec(String(error)) ?? [];
       if (path === undefined) throw error;
       const status = withoutField(object['status'], path.replaceAll(/\[[^\]]*\]/g, '').split('.'));

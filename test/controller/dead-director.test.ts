@@ -72,12 +72,6 @@ onEveryServer('a director that does not work', (environment) => {
     assert.equal((await ready())?.status, 'False');
   });
 
-  it('is stalled once that has lasted', () =>
-    time.until('the Director is stalled', async () => {
-      const { conditions } = await rig.status(environment.clusterName('a'), directorType);
-      return conditions.map(({ type, status }) => `${type} ${status}`).join() === 'Ready False,Stalled True';
-    }));
-
   it('is no longer counted as serving by anything that stays after an uninstall', async () => {
     await rig.put(serviceType, 'site', {
       type: 'LoadBalancer',

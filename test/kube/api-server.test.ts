@@ -158,6 +158,20 @@ onEveryServer('kube', (server) => {
     assert.deepEqual(pruned['status'], { ...status, ports: [{ protocol: 'TCP', port: 80 }] });
     const after = { type, metadata: pruned.metadata as StoredMeta, status: pruned['status'] };
     assert.equal(await writer.write(after, newer, never), 'unchanged');
+    const reworded = { conditions: status.conditions.map((one) => ({ ...one, message: 'by another' })) };
+    const shared = await client.mergePatch(
+      type,
+      metadata,
+      { status: reworded },
+      { subresource: 'status', fieldManager: 'another' },
+    );
+    const replaced = { conditions: status.conditions.map((one) => ({ ...one, type: 'Stalled' })) };
+    await writer.write(
+      { type, metadata: shared.metadata as StoredMeta, status: shared['status'] },
+      replaced,
+      never,
+    );
+    assert.deepEqual((await client.get(type, metadata))['status'], replaced, 'a shared condition is removed');
     const namesake = { type, metadata: { ...metadata, uid: 'another' }, status: undefined };
     assert.equal(await writer.write(namesake, status, never), 'gone');
 

@@ -1,10 +1,4 @@
-import {
-  apiVersion,
-  readDirectorStatus,
-  againAtDeadline,
-  withProgress,
-  type DirectorResource,
-} from '../../api/index.ts';
+import { apiVersion, readDirectorStatus, type DirectorResource } from '../../api/index.ts';
 import { formatTime, type Clock, type Logger } from '../../base/index.ts';
 import { directorType, nodeType, type NodeRecord } from '../../cluster/index.ts';
 import {
@@ -14,7 +8,6 @@ import {
   type KubeClient,
   type ObjectReference,
   type ReadableStore,
-  type WorkResult,
 } from '../../kube/index.ts';
 import { mergeConditions } from '../conditions.ts';
 import type { AbsentDirector } from './absent-directors.ts';
@@ -44,7 +37,7 @@ export class AbsenceReports {
     return this.#absent;
   }
 
-  /** @returns the names of the Directors that are not marked as absent and stalled yet */
+  /** @returns the names of the Directors that are not marked as absent yet */
   update(absent: readonly AbsentDirector[]): readonly string[] {
     if (absent !== this.#absent) this.#announce(absent);
     this.#absent = absent;
@@ -52,23 +45,19 @@ export class AbsenceReports {
   }
 
   /** Marks a Director as absent. The director replaces these conditions as soon as it works again. */
-  async write(name: string, signal: AbortSignal): Promise<WorkResult> {
+  async write(name: string, signal: AbortSignal): Promise<void> {
     const { directors, client, fieldManager, clock } = this.#options;
     const entry = directors.entry(name);
     const found = this.#absent.find(({ node }) => node === name);
-    if (entry === undefined || found === undefined || this.#isReported(name, found.reason))
-      return { kind: 'done' };
-    const { conditions: stored } = readDirectorStatus(entry.object);
-    const now = formatTime(clock.wallMs());
-    const merged = mergeConditions(stored, absentConditions(stored, found), now);
-    const conditions = withProgress(merged, found, { stored, now });
-    const isWritten = conditions.every(({ type, reason }) =>
-      stored.some((one) => one.type === type && one.reason === reason),
-    );
-    if (isWritten) return againAtDeadline(conditions, now);
+    if (entry === undefined || found === undefined || this.#isReported(name, found.reason)) return;
+    const { conditions } = readDirectorStatus(entry.object);
+    const desired = absentConditions(conditions, found);
     const patch = {
       metadata: { uid: entry.uid, resourceVersion: entry.resourceVersion },
-      status: { conditions, bgpEstablished: null },
+      status: {
+        conditions: mergeConditions(conditions, desired, formatTime(clock.wallMs())),
+        bgpEstablished: null,
+      },
     };
     try {
       await client.mergePatch(directorType, { name }, patch, { subresource: 'status', fieldManager, signal });
@@ -76,15 +65,14 @@ export class AbsenceReports {
       // After a conflict, the Director's next version triggers another attempt.
       if (!isKubeError(error, 'LVS_KUBE_CONFLICT') && !isKubeError(error, 'LVS_KUBE_NOT_FOUND')) throw error;
     }
-    return againAtDeadline(conditions, now);
   }
 
-  /** Whether the Director's status is stalled for this reason. Also true if there is no Director to write to. */
+  /** Whether the Director's status has this reason. Also true if there is no Director to write to. */
   #isReported(name: string, reason: string): boolean {
     const entry = this.#options.directors.entry(name);
     if (entry === undefined) return true;
     return readDirectorStatus(entry.object).conditions.some(
-      (condition) => condition.type === 'Stalled' && condition.reason === reason,
+      (condition) => condition.type === 'Ready' && condition.reason === reason,
     );
   }
 

@@ -72,6 +72,7 @@ export function absentConditions(
   { reason, message }: { readonly reason: string; readonly message: string },
 ): readonly UndatedCondition[] {
   const isKnown = reason !== 'NodeNotReady' && reason !== 'Silent';
+  // A director of 0.3.0 could not remove a condition of which the controller owns a part, so these two are dropped.
   const others = stored.filter((one) => one.type !== 'Ready' && !isProgress(one));
   return [
     { type: 'Ready', status: isKnown ? 'False' : 'Unknown', reason, message },
