@@ -15,7 +15,7 @@ import { Reader, address } from './reader.ts';
 
 /** Blocks that other tests cover: snippets, health, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
 const elsewhere =
-  /^docs\/(?:guides\/ingress\.md|upgrade\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:On a standalone host|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
+  /^docs\/(?:guides\/ingress\.md|upgrade\.md|reference\/scripts\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:On a standalone host|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
