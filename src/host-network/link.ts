@@ -99,6 +99,8 @@ export interface Link {
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined;
+  /** What the relay rules named at the last `observePacketRules`, even if that returned undefined. */
+  observePassing(): PacketRules['passing'];
   /** The chains in which foreign rules denied packets when our rules were last read. */
   readonly denyingChains: readonly HostChain[];
   /** Whether those rules might reject connection sync without conntrack. */
@@ -265,6 +267,7 @@ function accessPacketRules(
 ): Pick<
   Link,
   | 'observePacketRules'
+  | 'observePassing'
   | 'rereadPacketRules'
   | 'applyPacketRules'
   | 'bypassForeignNat'
@@ -272,6 +275,7 @@ function accessPacketRules(
   | 'pollPacketRulesChanged'
 > {
   return {
+    observePassing: () => netfilter.passing,
     observePacketRules: (scope) => {
       const rules = netfilter.observe(scope?.isFull);
       // Network managers remove policy rules that they do not know.

@@ -21,9 +21,10 @@ let route: PassingRoute | undefined;
 let answers: Record<string, string>;
 let passing: ConnectionPassing;
 
-function open(refuses = false): ConnectionPassing {
+function open(refuses = false, isDamaged = false): ConnectionPassing {
   const link: ConstructorParameters<typeof ConnectionPassing>[0] & RulesLink = {
-    observePacketRules: () => host,
+    observePacketRules: () => (isDamaged ? undefined : host),
+    observePassing: () => host.passing,
     applyPacketRules: (wanted) => {
       if (refuses && wanted.passing !== undefined)
         throw new LvsError('LVS_NETFILTER_UNAVAILABLE', 'The kernel has no xt_mac.');
@@ -74,6 +75,15 @@ describe('connections that another director knows', () => {
     passing.reconcile(place, false, 9000);
     assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: undefined });
     assert.deepEqual(host.passing?.directors, ['a', 'c']);
+  });
+
+  it('are passed on while a new process repairs rules that it does not recognize', () => {
+    host = { ...rules, passing: { device: 'eth0', directors: ['a', 'c'] } };
+    route = { device: 'eth0', next: 'c' };
+    passing = open(false, true);
+    assert.equal(passing.observePacketRules(undefined), undefined);
+    passing.applyPacketRules(rules);
+    assert.deepEqual([host.passing?.directors, route.next], [['a', 'c'], 'c']);
   });
 
   it('are passed on while a new process has not heard of the other directors yet', () => {

@@ -17,7 +17,7 @@ import {
 } from '../../host-network/index.ts';
 import type { RulesLink } from './sync-filter.ts';
 
-type PassingLink = Pick<Link, 'answeredVips' | 'keepPassingRoutes' | 'probeNeighbours'>;
+type PassingLink = Pick<Link, 'answeredVips' | 'keepPassingRoutes' | 'observePassing' | 'probeNeighbours'>;
 
 /** How often the routes are compared with those of the kernel. */
 const keepMs = 15_000;
@@ -70,9 +70,9 @@ export class ConnectionPassing {
   observePacketRules(options: { readonly isFull: boolean } | undefined): PacketRules | undefined {
     const whole = this.#iptables.observePacketRules(options);
     this.#whole = whole;
+    // Adopt the peers that an earlier director process wrote into the rules, also if those need a repair.
+    this.#passing ??= whole === undefined ? this.#link.observePassing() : whole.passing;
     if (whole === undefined) return undefined;
-    // Adopt the peers that an earlier director process wrote into the rules.
-    this.#passing ??= whole.passing;
     this.#rules = this.#withoutPassing(whole);
     return this.#rules;
   }

@@ -1,7 +1,7 @@
 import { compareText, isLvsError, type IpFamily } from '../../base/index.ts';
 import { IptablesCommands, ipFamilies, noTables, type FamilyTables } from './iptables-commands.ts';
 import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
-import { readRuleTables } from '../rules/read-rules.ts';
+import { readPassing, readRuleTables } from '../rules/read-rules.ts';
 import type { RunCommand, StartCommand } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
@@ -86,6 +86,11 @@ export class Netfilter {
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
   get needsTrackedPeers(): boolean {
     return this.#openMirror?.needsTrackedPeers === true;
+  }
+
+  /** What the relay rules named at the last read. */
+  get passing(): PacketRules['passing'] {
+    return this.#openMirror && readPassing(this.#openMirror.tables);
   }
 
   /** The backend that is in use, or that is tried first. */

@@ -30,7 +30,7 @@ import { proxyBypassTree } from './proxy-firewall.ts';
 import { fitToHost, isSameRuleTables } from './saved-rules.ts';
 import { enterChain, classifyChain } from './passing-rules.ts';
 import { sourceNatTree } from './source-nat-rules.ts';
-import { readUntrackedPeers } from './untracked-peers.ts';
+import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
 import {
   hostChainNames,
   type HostChainName,
@@ -72,7 +72,7 @@ export function readRuleTables(
   const read = (observed: Tables): PacketRules | undefined => {
     const rules = normalizePacketRules({ ...readAddresses(observed), ...readHostWide(observed) });
     const isProven = families.every((family) => {
-      const there = observed[family];
+      const there = withTrackedAdverts(observed[family]);
       const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
       const rendered = fitToHost(render(rules, family, hasQueue), there);
       return isSameRuleTables(rendered, there) || isEarlierLayout(there, rendered);
@@ -167,7 +167,8 @@ function readSources(tables: RuleTables, chain: string): IpAddress[] {
     .flatMap((rule) => tryParseIpAddress(/^-s ([^/ ]+)/.exec(rule)?.[1] ?? '') ?? []);
 }
 
-function readPassing(tables: Tables): Passing | undefined {
+/** Unlike `readRuleTables`, it also reads chains that another release or program has written. */
+export function readPassing(tables: Tables): Passing | undefined {
   for (const family of families) {
     const mangle = tables[family].get('mangle');
     const [device, ...clientDevices] = (mangle?.chains.get(enterChain) ?? []).flatMap(
@@ -175,7 +176,8 @@ function readPassing(tables: Tables): Passing | undefined {
     );
     const rules = mangle?.chains.get(classifyChain) ?? [];
     const directors = rules.flatMap((rule) => / --mac-source (\S+) /.exec(rule)?.[1] ?? []);
-    if (device !== undefined) return { device, clientDevices, directors: [...new Set(directors)] };
+    if (device !== undefined && directors.length > 0)
+      return { device, clientDevices, directors: [...new Set(directors)] };
   }
   return undefined;
 }

@@ -1,9 +1,25 @@
 import { formatCidr, ipBits, ipFamily, tryParseIpAddress, type IpAddress } from '../../base/index.ts';
-import type { RuleTable } from './chain-parts.ts';
+import type { RuleTable, RuleTables } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
 
 /** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
 const chain = 'LVS-PEERS-2';
+
+/** Returns the tables without the rules by which version 0.3.0 exempts VRRP too. */
+export function withTrackedAdverts(tables: RuleTables): RuleTables {
+  const raw = tables.get('raw');
+  const rules = raw?.chains.get(chain) ?? [];
+  const isOfVrrp = (rule: string): boolean => rule.includes('-p 112 ');
+  if (raw === undefined || !rules.some(isOfVrrp)) return tables;
+  return new Map(tables).set('raw', {
+    ...raw,
+    chains: new Map(raw.chains).set(
+      chain,
+      rules.filter((rule) => !isOfVrrp(rule)),
+    ),
+    jumps: raw.jumps.filter(({ rule }) => !isOfVrrp(rule)),
+  });
+}
 
 /**
  * Renders rules for the table `raw` that exempt sync and the other UDP messages of directors from conntrack. Their
