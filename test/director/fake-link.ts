@@ -20,6 +20,7 @@ export const fakeLink = {
   probeNeighbours: () => undefined,
   keepLocalRoutes: () => undefined,
   keepPassingRoutes: () => undefined,
+  observePassing: () => undefined,
   probeDuplicates: () => undefined,
   receiveClaims: () => new Map(),
   observeNeighbours: () => [],
