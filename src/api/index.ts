@@ -31,6 +31,7 @@ export {
   maxAddresses,
   clientFaults,
   describeRequest,
+  type RequestDescription,
   isIntercepting,
   requestedAddresses,
   requestedNetworks,

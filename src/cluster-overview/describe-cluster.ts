@@ -1,5 +1,5 @@
 import { formatObjectRef, objectRefOf, warnOfEmptySelector, type ObjectRef } from '../api/index.ts';
-import { compareText, formatTime, objectKey, parseObjectKey } from '../base/index.ts';
+import { compareText, formatCidr, formatTime, objectKey, parseObjectKey } from '../base/index.ts';
 import { gatewayType, isOwnerOf, serviceType } from '../cluster/index.ts';
 import { isOurListenerSet } from '../controller/index.ts';
 import {
@@ -243,6 +243,7 @@ function describePool(pool: PoolRecord): PoolOverview {
     name: metadata.name,
     ...stateOf(problemsOfPool(pool), { reason: 'Ready', message: '' }),
     ranges,
+    ...(spec.intercept && { interceptedNetworks: spec.intercept.networks.map(formatCidr) }),
     isDefault: spec.default,
     size: status.counts?.addresses,
     allocated: status.counts?.allocated,

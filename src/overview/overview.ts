@@ -2,7 +2,7 @@
  * The overview of a host or a cluster. `-o json` prints it, so it is a public format: within a `schemaVersion`, fields
  * are only added. Times are RFC 3339. An absent field is unknown or does not apply.
  */
-import type { BgpSessionStatus, Condition, ObjectRef } from '../api/index.ts';
+import type { BgpSessionStatus, Condition, ObjectRef, RequestDescription } from '../api/index.ts';
 import type { Problem } from '../base/index.ts';
 
 export interface Overview {
@@ -102,6 +102,8 @@ export interface PoolOverview extends ExplainedState {
   readonly name: string;
   /** Networks and ranges, as in the spec. */
   readonly ranges: readonly string[];
+  /** The destination networks that its VirtualServices may intercept. */
+  readonly interceptedNetworks?: readonly string[] | undefined;
   readonly isDefault: boolean;
   /** The number of addresses. It is a string because an IPv6 network can exceed the range of an integer. */
   readonly size?: string | undefined;
@@ -115,9 +117,7 @@ export interface ServiceOverview extends ExplainedState {
   readonly virtualServices: readonly string[];
   /** `FILE:LINE` */
   readonly location?: string | undefined;
-  /** What the spec asks for. An address is an IP address, or a text such as `IPv4 from pool public`. */
-  readonly requested?:
-    { readonly addresses: readonly string[]; readonly ports: readonly string[] } | undefined;
+  readonly requested?: RequestDescription | undefined;
   /** The granted VIPs. */
   readonly addresses: readonly { readonly ip: string; readonly pool?: string | undefined }[];
   /** The granted ports, such as `80/TCP` and `5000-5010/UDP`. */

@@ -5,9 +5,10 @@
 const table: readonly (readonly [reasons: string, remedy: string])[] = [
   // Addresses
   [
-    'NoDefaultPool NamespaceNotAdmitted PoolNotFound AddressNotAssigned',
+    'NoDefaultPool NamespaceNotAdmitted AddressNotAssigned',
     'Name an AddressPool that admits the namespace, or give one "default: true". Create it if there is none.',
   ],
+  ['PoolNotFound', 'Correct the name of the AddressPool, or create it.'],
   ['PoolExhausted', 'Add addresses to the pool.'],
   ['NamespaceLimitReached', 'Share a VIP, or raise maxAddressesPerNamespace of the pool.'],
   [

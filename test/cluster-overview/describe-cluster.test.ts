@@ -410,6 +410,6 @@ describe('the status of a cluster as text', () => {
       [],
     );
     assert.match(text, /\\u001b\[2Jgone ERROR Forged/);
-    assert.match(text, /1\/1\.8e\+19 +2001:db8::\/64/);
+    assert.match(text, /1\/2\^64 +2001:db8::\/64/);
   });
 });

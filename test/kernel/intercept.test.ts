@@ -62,6 +62,9 @@ describe('a VirtualService for networks', () => {
     const status = await director.status();
     assert.equal(status.code, 0, status.stdout);
     assert.match(status.stdout, /cache .*0\.0\.0\.0\/0/);
+    assert.match(status.stdout, /intercepts 0\.0\.0\.0\/0/);
+    const details = await director.command(['inspect', 'cache', '--state-dir', director.stateDirectory]);
+    assert.match(details.stdout, /Clients +0\.0\.0\.0\/0, ::\/0\nIf down +Route/);
     const plan = await director.command([
       'plan',
       ...director.objectSourceFlags,

@@ -258,8 +258,17 @@ export function requestedNetworks({
   );
 }
 
-/** Returns the addresses and ports that a spec requests, as texts such as `IPv4 from pool public` and `80/TCP`. */
-export function describeRequest(spec: VirtualServiceSpec): Record<'addresses' | 'ports', readonly string[]> {
+/** What a spec asks for, as texts such as `IPv4 from pool public` and `80/TCP`. */
+export interface RequestDescription {
+  readonly addresses: readonly string[];
+  readonly ports: readonly string[];
+  /** Only for a VirtualService that has some. */
+  readonly sourceRanges?: readonly string[];
+  /** Only for networks. */
+  readonly whenUnavailable?: 'Route' | 'Refuse';
+}
+
+export function describeRequest(spec: VirtualServiceSpec): RequestDescription {
   return {
     addresses: requestedAddresses(spec)
       .map((request) =>
@@ -271,5 +280,7 @@ export function describeRequest(spec: VirtualServiceSpec): Record<'addresses' | 
     ports: spec.ports.map(
       ({ port, endPort, protocol }) => `${port}${endPort === undefined ? '' : `-${endPort}`}/${protocol}`,
     ),
+    ...(spec.sourceRanges.length > 0 && { sourceRanges: spec.sourceRanges.map(formatCidr) }),
+    ...(isIntercepting(spec) && { whenUnavailable: spec.whenUnavailable ?? 'Route' }),
   };
 }

@@ -54,6 +54,8 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
     formatFields([
       ['Requested', requested && joinParts(requested.addresses, requested.ports)],
       ['Granted', granted.length === 0 ? 'no address' : joinParts(granted, ports)],
+      ['Clients', requested?.sourceRanges?.join(', ')],
+      ['If down', requested?.whenUnavailable],
       ['Balancing', joinParts([service.scheduler ?? '', ...forwarding].filter((word) => word !== ''))],
       ['Check', service.healthChecks && (service.healthChecks.join('; ') || 'none')],
       [service.countsSwitches === 'Only' ? 'L7 switches' : 'Servers', counts && formatCounts(counts)],
@@ -118,7 +120,8 @@ export function formatPool(pool: PoolOverview, view: InspectView): string {
     formatHead(`AddressPool ${name}`, pool, view),
     formatProblems(view),
     formatFields([
-      ['Addresses', ranges.join(', ')],
+      ['Addresses', ranges.join(', ') || 'none'],
+      ['Intercepts', pool.interceptedNetworks?.join(', ')],
       ['Default', isDefault ? 'yes' : 'no'],
       ['Used', size && `${allocated ?? 0} of ${size}`],
       ['Listed', source.namespace && `the VIPs of the namespace ${source.namespace}; -A lists all`],

@@ -145,14 +145,14 @@ function formatBgpSessions({ directors }: Overview): string {
 function formatPools({ pools }: Overview): string {
   // The size of an IPv6 network has up to 39 digits.
   const sizeOf = (size: string): string =>
-    size.length > 7 ? Number(size).toExponential(1) : formatNumber(Number(size));
+    size.length > 12 ? `2^${Math.round(Math.log2(Number(size)))}` : formatNumber(Number(size));
   return formatCells(
     ['POOL', 'STATE', 'USED', 'ADDRESSES'],
     pools.map((pool) => [
       pool.isDefault ? `${pool.name} (default)` : pool.name,
       stateOf(pool),
       pool.size && `${figure(pool.allocated)}/${sizeOf(pool.size)}`,
-      firstOf(pool.ranges),
+      firstOf([...pool.ranges, ...(pool.interceptedNetworks ?? []).map((one) => `intercepts ${one}`)]),
     ]),
   );
 }

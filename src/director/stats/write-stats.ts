@@ -5,7 +5,14 @@ import {
   objectRefOf,
   type VirtualServiceResource,
 } from '../../api/index.ts';
-import { formatTime, isInIpRange, objectKey, type Clock, type IpAddress } from '../../base/index.ts';
+import {
+  formatCidr,
+  formatTime,
+  isInIpRange,
+  objectKey,
+  type Clock,
+  type IpAddress,
+} from '../../base/index.ts';
 import { procServiceName, type ProcConnections, type TrafficStats } from '../../ipvs/index.ts';
 import {
   sumTraffic,
@@ -201,6 +208,7 @@ function describePools({ desired }: StatsInput['pass']): readonly PoolOverview[]
     reason: 'Ready',
     message: '',
     ranges: spec.addresses.map(({ first, last }) => (first === last ? first : `${first}-${last}`)),
+    ...(spec.intercept && { interceptedNetworks: spec.intercept.networks.map(formatCidr) }),
     isDefault: spec.default,
     size: countPoolAddresses(spec).toString(),
     allocated: used.filter((ip) => spec.addresses.some((range) => isInIpRange(ip, range))).length,

@@ -89,6 +89,8 @@ function facts({
     ['VIPs', granted.length > 0 ? granted : 'none'],
     ['Ports', formatSome(ports, 20) || 'none'],
     ['Requested', requested && joinParts(requested.addresses.join(', '), formatSome(requested.ports, 20))],
+    ['Clients', requested?.sourceRanges && formatSome(requested.sourceRanges, 20)],
+    ['If down', requested?.whenUnavailable],
     ['Scheduler', scheduler],
     ['SNAT', sourceNAT === true && 'yes'],
     ['Health check', healthChecks && (formatSome(healthChecks, 3) || 'none')],
