@@ -4,7 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { realServerType } from '../../src/cluster/index.ts';
 import { onRealServer } from '../apiserver/environment.ts';
-import { applyAll, readManifests } from '../chart/deployment.ts';
+import { readManifests } from '../chart/deployment.ts';
+import { grant } from '../chart/granted.ts';
 import { GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
 import { until } from '../support/until.ts';
 import { runCommand } from './run-command.ts';
@@ -24,9 +25,14 @@ onRealServer(
       return `${file}-own`;
     }
     const apply = (...objects: readonly string[]) =>
-      applyAll(environment, readManifests(objects.join('\n---\n')));
+      grant(environment, readManifests(objects.join('\n---\n')));
     const rbac = 'apiVersion: rbac.authorization.k8s.io/v1';
     const run = (line: string, KUBECONFIG = administrator) => runCommand(line.split(' '), { KUBECONFIG });
+    const untilBothPodsServe = () =>
+      until('both pods serve', async () => {
+        const { metadata, status } = await rig.client.get(realServerType, { namespace, name: 'pods' });
+        return status.observedGeneration === metadata.generation && status.counts?.serving === 2;
+      });
 
     before(async () => {
       rig = new GatewayRig(environment);
@@ -47,10 +53,7 @@ onRealServer(
       administrator = inOwnNamespace(environment.kubeconfigFile);
       tenant = inOwnNamespace(await environment.kubeconfigOf({ name: 'tenant', namespace }));
       await rig.open({ hasSwitches: true });
-      await until(
-        'both pods are listed',
-        async () => (await rig.get(realServerType, 'pods'))?.['status'].counts?.serving === 2,
-      );
+      await untilBothPodsServe();
     });
     after(() => rig.close());
 
@@ -61,6 +64,7 @@ onRealServer(
       const other = await rig.client.get(realServerType, { namespace: 'default', name: 'pods' });
       assert.equal(other['spec'].state, 'Enabled');
       assert.equal((await run(`undrain RealServer ${namespace}/pods`)).code, 0);
+      await untilBothPodsServe();
       for (const line of ['drain lvsrs/old', 'drain 198.51.100.1:80', 'undrain server 198.51.100.1:80']) {
         const { stdout, stderr } = await run(line);
         assert.match(stdout, /RealServer default\/old/);

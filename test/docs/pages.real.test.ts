@@ -118,8 +118,12 @@ const image = '.spec.template.spec.containers[0].image';
 withReader('the README', [], () => {
   it('leads from nothing to a VirtualService with three pods behind its address', async () => {
     await follow('README.md', 'In a cluster');
-    const shown = await reader.run('kubectl get lvsvs web');
-    assert.match(shown, new RegExp(`^web +${address} +80/TCP +wlc +NAT +3/3 +True `, 'm'));
+    // One pod is enough for the page's wait, and the others may make the director pending again.
+    const row = new RegExp(`^web +${address} +80/TCP +wlc +NAT +3/3 +True `, 'm');
+    const seen = () => reader.run('kubectl get lvsvs web');
+    await reader.whileDirectorReports(() =>
+      until('all three pods serve', async () => row.test(await seen()), { seen }),
+    );
     await expectField('-n lvs-system deploy/lvs-controller', image, `images.example/lvs-operator:${version}`);
     await expectField('addresspool/quick-start', '.spec.announce.l2.spread', 'false');
   });
