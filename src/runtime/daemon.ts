@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { readText } from './files.ts';
 
@@ -58,6 +59,13 @@ export class Daemon {
     // The error is ignored, because a failed start shows up as a daemon that is not running.
     child.on('error', () => {}).unref();
     return child;
+  }
+
+  /** Whether a process is known not to catch a signal. */
+  lacksHandler(pid: number, signal: NodeJS.Signals): boolean {
+    const caught = /^SigCgt:\s*(\w+)$/m.exec(readText(`/proc/${pid}/status`) ?? '')?.[1];
+    const bit = 1n << BigInt(constants.signals[signal] - 1);
+    return caught !== undefined && (BigInt(`0x${caught}`) & bit) === 0n;
   }
 
   /** Sends a signal. A process that has already exited is not an error. */

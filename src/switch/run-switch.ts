@@ -242,7 +242,7 @@ class SwitchAgent implements RunningSwitch {
     this.#names.close();
     this.#protocols.close();
     await this.#health.close();
-    if (withHaproxy) this.#reconciler.stop();
+    if (withHaproxy) await this.#reconciler.stop();
     this.#accessLog?.close();
     this.#unlock();
   }

@@ -351,7 +351,7 @@ export class SwitchRig {
 
   async stop(): Promise<void> {
     this.#agent.destroy();
-    this.#reconciler.stop();
+    await this.#reconciler.stop();
     this.#plain?.kill();
     for (const server of this.#servers) {
       if (server instanceof http.Server) server.closeAllConnections();

@@ -123,6 +123,12 @@ export class HaproxyProcess {
     this.#child = child;
   }
 
+  /** The master discards signals until it has executed itself again, which it does after it has started a worker. */
+  get isLoading(): boolean {
+    const { pid } = this;
+    return pid !== undefined && this.#daemon.lacksHandler(pid, 'SIGUSR2');
+  }
+
   /** A new worker takes over the listeners. The old one exits when its last client has left. */
   reload(): void {
     // Each reload logs a line for each backend, which would fill the disk.

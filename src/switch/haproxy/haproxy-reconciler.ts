@@ -367,7 +367,8 @@ export class HaproxyReconciler {
   }
 
   /** Stops HAProxy gracefully. */
-  stop(): void {
+  async stop(): Promise<void> {
+    await this.#untilMasterCatchesSignals();
     this.#haproxy.stop();
   }
 
@@ -380,7 +381,14 @@ export class HaproxyReconciler {
     this.#certificates = certificates;
   }
 
+  async #untilMasterCatchesSignals(): Promise<void> {
+    const { clock, timers } = this.#options;
+    const untilMs = clock.monotonicMs() + patienceMs;
+    while (this.#haproxy.isLoading && clock.monotonicMs() < untilMs) await pause(timers, 20);
+  }
+
   async #reload(): Promise<void> {
+    await this.#untilMasterCatchesSignals();
     for (const { pid, streams } of await findSurplusWorkers(this.#haproxy.masterSocket)) {
       if (streams > 0)
         this.#options.logger.warn('an old HAProxy worker ends early, because there are too many', {

@@ -124,6 +124,7 @@ const onLoopback = [
   'switch-nginx-seeds',
   'switch-patterns',
   'switch-reference',
+  'switch-reloads',
   'switch-security',
   'switch-shortcut',
   'switch-targets',
