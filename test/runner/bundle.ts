@@ -1,4 +1,4 @@
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build, type BuildOptions, type Plugin } from 'esbuild';
 import { repository } from './native.ts';
@@ -54,6 +54,8 @@ export async function buildAtomically(options: BuildOptions): Promise<void> {
     write: false,
   });
   for (const { path: file, contents } of outputFiles) {
+    // A lab cannot read a file that is replaced under it, even by an equal one.
+    if (existsSync(file) && readFileSync(file).equals(contents)) continue;
     mkdirSync(path.dirname(file), { recursive: true });
     writeFileSync(`${file}.${process.pid}`, contents);
     renameSync(`${file}.${process.pid}`, file);
