@@ -29,7 +29,7 @@ export async function startArgoCd(cluster: Cluster): Promise<void> {
       },
     ),
   );
-  await cluster.wait('--for=condition=Established crds --all');
+  await cluster.waitForDefinitions();
   const spec = {
     sourceRepos: ['*'],
     destinations: [{ server: '*', namespace: '*' }],

@@ -79,6 +79,7 @@ export async function startCluster(cluster: Cluster): Promise<void> {
       ),
     ),
   );
+  await cluster.waitForDefinitions();
   // A node without the VIP would redirect the client for five minutes.
   await cluster.run(`echo 0 | tee /proc/sys/net/ipv4/conf/*/accept_redirects
     ip route add 203.0.113.0/24 via ${nodeAddress(1)}

@@ -28,7 +28,7 @@ async function rollOut(checkout: string, tag: string): Promise<void> {
 
 life.step('the previous release serves', async () => {
   await apply(previous, previousVersion);
-  await cluster.wait('--for=condition=Established crds --all');
+  await cluster.waitForDefinitions();
   await cluster.run(`kubectl label node node1 networking.lvs-operator.io/director=
     ${template} --set=bgpPeers.router=null --show-only=templates/pools-and-peers.yaml | kubectl apply --server-side -f -`);
   await life.deployApplication();

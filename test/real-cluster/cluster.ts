@@ -6,7 +6,7 @@ import { Pki } from './pki.ts';
 import { repository, runProgram, type RunOptions } from './run-program.ts';
 import { Sandbox, systemPath } from './sandbox.ts';
 import { nodeNumbers } from './topology.ts';
-import { limitSeconds } from './until.ts';
+import { limitSeconds, untilPasses } from './until.ts';
 
 /** For `kubectl wait`, `kubectl rollout status` and `helm --wait`. */
 export const timeoutFlag = `--timeout=${limitSeconds}s`;
@@ -69,6 +69,13 @@ export class Cluster {
   /** @param what the arguments of `kubectl wait` */
   async wait(what: string): Promise<void> {
     await this.run(`kubectl wait ${what} ${timeoutFlag}`);
+  }
+
+  /** `kubectl wait` fails at once for a CRD whose conditions are still null. */
+  async waitForDefinitions(): Promise<void> {
+    await untilPasses('all CRDs are established', () =>
+      this.run(`kubectl wait --for=condition=Established crds --all ${timeoutFlag}`),
+    );
   }
 
   /** @param what the arguments of `kubectl rollout status` */

@@ -96,7 +96,7 @@ async function keepingAddresses(
 
 async function installMetalLB(cluster: Cluster): Promise<void> {
   await Promise.all([cluster.images.push(perlImage), cluster.apply(definitionList)]);
-  await cluster.wait('--for=condition=Established crds --all');
+  await cluster.waitForDefinitions();
   const pod = (await listPods(cluster, shopPods)).find(({ isReady }) => isReady);
   await cluster.apply(manifests.replace('NODE', pod?.node ?? ''));
   for (const { name, address, pool } of services) {

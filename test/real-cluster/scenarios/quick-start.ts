@@ -23,6 +23,8 @@ async function install(cluster: Cluster, selector: string, flags = ''): Promise<
     `skopeo copy --all oci-archive:${imageArchive} docker://${imageRepository}/lvs-operator:${version}`,
   ]);
   await cluster.run(`${helm} ${flags}`, { cwd: locateReaderFolder(cluster) });
+  // Helm does not wait for them. No person types the next command that fast.
+  await cluster.waitForDefinitions();
 }
 
 export async function runQuickStart(cluster: Cluster): Promise<void> {

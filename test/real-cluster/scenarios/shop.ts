@@ -38,7 +38,7 @@ export async function installShop(
   tag: string = version,
 ): Promise<void> {
   await cluster.apply(JSON.stringify({ apiVersion: 'v1', kind: 'List', items: gatewayDefinitions() }));
-  await cluster.wait('--for=condition=Established crds --all');
+  await cluster.waitForDefinitions();
   // The schema of 0579a42 refuses the failover settings, although its directors read them.
   const lenient = tag === '0579a42' ? '--skip-schema-validation' : '';
   await cluster.run(
@@ -62,7 +62,7 @@ export async function waitForChart(cluster: Cluster): Promise<void> {
 }
 
 export async function deployShop(cluster: Cluster, ways: readonly Way[]): Promise<void> {
-  await cluster.wait('--for=condition=Established crds --all');
+  await cluster.waitForDefinitions();
   await cluster.apply(readFile('shop.yaml'));
   await waitForChart(cluster);
   await cluster.waitForRollout('deployment/shop');
