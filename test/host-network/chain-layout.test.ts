@@ -18,6 +18,7 @@ import { ChainLayout } from '../../src/host-network/rules/chain-layout.ts';
 import { readPortRule, splitByPort } from '../../src/host-network/rules/port-tree.ts';
 import { dispatches, guardTree } from '../../src/host-network/rules/rule-tables.ts';
 import { formatStagedRestores } from '../../src/host-network/rules/saved-rules.ts';
+import { hostChainNames } from '../../src/host-network/types.ts';
 import { FakeIptables } from '../fakes/fake-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 import { range, rulesOnNode, vipOf } from './many-rules.ts';
@@ -118,6 +119,42 @@ describe('the layout of chains', () => {
       for (const [name, { length }] of [...tables.values()].flatMap(({ chains }) => [...chains]))
         assert.ok(length <= 34 && name.length <= 28, `${name} has ${length} rules`);
       assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(all));
+    });
+  }
+
+  const pools = ['10.0.0.1', '192.0.2.1', '198.51.100.1', '198.19.0.1'];
+  const comb = range(24).map(
+    (index) =>
+      `2001:db8${'1'
+        .padStart(index + 1, '0')
+        .padEnd(24, '0')
+        .replaceAll(/..../g, ':$&')}`,
+  );
+  for (const [what, family, vips] of [
+    ['VIPs of five pools', 'IPv4', [...range(80).map(vipOf), vipOf(600), ...pools]],
+    ['addresses that each differ in another digit', 'IPv6', comb.toReversed()],
+  ] as const) {
+    it(`nf_tables can nest the chains for ${what}, while they come and go`, () => {
+      const [layout, kernel] = [new ChainLayout(family), new FakeIptables()];
+      const spans = vips.map((vip) => ({ ...one.claims[0], vip: parseIpAddress(vip), sourceRanges: [] }));
+      const acceptIn = hostChainNames.map((name) => `${family} ${name}` as const);
+      for (const count of [-4, -3, -1, vips.length, -2, 9]) {
+        const some = [...onPorts(spans[0]), ...spans.slice(0, count)];
+        const rules = { ...withEveryTree({ ...one, claims: some, acceptedFirst: some }), acceptIn };
+        layout.update(rules, true);
+        const { want, have } = layout.compare(parseSavedRules(kernel.save()));
+        assert.equal(kernel.restore(formatRestore(want, have)), undefined);
+        const tables = parseSavedRules(kernel.save());
+        assert.ok(isSameRuleTables(tables, renderRuleTables(rules, family, true)));
+        for (const { chains, jumps } of tables.values()) {
+          let level = jumps.map(({ rule }) => rule);
+          for (let depth = 0; depth <= 15; depth++)
+            level = [...new Set(level.map((rule) => rule.split(' ').at(-1)))].flatMap(
+              (name) => chains.get(name) ?? [],
+            );
+          assert.deepEqual(level, []);
+        }
+      }
     });
   }
 

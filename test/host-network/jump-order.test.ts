@@ -83,7 +83,9 @@ test("kube-proxy's jump moves only while a Service needs that, and its chain sti
   assert.deepEqual(host.input, [bypass, guard, ban, open, proxy]);
   assert.deepEqual(host.chain('filter', 'FORWARD'), ['-j LVS-ANSWER', proxy]);
   assert.deepEqual(host.chain('filter', 'LVS-KEEP-1'), [
-    '! -i lvs-in -p tcp -m multiport --dports 80 -g LVS-GUARD',
+    '-s 203.0.113.0/24 ! -i lvs-in -p tcp -m multiport --dports 80 -j RETURN',
+    '! -i lvs-in -p tcp -m tcp --tcp-flags SYN,ACK SYN -m multiport --dports 80 -j REJECT --reject-with tcp-reset',
+    '! -i lvs-in -p tcp -m multiport --dports 80 -j RETURN',
     '-j KUBE-PROXY-FIREWALL',
   ]);
   host.apply(emptyPacketRules);

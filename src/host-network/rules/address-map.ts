@@ -19,6 +19,8 @@ export interface AddressNode<Value> {
   readonly digits: string;
   /** The number of addresses below. */
   readonly size: number;
+  /** The longest path to a node with at most `fanOut` addresses. */
+  readonly height: number;
   /** In address order. A leaf has none, and any other node at least two. */
   readonly children: readonly AddressNode<Value>[];
   /** The lowest address below, with its value. */
@@ -63,7 +65,8 @@ export function withValue<Value>(
   value: Value | undefined,
 ): AddressMap<Value> {
   const digits = digitsOf(address);
-  const leaf = value === undefined ? undefined : { digits, size: 1, children: noChildren, address, value };
+  const leaf =
+    value === undefined ? undefined : { digits, size: 1, height: 0, children: noChildren, address, value };
   const edit = (node: AddressMap<Value>): AddressMap<Value> => {
     if (node === undefined || node.digits === digits) return leaf;
     if (!digits.startsWith(node.digits)) return join([node], leaf);
@@ -87,6 +90,7 @@ function join<Value>(others: readonly AddressNode<Value>[], node: AddressMap<Val
   return {
     digits: first.digits.slice(0, shared),
     size,
+    height: size <= fanOut ? 0 : 1 + Math.max(...children.map(({ height }) => height)),
     children,
     address: first.address,
     value: first.value,

@@ -118,6 +118,18 @@ export function matchPorts(spans: readonly Omit<PortSpan, 'vip'>[]): string[] {
   );
 }
 
+export function rejectTarget(family: IpFamily, isTcp: boolean): string {
+  const unreachable = family === 'IPv4' ? 'icmp-port-unreachable' : 'icmp6-port-unreachable';
+  return `-j REJECT --reject-with ${isTcp ? 'tcp-reset' : unreachable}`;
+}
+
+/** Rejects packets for the ports with source ranges. It follows the rules that admit those ranges. */
+export function rejectRestricted(claims: readonly VipClaim[], family: IpFamily): readonly string[] {
+  return matchPorts(claims.filter(({ sourceRanges }) => sourceRanges.length > 0)).map(
+    (match) => `${match} ${rejectTarget(family, match.startsWith('-p tcp'))}`,
+  );
+}
+
 /** One rule per list of ports and source range; claims that share their source ranges and target share rules. */
 export function renderPortRules(
   claims: readonly VipClaim[],

@@ -31,6 +31,12 @@ import { splitByPort } from './port-tree.ts';
 export type DispatchTree = AddressMap<readonly string[]>;
 type Branch = NonNullable<DispatchTree>;
 
+/**
+ * nf_tables rejects a path of more than 15 chains, with goto too (NFT_JUMP_STACK_SIZE). The root, the address, its ports
+ * and the fixed chains around a tree need up to nine. So the root takes over the upper levels of a deeper tree.
+ */
+const branchLevelsMax = 6;
+
 const options = { destination: '-d', source: '-s', originalDestination: '-m conntrack --ctorigdst' } as const;
 
 function matchPrefix({ by }: Dispatch, cidr: Cidr): string {
@@ -61,7 +67,8 @@ export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: D
 }
 
 function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
-  return node.size <= fanOut ? listLeaves(node) : node.children;
+  if (node.size <= fanOut) return listLeaves(node);
+  return node.children.flatMap((child) => (child.height < branchLevelsMax ? child : listEntries(child)));
 }
 
 function hasBranch(tree: DispatchTree, branch: Branch): boolean {

@@ -1,5 +1,13 @@
 import { nodePathDevices } from '../types.ts';
-import { matchPorts, unlessEmpty, type Dispatch, type FamilyRules, type RuleTable } from './chain-parts.ts';
+import {
+  matchPorts,
+  rejectRestricted,
+  renderPortRules,
+  unlessEmpty,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
 import { clipToSpans } from './port-spans.ts';
 
 /**
@@ -19,17 +27,26 @@ export function isProxyJump(rule: string): boolean {
 /** Earlier releases take this name for one of their own chains, so a rollback removes it. */
 export const proxyBypassChain = 'LVS-KEEP';
 
-/** LVS-GUARD applies the source ranges, and then returns to the next rule of INPUT. */
+/**
+ * Applies the source ranges as LVS-GUARD does, which a foreign rule may precede, and returns to the next rule of INPUT.
+ * A goto to LVS-GUARD would nest two trees, which is deeper than nf_tables allows.
+ */
 export const proxyBypassTree: Dispatch = {
   table: 'filter',
   root: proxyBypassChain,
   by: 'destination',
-  leaf: ({ claims, acceptedFirst }) =>
-    unlessEmpty(
-      matchPorts(clipToSpans(claims, acceptedFirst)).map(
-        (match) => `! -i ${nodePathDevices.in} ${match} -g LVS-GUARD`,
+  leaf: ({ claims, acceptedFirst, sharedVips }, { family }) => {
+    const ports = clipToSpans(claims, acceptedFirst);
+    const restricted = ports.filter(({ sourceRanges }) => sourceRanges.length > 0 && sharedVips.length === 0);
+    const rules = [
+      ...renderPortRules(restricted, '--dports', () => '-j RETURN'),
+      ...rejectRestricted(restricted, family).map((rule) =>
+        rule.replace('-p tcp', '-p tcp -m tcp --tcp-flags SYN,ACK SYN'),
       ),
-    ),
+      ...matchPorts(ports).map((match) => `${match} -j RETURN`),
+    ];
+    return unlessEmpty(rules.map((rule) => rule.replace('-p ', `! -i ${nodePathDevices.in} -p `)));
+  },
 };
 
 export function renderProxyBypass({ enter }: FamilyRules): RuleTable | undefined {

@@ -120,7 +120,7 @@ function readAddresses(tables: Tables): AddressRules {
     ].map(toClaim),
     openVips: listVips(guarded, (rules) => rules.at(-1) === leaveToHostRule),
     sharedVips: listVips(guarded, (rules) => rules.every((rule) => rule.endsWith(' -j RETURN'))),
-    acceptedFirst: readSpans(leavesOf(proxyBypassTree), / -g LVS-GUARD$/),
+    acceptedFirst: readSpans(leavesOf(proxyBypassTree), /^! -i .* -j RETURN$/),
     servedHere: readSpans(leavesOf(ownClientTree), / -j MARK /),
     answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(({ vip, ...ports }) => ({
       network: vip,

@@ -1,8 +1,9 @@
 import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
-  matchPorts,
   mergeTables,
   portLists,
+  rejectRestricted,
+  rejectTarget,
   renderPortRules,
   unlessEmpty,
   type TableName,
@@ -139,24 +140,15 @@ export const guardTree: Dispatch = {
     if (vips.length === 0) return undefined;
     const admitted = renderPortRules(claims, '--dports', () => '-j RETURN');
     if (sharedVips.length > 0) return admitted;
-    const unreachable = `-j REJECT --reject-with ${family === 'IPv4' ? 'icmp-port-unreachable' : 'icmp6-port-unreachable'}`;
-    const reset = '-j REJECT --reject-with tcp-reset';
-    if (openVips.length > 0) {
-      const restricted = matchPorts(claims.filter(({ sourceRanges }) => sourceRanges.length > 0));
-      return [
-        ...admitted,
-        ...restricted.map((match) => `${match} ${match.startsWith('-p tcp') ? reset : unreachable}`),
-        leaveToHostRule,
-      ];
-    }
+    if (openVips.length > 0) return [...admitted, ...rejectRestricted(claims, family), leaveToHostRule];
     return [
       ...admitted,
       ...(claims.some(({ protocol }) => protocol === 'UDP')
         ? [`-p udp -m udp --dport ${clientPorts} -j RETURN`]
         : []),
       ...(ftp.length > 0 ? [admitRelatedRule] : []),
-      `-p tcp ${reset}`,
-      unreachable,
+      `-p tcp ${rejectTarget(family, true)}`,
+      rejectTarget(family, false),
     ];
   },
 };
