@@ -9,6 +9,8 @@
 export { announcementTimesMs, type StartTimer } from './announcement/announcer.ts';
 export { openLink, type Link, type LinkOptions } from './link.ts';
 export { openNodeTunnel, type NodeTunnel, type NodeTunnelOptions } from './node-tunnel.ts';
+export { isContention } from './netfilter/iptables-commands.ts';
+export { WriteQueue } from './netfilter/write-queue.ts';
 export { inspectIptables } from './netfilter/inspect-iptables.ts';
 export type { NetfilterBackend } from './netfilter/rule-change-probe.ts';
 export { openRoutingWatch, type RoutingWatch } from './routes/routing-watch.ts';

@@ -108,7 +108,7 @@ export interface Link {
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
   listFirewalls(): readonly string[];
   /**
-   * Keeps DNAT in nftables tables of other programs away from the VIPs of these rules. `applyPacketRules` does it too.
+   * Keeps DNAT in nftables tables of other programs away from the VIPs of these rules. Writing them does it too.
    * Cheap while nothing changes. Does nothing unless this is the director that serves (`holdsAnswers`).
    * @returns the tables that can still translate packets for VIPs
    */
@@ -118,7 +118,9 @@ export interface Link {
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   rereadPacketRules(): Promise<void>;
-  /** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  /** Writes the rules, in the background if that can take long. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  writePacketRules(rules: PacketRules): Promise<void>;
+  /** Like `writePacketRules`, but blocks. Used before the director runs. */
   applyPacketRules(rules: PacketRules): void;
   /** Returns the paths to the pods on directors, or undefined if there are none. */
   observeNodePaths(): NodePaths | undefined;
@@ -270,10 +272,23 @@ function accessPacketRules(
   | 'observePassing'
   | 'rereadPacketRules'
   | 'applyPacketRules'
+  | 'writePacketRules'
   | 'bypassForeignNat'
   | 'needsTrackedPeers'
   | 'pollPacketRulesChanged'
 > {
+  const beginWrite = (rules: PacketRules) => {
+    const failure = intercepts.add(rules);
+    return {
+      // VIPs need their rules even if the kernel cannot intercept.
+      possible: failure === undefined ? rules : { ...rules, interceptions: [] },
+      finish: () => {
+        intercepts.prune(rules);
+        bypass.apply(rules, netfilter.backend);
+        if (failure !== undefined) throw failure;
+      },
+    };
+  };
   return {
     observePassing: () => netfilter.passing,
     observePacketRules: (scope) => {
@@ -285,13 +300,14 @@ function accessPacketRules(
     pollPacketRulesChanged: () => netfilter.pollChanged(),
     rereadPacketRules: () => netfilter.reread(),
     needsTrackedPeers: () => netfilter.needsTrackedPeers,
+    writePacketRules: (rules) => {
+      const { possible, finish } = beginWrite(rules);
+      return netfilter.write(possible).then(finish);
+    },
     applyPacketRules: (rules) => {
-      const failure = intercepts.add(rules);
-      // VIPs need their rules even if the kernel cannot intercept.
-      netfilter.apply(failure === undefined ? rules : { ...rules, interceptions: [] });
-      intercepts.prune(rules);
-      bypass.apply(rules, netfilter.backend);
-      if (failure !== undefined) throw failure;
+      const { possible, finish } = beginWrite(rules);
+      netfilter.apply(possible);
+      finish();
     },
     bypassForeignNat: (rules) => (holdsAnswers === true ? bypass.apply(rules, netfilter.backend) : []),
   };

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { LvsError, parseIpAddress } from '../../src/base/index.ts';
 import { ConnectionPassing } from '../../src/failover/connections/connection-passing.ts';
 import type { RulesLink } from '../../src/failover/connections/sync-filter.ts';
@@ -19,13 +20,17 @@ let host: PacketRules;
 let route: PassingRoute | undefined;
 /** Hardware addresses of the directors that answer. */
 let answers: Record<string, string>;
+/** The next writes fail with these. */
+const errors: LvsError[] = [];
 let passing: ConnectionPassing;
 
 function open(refuses = false, isDamaged = false): ConnectionPassing {
   const link: ConstructorParameters<typeof ConnectionPassing>[0] & RulesLink = {
     observePacketRules: () => (isDamaged ? undefined : host),
     observePassing: () => host.passing,
-    applyPacketRules: (wanted) => {
+    writePacketRules: (wanted) => {
+      const error = errors.shift();
+      if (error !== undefined) throw error;
       if (refuses && wanted.passing !== undefined)
         throw new LvsError('LVS_NETFILTER_UNAVAILABLE', 'The kernel has no xt_mac.');
       host = wanted;
@@ -54,18 +59,20 @@ beforeEach(() => {
 });
 
 describe('connections that another director knows', () => {
-  it('go to the next director, and the rest of the director sees its own rules only', () => {
-    passing.applyPacketRules(rules);
+  it('go to the next director, and the rest of the director sees its own rules only', async () => {
+    await passing.writePacketRules(rules);
     passing.reconcile(place, false, 0);
+    await setImmediate();
     assert.deepEqual(host.passing, { device: 'eth0', clientDevices: ['eth1'], directors: ['a', 'c'] });
     assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: 'c' });
     assert.deepEqual(passing.observePacketRules(undefined), rules);
     assert.equal(passing.observePacketRules(undefined), passing.observePacketRules(undefined));
   });
 
-  it('pass by a director that is gone, which keeps its place in the rules', () => {
-    passing.applyPacketRules(rules);
+  it('pass by a director that is gone, which keeps its place in the rules', async () => {
+    await passing.writePacketRules(rules);
     passing.reconcile(place, false, 0);
+    await setImmediate();
     delete answers['192.0.2.3'];
     passing.reconcile(place, true, 1000);
     assert.deepEqual(route, { device: 'eth0', clientDevices: ['eth1'], next: 'c' }, 'it may answer yet');
@@ -77,38 +84,49 @@ describe('connections that another director knows', () => {
     assert.deepEqual(host.passing?.directors, ['a', 'c']);
   });
 
-  it('are passed on while a new process repairs rules that it does not recognize', () => {
+  it('are passed on while a new process repairs rules that it does not recognize', async () => {
     host = { ...rules, passing: { device: 'eth0', directors: ['a', 'c'] } };
     route = { device: 'eth0', next: 'c' };
     passing = open(false, true);
     assert.equal(passing.observePacketRules(undefined), undefined);
-    passing.applyPacketRules(rules);
+    await passing.writePacketRules(rules);
     assert.deepEqual([host.passing?.directors, route.next], [['a', 'c'], 'c']);
   });
 
-  it('are passed on while a new process has not heard of the other directors yet', () => {
+  it('are passed on while a new process has not heard of the other directors yet', async () => {
     host = { ...rules, passing: { device: 'eth0', directors: ['a', 'c'] } };
     route = { device: 'eth0', next: 'c' };
     answers = {};
     passing.observePacketRules(undefined);
-    passing.applyPacketRules(rules);
+    await passing.writePacketRules(rules);
     passing.reconcile(place, false, 0);
+    await setImmediate();
     assert.deepEqual([host.passing?.directors, route.next], [['a', 'c'], 'c']);
     passing.reconcile(place, false, 4000);
     assert.deepEqual([host.passing?.directors, route.next], [['a', 'c'], undefined]);
   });
 
-  it('end with a kernel that cannot tell directors apart, and all other rules are there', () => {
+  it('end with a kernel that cannot tell directors apart, and all other rules are there', async () => {
     passing = open(true);
-    passing.applyPacketRules(rules);
+    await passing.writePacketRules(rules);
     passing.reconcile(place, false, 0);
+    await setImmediate();
     assert.equal(host, rules);
     assert.match(passing.problem?.message ?? '', /xt_mac/);
   });
 
-  it('are not passed on any more when no address is shared', () => {
-    passing.applyPacketRules(rules);
+  it('are still passed on after another program has held the xtables lock', async () => {
+    host = { ...rules, passing: { device: 'eth0', directors: ['a', 'c'] } };
+    passing.observePacketRules(undefined);
+    errors.push(new LvsError('LVS_NETFILTER_UNAVAILABLE', 'The lock is held.', { errno: 16 }));
+    await assert.rejects(passing.writePacketRules(rules), /lock/);
+    assert.deepEqual([host.passing?.directors, passing.isInUse], [['a', 'c'], true]);
+  });
+
+  it('are not passed on any more when no address is shared', async () => {
+    await passing.writePacketRules(rules);
     passing.reconcile(place, false, 0);
+    await setImmediate();
     passing.end();
     assert.deepEqual([host.passing, route], [undefined, undefined]);
   });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { SyncFilter } from '../../src/failover/connections/sync-filter.ts';
 import { emptyPacketRules } from '../../src/host-network/index.ts';
 
@@ -10,28 +11,30 @@ function setUp(rules: object) {
   const host = { rules, writes: 0 };
   const filter = new SyncFilter({
     observePacketRules: () => host.rules,
-    applyPacketRules: (next) => void Object.assign(host, { rules: next, writes: host.writes + 1 }),
+    writePacketRules: (next) => void Object.assign(host, { rules: next, writes: host.writes + 1 }),
   });
   return { host, filter };
 }
 
-it('the filter of an earlier process stays, and the plan does not see it', () => {
+it('the filter of an earlier process stays, and the plan does not see it', async () => {
   const { host, filter } = setUp(filtered);
   assert.deepEqual(filter.observePacketRules(), others);
   assert.equal(filter.observePacketRules(), filter.observePacketRules());
   filter.keep(['192.0.2.2']);
+  await setImmediate();
   assert.equal(host.writes, 0);
-  filter.applyPacketRules({ ...others, vips: ['192.0.2.11'] });
+  await filter.writePacketRules({ ...others, vips: ['192.0.2.11'] });
   assert.deepEqual(host.rules, { ...filtered, vips: ['192.0.2.11'] });
 });
 
-it('the filter is written once, repaired, and removed', () => {
+it('the filter is written once, repaired, and removed', async () => {
   const { host, filter } = setUp(others);
   for (const writes of [1, 2]) {
     host.rules = { ...others };
     for (let round = 0; round < 3; round++) {
       filter.observePacketRules();
       filter.keep(['192.0.2.2']);
+      await setImmediate();
     }
     assert.deepEqual(host, { rules: filtered, writes });
   }
@@ -39,8 +42,19 @@ it('the filter is written once, repaired, and removed', () => {
   assert.deepEqual(host.rules, others);
 });
 
-it('the filter writes nothing on a host whose rules the director does not manage', () => {
+it('a new sender does not undo a write that is under way', async () => {
+  const { host, filter } = setUp(others);
+  filter.observePacketRules();
+  const written = filter.writePacketRules({ ...others, vips: ['192.0.2.11'] });
+  filter.keep(['192.0.2.2']);
+  await written;
+  filter.keep(['192.0.2.2']);
+  assert.deepEqual(host, { rules: { ...filtered, vips: ['192.0.2.11'] }, writes: 2 });
+});
+
+it('the filter writes nothing on a host whose rules the director does not manage', async () => {
   const { host, filter } = setUp(others);
   filter.keep(['192.0.2.2']);
+  await setImmediate();
   assert.equal(host.writes, 0);
 });

@@ -29,6 +29,7 @@ function probeOf(host: { ipv4: FakeIptables; ipv6: FakeIptables }): RuleChangePr
     fingerprint: () => host.ipv4.save() + host.ipv6.save(),
     listKubeProxyTables: () => [],
     countLegacyRules: () => 0,
+    isLocked: () => false,
     listFirewalls: () => [],
     listLegacyTables: (family: IpFamily) =>
       [...(family === 'IPv4' ? host.ipv4 : host.ipv6).tables.keys()] as ReturnType<
@@ -262,6 +263,7 @@ test('netfilter: without the command, nothing wanted is fine and something wante
     listLegacyTables: () => [],
     listKubeProxyTables: () => [],
     countLegacyRules: () => 0,
+    isLocked: () => false,
     listFirewalls: () => [],
     close: () => {},
   };
@@ -289,6 +291,25 @@ test('netfilter: a command that takes too long does not blame the kernel modules
   host.ipv4.restore = () => 'spawnSync iptables-nft-restore ETIMEDOUT';
   const netfilter = new Netfilter({ run: host.run, probe: probeOf(host), backend: 'nft' });
   assert.throws(() => netfilter.apply(rulesFor(80)), { hint: /^It took too long/ });
+});
+
+test('netfilter: a held xtables lock blocks nothing, and costs neither the queue nor the backend', async () => {
+  const host = fakeIptablesHost({ suffix: '-legacy' });
+  host.ipv4.chain('filter', 'INPUT').push('-i lo -j ACCEPT');
+  const stderr = 'Another app is currently holding the xtables lock. Stopped waiting after 5s.';
+  let isLocked = true;
+  const netfilter = new Netfilter({
+    run: host.run,
+    start: () => Promise.resolve({ status: 4, stdout: '', stderr }),
+    probe: { ...probeOf(host), isLocked: () => isLocked },
+    holdsAnswers: true,
+  });
+  await assert.rejects(netfilter.write(rulesFor(80)), { hint: /xtables lock/ });
+  assert.doesNotMatch(host.runs.join(), /restore/);
+  isLocked = false;
+  await netfilter.write(rulesFor(80));
+  assert.equal(netfilter.backend, 'legacy');
+  assert.match(host.ipv4.save(), /NFQUEUE/);
 });
 
 test('netfilter: removal leaves what others have and nothing of ours', () => {

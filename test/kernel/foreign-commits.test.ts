@@ -39,7 +39,9 @@ const proxyService = (index: number): readonly string[] => [
 
 for (const count of [200, 1000]) {
   describe(`iptables-${backend} with ${count} services of ours and of kube-proxy`, () => {
-    const cost = { blockingReads: 0, read: 0, written: 0 };
+    const cost = { blocking: 0, read: 0, written: 0 };
+    /** What other programs do around our next commit. */
+    const interruptions: Record<'before' | 'after', (() => unknown)[]> = { before: [], after: [] };
     let running = 0;
     let nftables: NftablesClient;
     let netfilter: Netfilter;
@@ -58,10 +60,10 @@ for (const count of [200, 1000]) {
     }
 
     async function expectCost(event: () => unknown, most: { read: number; written: number }): Promise<void> {
-      Object.assign(cost, { blockingReads: 0, read: 0, written: 0 });
+      Object.assign(cost, { blocking: 0, read: 0, written: 0 });
       await event();
       await settle();
-      assert.equal(cost.blockingReads, 0);
+      assert.equal(cost.blocking, 0);
       assert.ok(
         cost.written <= most.written && (backend === 'legacy' || cost.read <= most.read),
         JSON.stringify(cost),
@@ -84,15 +86,17 @@ for (const count of [200, 1000]) {
         nftables,
         holdsAnswers: false,
         probe: openRuleChangeProbe({ libc, nftables }),
-        run: (command, args, input) => {
-          const result = runCommand(command, args, input);
-          if (result.stdout === '') cost.written += linesOf(input);
-          else cost.blockingReads++;
-          return result;
+        run: (...command) => {
+          cost.blocking++;
+          return runCommand(...command);
         },
-        start: async (...command) => {
+        start: async (command, args, input) => {
+          const isWrite = args.includes('-w');
           running++;
-          const result = await startCommand(...command);
+          if (isWrite) interruptions.before.shift()?.();
+          const result = await startCommand(command, args, input);
+          if (isWrite) interruptions.after.shift()?.();
+          cost.written += isWrite ? linesOf(input) : 0;
           cost.read += linesOf(result.stdout);
           running--;
           return result;
@@ -112,7 +116,7 @@ for (const count of [200, 1000]) {
     });
 
     it('a new VIP is not read back', async () => {
-      await expectCost(() => netfilter.apply((rules = rulesOnNode(range(count)))), { read: 0, written: 70 });
+      await expectCost(() => netfilter.write((rules = rulesOnNode(range(count)))), { read: 0, written: 70 });
       assert.ok(isInForce());
     });
 
@@ -152,7 +156,7 @@ for (const count of [200, 1000]) {
         await expectCost(edit, { read: 10, written: 0 });
         await expectCost(() => netfilter.reread(), { read: 20, written: 0 });
         assert.equal(netfilter.observe(), undefined);
-        await expectCost(() => netfilter.apply(rules), { read: 12, written: 12 });
+        await expectCost(() => netfilter.write(rules), { read: 12, written: 12 });
         assert.ok(isInForce());
       });
     }
@@ -164,18 +168,44 @@ for (const count of [200, 1000]) {
       assert.ok(isInForce());
       await expectCost(() => commit('nat', `-A DOCKER ${dnat}`), traced);
       assert.equal(netfilter.observe(), undefined);
-      await expectCost(() => netfilter.apply(rules), traced);
+      await expectCost(() => netfilter.write(rules), traced);
       assert.match(commit('nat', '-S PREROUTING'), /ACCEPT\n.* -j LVS-KEEP\n/);
     });
 
     it('a write during a read is not undone by it', async () => {
       commit('filter', '-A LVS-GUARD -j RETURN');
       netfilter.observe();
-      netfilter.apply((rules = rulesOnNode([...range(count), 60_000])));
+      await netfilter.write((rules = rulesOnNode([...range(count), 60_000])));
       await settle();
       assert.ok(isInForce());
       assert.ok(isSamePacketRules(netfilter.observe(true), rules));
     });
+
+    // In a user namespace, the repair of a larger table would not fit the buffer of a socket.
+    const moments = count > 200 ? [] : (['before', 'after'] as const);
+    const saveRaw = (): string =>
+      execFileSync(`iptables-${backend}-save`, ['-t', 'raw'], { encoding: 'utf8' });
+    const load = (input: string) => execFileSync(`iptables-${backend}-restore`, { input });
+    let added = count;
+    for (const moment of moments)
+      for (const [what, interrupt] of Object.entries<(saved: string) => unknown>({
+        'a flush': () => commit('raw', '-F'),
+        'a reload without our chains': () => load('*raw\nCOMMIT\n'),
+        'a reload of saved rules': load,
+        'a ban': () => commit('filter', `-A INPUT -s 192.0.2.${added} -j DROP`),
+      }))
+        it(`${what} just ${moment} our commit needs no full check and blocks nothing`, async () => {
+          const saved = saveRaw();
+          interruptions[moment].push(() => interrupt(saved));
+          rules = rulesOnNode(range(++added));
+          for (let round = 0; round < 2; round++)
+            await expectCost(() => netfilter.write(rules), { read: Infinity, written: 1000 });
+          assert.deepEqual(interruptions[moment], []);
+          const probe = openRuleChangeProbe({ libc: loadLibc() });
+          const fresh = new Netfilter({ backend, probe, run: runCommand }).observe();
+          probe.close();
+          assert.ok(fresh !== undefined && isSamePacketRules(fresh, rules) && isInForce());
+        });
 
     it('the end of the last translation is noticed', async () => {
       await expectCost(() => commit('nat', '-F DOCKER', '-F KUBE-SERVICES', '-F KUBE-SVC-0'), {

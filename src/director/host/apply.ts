@@ -15,7 +15,7 @@ import type { RetryGate } from './retry-gate.ts';
 export interface HostWriter {
   /** Returns one outcome per value, in the order of the profile. */
   writeSysctls(profile: SysctlProfile): readonly OperationOutcome[];
-  applyPacketRules(rules: PacketRules): void;
+  applyPacketRules(rules: PacketRules): Promise<void>;
   /** Returns one outcome per binding. */
   bindVips(bindings: readonly VipBinding[]): readonly OperationOutcome[];
   releaseVips(bindings: readonly VipBinding[]): readonly OperationOutcome[];
@@ -160,8 +160,10 @@ async function applyRun(run: readonly Change[], host: HostWriter): Promise<reado
         new Map(run.flatMap((change) => (change.type === 'setSysctl' ? [[change.path, change.value]] : []))),
       );
     case 'setPacketRules':
-      return run.map((change) =>
-        attempt(() => change.type === 'setPacketRules' && host.applyPacketRules(change.rules)),
+      return Promise.all(
+        run.map((change) =>
+          attempt(() => change.type === 'setPacketRules' && host.applyPacketRules(change.rules)),
+        ),
       );
     case 'bindVip':
       return host.bindVips(run.flatMap((change) => (change.type === 'bindVip' ? [change.binding] : [])));
@@ -227,9 +229,9 @@ function serviceOf(change: Change): string {
   return change.type === 'ipvs' ? formatVirtualServiceKey(change.operation.service) : '';
 }
 
-function attempt(action: () => unknown): OperationOutcome {
+async function attempt(action: () => unknown): Promise<OperationOutcome> {
   try {
-    action();
+    await action();
     return 'done';
   } catch (error) {
     if (isLvsError(error)) return error;

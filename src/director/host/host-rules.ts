@@ -10,7 +10,7 @@ type RulesState = Pick<
 /** Reads and writes the director's iptables rules, and notices the firewalls of other programs. */
 export class HostRules {
   readonly #link: Link;
-  readonly #rules: Pick<Link, 'observePacketRules' | 'applyPacketRules'>;
+  readonly #rules: Pick<Link, 'observePacketRules' | 'writePacketRules'>;
   readonly #isOff: boolean;
   #state: RulesState = { packetRules: undefined, denyingChains: [], firewalls: [], needsTrackedPeers: false };
   /** The error of the last background read. The next `observe` throws it. */
@@ -50,8 +50,8 @@ export class HostRules {
       this.#link.rereadPacketRules().catch((error: unknown) => (this.#backgroundError = error));
   }
 
-  apply(packetRules: PacketRules): void {
-    if (!this.#isOff) this.#rules.applyPacketRules(packetRules);
+  async apply(packetRules: PacketRules): Promise<void> {
+    if (!this.#isOff) await this.#rules.writePacketRules(packetRules);
     this.#state = { ...this.#state, packetRules };
   }
 

@@ -246,8 +246,8 @@ export class Host implements HostWriter {
     return this.#sysctls.before;
   }
 
-  applyPacketRules(rules: PacketRules): void {
-    this.#rules.apply(rules);
+  applyPacketRules(rules: PacketRules): Promise<void> {
+    return this.#rules.apply(rules);
   }
 
   bindVips(bindings: readonly VipBinding[]): readonly OperationOutcome[] {

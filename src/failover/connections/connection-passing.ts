@@ -7,9 +7,11 @@ import {
 } from '../../base/index.ts';
 import {
   hasTrait,
+  isContention,
   withHostWide,
   isSamePacketRules,
   normalizePacketRules,
+  WriteQueue,
   type Link,
   type PacketRules,
   type Passing,
@@ -32,6 +34,7 @@ const answerMs = 4000;
 export class ConnectionPassing {
   readonly #link: PassingLink;
   readonly #iptables: RulesLink;
+  readonly #writes = new WriteQueue();
   /** The MAC address of each other director. One that is temporarily down keeps its place in the rules. */
   readonly #hardwareAddresses = new Map<IpAddress, string>();
   /** The directors and devices that the relay rules name. */
@@ -77,26 +80,36 @@ export class ConnectionPassing {
     return this.#rules;
   }
 
-  applyPacketRules(rules: PacketRules): void {
+  writePacketRules(rules: PacketRules): Promise<void> {
+    return this.#writes.run(() => this.#write(rules));
+  }
+
+  async #write(rules: PacketRules): Promise<void> {
     this.#rules = rules;
     const whole = this.#withPassing(rules);
-    if (!this.isInUse) this.#iptables.applyPacketRules(rules);
-    else if (this.#tryWhole(whole) !== undefined) {
+    if (!this.isInUse) await this.#commit(rules);
+    else if ((await this.#tryWhole(whole)) !== undefined) {
       // This kernel may lack a match that only the relay rules need, and the other rules matter more.
-      this.#iptables.applyPacketRules(rules);
+      await this.#commit(rules);
       // The failure may also have been caused by another program, so the full set is tried once more.
-      this.#rejection = this.#tryWhole(whole);
+      this.#rejection = await this.#tryWhole(whole);
     }
   }
 
-  #tryWhole(whole: PacketRules): LvsError | undefined {
+  async #commit(whole: PacketRules): Promise<void> {
+    await this.#iptables.writePacketRules(whole);
+    this.#whole = whole;
+    this.#rules = this.#withoutPassing(whole);
+  }
+
+  async #tryWhole(whole: PacketRules): Promise<LvsError | undefined> {
     try {
       // The routes come first, because marked packets need them as soon as the rules exist.
       this.#keepRoutes(whole);
-      this.#iptables.applyPacketRules(whole);
+      await this.#commit(whole);
       return undefined;
     } catch (error) {
-      if (!isLvsError(error)) throw error;
+      if (!isLvsError(error) || isContention(error)) throw error;
       return error;
     }
   }
@@ -140,7 +153,7 @@ export class ConnectionPassing {
 
   /** Removes the relay rules and routes once no VIP is shared. @throws LvsError */
   end(): void {
-    if (this.#passing === undefined) return;
+    if (this.#passing === undefined || this.#writes.isBusy) return;
     this.#passing = undefined;
     this.#keepRules();
     this.#link.keepPassingRoutes(undefined);
@@ -189,8 +202,7 @@ export class ConnectionPassing {
     if (rules === undefined) return;
     const desired = this.#withPassing(rules);
     if (this.#whole !== undefined && isSamePacketRules(this.#whole, desired)) return;
-    this.applyPacketRules(rules);
-    this.#whole = this.#iptables.observePacketRules();
+    this.#writes.repair(() => this.#write(rules));
   }
 
   #withPassing(rules: PacketRules): PacketRules {

@@ -1,7 +1,13 @@
 import { isEqualJson, type IpAddress } from '../../base/index.ts';
-import { isSamePacketRules, withHostWide, type Link, type PacketRules } from '../../host-network/index.ts';
+import {
+  isSamePacketRules,
+  withHostWide,
+  WriteQueue,
+  type Link,
+  type PacketRules,
+} from '../../host-network/index.ts';
 
-export type RulesLink = Pick<Link, 'applyPacketRules' | 'observePacketRules'>;
+export type RulesLink = Pick<Link, 'writePacketRules' | 'observePacketRules'>;
 
 /**
  * Adds the rules that keep other hosts from the kernel's sync daemon, which accepts any sender. The senders are learnt
@@ -9,6 +15,7 @@ export type RulesLink = Pick<Link, 'applyPacketRules' | 'observePacketRules'>;
  */
 export class SyncFilter implements RulesLink {
   readonly #link: RulesLink;
+  readonly #writes = new WriteQueue();
   #sources: { readonly ips: readonly IpAddress[] | undefined } | undefined;
   /** The rules as last read or written, with and without the filter. Undefined if they are unknown or not managed. */
   #last: { readonly whole: PacketRules; readonly others: PacketRules } | undefined;
@@ -34,11 +41,16 @@ export class SyncFilter implements RulesLink {
     return this.#last.others;
   }
 
-  applyPacketRules(others: PacketRules): void {
+  writePacketRules(others: PacketRules): Promise<void> {
+    return this.#writes.run(() => this.#write(others));
+  }
+
+  async #write(others: PacketRules): Promise<void> {
     const whole = this.#addFilter(others);
-    this.#link.applyPacketRules(whole);
+    await this.#link.writePacketRules(whole);
     this.#last = { whole, others };
-    this.#isCurrent = true;
+    // The sources may have changed meanwhile.
+    this.#isCurrent = false;
   }
 
   /** Writes or repairs the filter. @param ips undefined admits every sender @throws LvsError */
@@ -48,7 +60,7 @@ export class SyncFilter implements RulesLink {
     const last = this.#last;
     if (last === undefined || this.#isCurrent) return;
     if (isSamePacketRules(last.whole, this.#addFilter(last.others))) this.#isCurrent = true;
-    else this.applyPacketRules(last.others);
+    else this.#writes.repair(() => this.#write(last.others));
   }
 
   #addFilter(others: PacketRules): PacketRules {

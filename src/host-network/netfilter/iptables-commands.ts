@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
-import { LvsError, type IpFamily } from '../../base/index.ts';
+import { isLvsError, LvsError, type IpFamily } from '../../base/index.ts';
+import { errno } from '../../netlink/index.ts';
 import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { cutChains, type SavedChains } from './saved-chains.ts';
@@ -103,31 +104,44 @@ export class IptablesCommands {
     return step.value;
   }
 
-  async runInBackground(steps: Steps<void>): Promise<void> {
+  /** @param isQuick whether a step is so short that it runs at once */
+  async runInBackground(
+    steps: Steps<void>,
+    isQuick?: (commands: readonly Parameters<RunCommand>[]) => boolean,
+  ): Promise<void> {
     for (let step = steps.next(); step.done !== true;) {
-      if (step.value.length === 0) await setImmediate();
-      step = steps.next(await Promise.all(step.value.map((command) => this.#start(...command))));
+      const commands = step.value;
+      if (isQuick?.(commands) === true) step = steps.next(commands.map((command) => this.#run(...command)));
+      else {
+        if (commands.length === 0) await setImmediate();
+        step = steps.next(await Promise.all(commands.map((command) => this.#start(...command))));
+      }
     }
+  }
+
+  /** Like `write`, but blocks. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  replace(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
+    this.runNow(this.write(backend, desired, observed));
   }
 
   /**
    * Turns `observed` into `desired`, so that packets see each table change at once. Where they are equal nothing is run.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  replace(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
+  *write(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): Steps<void> {
     for (const family of ipFamilies) {
       // The legacy backend copies the whole table for each commit.
       const format = backend === 'nft' ? formatStagedRestores : formatRestore;
       for (const input of [format(desired[family], observed[family]) ?? []].flat()) {
-        const result = this.restore(backend, family, input);
-        if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
+        for (const result of yield [this.restore(backend, family, input)])
+          if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
       }
     }
   }
 
-  /** Runs `iptables-restore --noflush`, which changes only what the input names. */
-  restore(backend: NetfilterBackend, family: IpFamily, input: string): CommandResult {
-    return this.#run(this.#command(backend, family, 'restore'), ['-w', lockWaitSeconds, '--noflush'], input);
+  /** The call of `iptables-restore --noflush`, which changes only what the input names. */
+  restore(backend: NetfilterBackend, family: IpFamily, input: string): Parameters<RunCommand> {
+    return [this.#command(backend, family, 'restore'), ['-w', lockWaitSeconds, '--noflush'], input];
   }
 
   /** Whether the host has the commands of a backend. */
@@ -166,13 +180,20 @@ function netfilterError(command: string, result: CommandResult): LvsError {
   return new LvsError(
     'LVS_NETFILTER_UNAVAILABLE',
     `${command} failed with status ${result.status}${said === '' ? '' : `: ${said}`}.`,
-    { operation: command, hint: adviseOn(said) },
+    { operation: command, hint: adviseOn(said), ...(contention.test(said) && { errno: errno.EBUSY }) },
   );
+}
+
+const contention = /ETIMEDOUT|xtables lock|temporarily unavailable/;
+
+/** Whether a command failed because of other programs or load, which says nothing about what the kernel supports. */
+export function isContention(error: unknown): boolean {
+  return isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE') && error.errno === errno.EBUSY;
 }
 
 function adviseOn(said: string): string {
   if (/permission denied|not permitted/i.test(said)) return 'Run as root or with CAP_NET_ADMIN.';
-  if (said.includes('ETIMEDOUT'))
+  if (contention.test(said))
     return 'It took too long. Give the director more CPU, and check that no other program holds the xtables lock.';
   return 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.';
 }

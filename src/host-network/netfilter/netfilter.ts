@@ -1,15 +1,24 @@
 import { compareText, isLvsError, type IpFamily } from '../../base/index.ts';
-import { IptablesCommands, ipFamilies, noTables, type FamilyTables } from './iptables-commands.ts';
+import {
+  IptablesCommands,
+  ipFamilies,
+  isContention,
+  noTables,
+  type FamilyTables,
+} from './iptables-commands.ts';
 import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
 import { readPassing, readRuleTables } from '../rules/read-rules.ts';
-import type { RunCommand, StartCommand } from './run-command.ts';
+import type { RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
 import { ChainLayout } from '../rules/chain-layout.ts';
 import type { RuleTables } from '../rules/chain-parts.ts';
 import { forgiveOpenJump, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, PacketRules } from '../types.ts';
+import { WriteQueue } from './write-queue.ts';
 
+/** About a thousand rules. */
+const quickInputMax = 64 * 1024;
 /** A chain that is created and deleted within one commit, to test a backend. */
 const probeChain = 'LVS-PROBE';
 
@@ -21,7 +30,7 @@ interface Difference {
 
 export interface NetfilterOptions {
   readonly run: RunCommand;
-  /** Runs the commands of background reads. @default run */
+  /** Runs the commands of background reads and writes. @default run */
   readonly start?: StartCommand;
   readonly probe: RuleChangeProbe;
   readonly nftables?: RuleMirrorOptions['nftables'];
@@ -52,6 +61,10 @@ export class Netfilter {
   #rendered: PacketRules | undefined;
   /** The rules in the kernel, as of this many reads. */
   #seen: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
+  /** Whether the kernel has these rules, but perhaps in an earlier layout or before a new ban. */
+  #isOutdated = false;
+  readonly #writes = new WriteQueue();
+  #isWriting = false;
   /** Fingerprint at the last poll. */
   #polled: string | undefined;
   /**
@@ -109,13 +122,22 @@ export class Netfilter {
   /**
    * Returns the rules in our chains, in normal form. Returns undefined if no set of rules would render these chains:
    * another program has changed them, they are incomplete, or they are in the other backend.
-   * On a host with many rules, a change is read in the background, and a later call returns it.
+   * On a host with many rules, a change is read in the background, and a later call returns it. During a write, it
+   * returns the rules from before.
    * @param isFull skip reading the tables only if an exact fingerprint shows that nothing has changed
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   observe(isFull = false): PacketRules | undefined {
-    if (isFull) this.#mirror.refresh(true);
+    if (this.#isWriting) return this.#seen?.rules;
+    if (isFull) this.#commands.runNow(this.#mirror.refresh(true));
     else this.#mirror.poll();
+    const rules = this.#readMirror();
+    if (rules !== undefined && this.#isOutdated)
+      this.#writes.repair(() => this.#runWrite(this.#write(rules, false)));
+    return rules;
+  }
+
+  #readMirror(): PacketRules | undefined {
     if (this.#hasAbandoned()) return undefined;
     if (this.#seen?.reads !== this.#mirror.reads) {
       const rules = this.#interpret();
@@ -136,15 +158,36 @@ export class Netfilter {
    * Writes `rules` to our chains. Runs no command if they already match.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
+  write(rules: PacketRules): Promise<void> {
+    return this.#writes.run(() => this.#runWrite(this.#apply(rules)));
+  }
+
+  /** Like `write`, but blocks. It is for a process that has nothing else to do. */
   apply(rules: PacketRules): void {
+    this.#commands.runNow(this.#apply(rules));
+  }
+
+  /** A small commit on a small host takes no longer than starting its command, which blocks in any case. */
+  #runWrite(steps: Steps<void>): Promise<void> {
+    return this.#commands.runInBackground(
+      steps,
+      (commands) =>
+        !this.#mirror.isLarge &&
+        commands.every(([, , input = '']) => input.length <= quickInputMax) &&
+        !(this.#backend === 'legacy' && this.#probe.isLocked()),
+    );
+  }
+
+  *#apply(rules: PacketRules): Steps<void> {
     // The caller may pass rules that were read with legacy marks, but only current marks are written.
     const normal = withHostWide(rules, { hasLegacyMarks: false });
-    const inForce = this.observe();
-    if (inForce === undefined || !isSamePacketRules(inForce, normal))
-      this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
+    this.#mirror.poll();
+    const inForce = this.#readMirror();
+    if (inForce === undefined || this.#isOutdated || !isSamePacketRules(inForce, normal))
+      yield* this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
     else this.#adopt(normal);
     // The old backend is cleaned last, so that no packet passes while neither has our rules.
-    if (this.#hasAbandoned()) this.#removeAbandoned();
+    if (this.#hasAbandoned()) yield* this.#removeAbandoned();
   }
 
   get #mirror(): RuleMirror {
@@ -185,6 +228,7 @@ export class Netfilter {
     const forgive = (tables: FamilyTables): FamilyTables =>
       isServing ? byFamily((family) => forgiveOpenJump(tables[family]) ?? tables[family]) : tables;
     let rules = this.#rendered;
+    this.#isOutdated = false;
     if (rules !== undefined) {
       const { want, have } = this.#compare();
       if (this.#isSpellingOf({ want, have })) return rules;
@@ -194,8 +238,8 @@ export class Netfilter {
     }
     rules ??= this.#parse(forgive(this.#mirror.tables));
     if (rules === undefined || rules.hasLegacyMarks === true) return rules;
-    if (isServing) this.#write(rules, false);
-    else this.#rendered = rules;
+    this.#isOutdated = isServing;
+    this.#rendered = rules;
     return rules;
   }
 
@@ -215,28 +259,47 @@ export class Netfilter {
     return rules;
   }
 
-  #write(rules: PacketRules, isReadBack: boolean): void {
+  *#write(rules: PacketRules, isReadBack: boolean): Steps<void> {
+    const before = this.#rendered;
+    this.#isWriting = true;
+    try {
+      this.#seen = { reads: yield* this.#commit(rules, isReadBack), rules };
+      this.#rendered = rules;
+      this.#isOutdated = false;
+    } catch (error) {
+      // The kernel probably has the earlier rules, and comparing with them is cheaper than parsing all chains.
+      if (before !== undefined) this.#adopt(before);
+      this.#seen = undefined;
+      throw error;
+    } finally {
+      this.#isWriting = false;
+    }
+  }
+
+  /** @returns the number of reads that it has accounted for. One that ends during the command may show more damage. */
+  *#commit(rules: PacketRules, isReadBack: boolean): Steps<number> {
     let retriesLeft = 3;
     /** The error of the host's own backend. It is the one to report, because that of the fallback would mislead. */
     let first: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
-    for (this.#seen = undefined; ;) {
-      const { want, have } = this.#prepare(rules);
-      if (isSameFamilyTables(want, have)) break;
-      if (this.#mayBeRejected()) continue;
+    for (;;) {
+      const { want, have } = yield* this.#prepare(rules);
+      const { reads } = this.#mirror;
+      if (isSameFamilyTables(want, have)) return reads;
+      if (yield* this.#mayBeRejected()) continue;
       try {
-        this.#mirror.write(want, have, isReadBack);
+        yield* this.#mirror.write(want, have, isReadBack);
         this.#isQueueProven ||= this.#holdsAnswers === true && hasTrait(rules, 'claims');
         if (isReadBack) this.#spelling = 'awaited';
-        break;
+        return isReadBack ? this.#mirror.reads : reads;
       } catch (error) {
         if (first !== undefined && first.backend !== this.#backend) {
           this.#use(first.backend);
           throw first.error;
         }
-        if (retriesLeft-- === 0) throw error;
+        if (retriesLeft-- === 0 || isContention(error)) throw error;
         // The whole commit fails if another program changes the tables between our read and our write, so read again
         // and retry.
-        this.#mirror.refresh(true);
+        yield* this.#mirror.refresh(true);
         if (!isSameFamilyTables(have, this.#compare().have)) continue;
         if (this.#holdsAnswers === true && !this.#isQueueProven) {
           // The kernel may lack only xt_NFQUEUE. Retry without the queue, because the other rules matter more.
@@ -247,18 +310,16 @@ export class Netfilter {
         }
       }
     }
-    this.#rendered = rules;
-    this.#seen = { reads: this.#mirror.reads, rules };
   }
 
   /** A chain of ours is written as a whole, so a stale copy does no harm. The place of a jump needs a current one. */
-  #prepare(rules: PacketRules): Difference {
+  *#prepare(rules: PacketRules): Steps<Difference> {
     this.#render(rules);
     const difference = this.#compare();
     const { want, have } = difference;
     if (this.#mirror.reads > 0 && !ipFamilies.some((family) => movesJumps(want[family], have[family])))
       return difference;
-    this.#mirror.refresh(false);
+    yield* this.#mirror.refresh(false);
     return this.#compare();
   }
 
@@ -268,12 +329,12 @@ export class Netfilter {
    * empty chain in one commit fails at once.
    * @returns true if the test failed and the other backend was chosen
    */
-  #mayBeRejected(): boolean {
+  *#mayBeRejected(): Steps<boolean> {
     if (this.#wanted !== 'auto' || this.#isProven || this.#chooseBackend() !== 'nft') return false;
     this.#isProven = true;
     const input = `*filter\n:${probeChain} - [0:0]\n-X ${probeChain}\nCOMMIT\n`;
-    const { status } = this.#commands.restore('nft', 'IPv4', input);
-    return status !== undefined && status !== 0 && this.#switchBackend();
+    const [result] = yield [this.#commands.restore('nft', 'IPv4', input)];
+    return (result?.status ?? 0) > 0 && this.#switchBackend();
   }
 
   /** Removes every chain of ours and every jump to it, and nothing else. */
@@ -291,11 +352,10 @@ export class Netfilter {
     return !isSameFamilyTables(this.#abandoned, noTables);
   }
 
-  #removeAbandoned(): void {
+  *#removeAbandoned(): Steps<void> {
     const other = this.#otherBackend();
     // Read again, because the whole removal fails if another program has changed the rules since.
-    this.#abandoned = undefined;
-    this.#commands.replace(other, noTables, this.#findOurs(other));
+    yield* this.#commands.write(other, noTables, this.#findOurs(other));
     this.#abandoned = noTables;
   }
 

@@ -26,6 +26,11 @@ const SOCK_RAW = 3;
 const SOCK_CLOEXEC = 0o2000000;
 const IPPROTO_RAW = 255;
 
+// include/uapi/asm-generic/fcntl.h
+const LOCK_SH = 1;
+const LOCK_NB = 4;
+const xtablesLock = '/run/xtables.lock';
+
 // include/uapi/linux/netfilter_ipv4/ip_tables.h and netfilter_ipv6/ip6_tables.h
 const IPT_SO_GET_INFO = 64;
 const SOL_IP = 0;
@@ -53,6 +58,8 @@ export interface RuleChangeProbe {
   listLegacyTables(family: IpFamily): TableName[];
   /** The number of rules in the legacy tables, as of the last fingerprint. */
   countLegacyRules(): number;
+  /** Whether another program holds the xtables lock, for which the legacy commands wait. */
+  isLocked(): boolean;
   /** Lists the families in which kube-proxy has its own nftables tables, which iptables does not show. */
   listKubeProxyTables(): IpFamily[];
   /** Lists the firewalls that iptables does not show, by the names of their nftables tables. */
@@ -133,6 +140,7 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
   return {
     listLegacyTables,
     countLegacyRules: () => ruleCount,
+    isLocked: () => isLocked(libc),
     listKubeProxyTables: () => nftables.listKubeProxyTables(),
     listFirewalls: () => nftables.listFirewalls(),
     fingerprint: (backend, isExact = false) => {
@@ -154,6 +162,14 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
       sockets.clear();
     },
   };
+}
+
+function isLocked(libc: Libc): boolean {
+  const fd = libc.openReadOnly(xtablesLock);
+  if (fd < 0) return false;
+  const isHeld = libc.flock(fd, LOCK_SH | LOCK_NB) < 0;
+  libc.close(fd);
+  return isHeld;
 }
 
 /** Zeroes each rule's two 64-bit counters (struct xt_counters), so that traffic does not change the hash. */

@@ -36,6 +36,13 @@ type Stale = 'All' | readonly Chain[];
 
 const merge = (a: Stale, b: Stale): Stale => (a === 'All' || b === 'All' ? 'All' : [...a, ...b]);
 
+/** A chain of the legacy backend has two entries besides its rules. */
+function countEntries(tables: FamilyTables): number {
+  return ipFamilies
+    .flatMap((family) => [...tables[family].values()].flatMap(({ chains }) => [...chains.values()]))
+    .reduce((sum, rules) => sum + rules.length + 2, 0);
+}
+
 /**
  * Keeps a copy of the iptables rules of one backend. A small host is read at once and as a whole. A large one is read in
  * the background, and with nf_tables only in the chains that have changed and concern us.
@@ -95,15 +102,15 @@ export class RuleMirror {
   }
 
   /**
-   * Blocks until the copy is up to date.
+   * Brings the copy up to date.
    * @param isExact read everything, unless an exact fingerprint shows that nothing has changed
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  refresh(isExact: boolean): void {
+  *refresh(isExact: boolean): Steps<void> {
     this.#noteChanges();
     this.#cancelRead();
     if (isExact && (this.#exact === undefined || this.#readExact() !== this.#exact)) this.#stale = 'All';
-    if (this.#isStale) this.#readNow();
+    if (this.#isStale) yield* this.#beginRead(this.isLarge && this.reads > 0 ? undefined : this.#readExact());
   }
 
   /** Looks in the background for the changes that `poll` cannot see. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
@@ -117,14 +124,16 @@ export class RuleMirror {
   }
 
   /**
-   * Turns `have` into `want`. With iptables-legacy, a foreign change during the command is found by the next full check.
+   * Turns `have` into `want`. With iptables-legacy, a foreign change during the command that keeps the number of rules
+   * is found by the next full check.
    * @param isReadBack whether our chains count as stale afterwards
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  write(want: FamilyTables, have: FamilyTables, isReadBack: boolean): void {
+  *write(want: FamilyTables, have: FamilyTables, isReadBack: boolean): Steps<void> {
     const { backend, commands, probe } = this.#options;
     this.#exact = undefined;
-    commands.replace(backend, want, have);
+    const entries = probe.countLegacyRules();
+    yield* commands.write(backend, want, have);
     for (const family of ipFamilies) this.#families[family].noteWrite(want[family], have[family]);
     if (isReadBack || ipFamilies.some((family) => movesJumps(want[family], have[family]))) {
       this.#cancelRead();
@@ -134,7 +143,13 @@ export class RuleMirror {
         const [after, before] = [want, have].map((side) => side[family].get(table)?.chains.get(name)?.join());
         return after !== before;
       });
-    } else this.#fingerprint = probe.fingerprint(backend);
+    } else {
+      this.#fingerprint = probe.fingerprint(backend);
+      if (backend !== 'legacy') return;
+      // A program that held the lock while we waited may have flushed our chains.
+      this.#ruleCount = probe.countLegacyRules();
+      if (this.#ruleCount !== entries + countEntries(want) - countEntries(have)) this.#stale = 'All';
+    }
   }
 
   get #isStale(): boolean {
@@ -166,7 +181,8 @@ export class RuleMirror {
         const table = tableNames.find((each) => each === change.table);
         if (family === undefined || table === undefined) continue;
         const chain = { family, table, name: change.name };
-        this.#ruleCount += change.addedRules;
+        // Only a read lowers the count, because the rest of a reload may follow its flush.
+        this.#ruleCount += Math.max(0, change.addedRules);
         if (change.commits === 1 && isWritten(chain)) continue;
         this.#hasNewChains ||= change.isNew;
         // A read under way may be about to watch more chains.

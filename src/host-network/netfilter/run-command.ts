@@ -21,7 +21,6 @@ const folders = ['', '/usr/sbin/', '/sbin/'];
 const timeoutMs = 20_000;
 const outputBytesMax = 256 * 1024 * 1024;
 
-/** Blocks, because a reconcile must not continue before its rules are in place. It runs only when they differ. */
 export const runCommand: RunCommand = (command, args, input) => {
   for (const folder of folders) {
     const result = spawnSync(`${folder}${command}`, args, {
@@ -53,6 +52,7 @@ export const startCommand: StartCommand = async (command, args, input) => {
       const { stdin } = execFile(`${folder}${command}`, args, limits, (error, stdout, stderr) => {
         if (error === null) resolve({ status: 0, stdout, stderr });
         else if (error.code === 'ENOENT') resolve({ status: undefined, stdout: '', stderr: '' });
+        else if (error.killed === true) resolve({ status: -1, stdout, stderr: `ETIMEDOUT\n${stderr}` });
         else {
           const status = typeof error.code === 'number' ? error.code : -1;
           // The error message already ends with the command's stderr.

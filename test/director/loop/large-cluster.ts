@@ -311,7 +311,7 @@ export class LargeCluster {
       limitVips: ignore,
       conntrack: { assureAdverts: ignore },
       observePacketRules: () => rules,
-      applyPacketRules: (applied: unknown) => (rules = applied),
+      writePacketRules: (applied: unknown) => (rules = applied),
       rereadPacketRules: () => Promise.resolve(),
     };
   }

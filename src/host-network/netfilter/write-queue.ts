@@ -1,0 +1,31 @@
+/** Runs writes one at a time, in the order of the calls. A write that need not wait begins within the call. */
+export class WriteQueue {
+  /** Never rejects. Undefined while nothing runs. */
+  #last: Promise<void> | undefined;
+  #error: unknown;
+
+  get isBusy(): boolean {
+    return this.#last !== undefined;
+  }
+
+  run(write: () => Promise<void>): Promise<void> {
+    const result = this.#last?.then(write) ?? write();
+    const end = (error?: unknown): void => {
+      this.#error = error;
+      if (this.#last === last) this.#last = undefined;
+    };
+    const last = result.then(() => end(), end);
+    this.#last = last;
+    return result;
+  }
+
+  /**
+   * Starts a repair without waiting for it. The caller repeats the call while the repair is needed. It is skipped during
+   * another write, because it was computed without that one and would undo it.
+   * @throws the error of the last write
+   */
+  repair(write: () => Promise<void>): void {
+    if (!this.isBusy) void this.run(write);
+    if (this.#error !== undefined) throw this.#error;
+  }
+}
