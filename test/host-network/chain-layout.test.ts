@@ -208,3 +208,13 @@ describe('the layout of chains', () => {
     );
   });
 });
+
+it("source ranges hold on the UDP ports that are open for the host's own clients", () => {
+  const claims = [{ ...rulesOnNode([0]).claims[0], protocol: 'UDP', port: 51820, endPort: 51820 }];
+  const { chains } = renderRuleTables({ ...emptyPacketRules, claims }, 'IPv4').get('filter');
+  assert.deepEqual(chains.get('LVS-GUARD-1').slice(0, 3), [
+    '-s 192.0.2.0/24 -p udp -m multiport --dports 51820 -j RETURN',
+    '-p udp -m multiport --dports 51820 -j REJECT --reject-with icmp-port-unreachable',
+    '-p udp -m udp --dport 32768:60999 -j RETURN',
+  ]);
+});

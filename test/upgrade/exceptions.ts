@@ -50,6 +50,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     ground: 'corrected result',
     why: 'Idle connections ended before their first keep-alive.',
   },
+  {
+    setUp: 'source ranges on a high UDP port',
+    releases: [v020, v030],
+    was: { outsideRanges: true },
+    ground: 'security fix',
+    why: 'Source ranges had no effect on UDP ports 32768 to 60999.',
+  },
   ...['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'].map((setUp) => ({
     setUp,
     releases: [v030],

@@ -8,6 +8,7 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'firewall bans': ['bans', 'a Service with source ranges'],
+  'UDP ports 32768 to 60999': ['source ranges on a high UDP port'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
   'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
   'order of ingress-nginx': ['Ingresses of ingress-nginx'],

@@ -27,7 +27,7 @@ import { renderSyncSources, renderPeers } from './peer-rules.ts';
 import { proxyBypassTree, renderProxyBypass } from './proxy-firewall.ts';
 import { droppedResetTree, renderDroppedResets, renderSourceNat, sourceNatTree } from './source-nat-rules.ts';
 import { renderUntrackedPeers } from './untracked-peers.ts';
-import { nodePathDevices, type NatAnswer } from '../types.ts';
+import { nodePathDevices, type NatAnswer, type PortSpan } from '../types.ts';
 import { renderInterceptions } from './intercept-rules.ts';
 
 /** The queue of netfilter that `AnswerQueue` reads: "LV" in ASCII. */
@@ -127,7 +127,8 @@ export const leaveToHostRule = '-j RETURN';
  * and connections survive an edit of the source ranges. Responses to a local client also pass, although they arrive on
  * an unclaimed port of the VIP, which is that client's address. ICMP is left to the host: errors must reach IPVS, and
  * neighbour discovery the kernel. A UDP client on the director also has the VIP as its address, so the responses of a
- * NAT server arrive on its ephemeral port. On VIPs with a UDP service, these ports are left to the host.
+ * NAT server arrive on its ephemeral port. On VIPs with a UDP service, these ports are left to the host, unless
+ * a service with source ranges has them.
  *
  * Nothing is rejected on an address that other programs of the host use, because one could be its SSH server. On an
  * open VIP, only the clients that source ranges exclude are rejected.
@@ -144,7 +145,10 @@ export const guardTree: Dispatch = {
     return [
       ...admitted,
       ...(claims.some(({ protocol }) => protocol === 'UDP')
-        ? [`-p udp -m udp --dport ${clientPorts} -j RETURN`]
+        ? [
+            ...rejectRestricted(claims.filter(hasClientPorts), family),
+            `-p udp -m udp --dport ${clientPorts.port}:${clientPorts.endPort} -j RETURN`,
+          ]
         : []),
       ...(ftp.length > 0 ? [admitRelatedRule] : []),
       `-p tcp ${rejectTarget(family, true)}`,
@@ -168,7 +172,11 @@ function renderGuard({ family, accepts, enter, uses }: FamilyRules): RuleTable |
 }
 
 /** The default of `net.ipv4.ip_local_port_range`. */
-const clientPorts = '32768:60999';
+const clientPorts = { port: 32768, endPort: 60999 };
+
+function hasClientPorts({ protocol, port, endPort }: PortSpan): boolean {
+  return protocol === 'UDP' && port <= clientPorts.endPort && endPort >= clientPorts.port;
+}
 
 /** Errors about connections of the VIP, such as "fragmentation needed". */
 const icmpErrors: Readonly<Record<IpFamily, string>> = {

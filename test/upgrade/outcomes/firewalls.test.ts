@@ -54,6 +54,30 @@ compareOutcomes('bans', {
   },
 });
 
+compareOutcomes('source ranges on a high UDP port', {
+  right: { admitted: true, outsideRanges: false },
+  setUp: async (program, context) => {
+    const { network, sockets } = await layOutHosts(context);
+    const [protocol, port] = ['UDP', 51820] as const;
+    await sockets.serve(network.realServers[0], protocol, port);
+    await network.client.ip([201, 220].map((host) => `addr add 192.0.2.${host}/24 dev eth0`));
+    const spec = { ports: [{ protocol, port }], sourceRanges: ['192.0.2.200/29'] };
+    const manifests = file(
+      labPool,
+      virtualService('vpn', vips.ranged, spec),
+      realServer('vpn', '198.51.100.11'),
+    );
+    const processes = await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests }));
+    const isServed = async (from: string) =>
+      (await sockets.ask(network.client, vips.ranged, port, { protocol, from })).outcome === 'answered';
+    const observe = async () => ({
+      admitted: await isServed('192.0.2.201'),
+      outsideRanges: await isServed('192.0.2.220'),
+    });
+    return { processes, observe };
+  },
+});
+
 const state = '-m conntrack --ctstate';
 const oneMaster = { masters: 1, hasSync: true };
 
