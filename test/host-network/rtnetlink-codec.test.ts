@@ -182,6 +182,7 @@ test('rtnetlink: addresses as the kernel shows them', () => {
         protocol: 0,
         isTentative: false,
         hasVipFlags: true,
+        isGlobalHost: true,
       },
     },
     {
@@ -193,6 +194,7 @@ test('rtnetlink: addresses as the kernel shows them', () => {
         protocol: 0,
         isTentative: false,
         hasVipFlags: true,
+        isGlobalHost: true,
       },
     },
     {
@@ -201,7 +203,14 @@ test('rtnetlink: addresses as the kernel shows them', () => {
         '1400 0100 20010db8000000000000000000000064' +
         '0500 0b00 4c000000' +
         '0800 0800 40000000',
-      expected: { ip: '2001:db8::64', prefixLength: 128, family: 'IPv6', protocol: 0x4c, isTentative: true },
+      expected: {
+        ip: '2001:db8::64',
+        prefixLength: 128,
+        family: 'IPv6',
+        protocol: 0x4c,
+        isTentative: true,
+        isGlobalHost: true,
+      },
     },
     {
       payload: '02 20 00 00 03000000' + '0800 0100 0a000002' + '0800 0200 0a000001',
@@ -211,6 +220,7 @@ test('rtnetlink: addresses as the kernel shows them', () => {
   for (const { payload, expected } of scenarios) {
     assert.deepEqual(decodeAddress(messageOf(20, payload)), {
       hasVipFlags: false,
+      isGlobalHost: false,
       ...expected,
       linkIndex: 3,
     });

@@ -1,11 +1,12 @@
 import { release } from 'node:os';
-import { ipBits, type IpAddress, type LvsError } from '../../base/index.ts';
+import { ipBits, type IpAddress, type IpFamily, type LvsError } from '../../base/index.ts';
 import {
   NETLINK_ROUTE,
   NetlinkConnection,
   NetlinkMonitor,
   errno,
   type Libc,
+  type MessageReader,
   type NetlinkDebug,
 } from '../../netlink/index.ts';
 import {
@@ -19,6 +20,7 @@ import {
   limitVipRequest,
   listLinksRequest,
   setLinkUpRequest,
+  type IndexedAddress,
   type RouteRequest,
 } from './rtnetlink-codec.ts';
 import {
@@ -33,6 +35,7 @@ import {
   type Neighbour,
 } from './neighbour-codec.ts';
 import { RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK } from './rtnetlink-uapi.ts';
+import { AddressCache } from './address-cache.ts';
 import { rtnetlinkNames } from './debug-names.ts';
 import { makeNodePaths, readNodePaths, removeNodePaths } from './node-paths.ts';
 import { keepLocalRoutes } from './local-routes.ts';
@@ -66,6 +69,7 @@ export interface RouteClientOptions {
 export class RouteClient {
   readonly #connection: NetlinkConnection;
   readonly #monitor: NetlinkMonitor;
+  readonly #ipv4 = new AddressCache();
   #hasEvents = false;
   #recent: readonly ObservedAddress[] | undefined;
 
@@ -101,22 +105,32 @@ export class RouteClient {
   /** Lists every IPv4 and IPv6 address of every link, ours and foreign. */
   listAddresses(links: readonly ObservedLink[] = this.listLinks()): ObservedAddress[] {
     const names = new Map(links.map((link) => [link.index, link.name]));
-    const indexed = this.#connection.dump(listAddressesRequest, decodeAddress);
+    this.#readEvents();
+    const indexed = [...this.#ipv4.list(() => this.#dumpAddresses('IPv4')), ...this.#dumpAddresses('IPv6')];
     const hasMarks = keepsAddressProtocol(indexed);
-    return indexed.flatMap(({ linkIndex, hasVipFlags, ...address }) => {
-      const device = names.get(linkIndex);
-      // The link appeared between the two dumps. The monitor has reported it, so the next read sees both.
-      if (device === undefined) return [];
-      // Our flags on `lvs0` count as the mark. ip(8) sets no IFA_PROTO when keepalived adds an address again, and
-      // clears it when it changes the lifetime of an IPv6 address.
-      const protocol = hasVipFlags && device === routedVipDevice ? vipAddressProtocol : address.protocol;
-      return [{ ...address, device, protocol: hasMarks ? protocol : undefined }];
-    });
+    return indexed.flatMap(
+      ({ ip, prefixLength, family, isTentative, linkIndex, hasVipFlags, protocol: mark }) => {
+        const device = names.get(linkIndex);
+        // The link appeared between the two dumps. The monitor has reported it, so the next read sees both.
+        if (device === undefined) return [];
+        // Our flags on `lvs0` count as the mark. ip(8) sets no IFA_PROTO when keepalived adds an address again, and
+        // clears it when it changes the lifetime of an IPv6 address.
+        const protocol = hasVipFlags && device === routedVipDevice ? vipAddressProtocol : mark;
+        return { ip, prefixLength, family, protocol: hasMarks ? protocol : undefined, isTentative, device };
+      },
+    );
+  }
+
+  /** A kernel that lacks a family replies with all others. */
+  #dumpAddresses(family: IpFamily): readonly IndexedAddress[] {
+    return this.#connection
+      .dump(listAddressesRequest(family), decodeAddress)
+      .filter((address) => address.family === family);
   }
 
   /**
    * Like `listAddresses`, but calls in one synchronous run share a dump unless something changes. The election asks
-   * several times in a row, and a dump of thousands of VIPs takes tens of milliseconds.
+   * several times in a row, and a dump of thousands of IPv6 VIPs takes tens of milliseconds.
    */
   observeAddresses(): ObservedAddress[] {
     this.#readEvents();
@@ -133,7 +147,9 @@ export class RouteClient {
   }
 
   #readEvents(): void {
-    const note = (): void => {
+    const note = (event?: MessageReader): void => {
+      if (event === undefined) this.#ipv4.forget();
+      else this.#ipv4.note(event);
       this.#hasEvents = true;
       this.#recent = undefined;
     };
@@ -152,7 +168,7 @@ export class RouteClient {
       linkList = this.listLinks();
     }
     const links = new Map(linkList.map((link) => [link.name, link]));
-    const existing = new Map(this.listAddresses(linkList).map((address) => [addressKey(address), address]));
+    const existing = this.#findAddresses(bindings, linkList);
     this.#leaveOtherDevice(bindings, links, existing);
     const outcomes = this.#changeVips(bindings, links, (binding, link) => {
       const address = existing.get(bindingKey(binding));
@@ -175,8 +191,7 @@ export class RouteClient {
   releaseVips(bindings: readonly VipBinding[]): VipOutcome[] {
     if (bindings.length === 0) return [];
     const links = new Map(this.listLinks().map((link) => [link.name, link]));
-    const addresses = this.listAddresses([...links.values()]);
-    const existing = new Map(addresses.map((address) => [addressKey(address), address]));
+    const existing = this.#findAddresses(bindings, [...links.values()]);
     const outcomes = this.#changeVips(bindings, links, (binding, link) => {
       const address = existing.get(bindingKey(binding));
       if (address === undefined) return { isForeign: false };
@@ -187,6 +202,15 @@ export class RouteClient {
     return outcomes.map((outcome) =>
       links.has(outcome.binding.device) ? outcome : unchanged(outcome.binding, false),
     );
+  }
+
+  #findAddresses(
+    bindings: readonly VipBinding[],
+    links: readonly ObservedLink[],
+  ): ReadonlyMap<string, ObservedAddress> {
+    const vips = new Set(bindings.map(({ vip }) => vip));
+    const found = this.listAddresses(links).filter(({ ip }) => vips.has(ip));
+    return new Map(found.map((address) => [addressKey(address), address]));
   }
 
   removeAddresses(addresses: readonly ObservedAddress[]): void {

@@ -1,4 +1,4 @@
-import { ipBits, ipFamily, ipFromBytes, ipToBytes, type IpAddress } from '../../base/index.ts';
+import { ipBits, ipFamily, ipFromBytes, ipToBytes, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
   NLM_F_CREATE,
   NLM_F_EXCL,
@@ -64,6 +64,8 @@ export type IndexedAddress = Omit<ObservedAddress, 'device'> & {
   readonly linkIndex: number;
   /** Whether it is a host address with the flags that `addVipRequest` gives. */
   readonly hasVipFlags: boolean;
+  /** Whether it is a host address of global scope without a peer, as the VIPs of any program are. */
+  readonly isGlobalHost: boolean;
 };
 
 export const listLinksRequest: RouteRequest = {
@@ -73,13 +75,16 @@ export const listLinksRequest: RouteRequest = {
   encode: (writer) => writeLinkHeader(writer, { index: 0, flags: 0, change: 0 }),
 };
 
-export const listAddressesRequest: RouteRequest = {
-  operation: 'RTM_GETADDR',
-  subject: 'all addresses',
-  type: RTM_GETADDR,
-  encode: (writer) =>
-    writeAddressHeader(writer, { family: AF_UNSPEC, prefixLength: 0, flags: 0, linkIndex: 0 }),
-};
+export function listAddressesRequest(family: IpFamily): RouteRequest {
+  const number = family === 'IPv4' ? AF_INET : AF_INET6;
+  return {
+    operation: 'RTM_GETADDR',
+    subject: 'all addresses',
+    type: RTM_GETADDR,
+    encode: (writer) =>
+      writeAddressHeader(writer, { family: number, prefixLength: 0, flags: 0, linkIndex: 0 }),
+  };
+}
 
 export function addDummyLinkRequest(name: string): RouteRequest {
   return {
@@ -226,7 +231,12 @@ function decodeKind(info: AttributeReader): string | undefined {
 
 /** @returns undefined for a message that is not an IPv4 or IPv6 address */
 export function decodeAddress(message: MessageReader): IndexedAddress | undefined {
-  const family = message.type === RTM_NEWADDR ? message.u8(0) : AF_UNSPEC;
+  return message.type === RTM_NEWADDR ? decodeAddressEvent(message) : undefined;
+}
+
+/** Decodes RTM_NEWADDR or RTM_DELADDR. */
+export function decodeAddressEvent(message: MessageReader): IndexedAddress | undefined {
+  const family = message.u8(0);
   if (family !== AF_INET && family !== AF_INET6) return undefined;
   const addressLength = family === AF_INET ? 4 : 16;
   const prefixLength = message.u8(1);
@@ -253,6 +263,8 @@ export function decodeAddress(message: MessageReader): IndexedAddress | undefine
     family: ipFamily(ip),
     protocol,
     isTentative: (flags & IFA_F_TENTATIVE) !== 0,
+    isGlobalHost:
+      prefixLength === addressLength * 8 && message.u8(3) === RT_SCOPE_UNIVERSE && ip === (address ?? ip),
     hasVipFlags:
       prefixLength === ipBits(ipFamily(ip)) && (flags & vipFlags[ipFamily(ip)]) === vipFlags[ipFamily(ip)],
   };

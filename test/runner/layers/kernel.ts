@@ -105,6 +105,7 @@ const tooLongForCi = [
 
 /** These need no IPVS, and at most HAProxy and loopback. A test of a timeout stays in a lab, for its virtual clock. */
 const onLoopback = [
+  'address-cache',
   'foreign-commits',
   'switch-access-log',
   'switch-backend-tls',
