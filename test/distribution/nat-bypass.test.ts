@@ -63,6 +63,8 @@ it('a VIP that leaves its other ports to the host keeps only those of its servic
   const openVips = vips().map((text) => parseIpAddress(text));
   for (const [protocol, port, endPort, server] of [
     ['TCP', 70, 300, 'director'],
+    ['TCP', 0, 300, 'director'],
+    ['TCP', 256, 511, 'server1'],
     ['TCP', 81, 300, 'server1'],
     ['UDP', 80, 80, 'server1'],
   ] as const) {
@@ -88,6 +90,23 @@ it('our table is repaired, and otherwise left alone', async () => {
   const generation = nftables.readGeneration();
   apply(vips());
   assert.equal(nftables.readGeneration(), generation);
+});
+
+it('a new VIP or port adds only its elements, and a foreign edit of them is undone', async () => {
+  const [first = ''] = vips();
+  const vip = parseIpAddress('198.18.0.1');
+  const claims = [80, 82].map((port) => ({ vip, protocol: 'TCP', port, endPort: port, sourceRanges: [] }));
+  apply([], { openVips: [vip], claims: claims.slice(1) });
+  const before = nftables.countSetEdits('ip', 'lvs-operator');
+  apply([first], { openVips: [vip], claims });
+  assert.equal(nftables.countSetEdits('ip', 'lvs-operator'), before + 2);
+  // A saved rule set must load again.
+  await nft(`flush ruleset\n${await nft('list ruleset')}`);
+  apply(vips());
+  await nft('flush set ip lvs-operator vips');
+  assert.deepEqual(await ask([first]), ['server1'], 'negative control');
+  apply(vips());
+  assert.deepEqual(await ask([first]), ['director']);
 });
 
 it('a chain that may come before ours is named', async () => {

@@ -21,12 +21,13 @@ const podman: BaseChain = {
   canTranslate: true,
 };
 
-/** An nftables that accepts every transaction, and keeps the messages that built our tables. */
+/** An nftables that accepts every transaction, and keeps the messages that built our tables. It ignores edits. */
 class Nftables {
   readonly bypass = new NatBypass(this);
   foreign = [podman];
   messages: { family: string; type: number; chain: string; bytes: Buffer }[] = [];
   commits = 0;
+  readonly #setEdits = { ip: 0, ip6: 0 };
 
   commit(requests: readonly NetlinkRequest[]): void {
     this.commits++;
@@ -38,7 +39,12 @@ class Nftables {
       const chain = String(readAttributes(bytes.subarray(4)).get(type === NEWCHAIN ? 3 : 2)).slice(0, -1);
       if (type === DELTABLE) this.messages = this.messages.filter((one) => one.family !== family);
       else this.messages.push({ family, type, chain, bytes });
+      if (type === DELTABLE) this.#setEdits[family]++;
     }
+  }
+
+  countSetEdits(family: string): number {
+    return this.#setEdits[family];
   }
 
   listBaseChains(): readonly BaseChain[] {
@@ -61,11 +67,11 @@ class Nftables {
 
   /** The VIPs that are bypassed as a whole or by port, and the interfaces that the rules name. */
   read(family = 'ip') {
-    const has = (type: number, part: Uint8Array | string) =>
-      this.#list(type, family).some(({ bytes }) => bytes.includes(part));
+    const has = (type: number, part: Uint8Array | string, within = 'clients') =>
+      this.#list(type, family).some(({ chain, bytes }) => chain === within && bytes.includes(part));
     return {
-      whole: vips.filter((vip) => has(NEWSETELEM, ipToBytes(vip))),
-      byPort: vips.filter((vip) => has(NEWRULE, ipToBytes(vip))),
+      whole: vips.filter((vip) => has(NEWSETELEM, ipToBytes(vip), 'vips')),
+      byPort: vips.filter((vip) => has(NEWSETELEM, ipToBytes(vip), 'ports')),
       uplinks: ['eth0', 'eth1'].filter((name) => has(NEWRULE, name)),
     };
   }
@@ -98,7 +104,7 @@ describe('the table that bypasses foreign DNAT', () => {
       assert.equal(nftables.commits, 2, 'one for each family');
     });
 
-  it('follows an edit that keeps the number of rules', () => {
+  it('is replaced if the kernel does not confirm an edit', () => {
     const nftables = new Nftables();
     nftables.apply();
     nftables.apply({ sharedVips: [own] });
@@ -138,7 +144,7 @@ describe('the table that bypasses foreign DNAT', () => {
 
   it('is reconsidered when the VIPs change and the chains do not', () => {
     const chains = [podman];
-    const bypass = new NatBypass({ listBaseChains: () => chains, commit: () => {} });
+    const bypass = new NatBypass({ listBaseChains: () => chains, countSetEdits: () => 0, commit: () => {} });
     assert.deepEqual(bypass.apply(emptyPacketRules, 'nft'), []);
     assert.deepEqual(bypass.apply({ ...emptyPacketRules, vips }, 'nft'), ['inet netavark']);
   });

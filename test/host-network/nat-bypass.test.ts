@@ -30,7 +30,11 @@ for (const [scenario, chain, backend, left] of table) {
   it(scenario, () => {
     const chains = [{ ...published, ...chain }];
     let commits = 0;
-    const bypass = new NatBypass({ listBaseChains: () => chains, commit: () => void commits++ });
+    const bypass = new NatBypass({
+      listBaseChains: () => chains,
+      countSetEdits: () => 0,
+      commit: () => void commits++,
+    });
     for (let check = 0; check < 3; check++) assert.deepEqual(bypass.apply(rules, backend), left);
     assert.equal(commits, left.length);
   });

@@ -9,30 +9,37 @@ export const bypassTable = 'lvs-operator';
 /** The lowest priority that the kernel accepts for a chain of type nat. */
 export const bypassPriority = -199;
 
+/** What the chains of our table depend on. The VIPs are in sets. */
 export interface Bypass {
   readonly family: IpFamily;
-  readonly vips: readonly IpAddress[];
-  /** The ports of further VIPs, which leave their other ports to the host. */
-  readonly ports: readonly PortSpan[];
+  /** Whether some VIPs leave their other ports to the host. */
+  readonly hasPorts: boolean;
   /** The interfaces on which clients arrive; undefined for all. */
   readonly uplinks: readonly string[] | undefined;
 }
 
 // include/uapi/linux/netfilter/nf_tables.h. Attributes appear by their numbers in that file.
-const messages = { NEWTABLE: 0, DELTABLE: 2, NEWCHAIN: 3, NEWRULE: 6, NEWSET: 9, NEWSETELEM: 12 } as const;
+const messages = {
+  NEWTABLE: 0,
+  DELTABLE: 2,
+  NEWCHAIN: 3,
+  NEWRULE: 6,
+  NEWSET: 9,
+  NEWSETELEM: 12,
+  DELSETELEM: 14,
+} as const;
 const NLM_F_CREATE = 0x400;
 const NLM_F_APPEND = 0x800;
 const NF_INET_PRE_ROUTING = 0;
 const NF_INET_LOCAL_OUT = 3;
-const NFT_SET_CONSTANT = 2;
 const NFT_REG_1 = 1;
+/** The first four bytes of NFT_REG_1. */
+const NFT_REG32_00 = 8;
 const NFT_META_MARK = 3;
 const NFT_META_IIFNAME = 6;
 const NFT_META_L4PROTO = 16;
 const NFT_CMP_EQ = 0;
 const NFT_CMP_NEQ = 1;
-const NFT_CMP_LTE = 3;
-const NFT_CMP_GTE = 5;
 const NFT_PAYLOAD_NETWORK_HEADER = 1;
 const NFT_PAYLOAD_TRANSPORT_HEADER = 2;
 const NFT_FIB_RESULT_ADDRTYPE = 3;
@@ -47,8 +54,52 @@ const families = {
 } as const;
 const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
 /** An attribute holds at most 64 KiB. */
-const elementsPerMessage = 2000;
-const vipSet = 'vips';
+const elementsPerMessage = 1500;
+/** nft gives each part of a key's type six bits. These are `inet_proto` and `inet_service`. */
+const withPortType = (addressType: number): number => (addressType << 12) | (12 << 6) | 13;
+const blockSize = 256;
+
+export interface SetElement {
+  readonly set: 'vips' | 'ports' | 'blocks';
+  readonly key: Uint8Array;
+}
+
+export function vipElement(vip: IpAddress): SetElement {
+  return { set: 'vips', key: ipToBytes(vip) };
+}
+
+/** Covers a range with whole blocks and single ports, because keys of several parts have ranges only from Linux 5.6. */
+export function portElements({ vip, protocol, port, endPort }: PortSpan): readonly SetElement[] {
+  const elements: SetElement[] = [];
+  // Each part is padded to four bytes.
+  const prefix = [...ipToBytes(vip), protocolNumbers[protocol], 0, 0, 0];
+  for (let next = port; next <= endPort;) {
+    const isBlock = next % blockSize === 0 && next + blockSize - 1 <= endPort;
+    elements.push({
+      set: isBlock ? 'blocks' : 'ports',
+      key: Uint8Array.of(...prefix, next >> 8, next, 0, 0),
+    });
+    next += isBlock ? blockSize : 1;
+  }
+  return elements;
+}
+
+export function encodeElements(
+  family: IpFamily,
+  message: 'NEWSETELEM' | 'DELSETELEM',
+  elements: readonly SetElement[],
+): readonly NetlinkRequest[] {
+  return [...Map.groupBy(elements, ({ set }) => set)].flatMap(([set, ofSet]) =>
+    inParts(ofSet, elementsPerMessage).map((part) =>
+      request(family, message, { 2: set, 3: part.map(({ key }): Attribute => [1, numbered(data(key))]) }),
+    ),
+  );
+}
+
+/** The chains of `encodeBypass`, each with its number of rules. */
+export function outlineBypass({ hasPorts, uplinks }: Bypass): readonly string[] {
+  return [`clients ${(uplinks?.length ?? 1) * (hasPorts ? 3 : 1)}`, 'probes 1'];
+}
 
 type Value = number | string | Uint8Array | readonly Attribute[];
 type Attribute = readonly [type: number, value: Value];
@@ -59,17 +110,14 @@ export function encodeRemoval(family: IpFamily): readonly NetlinkRequest[] {
 }
 
 /**
- * Creates our table. Its rules translate the destination to itself, which changes no packet. But the kernel makes one
- * decision for each connection, and skips all later nat chains of every table (nf_nat_core.c, nf_nat_inet_fn).
+ * Creates our table with empty sets. Its rules translate the destination to itself, which changes no packet. But the
+ * kernel makes one decision for each connection, and skips all later nat chains of every table (nf_nat_inet_fn).
  */
-export function encodeBypass(
-  { family, vips, ports, uplinks }: Bypass,
-  chain: string,
-): readonly NetlinkRequest[] {
+export function encodeBypass({ family, hasPorts, uplinks }: Bypass): readonly NetlinkRequest[] {
   const { protocol, keyType, offset, length } = families[family];
   const destination = expression('payload', NFT_REG_1, NFT_PAYLOAD_NETWORK_HEADER, offset, length);
   const keep = [destination, expression('nat', NFT_NAT_DNAT, protocol, NFT_REG_1)];
-  const targets = [[expression('lookup', vipSet, NFT_REG_1)], ...ports.map(matchPorts)];
+  const targets = [[expression('lookup', 'vips', NFT_REG_1)], ...(hasPorts ? matchPorts(length) : [])];
   const isHeld = [
     expression('fib', NFT_REG_1, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
     compare(NFT_CMP_EQ, hostOrder(RTN_LOCAL)),
@@ -89,14 +137,13 @@ export function encodeBypass(
   ];
   return [
     request(family, 'NEWTABLE'),
-    // No program can edit a constant set that a rule uses. The last attribute is an ID that the kernel insists on.
-    request(family, 'NEWSET', { 2: vipSet, 3: NFT_SET_CONSTANT, 4: keyType, 5: length, 10: 1 }),
-    ...inParts(vips, elementsPerMessage).map((part) => {
-      const elements = part.map((vip): Attribute => [1, numbered(data(ipToBytes(vip)))]);
-      return request(family, 'NEWSETELEM', { 2: vipSet, 3: elements });
-    }),
+    // The last attribute is an ID that the kernel insists on.
+    request(family, 'NEWSET', { 2: 'vips', 4: keyType, 5: length, 10: 1 }),
+    ...(hasPorts ? ['ports', 'blocks'] : []).map((set, index) =>
+      request(family, 'NEWSET', { 2: set, 4: withPortType(keyType), 5: length + 8, 10: 2 + index }),
+    ),
     ...natChain(
-      chain,
+      'clients',
       NF_INET_PRE_ROUTING,
       arrivals.flatMap((arrival) =>
         targets.map((target) => [...arrival, destination, ...target, ...isHeld, ...keep]),
@@ -115,7 +162,7 @@ function request(
   return {
     ...nftablesRequest(`NFT_MSG_${name}`, messages[name]),
     // For deletions, these bits mean something else.
-    flags: name === 'DELTABLE' ? 0 : NLM_F_CREATE | NLM_F_APPEND,
+    flags: name.startsWith('DEL') ? 0 : NLM_F_CREATE | NLM_F_APPEND,
     encode: (writer) => {
       writer.raw(Uint8Array.of(families[family].protocol, 0, 0, 0));
       const attributes = Object.entries({ 1: bypassTable, ...rest });
@@ -163,15 +210,25 @@ function matchInterface(operator: number, name: string): readonly Attribute[] {
   return [expression('meta', NFT_REG_1, NFT_META_IIFNAME), compare(operator, bytes)];
 }
 
-/** Expects the destination address in the register. */
-function matchPorts({ vip, protocol, port, endPort }: PortSpan): readonly Attribute[] {
+/** Looks up the port, and its block. Both expect the destination address in the first registers. */
+function matchPorts(addressLength: number): readonly (readonly Attribute[])[] {
+  const protocol = NFT_REG32_00 + addressLength / 4;
+  const port = protocol + 1;
+  const load = [
+    expression('meta', protocol, NFT_META_L4PROTO),
+    expression('payload', port, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2),
+  ];
+  const toBlock = expression(
+    'bitwise',
+    port,
+    port,
+    2,
+    data(Uint8Array.of(0xff, 0)),
+    data(Uint8Array.of(0, 0)),
+  );
   return [
-    compare(NFT_CMP_EQ, ipToBytes(vip)),
-    expression('meta', NFT_REG_1, NFT_META_L4PROTO),
-    compare(NFT_CMP_EQ, Uint8Array.of(protocolNumbers[protocol])),
-    expression('payload', NFT_REG_1, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2),
-    compare(NFT_CMP_GTE, Uint8Array.of(port >> 8, port)),
-    compare(NFT_CMP_LTE, Uint8Array.of(endPort >> 8, endPort)),
+    [...load, expression('lookup', 'ports', NFT_REG_1)],
+    [...load, toBlock, expression('lookup', 'blocks', NFT_REG_1)],
   ];
 }
 

@@ -1,13 +1,32 @@
-import { createHash } from 'node:crypto';
-import { ipFamily, type IpFamily } from '../../base/index.ts';
-import { emptyPacketRules, normalizePacketRules } from '../rules/packet-rules.ts';
+import { ipFamily, isEqualJson, type IpAddress, type IpFamily } from '../../base/index.ts';
+import { emptyPacketRules, indexRules, listChangedAddresses, rulesOfVip } from '../rules/packet-rules.ts';
 import type { PacketRules } from '../types.ts';
 import { ipFamilies } from './iptables-commands.ts';
-import { bypassPriority, bypassTable, encodeBypass, encodeRemoval, type Bypass } from './nat-bypass-codec.ts';
+import {
+  bypassPriority,
+  bypassTable,
+  encodeBypass,
+  encodeElements,
+  encodeRemoval,
+  outlineBypass,
+  portElements,
+  vipElement,
+  type Bypass,
+  type SetElement,
+} from './nat-bypass-codec.ts';
 import { listTables, type BaseChain, type NftablesClient } from './nftables-client.ts';
 import type { NetfilterBackend } from './rule-change-probe.ts';
 
 const familyNames = { IPv4: 'ip', IPv6: 'ip6' } as const;
+
+type Nftables = Pick<NftablesClient, 'listBaseChains' | 'countSetEdits' | 'commit'>;
+
+/** Our table of one family after our last commit. A new process knows none, and replaces it in one transaction. */
+interface Written {
+  readonly bypass: Bypass;
+  readonly rules: PacketRules;
+  readonly setEdits: number;
+}
 
 /**
  * Keeps DNAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
@@ -15,12 +34,13 @@ const familyNames = { IPv4: 'ip', IPv6: 'ip6' } as const;
  * comes before them all. It exists only beside such a table, because it would otherwise enable conntrack.
  */
 export class NatBypass {
-  readonly #nftables: Pick<NftablesClient, 'listBaseChains' | 'commit'>;
+  readonly #nftables: Nftables;
+  readonly #written = new Map<IpFamily, Written>();
   #last:
     | { readonly rules: PacketRules; readonly chains: readonly BaseChain[]; readonly left: readonly string[] }
     | undefined;
 
-  constructor(nftables: Pick<NftablesClient, 'listBaseChains' | 'commit'>) {
+  constructor(nftables: Nftables) {
     this.#nftables = nftables;
   }
 
@@ -31,7 +51,10 @@ export class NatBypass {
    */
   apply(rules: PacketRules, backend: NetfilterBackend): readonly string[] {
     const chains = this.#nftables.listBaseChains();
-    if (this.#last?.rules === rules && this.#last.chains === chains) return this.#last.left;
+    const isUnedited = [...this.#written].every(
+      ([family, { setEdits }]) => setEdits === this.#countSetEdits(family),
+    );
+    if (isUnedited && this.#last?.rules === rules && this.#last.chains === chains) return this.#last.left;
     const foreign = chains.filter(
       (chain) =>
         chain.canTranslate &&
@@ -43,10 +66,15 @@ export class NatBypass {
       ipFamilies.flatMap((family) => {
         const rivals = foreign.filter((chain) => [familyNames[family], 'inet'].includes(chain.family));
         const bypass = rivals.length === 0 ? undefined : computeBypass(rules, family);
-        const isInPlace = this.#write(family, bypass);
-        return bypass === undefined
-          ? []
-          : rivals.filter(({ priority }) => !isInPlace || priority <= bypassPriority);
+        if (bypass === undefined) {
+          this.#written.delete(family);
+          if (!this.#hasChains(family, [])) this.#nftables.commit(encodeRemoval(family));
+          return [];
+        }
+        const isInPlace = this.#edit(bypass, rules) || this.#replace(bypass, rules);
+        if (isInPlace) this.#written.set(family, { bypass, rules, setEdits: this.#countSetEdits(family) });
+        else this.#written.delete(family);
+        return rivals.filter(({ priority }) => !isInPlace || priority <= bypassPriority);
       }),
     );
     this.#last = { rules, chains, left };
@@ -57,26 +85,51 @@ export class NatBypass {
     this.apply(emptyPacketRules, 'nft');
   }
 
-  /** @returns whether the kernel has the table as desired */
-  #write(family: IpFamily, bypass: Bypass | undefined): boolean {
-    // The name holds a digest of the contents, so that the list of chains shows whether they are up to date.
-    const name = `clients-${createHash('sha256')
-      .update(JSON.stringify(bypass ?? null))
-      .digest('hex')
-      .slice(0, 12)}`;
-    const desired =
-      bypass === undefined
-        ? []
-        : [`${name} ${(bypass.uplinks?.length ?? 1) * (1 + bypass.ports.length)}`, 'probes 1'];
-    const isInPlace = (): boolean =>
-      this.#nftables
-        .listBaseChains()
-        .filter((chain) => chain.table === bypassTable && chain.family === familyNames[family])
-        .map((chain) => `${chain.name} ${chain.ruleCount}`)
-        .join() === desired.join();
-    if (isInPlace()) return true;
-    this.#nftables.commit([...encodeRemoval(family), ...(bypass ? encodeBypass(bypass, name) : [])]);
-    return isInPlace();
+  /** Writes the elements of the VIPs that have changed. @returns whether that was enough */
+  #edit(bypass: Bypass, rules: PacketRules): boolean {
+    const { family } = bypass;
+    const last = this.#written.get(family);
+    if (last === undefined || !isEqualJson(last.bypass, bypass)) return false;
+    const vips = listChangedAddresses(last.rules, rules).filter((vip) => ipFamily(vip) === family);
+    const [before, after] = [listElements(last.rules, vips), listElements(rules, vips)];
+    const [removed, added] = [without(before, after), without(after, before)];
+    if (last.setEdits !== this.#countSetEdits(family)) return false;
+    const edits = removed.length + added.length;
+    if (edits > 0)
+      this.#nftables.commit([
+        ...encodeElements(family, 'DELSETELEM', removed),
+        ...encodeElements(family, 'NEWSETELEM', added),
+      ]);
+    return (
+      this.#hasChains(family, outlineBypass(bypass)) && this.#countSetEdits(family) === last.setEdits + edits
+    );
+  }
+
+  /** @returns whether the kernel has accepted the table */
+  #replace(bypass: Bypass, rules: PacketRules): boolean {
+    const { family } = bypass;
+    const vips = indexRules(rules).normal.vips.filter((vip) => ipFamily(vip) === family);
+    const setEdits = this.#countSetEdits(family);
+    this.#nftables.commit([
+      ...encodeRemoval(family),
+      ...encodeBypass(bypass),
+      ...encodeElements(family, 'NEWSETELEM', listElements(rules, vips)),
+    ]);
+    return this.#hasChains(family, outlineBypass(bypass)) && this.#countSetEdits(family) > setEdits;
+  }
+
+  #hasChains(family: IpFamily, outline: readonly string[]): boolean {
+    const ours = this.#nftables
+      .listBaseChains()
+      .filter((chain) => chain.table === bypassTable && chain.family === familyNames[family]);
+    return isEqualJson(
+      ours.map(({ name, ruleCount }) => `${name} ${ruleCount}`),
+      outline,
+    );
+  }
+
+  #countSetEdits(family: IpFamily): number {
+    return this.#nftables.countSetEdits(familyNames[family], bypassTable);
   }
 }
 
@@ -85,22 +138,28 @@ function isOfIptables({ family, table, name }: BaseChain): boolean {
 }
 
 /** Addresses that other programs use too keep their DNAT, as in `renderEvasion`. */
+function listElements(rules: PacketRules, addresses: readonly IpAddress[]): readonly SetElement[] {
+  return addresses.flatMap((address) => {
+    const { vips, claims, sharedVips, openVips } = rulesOfVip(rules, address);
+    if (sharedVips.length > 0) return [];
+    return openVips.length > 0 ? claims.flatMap(portElements) : vips.map(vipElement);
+  });
+}
+
+function without(elements: readonly SetElement[], others: readonly SetElement[]): readonly SetElement[] {
+  const format = ({ set, key }: SetElement): string => `${set} ${key.join()}`;
+  const excluded = new Set(others.map(format));
+  return elements.filter((element) => !excluded.has(format(element)));
+}
+
 function computeBypass(rules: PacketRules, family: IpFamily): Bypass | undefined {
-  const {
-    vips: all,
-    claims,
-    sharedVips = [],
-    openVips = [],
-    acceptIn = [],
-    uplinks = [],
-  } = normalizePacketRules(rules);
-  const vips = all.filter(
-    (vip) => ipFamily(vip) === family && !sharedVips.includes(vip) && !openVips.includes(vip),
-  );
-  const ports = claims.filter(({ vip }) => ipFamily(vip) === family && openVips.includes(vip));
+  const { host, traits } = indexRules(rules);
+  if (!traits.has(`${family} evading`)) return undefined;
   // Beside kube-proxy, the packets of local pods are left to it.
-  const hasProxy = acceptIn.includes(`${family} PREROUTING`);
-  return vips.length + ports.length === 0
-    ? undefined
-    : { family, vips, ports, uplinks: hasProxy ? uplinks : undefined };
+  const hasProxy = host.acceptIn?.includes(`${family} PREROUTING`) === true;
+  return {
+    family,
+    hasPorts: traits.has(`${family} openVips`),
+    uplinks: hasProxy ? (host.uplinks ?? []) : undefined,
+  };
 }

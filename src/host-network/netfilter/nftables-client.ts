@@ -10,6 +10,7 @@ import {
 } from '../../netlink/index.ts';
 import {
   ChangeLog,
+  decodeSetEdit,
   familyNames,
   formatChainName,
   NFGENMSG_LENGTH,
@@ -87,6 +88,8 @@ export class NftablesClient {
   /** Undefined until the first dump. Notifications then keep it current, because a dump has every chain of kube-proxy. */
   #baseChains: Map<string, BaseChain> | undefined;
   readonly #staleChains = new Map<string, ChainName>();
+  /** Has only the tables that were asked for. */
+  readonly #setEdits = new Map<string, number>();
   #isOverrun = false;
   #searches = 0;
   #chains: readonly BaseChain[] = [];
@@ -125,6 +128,13 @@ export class NftablesClient {
       sorted.map(([, chain]) => chain),
     );
     return this.#chains;
+  }
+
+  /** Counts the set elements that any program has added or deleted since the first call. Lost events count too. */
+  countSetEdits(family: string, table: string): number {
+    const count = this.#setEdits.get(`${family} ${table}`) ?? 0;
+    this.#setEdits.set(`${family} ${table}`, count);
+    return count + this.#searches;
   }
 
   hasChain(chain: ChainName): boolean {
@@ -189,6 +199,9 @@ export class NftablesClient {
     let events = 0;
     const note = (message: MessageReader): void => {
       events++;
+      const table = decodeSetEdit(message) ?? '';
+      const edits = this.#setEdits.get(table);
+      if (edits !== undefined) this.#setEdits.set(table, edits + 1);
       const chain = this.#log.add(message);
       if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
         this.#staleChains.set(chain.key, chain);

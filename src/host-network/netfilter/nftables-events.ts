@@ -1,12 +1,14 @@
 import type { MessageReader } from '../../netlink/index.ts';
 
-// include/uapi/linux/netfilter/nf_tables.h. The table is the first attribute of both chains and rules.
+// include/uapi/linux/netfilter/nf_tables.h. The table is the first attribute of chains, rules and elements.
 const NFT_MSG_NEWCHAIN = 3;
 const NFT_MSG_NEWRULE = 6;
 const NFT_MSG_NEWGEN = 15;
 /** NFT_MSG_NEWCHAIN, DELCHAIN and DESTROYCHAIN, and the same three for rules. */
 const chainMessages: ReadonlySet<number> = new Set([3, 5, 27]);
 const ruleMessages: ReadonlySet<number> = new Set([6, 8, 28]);
+/** NFT_MSG_NEWSETELEM, DELSETELEM and DESTROYSETELEM. A notification has one element. */
+const elementMessages: ReadonlySet<number> = new Set([12, 14, 30]);
 const NFTA_TABLE = 1;
 const NFTA_RULE_CHAIN = 2;
 const NFTA_CHAIN_NAME = 3;
@@ -34,6 +36,14 @@ export interface ChainChange extends ChainName {
   addedRules: number;
   /** Whether it was created or renamed, or its policy was set. */
   isNew: boolean;
+}
+
+/** Returns the table in which a notification shows a changed set element, such as `ip kube-proxy`. */
+export function decodeSetEdit(message: MessageReader): string | undefined {
+  if (!elementMessages.has(message.type & 0xff)) return undefined;
+  for (const attributes = message.attributes(NFGENMSG_LENGTH, 'nf_tables event'); attributes.next();)
+    if (attributes.type === NFTA_TABLE) return `${familyNames[message.u8(0)]} ${attributes.string('table')}`;
+  return undefined;
 }
 
 /** More changed chains than this count as lost, which also limits the memory of a log that nobody takes. */
