@@ -26,7 +26,13 @@ export type { VirtualRoutingSpec } from './director/virtual-routing.ts';
 export type { BgpPeerResource, BgpPeerSpec } from './bgp-peer/bgp-peer.ts';
 export { nearestWord } from './schema/nearest-word.ts';
 export { formatObjectRef, objectRefOf, parseObjectRef, type ObjectRef } from './schema/object-ref.ts';
-export { formatFieldPath, type FieldError, type FieldPath, type FieldProblem } from './schema/problem.ts';
+export {
+  formatFieldPath,
+  formatProblemAt,
+  type FieldError,
+  type FieldPath,
+  type FieldProblem,
+} from './schema/problem.ts';
 export {
   maxAddresses,
   clientFaults,

@@ -58,7 +58,12 @@ export function checkRules<Spec>(
 
 /** Creates a problem with a message that begins with the field path. */
 export function problem(path: FieldPath, message: string, reason: string): FieldProblem {
-  return { path, message: `${path.length === 0 ? 'the object' : formatFieldPath(path)} ${message}`, reason };
+  return {
+    path,
+    message: `${path.length === 0 ? 'the object' : formatFieldPath(path)} ${message}`,
+    complaint: message,
+    reason,
+  };
 }
 
 function problemsOfIssue(issue: z.core.$ZodIssue, input: unknown): readonly FieldProblem[] {

@@ -8,6 +8,8 @@ export type FieldPath = readonly (string | number)[];
 export interface FieldProblem extends Problem {
   /** The offending field, which may also be a missing or an unknown one. */
   readonly path: FieldPath;
+  /** The message without the path, if it begins with that. */
+  readonly complaint?: string;
   /** Set if the field has a text, and needs a `boolean` or a `number` instead. */
   readonly expected?: string;
 }
@@ -21,6 +23,11 @@ export function formatFieldPath(path: FieldPath): string {
     else text += `[${JSON.stringify(step)}]`;
   }
   return text;
+}
+
+/** Formats the message for a user who knows the field by another name. */
+export function formatProblemAt(field: string, { complaint, message }: FieldProblem): string {
+  return complaint === undefined ? `${field}: ${message}` : `${field} ${complaint}`;
 }
 
 /**

@@ -1,6 +1,6 @@
 import {
   apiVersion,
-  formatFieldPath,
+  formatProblemAt,
   hasFixedShares,
   parseResource,
   type FieldPath,
@@ -207,17 +207,13 @@ function serviceRefOf(
 }
 
 /** Rewrites a VirtualService problem to name the Gateway's field, since the user does not write the VirtualService. */
-function toGatewayProblem(
-  { path, message, reason }: FieldProblem,
-  gateway: GatewayRecord,
-  policy: AppliedPolicy,
-): Problem {
-  const written = formatFieldPath(path);
+function toGatewayProblem(problem: FieldProblem, gateway: GatewayRecord, policy: AppliedPolicy): Problem {
+  const { path, reason } = problem;
   const ofPolicy = fieldOfPolicy(path, policy, fieldsOfAnnotations(gateway, 'Gateway'));
   const field = ofPolicy ?? fieldOfGateway(path);
   return {
     reason: ofPolicy === undefined ? reason : 'InvalidParameters',
-    message: message.startsWith(written) ? field + message.slice(written.length) : `${field}: ${message}`,
+    message: formatProblemAt(field, problem),
   };
 }
 

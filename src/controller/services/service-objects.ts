@@ -1,7 +1,7 @@
 import {
   apiGroup,
   apiVersion,
-  formatFieldPath,
+  formatProblemAt,
   parseResource,
   type FieldPath,
   type FieldProblem,
@@ -213,16 +213,12 @@ function addressProblems(service: ServiceRecord): Problem[] {
 }
 
 /** Rewrites a problem to name the Service's field, since the user does not write the VirtualService. */
-function toServiceProblem(
-  { path, message, reason }: FieldProblem,
-  service: ServiceRecord,
-  policy: AppliedPolicy,
-): Problem {
+function toServiceProblem(problem: FieldProblem, service: ServiceRecord, policy: AppliedPolicy): Problem {
+  const { path, reason } = problem;
   const field = fieldOfPolicy(path, policy, virtualServiceSpec(service)) ?? fieldOfService(path, service);
-  const written = formatFieldPath(path);
   return {
     reason,
-    message: message.startsWith(written) ? field + message.slice(written.length) : `${field}: ${message}`,
+    message: formatProblemAt(field, problem),
   };
 }
 

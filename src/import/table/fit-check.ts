@@ -1,5 +1,6 @@
 import {
   apiVersion,
+  formatProblemAt,
   formatFieldPath,
   healthCheckTypes,
   parseResource,
@@ -130,7 +131,10 @@ function parseCheck(check: Check): {
       errors: [],
     };
   return {
-    errors: parsed.problems.map(({ path, message }) => ({ path, message: message.replace(/^spec\./, '') })),
+    errors: parsed.problems.map((problem) => ({
+      path: problem.path,
+      message: formatProblemAt(formatFieldPath(problem.path.slice(1)), problem),
+    })),
   };
 }
 
