@@ -41,7 +41,7 @@ export async function programByHand({ network, server, vips }: Site, method: Met
   await director.check('iptables-legacy -t nat -A POSTROUTING -m ipvs --ipvs -j MASQUERADE'.split(' '));
 }
 
-/** The director is frozen afterwards, so that it takes no CPU from the measurement. */
+/** The director keeps running with its defaults, so packets also pass the socket that samples connections. */
 export async function programByDirector(
   { network, server, vips }: Site,
   method: Method,
@@ -72,7 +72,6 @@ export async function programByDirector(
   const director = new LabDirector(network.director, { 'all.yaml': objects.join('\n---\n') });
   director.program = product;
   await director.start();
-  if (director.pid !== undefined) process.kill(director.pid, 'SIGSTOP');
 }
 
 /** Runs a shell command in the host's own /sys/class/net. */
