@@ -25,6 +25,8 @@ export interface Libc {
   setsockopt(fd: number, level: number, option: number, value: Uint8Array, length: number): number;
   /** `length` is a 4-byte in/out integer in host order, as in C. */
   getsockopt(fd: number, level: number, option: number, value: Uint8Array, length: Uint8Array): number;
+  /** Runs on a thread of the pool, which is safe because a socket keeps its namespace. It sets no `errno()`. */
+  getsockoptInBackground(...call: Parameters<Libc['getsockopt']>): Promise<number>;
   /** SO_ATTACH_FILTER, which replaces an earlier filter. @param program an array of struct sock_filter */
   attachFilter(fd: number, program: Uint8Array): number;
   /** mmap(2) for reading and writing. Touching `memory` after `unmap` crashes the process. */
@@ -89,6 +91,9 @@ function bindLibc(): Libc {
       path: string,
       flags: number,
     ) => number;
+    const getsockopt = library.func(
+      'int getsockopt(int fd, int level, int option, void *value, void *length)',
+    );
     let attach: ((...values: readonly unknown[]) => unknown) | undefined;
     return {
       socket: library.func('int socket(int domain, int type, int protocol)') as Libc['socket'],
@@ -102,9 +107,11 @@ function bindLibc(): Libc {
       setsockopt: library.func(
         'int setsockopt(int fd, int level, int option, void *value, unsigned int length)',
       ) as Libc['setsockopt'],
-      getsockopt: library.func(
-        'int getsockopt(int fd, int level, int option, void *value, void *length)',
-      ) as Libc['getsockopt'],
+      getsockopt,
+      getsockoptInBackground: (...call) =>
+        new Promise((resolve) => {
+          getsockopt.async(...call, (error: unknown, result: number) => resolve(error ? -1 : result));
+        }),
       attachFilter: (fd, filter) => {
         // struct sock_fprog holds a pointer, which a buffer cannot express.
         attach ??= library.func('setsockopt', 'int', [

@@ -148,6 +148,7 @@ for (const count of [200, 1000]) {
     const branch = (): string => /LVS-GUARD-\d+/.exec(commit('filter', '-S LVS-GUARD'))[0];
     for (const [what, edit] of [
       ['a flushed chain', () => commit('filter', `-F ${branch()}`)],
+      ['an edit that keeps the size', () => commit('filter', '-R LVS-REPLY 1 -j DROP')],
       ['a surplus chain', () => commit('filter', '-N LVS-GUARD-99')],
       ['a deleted jump', () => commit('filter', '-D INPUT -j LVS-GUARD')],
       ['a renamed chain', () => commit('filter', '-E LVS-REPLY RENAMED')],

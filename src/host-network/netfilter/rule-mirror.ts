@@ -117,10 +117,11 @@ export class RuleMirror {
   async checkFully(): Promise<void> {
     if (this.#hasEvents && this.isLarge) return this.#options.commands.runInBackground(this.#findRenamed());
     if (this.#reading !== undefined) return;
-    const exact = this.#readExact();
+    const { backend, probe } = this.#options;
+    const exact = backend === 'legacy' && this.isLarge ? await probe.hashLegacyTables() : this.#readExact();
     if (exact !== undefined && exact === this.#exact) return;
     this.#stale = 'All';
-    await this.#readInBackground(exact);
+    if (this.#reading === undefined) await this.#readInBackground(exact);
   }
 
   /**
