@@ -117,6 +117,7 @@ for (const count of [200, 1000]) {
 
     it('a new VIP is not read back', async () => {
       await expectCost(() => netfilter.write((rules = rulesOnNode(range(count)))), { read: 0, written: 70 });
+      assert.equal(cost.read, 0);
       assert.ok(isInForce());
     });
 
