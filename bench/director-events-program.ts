@@ -13,7 +13,7 @@ function cpuMs(): number {
   return (user + system) / 1000;
 }
 
-/** Prints the medians of the whole time, and of the longest turn of the event loop. */
+/** Prints the median of the whole time, and the longest turn of the event loop in any round. */
 async function measure(
   name: string,
   rounds: number,
@@ -37,10 +37,8 @@ async function measure(
     totals.push(cpuMs() - startMs);
     pauses.push(pauseMs);
   }
-  const [total, pause] = [totals, pauses].map((list) =>
-    list.toSorted((a, b) => a - b)[rounds >> 1]?.toFixed(1),
-  );
-  console.log(`${name}: ${total}, longest pause ${pause}`);
+  const total = totals.toSorted((a, b) => a - b)[rounds >> 1]?.toFixed(1);
+  console.log(`${name}: ${total}, longest pause ${Math.max(...pauses).toFixed(1)}`);
 }
 
 const addressAppears = (): void => {};

@@ -5,13 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { runInLab, type LabHost } from '../test/lab/host.ts';
 import { ProductProcess } from './product-process.ts';
 
-export const proxyModes = ['iptables', 'ipvs'] as const;
+const startWithinMinutes = 6;
 
 export interface ProxySetup {
   readonly program: string;
-  readonly mode: (typeof proxyModes)[number];
-  /** Where Debian's ipset is unpacked, which the mode `ipvs` needs. */
-  readonly ipsetRoot?: string;
+  readonly mode: 'iptables' | 'ipvs';
+  /** For the mode `ipvs`: where Debian's ipset is unpacked, and the input for `ipset restore`. */
+  readonly ipset?: { readonly root: string; readonly saved: string };
 }
 
 interface ProxyOptions extends ProxySetup {
@@ -26,7 +26,7 @@ interface ProxyOptions extends ProxySetup {
 export async function startKubeProxy({
   program,
   mode,
-  ipsetRoot = '',
+  ipset,
   node,
   kubeconfig,
   host,
@@ -48,21 +48,26 @@ export async function startKubeProxy({
       ? []
       : [`--kubeconfig=${kubeconfig}`, '--kube-api-content-type=application/json']),
   ];
+  const ipsetRoot = ipset?.root ?? '';
   const env = {
     PATH: `${legacy}:${ipsetRoot}/sbin:${ipsetRoot}/usr/sbin:${process.env['PATH']}`,
     LD_LIBRARY_PATH: `${ipsetRoot}/usr/lib/x86_64-linux-gnu`,
     // It is linked without the C library, which the lab's preloaded library needs.
     LD_PRELOAD: '',
   };
+  if (ipset !== undefined) execFileSync('ipset', ['-exist', 'restore'], { env, input: ipset.saved });
   const proxy = ProductProcess.watch(
     host?.spawn([program, ...flags], { env }) ?? spawn(program, flags, { env: { ...process.env, ...env } }),
   );
   const scrape = ['curl', '--silent', '--noproxy', '*', 'http://127.0.0.1:10249/metrics'];
-  for (const endMs = performance.now() + 30 * 60_000; performance.now() < endMs; await sleep(1000)) {
+  const endMs = performance.now() + startWithinMinutes * 60_000;
+  // Each curl takes the lab's only CPU from kube-proxy.
+  for (let waitMs = 1000; performance.now() < endMs; await sleep((waitMs *= 1.05))) {
     proxy.checkAlive();
     const { stdout } = await (host?.run(scrape) ?? runInLab(scrape));
     if (/^kubeproxy_sync_proxy_rules_last_timestamp_seconds\S*IPv4\S* [1-9]/m.test(stdout)) return proxy;
-    if (/^kubeproxy_sync_proxy_rules_iptables_restore_failures_total\S*IPv4\S* [1-9]/m.test(stdout)) break;
+    if (/^kubeproxy_sync_proxy_rules_iptables_restore_failures_total\S*IPv4\S* [1-9]/m.test(stdout))
+      throw new Error(`kube-proxy cannot write its rules:\n${proxy.log}`);
   }
-  throw new Error(`kube-proxy has not written its rules:\n${proxy.log}`);
+  throw new Error(`kube-proxy needs more than ${startWithinMinutes} minutes to start:\n${proxy.log}`);
 }

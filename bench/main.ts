@@ -230,7 +230,11 @@ async function measureOnRealServer(
   if (isScale) ensureHostPackages(console.error, { slirp4netns: 'connects the lab to the API server' });
   const product = path.resolve(values.product ?? (await buildProduct()).file);
   const result = isScale
-    ? await benchmarkScale({ product, kubeProxy: findKubeProxy(values) }, services, console.error)
+    ? await benchmarkScale(
+        { product, kubeProxy: findKubeProxy(values) },
+        [services / 10, services],
+        console.error,
+      )
     : await benchmarkBurst(product, services, console.error);
   return { ...result, environment: { kernel: os.release(), node: process.version, load } };
 }

@@ -14,6 +14,8 @@ export interface Comparison {
   readonly title: string;
   readonly of: string;
   readonly to: string;
+  /** For measurements that did not take turns: each sample is divided by the median of `to`. */
+  readonly isUnpaired?: boolean;
   readonly aim?: Aim;
 }
 
@@ -92,7 +94,10 @@ function describeAim(aim: Aim, summary: Summary): string {
 
 function ratiosOf(comparison: Comparison, report: Report): number[] {
   const samplesOf = (id: string) => report.measurements.find((m) => m.id === id)?.samples ?? [];
-  return pairwiseRatios(samplesOf(comparison.of), samplesOf(comparison.to));
+  const [of, to] = [samplesOf(comparison.of), samplesOf(comparison.to)];
+  return comparison.isUnpaired === true
+    ? of.map((one) => one / summarize(to).median)
+    : pairwiseRatios(of, to);
 }
 
 function formatNumber(value: number): string {

@@ -1,4 +1,4 @@
-/** Runs in the lab: starts a director, and answers the questions of `lab-director.ts`. Its argument is `DirectorSetup`. */
+/** Runs in the lab: answers the questions of `lab-director.ts`. Its argument is `DirectorSetup`. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -18,7 +18,7 @@ import { directorAddress, directorNode, targetPort } from './workload.ts';
 
 /** The loopback address of the host, as slirp4netns shows it. */
 const host = '10.0.2.2';
-const { product, proxy, access, questionPort } = JSON.parse(process.argv[2] ?? '') as DirectorSetup;
+const { access, questionPort } = JSON.parse(process.argv[2] ?? '') as DirectorSetup;
 
 execFileSync('ip', ['-batch', '-'], {
   input: `address add ${directorAddress}/24 dev vec0\nlink set vec0 up\n`,
@@ -30,22 +30,22 @@ writeFileSync(`${account}/ca.crt`, access.ca);
 
 Object.assign(process.env, { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: access.port });
 
-async function start(): Promise<ProductProcess> {
-  const kubeProxy = proxy && (await startKubeProxy({ ...proxy, node: directorNode }));
-  if (product === undefined) return kubeProxy ?? assert.fail('There is nothing to measure.');
-  await kubeProxy?.stop();
-  const argv = [product, 'director', '--node-name', directorNode, '--state-dir', '/tmp/state'];
-  return ProductProcess.watch(spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'pipe'] }));
-}
-
-const director = await start();
+const changeWithinMs = 240_000;
 const questions = connect({ host, port: questionPort, noDelay: true });
 
-const probe =
-  product === undefined && proxy?.mode === 'iptables' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
+let running: ProductProcess | undefined;
+let probe: ReturnType<typeof openRuleChangeProbe> | undefined;
 const rulesPerEndpoint = 3;
 let rulesBefore = 0;
 let client: IpvsClient | undefined;
+
+async function start({ proxy, product = '' }: Question): Promise<ProductProcess> {
+  await running?.stop();
+  probe = proxy?.mode === 'iptables' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
+  if (proxy !== undefined) return startKubeProxy({ ...proxy, node: directorNode });
+  const argv = [product, 'director', '--node-name', directorNode, '--state-dir', '/tmp/state'];
+  return ProductProcess.watch(spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'pipe'] }));
+}
 
 /** Listing kube-proxy's rules would take longer than writing them, so their number has to tell. */
 function countRules(): number {
@@ -78,19 +78,22 @@ function isLocal(address: string): Promise<boolean> {
 }
 
 for await (const line of createInterface(questions)) {
-  const { awaited } = JSON.parse(line) as Question;
-  director.checkAlive();
+  const { awaited, ...programs } = JSON.parse(line) as Question;
+  if ((programs.proxy ?? programs.product) !== undefined) running = await start(programs);
+  assert.ok(running, 'There is nothing to measure.');
+  running.checkAlive();
   if (awaited !== undefined) {
     const { vip, rip } = awaited;
     const beganMs = performance.now();
     while (!(await isInKernel(awaited))) {
       const waitedMs = performance.now() - beganMs;
-      if (waitedMs > 240_000) throw new Error(`${rip} of ${vip} never changed:\n${director.log}`);
+      if (waitedMs > changeWithinMs)
+        throw new Error(`${rip} of ${vip} needs more than ${changeWithinMs} ms:\n${running.log}`);
       // Asking takes the lab's only CPU from the director.
       await sleep(Math.max(3, waitedMs / 20));
     }
   } else rulesBefore = countRules();
-  const usage: Usage = { cpuMs: director.cpuMs(), ...director.memory() };
+  const usage: Usage = { cpuMs: running.cpuMs(), ...running.memory() };
   questions.write(`${JSON.stringify(usage)}\n`);
 }
 process.exit(0);

@@ -14,15 +14,15 @@ import type { ProxySetup } from '../kube-proxy.ts';
 import { patiently, type PodAccess } from './real-cluster.ts';
 
 export interface DirectorSetup {
-  /** Without it, kube-proxy is measured instead. */
-  readonly product?: string;
-  /** Beside a director, it ends once it has written its rules, because the lab has one CPU. */
-  readonly proxy?: ProxySetup | undefined;
   readonly access: PodAccess;
   readonly questionPort: number;
 }
 
 export interface Question {
+  /** Starts kube-proxy. The answer comes once it has written its rules. */
+  readonly proxy?: ProxySetup;
+  /** Starts this bundle as a director. kube-proxy ends first and leaves its rules, because the lab has one CPU. */
+  readonly product?: string;
   /** The answer comes once the kernel has this real server with a weight, or without one. */
   readonly awaited?: {
     readonly vip: IpAddress;
@@ -43,9 +43,9 @@ export interface LabDirector {
   ask(question?: Question): Promise<Usage>;
 }
 
-/** Calls `body` as soon as the director's process exists, and ends the lab afterwards. */
+/** Calls `body` as soon as the lab has booted, and ends the lab afterwards. */
 export async function withLabDirector<T>(
-  setup: Omit<DirectorSetup, 'questionPort'>,
+  access: PodAccess,
   body: (director: LabDirector) => Promise<T>,
 ): Promise<T> {
   const program = await buildProduct({
@@ -64,8 +64,8 @@ export async function withLabDirector<T>(
     await until('slirp4netns listens', () => existsSync(slirpSocket), patiently);
     const questionPort = (server.address() as AddressInfo).port;
     const lab = bootLab(
-      { argv: [process.execPath, program.file, JSON.stringify({ ...setup, questionPort })] },
-      { slirpSocket, memoryMiB: 3072, longestSilenceMs: 60 * 60_000, signal: end.signal },
+      { argv: [process.execPath, program.file, JSON.stringify({ access, questionPort })] },
+      { slirpSocket, memoryMiB: 4096, longestSilenceMs: 60 * 60_000, signal: end.signal },
     );
     const failure = lab.then((result) => Promise.reject(new Error(`The lab ${describeLabResult(result)}.`)));
     const work = async (): Promise<T> => {

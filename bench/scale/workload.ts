@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto';
 import { parseIpAddress, type IpAddress } from '../../src/base/index.ts';
 
 export const podsPerService = 10;
-export const podChanges = 20;
 export const newServices = 7;
 /** Long enough for the statuses and reports that follow a change, which count as its cost. */
 export const pauseMs = 1500;
@@ -31,6 +30,11 @@ export function workloadOf(index: number): Workload {
     podNetwork: `10.${128 + high}.${low}.`,
     vip: parseIpAddress(`198.18.${high}.${low}`),
   };
+}
+
+/** The first pod of each goes away, and comes back. */
+export function changedWorkloads(size: number): readonly Workload[] {
+  return Array.from({ length: 6 }, (_, i) => workloadOf((i * 37) % size));
 }
 
 export function podAddress({ podNetwork }: Workload, pod: number): IpAddress {
