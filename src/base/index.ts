@@ -44,7 +44,7 @@ export {
   type IpFamily,
   type IpRange,
 } from './ip-address.ts';
-export { isCovered, isEqualJson, isRecord, keepIfEqual } from './json.ts';
+export { isCovered, isEqualJson, isRecord, keepEqualItems, keepIfEqual } from './json.ts';
 export type { LogKeys, Logger } from './logger.ts';
 export {
   defaultRemovalLimits,

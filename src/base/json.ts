@@ -31,6 +31,24 @@ export function keepIfEqual<T>(before: T | undefined, after: T): T {
   return before !== undefined && isEqualJson(before, after) ? before : after;
 }
 
+/** `keepIfEqual` for a list, and for each of its items. It is fast if both lists begin and end alike. */
+export function keepEqualItems<Item>(
+  before: readonly Item[],
+  after: readonly Item[],
+  keyOf: (item: Item) => unknown,
+): readonly Item[] {
+  const shortest = Math.min(before.length, after.length);
+  let [head, tail] = [0, 0];
+  while (head < shortest && isEqualJson(before[head], after[head])) head++;
+  if (head === before.length && head === after.length) return before;
+  while (head + tail < shortest && isEqualJson(before.at(-1 - tail), after.at(-1 - tail))) tail++;
+  const known = Map.groupBy(before.slice(head, before.length - tail), keyOf);
+  const middle = after
+    .slice(head, after.length - tail)
+    .map((item) => known.get(keyOf(item))?.find((old) => isEqualJson(old, item)) ?? item);
+  return before.slice(0, head).concat(middle, before.slice(before.length - tail));
+}
+
 function isEqualList(a: readonly unknown[], b: readonly unknown[]): boolean {
   if (a.length !== b.length) return false;
   for (let index = 0; index < a.length; index++)

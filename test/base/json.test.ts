@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { isCovered, isEqualJson, keepIfEqual } from '../../src/base/index.ts';
+import fc from 'fast-check';
+import { isCovered, isEqualJson, keepEqualItems, keepIfEqual } from '../../src/base/index.ts';
 
 describe('equality of JSON', () => {
   const table: [a: unknown, b: unknown, isEqual: boolean, isACoveredByB: boolean][] = [
@@ -35,4 +36,19 @@ describe('keepIfEqual', () => {
     assert.equal(keepIfEqual(before, after), after);
     assert.equal(keepIfEqual(undefined, after), after);
   });
+});
+
+it('a list that is read again keeps each item that it had, and itself if it is equal', () => {
+  const lists = fc.uniqueArray(fc.nat(5)).map((list) => list.map((value) => ({ value })));
+  fc.assert(
+    fc.property(lists, lists, (before, after) => {
+      const kept = keepEqualItems(before, after, ({ value }) => value % 2);
+      assert.deepEqual(kept, after);
+      for (const item of kept) assert.equal(item, before.find(({ value }) => value === item.value) ?? item);
+      assert.equal(
+        keepEqualItems(before, structuredClone(before), () => 0),
+        before,
+      );
+    }),
+  );
 });

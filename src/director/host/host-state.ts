@@ -59,12 +59,15 @@ export interface HostOptions {
   readonly isInCluster?: boolean | undefined;
   /** Fingerprint of /proc/net/ip_vs; undefined where the file cannot be read. */
   readonly readTableFingerprint: () => string | undefined;
+  /** The same, without blocking. @default a large table is read like a small one */
+  readonly readLargeFingerprint?: () => Promise<string | undefined>;
   /**
    * Reads the connection counts in /proc/net/ip_vs, keyed by `procServiceName`. Returns undefined if the file cannot be
    * read.
+   * @param mayBeOld whether the text of the last drift check will do
    * @default undefined
    */
-  readonly readConnections?: () => ReadonlyMap<string, ProcConnections> | undefined;
+  readonly readConnections?: (mayBeOld: boolean) => ReadonlyMap<string, ProcConnections> | undefined;
   /** @default none, which disables SYN flood detection */
   readonly connectionFiles?: ConnectionFiles;
 }

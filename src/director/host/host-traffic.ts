@@ -11,6 +11,8 @@ import type { HostOptions } from './host-state.ts';
 import type { KernelTable } from './kernel-table.ts';
 import { PassedConnections, type MovedPort } from './passed-connections.ts';
 
+type Age = 'Current' | 'Recent';
+
 /** Reads the kernel's traffic counters and connection counts. They never trigger a reconcile. */
 export class HostTraffic {
   readonly #options: HostOptions;
@@ -42,14 +44,17 @@ export class HostTraffic {
     return this.#options.link.listUnresolved();
   }
 
-  /** Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs. */
-  readConnections(): ReadonlyMap<string, ProcConnections> | undefined {
-    return this.#options.readConnections?.();
+  /**
+   * Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs.
+   * @param age with `Recent`, a large table has the counts of its last comparison with the kernel
+   */
+  readConnections(age: Age = 'Recent'): ReadonlyMap<string, ProcConnections> | undefined {
+    return this.#options.readConnections?.(age === 'Recent' && this.#table.isLarge);
   }
 
-  /** Counts the current connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
-  countConnections(keys: Iterable<string>): ProcConnections {
-    const counted = this.readConnections();
+  /** Counts the connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
+  countConnections(keys: Iterable<string>, age: Age = 'Current'): ProcConnections {
+    const counted = this.readConnections(age);
     if (counted === undefined) this.#table.refreshRealServers(keys);
     let active = 0;
     let inactive = 0;

@@ -1,5 +1,5 @@
 import { release } from 'node:os';
-import { isEqualJson, keepIfEqual, type IpAddress, type LvsError } from '../../base/index.ts';
+import { isEqualJson, keepEqualItems, keepIfEqual, type IpAddress, type LvsError } from '../../base/index.ts';
 import {
   endFailover,
   type Failover,
@@ -62,7 +62,7 @@ export class Host implements HostWriter {
 
   constructor(options: HostOptions) {
     this.#options = options;
-    this.#table = new KernelTable(options.client, options.readTableFingerprint);
+    this.#table = new KernelTable(options.client, options.readTableFingerprint, options.readLargeFingerprint);
     this.#tableChecks = new TableChecks(this.#table, options.configuration);
     this.traffic = new HostTraffic(options, this.#table);
     this.resets = new ResetFilter(options.link, this.#table);
@@ -150,6 +150,16 @@ export class Host implements HostWriter {
     if ((isFull || isDriftCheck) && this.#rules.observe(this.#isFirstCheck)) this.#version++;
     if (isFull && !this.#isFirstCheck) this.#rules.readInBackground();
     this.#isFirstCheck = false;
+  }
+
+  /** Like `observe`, but other work goes on while the kernel lists a large table. */
+  async observeInBackground(check: {
+    readonly isFull: boolean;
+    readonly isDriftCheck: boolean;
+  }): Promise<void> {
+    if (!this.#table.isTrusted || (check.isDriftCheck && this.#tableChecks.isReadingDue(check.isFull)))
+      await this.#table.withReading(() => this.observe(check));
+    else this.observe(check);
   }
 
   /** Completes `observe` for a large table, and updates the connection counts of these services. It yields meanwhile. */
@@ -315,14 +325,10 @@ export class Host implements HostWriter {
       this.#nodePaths.isPossible = true;
       this.#version++;
     }
-    if (!isEqualJson(addresses, this.#addresses)) {
-      // Unchanged addresses keep their identity, so that the plan skips them.
-      const known = Map.groupBy(this.#addresses, ({ ip }) => ip);
-      this.#addresses = addresses.map(
-        (address) => known.get(address.ip)?.find((old) => isEqualJson(old, address)) ?? address,
-      );
-      this.#version++;
-    }
+    // Unchanged addresses keep their identity, so that the plan skips them.
+    const kept = keepEqualItems(this.#addresses, addresses, ({ ip }) => ip);
+    if (kept !== this.#addresses) this.#version++;
+    this.#addresses = kept;
   }
 }
 

@@ -3,6 +3,7 @@ import {
   isEqualJson,
   isLvsError,
   listEdits,
+  summing,
   withEdits,
   type IpFamily,
   type LvsError,
@@ -42,6 +43,11 @@ import { hasOwnerFlag } from '../../plan/index.ts';
 export class KernelTable {
   readonly #client: IpvsClient;
   readonly #readFingerprint: () => string | undefined;
+  readonly #readInBackground: (() => Promise<string | undefined>) | undefined;
+  readonly #countServers = summing(({ realServers }: ObservedVirtualService) => realServers.size);
+  readonly #countOwn = { IPv4: summing(isOwnIn('IPv4')), IPv6: summing(isOwnIn('IPv6')) };
+  /** The fingerprint that `withReading` has read. */
+  #reading: string | undefined;
   #table: IpvsTable = new Map();
   #fingerprint: string | undefined;
   #isLoaded = false;
@@ -57,10 +63,38 @@ export class KernelTable {
   /**
    * @param readFingerprint returns the fingerprint of /proc/net/ip_vs, or undefined if the file cannot be read. In that
    * case, every check dumps the table.
+   * @param readInBackground the same for a large table
    */
-  constructor(client: IpvsClient, readFingerprint: () => string | undefined) {
+  constructor(
+    client: IpvsClient,
+    readFingerprint: () => string | undefined,
+    readInBackground?: () => Promise<string | undefined>,
+  ) {
     this.#client = client;
-    this.#readFingerprint = readFingerprint;
+    this.#readFingerprint = () => this.#reading ?? readFingerprint();
+    this.#readInBackground = readInBackground;
+  }
+
+  get servers(): number {
+    return this.#countServers(this.#table);
+  }
+
+  /** Whether reading /proc/net/ip_vs would stop the process for tens of milliseconds or more. */
+  get isLarge(): boolean {
+    return this.servers >= 20_000;
+  }
+
+  /**
+   * Runs work that needs the fingerprint. That of a large table is first read in the background, and no operation may
+   * be applied meanwhile.
+   */
+  async withReading<Result>(work: () => Result): Promise<Result> {
+    if (this.isLarge) this.#reading = await this.#readInBackground?.();
+    try {
+      return work();
+    } finally {
+      this.#reading = undefined;
+    }
   }
 
   get table(): IpvsTable {
@@ -83,12 +117,9 @@ export class KernelTable {
    * reconcile rereads the table. Deleting the last service of a family detaches IPVS from that family.
    */
   isServing(family: IpFamily): boolean {
-    for (const { key, config } of this.#table.values()) {
-      if (!hasOwnerFlag(config) || virtualServiceFamily(key) !== family) continue;
-      this.#isLoaded &&= this.#client.hasVirtualService(key);
-      return this.#isLoaded;
-    }
-    return true;
+    const own =
+      this.#countOwn[family](this.#table) > 0 ? [...this.#table.values()].find(isOwnIn(family)) : undefined;
+    return own === undefined || (this.#isLoaded &&= this.#client.hasVirtualService(own.key));
   }
 
   /** How often the whole table was read. */
@@ -251,7 +282,8 @@ export class KernelTable {
     const isPredictable = !operations.some((operation) => this.#isPersistent(operation));
     // The fingerprint that is read after these operations would hide changes made by other programs since the last
     // drift check, so it is also checked before them.
-    if (!isPredictable && this.#fingerprint !== this.#readFingerprint()) this.#isLoaded = false;
+    if (!isPredictable && this.#fingerprint !== (await this.withReading(this.#readFingerprint)))
+      this.#isLoaded = false;
     const outcomes = await this.#client.applyYielding(operations);
     const draft = new TableDraft(this.#table);
     let isCertain = true;
@@ -262,7 +294,7 @@ export class KernelTable {
     });
     this.#table = draft.finish();
     if (!isCertain) this.#isLoaded = false;
-    else if (!isPredictable) this.#fingerprint = this.#readFingerprint();
+    else if (!isPredictable) this.#fingerprint = await this.withReading(this.#readFingerprint);
     else if (this.#fingerprint !== undefined)
       this.#fingerprint = predictTableFingerprint(this.#fingerprint, draft.changes());
     return outcomes;
@@ -274,6 +306,10 @@ export class KernelTable {
     const desired = 'config' in operation && 'flags' in operation.config ? operation.config.flags : 0;
     return ((flags | desired) & serviceFlags.PERSISTENT) !== 0;
   }
+}
+
+function isOwnIn(family: IpFamily): (service: ObservedVirtualService) => boolean {
+  return ({ key, config }) => hasOwnerFlag(config) && virtualServiceFamily(key) === family;
 }
 
 /** An unchanged service keeps its identity when the table is read again, so that no later step visits it. */
@@ -297,6 +333,8 @@ const mostLoadedAtOnce = 1000;
 
 /** Counting yields to the event loop after this many real servers, which take a few milliseconds. */
 const mostCountedAtOnce = 256;
+
+const noConnections = { active: 0, inactive: 0, persistent: 0 };
 
 /** Applies operations to a table of immutable services: each changed service is copied once. */
 class TableDraft {
@@ -346,7 +384,7 @@ class TableDraft {
         entry.is?.realServers.set(realServerKey, {
           key: operation.realServer,
           config: operation.config,
-          connections: old?.connections ?? { active: 0, inactive: 0, persistent: 0 },
+          connections: old?.connections ?? noConnections,
           stats: undefined,
         });
         return;

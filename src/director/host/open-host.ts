@@ -63,8 +63,9 @@ export function openHost(options: OpenHostOptions): Host {
       logger,
       isInCluster: options.isInCluster,
       readTableFingerprint: () => procTable.readFingerprint(),
-      readConnections: () => {
-        const text = procTable.read();
+      readLargeFingerprint: () => procTable.readFingerprintInBackground(),
+      readConnections: (mayBeOld) => {
+        const text = mayBeOld ? procTable.last : procTable.read();
         return text === undefined ? undefined : readProcConnections(text);
       },
       connectionFiles: openConnectionFiles(),

@@ -1,4 +1,5 @@
 import { closeSync, openSync, readvSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { ipvsTableFingerprint } from '../../ipvs/index.ts';
 
 /**
@@ -26,9 +27,36 @@ export class ProcTableReader {
     this.#path = path;
   }
 
-  /** Returns the fingerprint. It is recomputed only if the text has changed, which it does not without traffic. */
+  /** The text of the last fingerprint, as a view that a later reading overwrites. */
+  get last(): Buffer | undefined {
+    return this.#fingerprint === undefined ? undefined : this.#last;
+  }
+
   readFingerprint(): string | undefined {
-    const text = this.read();
+    return this.#fingerprintOf(this.read());
+  }
+
+  /** Reads on the thread pool, because the kernel needs quadratic time to list a table. */
+  async readFingerprintInBackground(): Promise<string | undefined> {
+    let buffer = this.#buffer;
+    // `read` may be called meanwhile.
+    this.#buffer = Buffer.allocUnsafeSlow(pieceBytes);
+    let length = 0;
+    try {
+      await using file = await open(this.#path, 'r');
+      for (let count = -1; count !== 0; length += count) {
+        if (length === buffer.length) buffer = grow(buffer);
+        count = (await file.readv(listPieces(buffer, length))).bytesRead;
+      }
+    } catch {
+      return undefined;
+    }
+    this.#buffer = buffer;
+    return this.#fingerprintOf(buffer.subarray(0, length));
+  }
+
+  /** It is recomputed only if the text has changed, which it does not without traffic. */
+  #fingerprintOf(text: Buffer | undefined): string | undefined {
     if (text === undefined) return undefined;
     if (this.#fingerprint !== undefined && this.#last.equals(text)) return this.#fingerprint;
     this.#last = text;
@@ -48,7 +76,7 @@ export class ProcTableReader {
     try {
       let length = 0;
       for (;;) {
-        if (length === this.#buffer.length) this.#grow();
+        if (length === this.#buffer.length) this.#buffer = grow(this.#buffer);
         const count = readvSync(file, listPieces(this.#buffer, length));
         if (count === 0) return this.#buffer.subarray(0, length);
         length += count;
@@ -59,12 +87,12 @@ export class ProcTableReader {
       closeSync(file);
     }
   }
+}
 
-  #grow(): void {
-    const larger = Buffer.allocUnsafeSlow(this.#buffer.length * 2);
-    this.#buffer.copy(larger);
-    this.#buffer = larger;
-  }
+function grow(buffer: Buffer): Buffer<ArrayBuffer> {
+  const larger = Buffer.allocUnsafeSlow(buffer.length * 2);
+  buffer.copy(larger);
+  return larger;
 }
 
 /** Splits the rest of a buffer for readv(2). */

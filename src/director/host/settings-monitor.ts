@@ -1,5 +1,5 @@
 import type { DirectorConfiguration } from '../../api/index.ts';
-import type { Logger } from '../../base/index.ts';
+import { isSameInputs, type Logger } from '../../base/index.ts';
 import { warnOfSettings, type SettingFacts } from '../../failover/index.ts';
 import { nodePathAddress, nodePathDevices, type ObservedAddress } from '../../host-network/index.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
@@ -32,6 +32,7 @@ export class SettingsMonitor {
   readonly #configuration: DirectorConfiguration;
   readonly #logger: Logger;
   #problems: readonly ProblemStatus[] = [];
+  #facts = {};
 
   constructor(configuration: DirectorConfiguration, logger: Logger) {
     this.#configuration = configuration;
@@ -39,6 +40,8 @@ export class SettingsMonitor {
   }
 
   check(facts: SettingFacts): readonly ProblemStatus[] {
+    if (isSameInputs(this.#facts, facts)) return this.#problems;
+    this.#facts = facts;
     const known = new Set(this.#problems.map(({ message }) => message));
     this.#problems = [
       ...findSettingProblems(this.#configuration, facts),

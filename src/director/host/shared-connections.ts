@@ -34,7 +34,7 @@ export class SharedConnections {
       const names = [...this.#host.state.table].flatMap(([name, { key }]) =>
         hasOnlyVips(key, desired, (vip) => vips.has(vip) || isAnyDestination(vip)) ? [name] : [],
       );
-      const { active } = this.#host.traffic.countConnections(names);
+      const { active } = this.#host.traffic.countConnections(names, 'Recent');
       const last = this.#count ?? Number.NaN;
       if (!(Math.abs(active - last) <= newsShare * Math.max(active, last))) this.#count = active;
     }

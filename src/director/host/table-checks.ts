@@ -1,6 +1,4 @@
 import type { DirectorConfiguration } from '../../api/index.ts';
-import { summing } from '../../base/index.ts';
-import type { ObservedVirtualService } from '../../ipvs/index.ts';
 import type { KernelTable } from './kernel-table.ts';
 
 /** Comparing this many real servers each second, and all their fields in `sweepSeconds`, takes about 5 % of a core. */
@@ -11,8 +9,6 @@ const sweepSeconds = 30;
 function secondsBetweenReadings(scale: number): number {
   return Math.max(scale, Math.min(sweepSeconds, Math.ceil(scale ** 2 / 3)));
 }
-
-const countServers = summing(({ realServers }: ObservedVirtualService) => realServers.size);
 
 type Intervals = Pick<DirectorConfiguration, 'driftCheckSeconds' | 'fullCheckSeconds'>;
 
@@ -27,25 +23,34 @@ export class TableChecks {
     this.#intervals = intervals;
   }
 
+  /** Whether the next check is due to read /proc/net/ip_vs. */
+  isReadingDue(isFull: boolean): boolean {
+    const seconds = (this.#skipped + 1) * this.#intervals.driftCheckSeconds;
+    return this.#isSweepDue(isFull) || seconds >= secondsBetweenReadings(this.#scale);
+  }
+
   /** Runs one drift check. @returns whether the table may have changed */
   check(isFull: boolean): boolean {
     const table = this.#table;
     const { driftCheckSeconds, fullCheckSeconds } = this.#intervals;
-    const scale = Math.floor(countServers(table.table) / serversPerSecond);
-    const isLarge = scale > 1;
     let hasChanged = false;
-    if (isFull && !(isLarge && table.unswept > 0)) hasChanged = table.beginSweep();
-    else if (
-      ++this.#skipped * driftCheckSeconds >= secondsBetweenReadings(scale) ||
-      !this.#isStillServing()
-    ) {
+    if (this.#isSweepDue(isFull)) hasChanged = table.beginSweep();
+    else if (this.isReadingDue(isFull) || !this.#isStillServing()) {
       this.#skipped = 0;
       hasChanged = table.loadIfDrifted();
-    }
+    } else this.#skipped++;
     // A sweep ends before the next one is due.
-    const seconds = Math.max(fullCheckSeconds, isLarge ? scale * sweepSeconds : 0);
+    const seconds = Math.max(fullCheckSeconds, table.isLarge ? this.#scale * sweepSeconds : 0);
     const checks = Math.max(1, Math.floor(seconds / driftCheckSeconds) - 1);
     return (table.unswept > 0 && table.sweepPart(Math.ceil(table.table.size / checks))) || hasChanged;
+  }
+
+  get #scale(): number {
+    return Math.floor(this.#table.servers / serversPerSecond);
+  }
+
+  #isSweepDue(isFull: boolean): boolean {
+    return isFull && !(this.#table.isLarge && this.#table.unswept > 0);
   }
 
   /** A flush of the table must not wait for the next comparison. */

@@ -137,7 +137,7 @@ export class ReconcilePlanner {
       isComplete: view.isComplete,
     });
     if (sharing !== undefined) host.conflicts.followSharing(sharing, startMs);
-    host.observe(check);
+    await host.observeInBackground(check);
     const isCountDue = check.isDriftCheck || clock.wallMs() >= this.#countAtMs;
     await host.readRealServers(this.#drainCounts.take(ledger.drains, isCountDue));
     const nowMs = clock.wallMs();

@@ -1,4 +1,3 @@
-import { tryParseNumber } from '../../base/index.ts';
 import { headingLines } from './proc-table.ts';
 import type { ConnectionCounts } from '../types.ts';
 
@@ -16,12 +15,12 @@ export function readProcConnections(text: Uint8Array): ReadonlyMap<string, ProcC
   const sums = new Map<string, { active: number; inactive: number }>();
   let sum = { active: 0, inactive: 0 };
   for (const line of Buffer.from(text).toString('latin1').split('\n').slice(headingLines)) {
-    const columns = line.trim().split(/\s+/);
     if (line.startsWith(' ')) {
-      sum.active += tryParseNumber(columns.at(-2)) ?? 0;
-      sum.inactive += tryParseNumber(columns.at(-1)) ?? 0;
-    } else if (columns.length > 1) {
-      const name = `${columns[0]}${columns[1]}`;
+      const [, active = 0, inactive = 0] = / (\d+) +(\d+) *$/.exec(line) ?? [];
+      sum.active += Number(active);
+      sum.inactive += Number(inactive);
+    } else if (line.includes(' ')) {
+      const name = line.split(/ +/, 2).join('');
       sum = sums.get(name) ?? { active: 0, inactive: 0 };
       sums.set(name, sum);
     }

@@ -16,14 +16,18 @@ function open(servers: number, driftCheckSeconds = 1) {
       { key: { kind: 'address', vip: '192.0.2.1', port }, config: { flags: ownerFlag }, realServers },
     ]),
   );
-  const kernel = { table, fingerprints: 0, swept: 0 };
+  const kernel = { table, fingerprints: 0, inBackground: 0, swept: 0 };
   const client = {
     observeTable: () => table,
     observeServices: () => table,
     hasVirtualService: () => table.size > 0,
     observeRealServers: () => (kernel.swept++, realServers),
   };
-  const cache = new KernelTable(client as never, () => (kernel.fingerprints++, `${table.size}`));
+  const cache = new KernelTable(
+    client as never,
+    () => (kernel.fingerprints++, `${table.size}`),
+    () => (kernel.inBackground++, Promise.resolve(`${table.size}`)),
+  );
   cache.load();
   kernel.fingerprints = 0;
   return { kernel, cache, checks: new TableChecks(cache, { driftCheckSeconds, fullCheckSeconds: 30 }) };
@@ -44,6 +48,19 @@ describe('the checks of the table', () => {
       assert.equal(Math.ceil(kernel.swept / services), sweeps);
     });
   }
+
+  it('read a large table as often in the background, and never block for it', async () => {
+    const { kernel, cache, checks } = open(100_000);
+    for (let second = 0; second < 300; second++) {
+      if (second === 280) kernel.table.delete('7');
+      const isFull = second % 30 === 0;
+      if (checks.isReadingDue(isFull)) await cache.withReading(() => checks.check(isFull));
+      else checks.check(isFull);
+    }
+    assert.deepEqual([kernel.inBackground, kernel.fingerprints], [11, 0]);
+    assert.equal(await cache.withReading(() => cache.loadIfDrifted()), true);
+    assert.deepEqual([cache.table.size, kernel.fingerprints], [services - 1, 0]);
+  });
 
   it('find a flush of a large table at once, and one missing service within 30 seconds', () => {
     const { kernel, cache, checks } = open(100_000);
