@@ -119,7 +119,7 @@ export {
   type RepairLog,
   type WriterHints,
 } from './changes/conflicting-writer.ts';
-export { formatClaim, formatPlan } from './changes/format.ts';
+export { formatPlan } from './changes/format.ts';
 export {
   hasOwnerFlag,
   ownerFlag,

@@ -98,11 +98,13 @@ function listOwnAddresses(
   addresses: HostState['addresses'],
   { vips, gateways }: Pick<DesiredState, 'vips'> & { readonly gateways: readonly IpAddress[] },
 ): HostState['addresses'] {
-  const moving = new Set([...vips.map(({ vip }) => vip), ...gateways]);
-  return addresses.filter(
+  const unmarked = addresses.filter((address) => !isOwnAddress(address, false));
+  const fixed = new Set(unmarked.map(({ ip }) => ip));
+  for (const { vip } of vips) fixed.delete(vip);
+  return unmarked.filter(
     (address) =>
-      !isOwnAddress(address, false) &&
-      !moving.has(address.ip) &&
+      fixed.has(address.ip) &&
+      !gateways.includes(address.ip) &&
       !hostOnly.some((network) => isInCidr(address.ip, network)),
   );
 }

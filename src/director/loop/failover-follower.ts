@@ -115,7 +115,7 @@ export class FailoverFollower implements Follower {
     const knownConnections = this.#connections.check(vips, desired, nowMs);
     const state = found && { ...found, knownConnections };
     const before = this.#state;
-    if (describe(state) === describe(before)) return;
+    if (isEqualJson(describe(state), describe(before))) return;
     this.#state = state;
     if (state !== undefined) this.#log(before, state);
   }
@@ -160,11 +160,10 @@ function followDeadLinks(all: HostState['addresses'], { links }: Pick<HostState,
   return caches.memo(findDeadLinkIn, caches.keep(followDeadLinks, network, isEqualJson), {});
 }
 
-/** Serializes the parts of the state that users see, for comparison. */
-function describe(state: SharingState | undefined): string | undefined {
+/** Lists the parts of the state that users see, for comparison. */
+function describe(state: SharingState | undefined): readonly unknown[] | undefined {
   return (
-    state &&
-    JSON.stringify([
+    state && [
       state.groups,
       state.isAlone,
       state.hasSplitBrain,
@@ -179,6 +178,6 @@ function describe(state: SharingState | undefined): string | undefined {
       state.canServe,
       state.problem?.message,
       state.syncProblem?.message,
-    ])
+    ]
   );
 }

@@ -142,6 +142,8 @@ export class LastGoodStore {
 
   /** Formats each object once, since an object stays the same until it is edited. */
   #formatObject(resource: Resource, file: string): string {
+    // Slices are most of the file. They have no networks, so formatting them again costs less than keeping the text.
+    if (resource.kind === 'RealServerSlice') return JSON.stringify({ file, resource });
     const known = this.#texts.get(resource);
     if (known?.file === file) return known.text;
     const source = takeSource(resource);

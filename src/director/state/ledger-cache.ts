@@ -50,7 +50,9 @@ export class LedgerCache {
       services,
       vips: keepIfEqual(before.vips, plan.ownedVips),
       drains: keepIfEqual(before.drains, plan.drains),
-      allocations: keepIfEqual(before.allocations, plan.allocations),
+      // With other services, the ledger is written anyway.
+      allocations:
+        services === before.services ? keepIfEqual(before.allocations, plan.allocations) : plan.allocations,
       sysctlsBefore: keepIfEqual(before.sysctlsBefore, sysctlsBefore),
       hasPacketRules,
       maintenance,

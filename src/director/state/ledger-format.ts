@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { AddressHolder, VirtualAddressSpec } from '../../api/index.ts';
-import { isRecord, LvsError } from '../../base/index.ts';
+import { Caches, isRecord, isSameList, LvsError } from '../../base/index.ts';
 import type { VipBinding } from '../../host-network/pure.ts';
 import type { Allocations, DrainRecord } from '../../plan/index.ts';
 import { vipBindingSchema } from '../../restart/index.ts';
@@ -95,10 +95,36 @@ export function ledgerFormat(findNamedPool: NamedPoolFinder = () => undefined): 
   };
 }
 
-/** One JSON document: format version, checksum of the body's text, body. */
-export function encodeLedger(ledger: Ledger): string {
-  const body = JSON.stringify({ ...ledger, services: ledger.services.toSorted() });
+/**
+ * One JSON document: format version, checksum of the body's text, body.
+ * @param caches has the text of most address records, because a new Service waits for this
+ */
+export function encodeLedger(ledger: Ledger, caches = new Caches()): string {
+  const { addresses, marks } = ledger.allocations;
+  const records = `"addresses":{${encodeRecords(addresses, caches)}}`;
+  const rest = { ...ledger, services: ledger.services.toSorted(), allocations: { addresses: {}, marks } };
+  // Within a string, the quotes would be escaped.
+  const body = JSON.stringify(rest).replace('"addresses":{}', () => records);
   return `{"schemaVersion":${version},"checksum":"${checksumOf(body)}","body":${body}}\n`;
+}
+
+const recordsOfBlock = 128;
+
+function encodeRecords(addresses: Allocations['addresses'], caches: Caches): string {
+  const all = Object.keys(addresses);
+  const slot = caches.slot<readonly { ips: string[]; records: unknown[]; json: string }[]>(encodeRecords);
+  slot.last = Array.from({ length: Math.ceil(all.length / recordsOfBlock) }, (_, block) => {
+    const ips = all.slice(block * recordsOfBlock, (block + 1) * recordsOfBlock);
+    const records = ips.map((one) => addresses[one]);
+    const last = slot.last?.[block];
+    if (last !== undefined && isSameList(last.ips, ips) && isSameList(last.records, records)) return last;
+    return {
+      ips,
+      records,
+      json: ips.map((one, at) => `${JSON.stringify(one)}:${JSON.stringify(records[at])}`).join(),
+    };
+  });
+  return slot.last.map(({ json }) => json).join();
 }
 
 function checksumOf(body: string): string {

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { requestedAddresses } from '../../api/index.ts';
-import { LvsError } from '../../base/index.ts';
+import { Caches, LvsError } from '../../base/index.ts';
 import {
   ensureDirectory,
   errnoOf,
@@ -61,6 +61,7 @@ export function sameLedgerOr(before: Ledger, after: Ledger): Ledger {
  */
 export class LedgerStore {
   readonly #directory: string;
+  readonly #caches = new Caches();
   #lastWritten = '';
   /** The ledger that `#lastWritten` was made from. */
   #lastLedger: Ledger | undefined;
@@ -123,7 +124,7 @@ export class LedgerStore {
     this.#pending = undefined;
     this.#writesNow++;
     if (ledger === this.#lastLedger && !this.isMissing()) return;
-    const text = encodeLedger(ledger);
+    const text = encodeLedger(ledger, this.#caches);
     if (text !== this.#lastWritten || this.isMissing()) {
       writeFileAtomically(join(this.#directory, ledgerFile), text);
       this.#writes++;
@@ -177,7 +178,7 @@ export class LedgerStore {
 
   /** Replaces the file asynchronously, and gives up if a synchronous write comes first. */
   async #replace(ledger: Ledger, isOvertaken: () => boolean): Promise<void> {
-    const text = encodeLedger(ledger);
+    const text = encodeLedger(ledger, this.#caches);
     const path = join(this.#directory, ledgerFile);
     if (text === this.#lastWritten && !this.isMissing()) return;
     await writeFileAtomicallyAsync(path, text, {

@@ -115,8 +115,11 @@ function gatherOwnedParts(
     if (parts !== undefined) parts.problem ??= { reason: error.code, message: formatErrorForPeople(error) };
   }
   const cut = [...findCutAddresses(pass)];
+  const { problem, groups = [] } = pass.failover ?? {};
+  const unheld = new Set(problem && groups.flatMap(({ isOwner, vips }) => (isOwner ? [] : vips)));
   for (const parts of byOwner.values())
-    parts.problem ??= findNetworkProblem(parts, cut, pass) ?? findBgpProblem(parts.addresses, pass.bgp);
+    parts.problem ??=
+      findNetworkProblem(parts, cut, unheld, pass) ?? findBgpProblem(parts.addresses, pass.bgp);
   return byOwner;
 }
 
@@ -124,6 +127,7 @@ function gatherOwnedParts(
 function findNetworkProblem(
   { addresses, serving, deadLinks }: OwnedParts,
   cut: readonly (readonly [IpAddress, string])[],
+  unheld: ReadonlySet<IpAddress>,
   { failover }: ReconcileResult,
 ): OwnedParts['problem'] {
   const own = cut.filter(([vip]) => addresses.has(vip));
@@ -131,9 +135,7 @@ function findNetworkProblem(
   if (serving > 0 && deadLinks.length === serving)
     return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
   if (failover?.problem === undefined) return undefined;
-  const isUnheld = failover.groups.some(
-    ({ isOwner, vips }) => !isOwner && vips.some((vip) => addresses.has(vip)),
-  );
+  const isUnheld = [...addresses].some((vip) => unheld.has(vip));
   return isUnheld ? { reason: 'NoElection', message: formatErrorForPeople(failover.problem) } : undefined;
 }
 

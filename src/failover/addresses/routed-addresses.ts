@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ipBits, ipFamily, type IpAddress } from '../../base/index.ts';
+import { ipBits, ipFamily, isSameList, type IpAddress } from '../../base/index.ts';
 import { isOwnAddress, routedVipDevice, type Link, type VipBinding } from '../../host-network/index.ts';
 import { writeFileAtomically } from '../../runtime/index.ts';
 import type { RoutedMaster } from '../keepalived/keepalived-configuration.ts';
@@ -27,7 +27,7 @@ export class RoutedAddresses {
   readonly #link: RoutedLink;
   readonly #commands: RoutedMaster['commands'];
   readonly #lifetimeSeconds: number;
-  #written: string | undefined;
+  #written: readonly IpAddress[] | undefined;
   #renewed: string | undefined;
   #routes: readonly IpAddress[] = [];
   #renewedMs = Number.NEGATIVE_INFINITY;
@@ -81,8 +81,7 @@ export class RoutedAddresses {
   /** Writes the ip(8) batch files. Call it before keepalived starts or reloads, because it uses them at once. */
   writeCommands(vips: readonly IpAddress[]): void {
     const { keep, limit } = this.#commands;
-    const names = vips.join();
-    if (names === this.#written && existsSync(keep)) return;
+    if (isSameList(vips, this.#written) && existsSync(keep)) return;
     try {
       mkdirSync(dirname(keep), { recursive: true, mode: 0o700 });
       for (const [file, lifetime] of [
@@ -90,7 +89,7 @@ export class RoutedAddresses {
         [limit, String(this.#lifetimeSeconds)],
       ] as const)
         replaceFile(file, vips.map((vip) => formatCommand(vip, lifetime)).join(''));
-      this.#written = names;
+      this.#written = vips;
     } catch {
       // The next reconcile retries. The director itself needs none of these files.
     }

@@ -30,6 +30,7 @@ export class SharedVips implements VipLink {
   readonly #routed: Pick<RoutedAddresses, 'release'>;
   /** While an uplink is down, the director binds its VIPs to another device. keepalived keeps them on the uplink. */
   readonly #vips = new Map<IpAddress, { readonly binding: VipBinding; readonly uplink: string }>();
+  #all: readonly AddressOnDevice[] | undefined;
   /** The kernel sends no event for a VIP that another director holds. */
   #hasChanged = false;
   /** Whether keepalived's configuration still has VIPs that are no longer shared. */
@@ -52,9 +53,12 @@ export class SharedVips implements VipLink {
     return this.#vips.size;
   }
 
-  /** Each VIP, with the uplink on which keepalived puts it. */
+  /** Each VIP, with the uplink on which keepalived puts it. The list keeps its identity while unchanged. */
   get all(): readonly AddressOnDevice[] {
-    return [...this.#vips].map(([ip, { uplink }]) => ({ ip, device: uplink }));
+    return (this.#all ??= [...this.#vips.values()].map(({ binding, uplink }) => ({
+      ip: binding.vip,
+      device: uplink,
+    })));
   }
 
   has(vip: IpAddress): boolean {
@@ -131,6 +135,7 @@ export class SharedVips implements VipLink {
     for (const binding of shared) {
       const kept = binding.announce ? undefined : this.#vips.get(binding.vip);
       this.#vips.set(binding.vip, { binding, uplink: kept?.uplink ?? binding.device });
+      this.#all = undefined;
     }
     if (shared.size > 0) this.#releaseLeftOvers();
     return this.#commit(bindings, shared, others);
@@ -171,8 +176,10 @@ export class SharedVips implements VipLink {
   }
 
   #remove(vips: readonly IpAddress[]): void {
+    if (vips.length === 0) return;
     for (const vip of vips) this.#vips.delete(vip);
-    if (vips.length > 0) this.#hasSurplus = this.#hasChanged = true;
+    this.#all = undefined;
+    this.#hasSurplus = this.#hasChanged = true;
   }
 
   #isAloneAmong(directors: Sharing['directors']): boolean {

@@ -88,13 +88,15 @@ export class Candidacy {
   weigh(isMaster: boolean, covers: (vip: IpAddress) => boolean): number {
     const { services: all = [], isDrained = false, failingScripts = [] } = this.#facts ?? {};
     const isIncumbent = isMaster && this.hasContact;
-    const services = all.filter(({ vips }) => vips.some(covers));
+    const isCovered = ({ vips }: ServiceReach): boolean => vips.some(covers);
     const isLost = (service: ServiceReach): boolean =>
       isIncumbent ? this.#isLostForLong(service) : this.#losses.has(service.name);
     return computeWeight({
       standing: this.#standing(isIncumbent),
-      lost: services.filter((one) => isLost(one) || (!isIncumbent && this.#isUntested(one))).length,
-      isAllLost: services.length > 0 && services.every((one) => isLost(one) && !one.hasFallback),
+      lost: all.filter((one) => (isLost(one) || (!isIncumbent && this.#isUntested(one))) && isCovered(one))
+        .length,
+      isAllLost:
+        all.some(isCovered) && all.every((one) => (isLost(one) && !one.hasFallback) || !isCovered(one)),
       isDrained,
       failingScripts: failingScripts.filter(({ vip }) => vip === undefined || covers(vip)).length,
     });

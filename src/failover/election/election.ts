@@ -1,5 +1,5 @@
 import type { TrackedScriptSpec } from '../../api/index.ts';
-import { isAnyDestination, isEqualJson, type Clock, type IpAddress } from '../../base/index.ts';
+import { Caches, isAnyDestination, isEqualJson, type Clock, type IpAddress } from '../../base/index.ts';
 import type { Link, VipBinding } from '../../host-network/index.ts';
 import type { Peers } from '../../peers/index.ts';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
@@ -41,6 +41,8 @@ const probeMs = 4000;
 /** How often the master checks for other directors, which is expensive with thousands of neighbours. */
 const peerCheckMs = 15_000;
 
+const toIpSet = (addresses: readonly AddressOnDevice[]) => new Set(addresses.map(({ ip }) => ip));
+
 /** Sets this director's priorities, and reads from the host how the election stands. */
 export class Election {
   readonly #router: VrrpRouter;
@@ -49,6 +51,7 @@ export class Election {
   readonly #clock: Clock;
   readonly #candidacy: Candidacy;
   readonly #priorities: PriorityExchange;
+  readonly #caches = new Caches();
   #listeningSinceMs: number | undefined;
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
@@ -203,7 +206,7 @@ export class Election {
 
   /** Returns a test for whether a VIP depends on the instance. */
   #coverageOf({ addresses }: InstanceAddresses): (vip: IpAddress) => boolean {
-    const ips = new Set(addresses.map(({ ip }) => ip));
+    const ips = this.#caches.memo(toIpSet, addresses, {});
     // Gateway addresses without VIPs carry the responses of routed services.
     return addresses.some(({ ip }) => this.#vips.has(ip))
       ? (vip) => ips.has(vip) || isAnyDestination(vip)

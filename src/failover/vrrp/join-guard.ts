@@ -58,7 +58,8 @@ export class JoinGuard {
       if (!instances.some(({ virtualRouterId }) => virtualRouterId === id)) this.#waits.delete(id);
     return instances.map((instance) => {
       const { virtualRouterId, addresses } = instance;
-      const held = addresses.map(({ ip }) => ip).filter((ip) => this.#held.delete(ip));
+      const held =
+        this.#held.size === 0 ? [] : addresses.map(({ ip }) => ip).filter((ip) => this.#held.delete(ip));
       if (held.length > 0 && !this.isWaiting(virtualRouterId) && isJoining(instance)) {
         const misses = new Map(addresses.flatMap(({ ip }) => (gateways.includes(ip) ? [[ip, 0]] : [])));
         this.#waits.set(virtualRouterId, { misses, backupSinceMs: undefined, askedMs: undefined });

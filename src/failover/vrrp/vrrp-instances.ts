@@ -55,7 +55,9 @@ export function listHeld(
 
 /** Lists the addresses of all instances, or of the one with this VRID. */
 export function listAddresses(instances: readonly InstanceAddresses[], id?: number): AddressOnDevice[] {
-  return instances.flatMap((one) => (id === undefined || one.virtualRouterId === id ? one.addresses : []));
+  const lists = instances.map((one) => (id === undefined || one.virtualRouterId === id ? one.addresses : []));
+  // Unlike `flatMap`, this copies thousands of addresses as one block.
+  return ([] as AddressOnDevice[]).concat(...lists);
 }
 
 export function toBinding({ ip, device }: AddressOnDevice): VipBinding {

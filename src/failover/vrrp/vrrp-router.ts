@@ -1,4 +1,4 @@
-import { LvsError, type Clock } from '../../base/index.ts';
+import { isEqualJson, LvsError, type Clock } from '../../base/index.ts';
 import { findAdoptable, type Link, type VipBinding } from '../../host-network/index.ts';
 import { assignGatewayDevices } from '../keepalived/gateway-addresses.ts';
 import { Handover } from './handover.ts';
@@ -33,6 +33,17 @@ export interface RouterOptions {
   readonly clock: Clock;
 }
 
+/** Skips a pure function while its arguments equal those of the last call. */
+function rememberLast<Inputs extends readonly unknown[], Result>(
+  compute: (...inputs: Inputs) => Result,
+): (...inputs: Inputs) => Result {
+  let last: { readonly inputs: Inputs; readonly result: Result } | undefined;
+  return (...inputs) => {
+    const result = last !== undefined && isEqualJson(last.inputs, inputs) ? last.result : compute(...inputs);
+    return (last = { inputs, result }).result;
+  };
+}
+
 /** This director as a VRRP router. It keeps keepalived's configuration up to date, and starts from the last one. */
 export class VrrpRouter {
   readonly #options: RouterOptions;
@@ -40,6 +51,9 @@ export class VrrpRouter {
   readonly peers: VrrpPeers;
   readonly handover: Handover;
   readonly joining: JoinGuard;
+  /** Both are called each second, and handle every VIP. */
+  readonly #computeInstances = rememberLast(computeInstances);
+  readonly #format = rememberLast(formatKeepalivedConfiguration);
   policy: SharingPolicy;
   /** Whether this director has routed VIPs, or an earlier process had. */
   #hasRouted: boolean;
@@ -129,7 +143,12 @@ export class VrrpRouter {
     };
     const desired =
       hasVips || vrrpInterface.others.length > 0
-        ? computeInstances(policy, vrrpInterface, vips, assignGatewayDevices(configuration, facts, hasVips))
+        ? this.#computeInstances(
+            policy,
+            vrrpInterface,
+            vips,
+            assignGatewayDevices(configuration, facts, hasVips),
+          )
         : [];
     const adoptable = findAdoptable(host, configuration);
     if (adoptable.size > 0) {
@@ -147,9 +166,7 @@ export class VrrpRouter {
     const routedMaster = this.#hasRouted
       ? findRoutedMaster(configuration, vrrpInterface, directors, commandFiles)
       : undefined;
-    keepalived.ensure(
-      formatKeepalivedConfiguration(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster),
-    );
+    keepalived.ensure(this.#format(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster));
     this.#instances = { desired, configured };
   }
 }

@@ -98,11 +98,10 @@ export function recordAccepted(
         ports: portsOf(resource),
       };
       const others = record?.holders ?? [];
-      changed.set(ip, {
-        ...(record ?? (pool === undefined ? {} : { pool })),
-        holders:
-          last === undefined ? [...others, holder] : others.map((each) => (each === last ? holder : each)),
-      });
+      const holders = last === undefined ? others.concat(holder) : others.with(others.indexOf(last), holder);
+      // A spread would give each new record its own hidden class, which makes the ledger slow to serialize.
+      const created = pool === undefined ? { holders } : { pool, holders };
+      changed.set(ip, record === undefined ? created : { ...record, holders });
     }
   }
   const next = changed.size === 0 ? records : { ...records, ...Object.fromEntries(changed) };
@@ -128,12 +127,10 @@ function withoutFormer(records: AddressRecords, accepted: readonly AcceptedAddre
 }
 
 function portsOf({ spec }: VirtualServiceResource): AddressHolder['ports'] {
-  return spec.ports.map(({ name, protocol, port, endPort }) => ({
-    ...(name === undefined ? {} : { name }),
-    protocol,
-    port,
-    ...(endPort === undefined ? {} : { endPort }),
-  }));
+  return spec.ports.map(({ name, protocol, port, endPort }) => {
+    const single = name === undefined ? { protocol, port } : { name, protocol, port };
+    return endPort === undefined ? single : { ...single, endPort };
+  });
 }
 
 function isSamePorts(ports: AddressHolder['ports'], { spec }: VirtualServiceResource): boolean {

@@ -1,4 +1,4 @@
-import { inOrderOf, type Caches } from '../../base/index.ts';
+import { inOrderOf, listEdits, type Caches } from '../../base/index.ts';
 import { hasOwnerFlag, type IpvsTable, type ObservedVirtualService } from '../../ipvs/pure.ts';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
 import { isUpToDate } from './service-diff.ts';
@@ -42,4 +42,12 @@ function ifLeftover(desired: Desired, there: Observed): true | undefined {
 
 const ifOwned = (desired: Desired, there: Observed) => desired !== undefined || ifLeftover(desired, there);
 
-const sortKeys = (map: ReadonlyMap<string, unknown>): readonly string[] => [...map.keys()].toSorted();
+/** Starts from the last result, because a list that is nearly sorted takes linear time. */
+function sortKeys(map: ReadonlyMap<string, unknown>, _: object, caches: Caches): readonly string[] {
+  const slot = caches.slot<{ map: typeof map; keys: readonly string[] }>(sortKeys);
+  const edits = listEdits(slot.last?.map, map);
+  const added = edits.filter(({ was }) => was === undefined).map(({ key }) => key);
+  const { keys = [] } = slot.last ?? {};
+  const kept = added.length === edits.length ? keys : keys.filter((key) => map.has(key));
+  return (slot.last = { map, keys: kept.concat(added).toSorted() }).keys;
+}

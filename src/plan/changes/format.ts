@@ -1,5 +1,4 @@
 import { formatObjectRef } from '../../api/index.ts';
-import { formatCidr } from '../../base/index.ts';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
@@ -9,7 +8,7 @@ import {
   type ServiceFlag,
   type VirtualServiceConfig,
 } from '../../ipvs/pure.ts';
-import type { PacketRules, VipClaim } from '../../host-network/pure.ts';
+import type { PacketRules } from '../../host-network/pure.ts';
 import { hasOwnerFlag, type Change, type ChangePlan, type ChangeReason, type DrainRecord } from '../types.ts';
 
 /** Changes as `lvs-operator plan` prints them: `+` adds, `~` changes in place, `-` removes. */
@@ -109,11 +108,4 @@ function countRules({ vips, claims, sourceNat, mssClamps }: PacketRules): string
     `${mssClamps.length} MSS clamps`,
   ];
   return parts.join(', ');
-}
-
-/** `TCP 192.0.2.1:80-90 from 198.51.100.0/24 mark 0x40000001`, for explanations of a claim. */
-export function formatClaim({ vip, protocol, port, endPort, sourceRanges, mark }: VipClaim): string {
-  const ports = port === endPort ? `${port}` : `${port}-${endPort}`;
-  const from = sourceRanges.length === 0 ? '' : ` from ${sourceRanges.map(formatCidr).join(', ')}`;
-  return `${protocol} ${vip} port ${ports}${from}${mark === undefined ? '' : ` mark 0x${mark.toString(16)}`}`;
 }

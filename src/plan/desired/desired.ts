@@ -17,7 +17,7 @@ import type { VirtualServiceResource } from '../../api/index.ts';
 import { computeSysctlProfile, type SysctlProfile } from '../../host-network/pure.ts';
 import { collectRuleSources, joinRuleSources } from '../host/desired-rules.ts';
 import { computeNodePaths } from '../host/node-paths.ts';
-import { joinSysctlNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
+import { joinSysctlNeeds, listNeeds, type AllNeeds } from '../host/sysctl-needs.ts';
 import { limitServerEntries } from '../real-servers/entry-limit.ts';
 import {
   groupRealServers,
@@ -84,7 +84,7 @@ function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
     hasNodePaths: nodePaths !== undefined,
   };
   const ruleSources = collectRuleSources(accepted, ofRules, caches);
-  const sysctls = caches.memo(computeSysctls, caches.map(needsOf, served), { bindings, facts });
+  const sysctls = caches.memo(computeSysctls, caches.tally(needsOf, served), { bindings, facts });
   const rejections = [
     ...accepted.refusals,
     ...flatten(unmatched),
@@ -185,17 +185,17 @@ const isToNodes = ({ resource }: VirtualServiceDraft) => isDeliveredToNodes(reso
 const resourceOf = ({ resource }: VirtualServiceDraft) => resource;
 const servicesOf = ({ services }: ServedVirtualService) => services;
 const rulesOf = ({ packetRules }: ServedVirtualService) => packetRules;
-const needsOf = ({ needs }: ServedVirtualService) => needs;
+const needsOf = ({ needs }: ServedVirtualService) => listNeeds(needs);
 const rejectionsOf = ({ rejections }: ServedVirtualService) =>
   rejections.length === 0 ? undefined : rejections;
 const realServersOf = ({ served }: ServedVirtualService) =>
   served.map((one) => [objectKey(one.metadata), one] as const);
 
 function computeSysctls(
-  needs: ReadonlyMap<string, ForwardingNeeds>,
+  needs: AllNeeds,
   { bindings, facts }: Pick<AcceptedServices, 'bindings'> & Pick<PlanInput, 'facts'>,
 ): SysctlProfile {
-  return computeSysctlProfile(joinSysctlNeeds([...needs.values()], bindings, facts));
+  return computeSysctlProfile(joinSysctlNeeds(needs, bindings, facts));
 }
 
 function listAccepted(

@@ -66,8 +66,10 @@ function withVips(
   { marks }: Pick<Allocations, 'marks'>,
 ): readonly Reach[] {
   const vipsOfMark = vipsByMark(marks);
-  return [...services].map(([name, { entrance, isLost, hasFallback, intervalMs, detectionMs }]) => {
+  const list: Reach[] = [];
+  services.forEach(({ entrance, isLost, hasFallback, intervalMs, detectionMs }, name) => {
     const vips = typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance];
-    return { name, vips, isLost, hasFallback, intervalMs, detectionMs };
+    list.push({ name, vips, isLost, hasFallback, intervalMs, detectionMs });
   });
+  return list;
 }

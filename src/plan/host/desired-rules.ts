@@ -89,13 +89,14 @@ export function computePacketRulesPart(
   const isFilteredByProxy =
     metadata.annotations?.[ownerKindAnnotation] === 'Service' &&
     (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
+  // A list that has grown keeps room for 16 more items, and its copy does not.
   return {
     vips,
-    claims,
-    sourceNat,
+    claims: claims.slice(),
+    sourceNat: sourceNat.slice(),
     mixed,
     mssClamps,
-    tracked,
+    tracked: tracked.slice(),
     servedHere,
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };

@@ -53,32 +53,38 @@ export function computeForwardingNeeds(
   };
 }
 
+type Flag = Exclude<keyof ForwardingNeeds, 'hashedVips'>;
+
+/** Lists the flags that are set and the hashed VIPs, for a counted set. */
+export function listNeeds({ hashedVips, ...flags }: ForwardingNeeds): readonly (Flag | IpAddress)[] {
+  return [...(Object.keys(flags) as Flag[]).filter((name) => flags[name]), ...hashedVips];
+}
+
+export type AllNeeds = ReadonlyMap<Flag | IpAddress, unknown>;
+
 /** What all services together need from the host. */
 export function joinSysctlNeeds(
-  needs: readonly ForwardingNeeds[],
+  needs: AllNeeds,
   bindings: readonly VipBinding[],
   facts: DirectorFacts,
 ): SysctlNeeds {
-  const some = (name: Exclude<keyof ForwardingNeeds, 'hashedVips'>): boolean =>
-    needs.some((of) => of[name] === true);
-  const hashedVips = new Set(needs.flatMap((of) => of.hashedVips));
   return {
-    hasServices: some('hasServices'),
-    hasIpv4Nat: some('hasIpv4Nat'),
-    hasIpv6Nat: some('hasIpv6Nat'),
-    hasTunnel: some('hasTunnel'),
-    hasDirectRouting: some('hasDirectRouting'),
-    hasSourceNat: some('hasSourceNat'),
-    hasInterception: some('hasInterception'),
-    hasInterceptionTunnel: some('hasInterceptionTunnel'),
+    hasServices: needs.has('hasServices'),
+    hasIpv4Nat: needs.has('hasIpv4Nat'),
+    hasIpv6Nat: needs.has('hasIpv6Nat'),
+    hasTunnel: needs.has('hasTunnel'),
+    hasDirectRouting: needs.has('hasDirectRouting'),
+    hasSourceNat: needs.has('hasSourceNat'),
+    hasInterception: needs.has('hasInterception'),
+    hasInterceptionTunnel: needs.has('hasInterceptionTunnel'),
     filtersForwarding:
       facts.hasOtherFirewall === true ||
       facts.denyingChains?.some((chain) => chain.endsWith('FORWARD')) === true,
     isFlooded: facts.isFlooded === true,
     reservedPages: facts.reservedPages,
     synchronizesConnections: facts.synchronizesConnections === true,
-    hasSctpPaths: some('hasSctpPaths'),
-    hasRoutedHash: bindings.some(({ vip, device }) => device === routedVipDevice && hashedVips.has(vip)),
+    hasSctpPaths: needs.has('hasSctpPaths'),
+    hasRoutedHash: bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip)),
     hasRoutedIpv4Vips: bindings.some(
       ({ vip, device }) => device === routedVipDevice && ipFamily(vip) === 'IPv4',
     ),

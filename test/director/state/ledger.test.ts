@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { LvsError } from '../../../src/base/index.ts';
+import { Caches, LvsError } from '../../../src/base/index.ts';
 import { encodeLedger, ledgerFormat } from '../../../src/director/state/ledger-format.ts';
 import { LedgerStore, emptyLedger, type Ledger } from '../../../src/director/state/ledger.ts';
 import { decodeDocument } from '../../../src/runtime/index.ts';
@@ -162,4 +162,16 @@ describe('ledger store', () => {
         /--state-dir/.test(error.hint ?? ''),
     );
   });
+});
+
+it('the cached text of address records is that of JSON.stringify after each edit', () => {
+  const caches = new Caches();
+  const recordOf = (name: string) => ({ holders: [{ namespace: 'default', name, ports: [] }] });
+  const all = Array.from({ length: 300 }, (_, n) => [`2001:db8::${n}`, recordOf(`s${n}`)] as const);
+  const edited = all.with(200, ['2001:db8::200', recordOf('$&')]);
+  for (const entries of [[], all.slice(0, 256), all, edited, edited.slice(1), all.slice(0, 5), all]) {
+    const allocations = { addresses: Object.fromEntries(entries), marks: {} };
+    const ledger = { ...emptyLedger, services: ['"addresses":{}'], allocations };
+    assert.ok(encodeLedger(ledger, caches).endsWith(`"body":${JSON.stringify(ledger)}}\n`));
+  }
 });

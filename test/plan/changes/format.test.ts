@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { formatClaim, formatPlan } from '../../../src/plan/index.ts';
+import { formatPlan } from '../../../src/plan/index.ts';
 import { ModelDirector, realServer, virtualService } from '../world.ts';
 
 describe('a plan for people', () => {
@@ -47,11 +47,5 @@ describe('a plan for people', () => {
       lines.join('\n'),
     );
     assert.ok(lines.some((line) => line.startsWith('~ mark 0x40000001 IPv4 sh persistent 60s /32 fallback')));
-  });
-
-  it('explains a claim', () => {
-    const [claim] = director.desired?.packetRules.claims ?? [];
-    assert.ok(claim);
-    assert.equal(formatClaim(claim), 'TCP 192.0.2.10 port 80 from 198.51.100.0/24 mark 0x40000001');
   });
 });
