@@ -2,9 +2,11 @@
  * What events cost a director in a cluster, natively, on a kernel that costs nothing.
  * `node bench/director-events-program.ts SERVICES` prints milliseconds of CPU of the main thread. Each has ten pods.
  */
+import { sizeHeapFor } from '../src/cli/process/v8-flags.ts';
 import { LargeCluster } from '../test/director/loop/large-cluster.ts';
 import { addressPool } from '../test/plan/world.ts';
 
+sizeHeapFor('director');
 const services = Number(process.argv[2] ?? 1000);
 const cluster = new LargeCluster(services, { pods: 10, spec: {} });
 
@@ -52,4 +54,6 @@ await measure('status', 3, () => [() => cluster.status.flush()]);
 await measure('pool', 1, () => [() => cluster.put('addressPools', addressPool('more'))]);
 globalThis.gc?.();
 console.log(`heap: ${Math.round(process.memoryUsage().heapUsed / 1e6)} MB`);
+console.log(`peak memory: ${Math.round((process.resourceUsage().maxRSS * 1024) / 1e6)} MB`);
+await measure('flushed table', 1, () => [() => (cluster.foreignTable = new Map()), () => cluster.pass(1000)]);
 await cluster.close();
