@@ -14,7 +14,7 @@ import { serviceKey } from '../content.ts';
 import { startKubeProxy } from '../kube-proxy.ts';
 import { ProductProcess } from '../product-process.ts';
 import type { DirectorSetup, Question, Usage } from './lab-director.ts';
-import { directorAddress, directorNode, targetPort } from './workload.ts';
+import { directorAddress, directorNode, podsPerService, targetPort } from './workload.ts';
 
 /** The loopback address of the host, as slirp4netns shows it. */
 const host = '10.0.2.2';
@@ -35,7 +35,6 @@ const questions = connect({ host, port: questionPort, noDelay: true });
 
 let running: ProductProcess | undefined;
 let probe: ReturnType<typeof openRuleChangeProbe> | undefined;
-const rulesPerEndpoint = 3;
 let rulesBefore = 0;
 let client: IpvsClient | undefined;
 
@@ -53,13 +52,23 @@ function countRules(): number {
   return probe?.countLegacyRules() ?? 0;
 }
 
+/**
+ * A pod has five entries, and in a large cluster only one of them is removed at once. The empty chains that kube-proxy
+ * creates at other times have two. A new Service has a rule even before it has pods.
+ */
+function hasNewRules(isNew: boolean): boolean {
+  const added = countRules() - rulesBefore;
+  return isNew ? added >= 3 * podsPerService : added % 2 !== 0;
+}
+
 async function isInKernel({
   vip,
   rip,
   isServing,
   isBound,
+  isNew = false,
 }: NonNullable<Question['awaited']>): Promise<boolean> {
-  if (probe !== undefined) return (countRules() - rulesBefore) * (isServing ? 1 : -1) >= rulesPerEndpoint;
+  if (probe !== undefined) return hasNewRules(isNew);
   client ??= IpvsClient.open({ libc: loadLibc() });
   const server = client
     .observeRealServers(serviceKey(vip))

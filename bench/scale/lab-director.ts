@@ -28,6 +28,8 @@ export interface Question {
     readonly vip: IpAddress;
     readonly rip: IpAddress;
     readonly isServing: boolean;
+    /** Whether the whole Service is new. */
+    readonly isNew?: boolean;
     /** Also wait for the VIP, which a director binds after its iptables rules. */
     readonly isBound?: true;
   };

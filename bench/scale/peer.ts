@@ -33,17 +33,19 @@ export async function measurePeer(
 ): Promise<PeerFigures> {
   const proxy = setup.mode === 'ipvs' ? { ...setup, ipset: await prepareIpset(cluster) } : setup;
   const startMs = [await timeOf(() => lab.ask({ proxy }))];
+  const changed = changedWorkloads(size);
   const measure = async (workload: Workload, isServing: boolean, getService: () => unknown) => {
     await sleep(pauseMs);
     await lab.ask();
     return timeOf(async () => {
       const vip = parseIpAddress(String(valueAt(await getService(), '.spec.clusterIP')));
       await cluster.put([storedEndpointSlice(workload, isServing ? undefined : 0)]);
-      await lab.ask({ awaited: { vip, rip: podAddress(workload, 0), isServing } });
+      await lab.ask({
+        awaited: { vip, rip: podAddress(workload, 0), isServing, isNew: !changed.includes(workload) },
+      });
     });
   };
   const [podMs, serviceMs]: [number[], number[]] = [[], []];
-  const changed = changedWorkloads(size);
   try {
     for (const workload of withinBudget(changed)) {
       const service = await cluster.ask('GET', `${servicesOf(workload)}/${workload.name}`);

@@ -82,7 +82,7 @@ export class RealCluster {
     const pod = ['unshare', '--map-root-user', '--mount', 'sh', '-c', script, account];
     const controller = [process.execPath, product, 'controller', '--director-namespace=', '--listen=off'];
     // It has the priority of the API server. Without root, nice only warns.
-    const argv = ['--adjustment=-10', ...pod, ...controller];
+    const argv = ['--adjustment=-10', ...pod, 'setpriv', '--pdeathsig', 'TERM', ...controller];
     const env = {
       ...process.env,
       NODE_OPTIONS: process.env['LVS_CONTROLLER_NODE_OPTIONS'],
