@@ -54,8 +54,9 @@ export class QuietFile<State> {
 
   /** Writes a pending state now. */
   async flush(): Promise<void> {
-    await this.#writing;
+    // This comes first, or its timer could start another write during the wait.
     const state = this.#takePending();
+    await this.#writing;
     if (state === undefined) return;
     const { path, format, logger, failure } = this.#options;
     try {

@@ -1,11 +1,12 @@
 // It replaces the timers, so it runs alone in its process.
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuietFile } from '../../../src/director/state/quiet-file.ts';
+import { temporaryFolder } from '../../manifests/temporary-folder.ts';
 
 for (const [length, delayMs] of [
   [100, 1000],
@@ -42,3 +43,23 @@ for (const [length, delayMs] of [
     await file.flush();
     assert.deepEqual(written, [1, 3, 4]);
   });
+
+it('a flush also waits for a write that becomes due while it waits for another', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  using folder = temporaryFolder();
+  const target = `${folder.path}/state`;
+  const file = new QuietFile<string>({
+    path: target,
+    isSame: Object.is,
+    format: (state) => [state],
+    logger: { warn: assert.fail },
+    failure: 'not saved',
+  });
+  file.saveSoon('first');
+  context.mock.timers.tick(1000);
+  file.saveSoon('second');
+  const flushed = file.flush();
+  context.mock.timers.tick(1000);
+  await flushed;
+  assert.equal(readFileSync(target, 'utf8'), 'second');
+});
