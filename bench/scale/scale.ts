@@ -65,9 +65,10 @@ export async function benchmarkScale(
     await serveFirstService(bench);
     const copyOf = await copyFirstService(cluster);
     progress('the first Service is served');
-    let existing = 1;
     for (const size of sizes) {
-      for (; existing < size; existing += 50) {
+      // The smaller size has added as many Services as its time allowed.
+      const { items } = await cluster.ask('GET', `${crdBase}/virtualservices`);
+      for (let existing = items.length; existing < size; existing += 50) {
         const indexes = Array.from({ length: Math.min(50, size - existing) }, (_, i) => existing + i);
         await cluster.put([
           ...new Map(indexes.map(workloadOf).map(storedNamespace)),
@@ -76,8 +77,6 @@ export async function benchmarkScale(
       }
       progress(`${size} Services are stored`);
       await measureAt(size, bench);
-      // The time may not have sufficed for all new Services.
-      existing = (await cluster.ask('GET', `${crdBase}/virtualservices`)).items.length;
     }
     return { measurements, comparisons: compareFigures(measurements, sizes) };
   } finally {
