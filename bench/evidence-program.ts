@@ -12,7 +12,7 @@ import { RecordingLogger } from '../test/kube/objects.ts';
 import { layOutNetwork } from '../test/lab/network.ts';
 import { desire, realServer, virtualService } from '../test/plan/world.ts';
 import { BatchSocket, writePacket } from './connections/crowd.ts';
-import { summarize } from './statistics.ts';
+import { comparePackets } from './evidence-packets.ts';
 
 const [SYN, ACK, FIN] = [0x02, 0x10, 0x11];
 const services = Array.from({ length: 1000 }, (_, at) => at);
@@ -122,33 +122,12 @@ async function serve(perSecond: number, seconds: number, oldPackets = 0): Promis
   return (100 * (busyMs - beforeMs)) / (performance.now() - startMs);
 }
 
-/** Times the packets of open connections without a ring, and with one that has the filter of that load. */
-function comparePackets(): void {
-  const time = (): number => summarize(Array.from({ length: 15 }, (_, at) => send(100 * at, ACK))).median;
-  const rounds = Array.from({ length: 60 }, () => {
-    time();
-    const plain = time();
-    const ring = openRing();
-    ring.setFilter(filter);
-    const [, incoming = 0, both = 0] = [false, false, true].map(
-      (hasOutgoing) => (ring.setOutgoing(hasOutgoing), time()),
-    );
-    ring.close();
-    return { plain, incoming: 100 * (incoming / plain - 1), both: 100 * (both / plain - 1) };
-  });
-  const median = (name: keyof (typeof rounds)[number]): string =>
-    summarize(rounds.map((one) => one[name])).median.toFixed(1);
-  console.log(
-    `  a packet of ${median('plain')} µs: +${median('incoming')} %, and +${median('both')} % with outgoing packets`,
-  );
-}
-
 console.log(`Evidence from traffic, with ${table.size} services of 10 real servers:`);
 let watch = startWatch();
 for (; connections < 10_000; connections += 100) for (const flags of [SYN, ACK]) send(connections, flags);
 await serve(0, 6, 80_000);
 await watch.stop();
-comparePackets();
+console.log(`  ${comparePackets((at) => send(100 * at, ACK), openRing, filter)}`);
 watch = startWatch();
 for (const perSecond of [0, 100, 700, 3000]) {
   await serve(perSecond, 35);
