@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { open as openFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   formatErrorForPeople,
@@ -18,6 +18,7 @@ import {
 } from '../../ipvs/index.ts';
 import type { Connection, ConnectionQuery, Gap } from '../../overview/index.ts';
 import { ServiceIndex } from '../evidence/service-index.ts';
+import { listPieces } from '../host/proc-table-reader.ts';
 import type { WholeStatus } from '../status/status-reporter.ts';
 
 /** What a director knows about the services of its connections. */
@@ -27,6 +28,22 @@ interface Directory extends Pick<WholeStatus, 'ownerOf'> {
 }
 
 const waitMs = 100;
+const chunkBytes = 64 * 1024;
+
+/** A plain read returns one page, and would wait for the event loop after each. */
+async function* readTable(): AsyncIterable<string> {
+  const buffer = Buffer.allocUnsafe(chunkBytes);
+  const file = await openFile('/proc/net/ip_vs_conn');
+  try {
+    for (;;) {
+      const { bytesRead } = await file.readv(listPieces(buffer, 0));
+      if (bytesRead === 0) return;
+      yield buffer.toString('latin1', 0, bytesRead);
+    }
+  } finally {
+    await file.close();
+  }
+}
 
 /** Searches the connection table for a limited time. One search runs at once, so that it takes one thread at most. */
 export class ConnectionSearch {
@@ -34,10 +51,7 @@ export class ConnectionSearch {
   readonly #open: () => AsyncIterable<string>;
   #isBusy = false;
 
-  constructor(
-    clock: Pick<Clock, 'monotonicMs'>,
-    open = (): AsyncIterable<string> => createReadStream('/proc/net/ip_vs_conn', 'latin1'),
-  ) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, open = readTable) {
     this.#clock = clock;
     this.#open = open;
   }
