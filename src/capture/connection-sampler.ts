@@ -23,6 +23,8 @@ const adjustMs = 1000;
 const shortestPauseMs = 100;
 /** The pause is chosen so that this many frames wait, which leaves room for a burst. */
 const wantedFrames = 1500;
+/** The pause grows slowly, because a lull between two bursts would otherwise let the ring overflow. */
+const pauseGrowth = 1.25;
 const reopenMs = 30_000;
 /** An overload counts once it has recurred for this long, without a calm in which handshakes can be followed. */
 const overloadMs = 15_000;
@@ -39,6 +41,7 @@ export class ConnectionSampler {
     | { readonly scope: Scope; readonly compile: ReturnType<typeof prepareFilter>; selection?: string }
     | undefined;
   #overload = { firstMs: -Infinity, lastMs: -Infinity };
+  #pauseMs = adjustMs;
   #readMs = -Infinity;
   #adjustedMs = -Infinity;
 
@@ -79,11 +82,14 @@ export class ConnectionSampler {
     }
     if (lost > 0 || nowMs - this.#adjustedMs >= adjustMs) {
       const missedMs = lost > 0 ? ((nowMs - beforeMs) * lost) / (frames + lost) : 0;
-      this.#budget.adjust(Math.max(1, nowMs - this.#adjustedMs - missedMs) / 1000, interest.focus);
+      const focus = new Set([...interest.focus, ...this.#flows.repeats.choose(nowMs)]);
+      this.#budget.adjust(Math.max(1, nowMs - this.#adjustedMs - missedMs) / 1000, [...focus]);
       this.#adjustedMs = nowMs;
     }
     this.#apply(this.#ring, interest, nowMs);
-    return Math.max(shortestPauseMs, Math.min(adjustMs, ((nowMs - beforeMs) * wantedFrames) / (frames + 1)));
+    const fittingMs = ((nowMs - beforeMs) * wantedFrames) / (frames + 1);
+    this.#pauseMs = Math.max(shortestPauseMs, Math.min(adjustMs, fittingMs, pauseGrowth * this.#pauseMs));
+    return this.#pauseMs;
   }
 
   forget(flow: Flow): void {

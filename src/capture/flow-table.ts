@@ -1,5 +1,6 @@
 import type { IpAddress } from '../base/index.ts';
 import type { Frame } from './packet-ring.ts';
+import { leastRepeatMs, RepeatWatch } from './repeat-watch.ts';
 import { limitsOf, type SampleBudget } from './sample-budget.ts';
 import { endpointOf, lotOf, lots } from './sample-filter.ts';
 import { decodeAddress, decodeSegment, type Segment } from './segment.ts';
@@ -34,6 +35,8 @@ class FlowState {
   isSynRepeated = false;
   /** How far the server's reply has come. */
   reply: 'none' | 'refused' | 'arrived' | 'passed' = 'none';
+  /** Whether the refusal is an ICMP error. */
+  hasError = false;
   isEstablished = false;
   isResetByClient = false;
   /** Whether the server has closed first. */
@@ -64,8 +67,6 @@ class FlowState {
 /** A sampled connection. It keeps changing until it is forgotten. */
 export type Flow = Readonly<FlowState>;
 
-/** A packet is seen again on each stacked interface, much sooner than a client repeats it. */
-const leastRepeatMs = 200;
 /** What a server sends this long after its client has left is missed by nobody. */
 const lastResponseMs = 1000;
 const mostFlows = 50_000;
@@ -73,6 +74,7 @@ const mostFlows = 50_000;
 /** Follows connections through the packets that the filter has selected. */
 export class FlowTable {
   hasOutgoing = false;
+  readonly repeats = new RepeatWatch();
   readonly #budget: SampleBudget;
   readonly #isWanted: (flow: Flow) => boolean;
   readonly #flows = new Map<number, FlowState>();
@@ -99,6 +101,9 @@ export class FlowTable {
     const to = endpointOf(segment.destination, segment.destinationPort);
     const client = isOutgoing ? to : from;
     const endpoint = isOutgoing ? from : to;
+    const { endpoints, others } = this.#budget.selection;
+    if (flags === SYN && lotOf(client) >= others.control && !endpoints.has(endpoint))
+      return this.repeats.add(endpoint, client ^ segment.seq, atMs);
     this.#budget.count(endpoint, lotOf(client), (flags & (SYN | FIN | RST)) === 0 ? 'plain' : 'control');
     const flow = this.#flows.get(keyOf(client, endpoint));
     if (flags === SYN && flow?.clientSeq !== segment.seq) {
@@ -148,6 +153,7 @@ export class FlowTable {
     this.#budget.countForwarded();
     const flow = this.#handshakes.get(frame.isOutgoing ? seq : (ack - 1) | 0);
     if (flow?.reply !== 'none') return;
+    flow.hasError = isInError;
     if (isInError) flow.reply = 'refused';
     else if (!frame.isOutgoing) {
       flow.reply = 'arrived';

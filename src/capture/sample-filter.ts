@@ -30,6 +30,9 @@ export interface Selection {
   readonly forwarded: number;
 }
 
+/** Of the `others`, this many times more SYNs pass than connections are sampled, for the `RepeatWatch`. */
+const synFactor = 8;
+
 /** Knuth's multiplicative hash. */
 const multiplier = 0x9e37_79b1;
 
@@ -193,6 +196,7 @@ function sample({ endpoints, others, muted }: Selection): Code {
     ['A+=X'],
   ];
   const load = ({ control, plain }: Limits): Code => [['X=k', control * 0x1_0000 + plain]];
+  const decideSyn: Code = [['A=M[k]', lot], ...when('A>=k', synFactor * others.control, drop), ...keep];
   const dropAboveLimit: Code = [['X=M[k]', lot], ...when('A>X', 0, [], drop)];
   return [
     ...endpoint(source, sourcePort),
@@ -201,7 +205,7 @@ function sample({ endpoints, others, muted }: Selection): Code {
     ...endpoint(destination, destinationPort),
     ...select(
       [...endpoints].map(([key, limits]) => [key, load(limits)]),
-      load(others),
+      [['A=M[k]', flags], ...when('A==k', uapi.SYN, decideSyn), ...load(others)],
     ),
     ['A=M[k]', flags],
     ...when('A&k', uapi.SYN | uapi.FIN | uapi.RST, [['A=X'], ['A>>=k', 16], ...dropAboveLimit, ...keep]),

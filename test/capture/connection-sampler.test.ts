@@ -37,10 +37,10 @@ function open(openRing?: SamplerOptions['openRing']) {
     { openRing: openRing ?? (() => ring), clock },
     (flow) => flows.push(flow) > 0,
   );
-  const second = (packets: readonly Buffer[] = [], lost = 0): void => {
+  const second = (packets: readonly Buffer[] = [], lost = 0): number => {
     waiting = { packets, lost };
     nowMs += 1000;
-    sampler.read({ scope, focus: [], hasOutgoing: true });
+    return sampler.read({ scope, focus: [], hasOutgoing: true });
   };
   second();
   return { sampler, flows, second };
@@ -68,6 +68,34 @@ describe('the sampler of connections', () => {
     assert.match(sampler.obstacle, /more packets than it can sample/);
     for (let count = 0; count < 5; count++) second();
     assert.equal(sampler.obstacle, undefined);
+  });
+
+  it('samples a quiet endpoint whole once a client that a thinned sample has left out repeats its SYN', () => {
+    const { flows, second } = open();
+    const synOf = (clientPort: number, port: number): Buffer => {
+      const packet = Buffer.from(syn);
+      packet.writeUInt16BE(clientPort, 20);
+      packet.writeUInt16BE(port, 22);
+      return packet;
+    };
+    const clients = (first: number): Buffer[] => Array.from({ length: 8 }, (_, at) => synOf(first + at, 80));
+    const countSampled = (packets: readonly Buffer[]): number => {
+      flows.length = 0;
+      second(packets);
+      return flows.length;
+    };
+    second(Array.from({ length: 24_000 }, (_, at) => synOf(at, 1000 + (at % 1000))));
+    second([...clients(100), ...clients(100)]);
+    assert.ok(countSampled(clients(200)) <= 2, 'a SYN on two interfaces is no repeat');
+    second(clients(200));
+    assert.equal(countSampled(clients(300)), 8);
+  });
+
+  it('keeps reading often in a lull between two bursts, and slows down when it lasts', () => {
+    const { second } = open();
+    assert.equal(second(Array.from({ length: 7499 }, () => syn)), 200);
+    const pauses = Array.from({ length: 10 }, () => second());
+    assert.deepEqual([pauses[0], pauses.at(-1)], [250, 1000]);
   });
 
   it('says why it has no socket', () => {

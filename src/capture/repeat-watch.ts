@@ -1,0 +1,41 @@
+import { lotOf, lots } from './sample-filter.ts';
+
+/** A packet is seen again on each stacked interface, much sooner than a client repeats it. */
+export const leastRepeatMs = 200;
+const mostChosen = 12;
+/** Long enough for a server with one client a second to fail again. */
+const chosenMs = 10_000;
+const decay = 0.75;
+
+/**
+ * Finds the endpoints whose clients repeat their SYNs. That costs far less than following a connection, so it can
+ * cover those that a thinned sample leaves out.
+ */
+export class RepeatWatch {
+  /** The last SYN of each lot, and its time. */
+  readonly #syns = new Int32Array(2 * lots);
+  readonly #scores = new Map<number, number>();
+  readonly #chosenAtMs = new Map<number, number>();
+
+  /** @param syn 32 bits that identify the SYN */
+  add(endpoint: number, syn: number, atMs: number): void {
+    const at = 2 * lotOf(syn);
+    if (this.#syns[at] === syn && ((atMs - (this.#syns[at + 1] ?? 0)) | 0) >= leastRepeatMs)
+      this.#scores.set(endpoint, (this.#scores.get(endpoint) ?? 0) + 1);
+    this.#syns[at] = syn;
+    this.#syns[at + 1] = atMs;
+  }
+
+  /** Returns the endpoints whose turn it is to be sampled closely. Those with the most repeats go first. */
+  choose(nowMs: number): readonly number[] {
+    for (const [endpoint, atMs] of this.#chosenAtMs)
+      if (nowMs - atMs >= chosenMs) this.#chosenAtMs.delete(endpoint);
+    for (const [endpoint, score] of [...this.#scores].toSorted(([, a], [, b]) => b - a)) {
+      const hasRoom = this.#chosenAtMs.size < mostChosen;
+      if (hasRoom) this.#chosenAtMs.set(endpoint, nowMs);
+      if (hasRoom || score < 0.5) this.#scores.delete(endpoint);
+      else this.#scores.set(endpoint, decay * score);
+    }
+    return [...this.#chosenAtMs.keys()];
+  }
+}
