@@ -50,6 +50,8 @@ export interface MarkedRoute {
   readonly mark: number;
   /** The address of this director (DIP) from which the probe is sent. */
   readonly source: IpAddress;
+  /** The only interface on which replies count. @default all */
+  readonly linkIndex?: number | undefined;
 }
 
 /** A spec, a target and an interval. Checks for which all three are equal share one probe. */

@@ -145,6 +145,37 @@ suite('evidence from traffic and from probes through the VIP', () => {
     assert.equal(conditionOf('ClientsServed'), undefined);
   });
 
+  test('servers that ban every client that they have served stay ready', async () => {
+    const { client, realServers } = site.network;
+    const ban = async (verb: string): Promise<void> => {
+      for (const server of realServers) {
+        await server.check(`iptables-legacy ${verb} INPUT -s ${client.ip4} -j DROP`.split(' '));
+        await server.check(
+          `ip6tables-legacy ${verb} INPUT -p tcp -s ${client.ip6} -j REJECT --reject-with tcp-reset`.split(
+            ' ',
+          ),
+        );
+      }
+    };
+    const services = [site.service('nat4'), site.service('nat6')];
+    await ban('-A');
+    await site.knock(services, 30);
+    const troubles = site.troublesAtEnd;
+    await ban('-D');
+    await site.knock(services, 20);
+    assert.deepEqual([troubles, site.troublesAtEnd], [{ nat4: 'Degraded', nat6: 'Degraded' }, {}]);
+  });
+
+  test('servers whose gateway reaches the VIP by the uplink are not ready', async () => {
+    const services = [site.service('nat4')];
+    await onServers([1, 2], () => ['route add 192.0.2.0/24 dev eth1']);
+    await site.knock(services, 30);
+    const troubles = site.troublesAtEnd;
+    await onServers([1, 2], () => ['route del 192.0.2.0/24 dev eth1']);
+    await site.knock(services, 20);
+    assert.deepEqual([troubles, site.troublesAtEnd], [{ nat4: 'NoResponse' }, {}]);
+  });
+
   test('SYNs from addresses that get no reply raise no alarm beside real clients', async () => {
     const { client } = site.network;
     // A client that drops all replies sends what a flood with forged addresses does.

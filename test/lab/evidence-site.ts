@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import fc from 'fast-check';
 import { Crowd, crowdPort } from '../../bench/connections/crowd.ts';
 import type { DirectorStatus } from '../../src/director/index.ts';
 import { LabDirector } from './director-process.ts';
@@ -84,6 +85,9 @@ export class EvidenceSite {
   /** Adds a service with many chatty connections, and an active connection to each server of the others. */
   async makeBusy(entries: number): Promise<void> {
     const { client, realServers } = this.network;
+    // The lab's default is 8,192, and the director cannot raise it from its namespace.
+    writeFileSync('/proc/sys/net/netfilter/nf_conntrack_max', '1000000');
+    writeFileSync('/proc/sys/net/netfilter/nf_conntrack_buckets', '262144');
     await addManyClients(this.network);
     for (const server of realServers)
       await server.ip([
@@ -126,7 +130,7 @@ export class EvidenceSite {
     this.director.write(`${name}.yaml`, `${service}\n---\n${servers}`);
     await this.director.waitUntil(
       `${name} is served`,
-      () => this.statusOf(name)?.realServers.serving === rips.length,
+      () => this.statusOf(name)?.realServers.serving >= rips.length,
     );
     await sleep(3000);
   }
@@ -231,6 +235,17 @@ ${head('RealServer', name)}
   addresses: ${JSON.stringify(rips)}
 `;
   }
+}
+
+/** Returns a source of random clients of a busy site, from two networks. */
+export function drawClients(seed: number): (vip: string) => string {
+  const draws = fc.sample(fc.noBias(fc.nat(499)), { seed, numRuns: 5000 });
+  let drawn = 0;
+  return (vip) => {
+    const draw = draws[drawn++ % draws.length];
+    const [network, host] = [1 + (draw % 2), 1 + (draw >> 1)];
+    return vip.includes(':') ? `2001:db8:100:${network}::${host}` : `10.20.${network}.${host}`;
+  };
 }
 
 export function head(kind: string, name: string): string {

@@ -26,6 +26,7 @@ export interface Facts {
   /** Whether its packets for other connections pass the director. */
   readonly returnsPackets: boolean;
   readonly isHeldHere: boolean;
+  readonly isFiltered: boolean;
   /** Whether other servers of the service work, which clears the director and the path to the clients. */
   readonly doOthersServe: boolean;
 }
@@ -60,6 +61,7 @@ function listCauses(facts: Facts): Causes {
   if (reason === 'ResponsesStalled') return [mtu];
   if (reason === 'EmptyResponses')
     return ['the application hangs, or a proxy in front of it closes the connections: check its log', mtu];
+  if (reason === 'ConnectionsRefused' && facts.isFiltered) return [rejected];
   if (reason === 'ConnectionsRefused')
     return [
       (port === 'closed' || (port !== 'open' && failing === 'all')) && notListening,
@@ -70,7 +72,8 @@ function listCauses(facts: Facts): Causes {
     return [
       'this director drops the responses, which do reach it: check its route to the clients, its firewall and its reverse path filter',
     ];
-  if (failing === 'some') return [facts.protocol !== 'UDP' && overload, lossy];
+  // A full accept queue would fail the director's own connections too.
+  if (failing === 'some') return [port === 'open' && lossy, facts.protocol !== 'UDP' && overload, lossy];
   if (facts.isForNetworks)
     return [
       facts.failing === 'all' &&
@@ -146,6 +149,7 @@ function listDirectCauses(facts: Facts): Causes {
     hasVip && facts.failing === 'all' && noReturn,
     !isRefused && firewall,
     noReturn,
+    !hasVip && "a DNAT rule on the server diverts them: check its containers' published ports",
   ];
 }
 

@@ -12,7 +12,8 @@ import type { VipProber } from './vip-prober.ts';
 export interface Witnesses {
   readonly index: ServiceIndex;
   readonly traffic: Pick<TrafficWatch, 'recordOf' | 'obstacle' | 'counters'>;
-  readonly prober: Pick<VipProber, 'resultOf' | 'portOf'>;
+  readonly prober: Pick<VipProber, 'resultOf' | 'portOf' | 'standInOf'>;
+  readonly listNeighbours: () => readonly { readonly ip: IpAddress; readonly linkIndex: number }[];
   readonly isUnresolved: (rip: IpAddress) => boolean;
   /** The faults that are reported now, by service. */
   readonly reported: ReadonlyMap<string, readonly ServerFault[]>;
@@ -20,6 +21,8 @@ export interface Witnesses {
 
 /** For this long, served clients outweigh a failed probe, which a firewall of the server may have dropped. */
 const servedMs = 60_000;
+/** So many servers of a service get a stand-in for its clients. */
+const mostStandIns = 3;
 
 /** Joins what traffic and probes show. */
 export function collectEvidence(
@@ -70,7 +73,10 @@ function listFaults(
   const serving = [...service.realServers].filter(([, server]) => getsClients(server));
   const doOthersServe =
     nowMs - servedAtMs < servedMs && serving.some(([name]) => findings?.has(name) === false);
-  const faults = serving.flatMap(([realServer, server]) => {
+  const areStandInsLost = serving
+    .slice(0, mostStandIns)
+    .every(([name]) => (prober.standInOf(key, name) ?? 'open') !== 'open');
+  const faults = serving.flatMap(([realServer, server], at) => {
     const finding = findings?.get(realServer);
     const isProbeFailed = (prober.resultOf(key, realServer) ?? 'open') !== 'open';
     const reason =
@@ -90,19 +96,22 @@ function listFaults(
     };
     const isConfirmed =
       isProbeFailed ||
-      (!index.hasPortRange(service) && isNatFaultConfirmed(facts, { hasLostClients, servedAtMs }));
+      (!index.hasPortRange(service) &&
+        isNatFaultConfirmed(facts, { hasLostClients, areStandInsLost, servedAtMs }));
+    const needsStandIn = hasLostClients && facts.method === 'NAT' && at < mostStandIns;
     const before = reported.get(key)?.find((one) => one.realServer === realServer)?.extent;
     return [
       {
         realServer,
         facts,
         extent: finding && steadyExtent(before, finding),
+        standIn: needsStandIn ? planStandIn(service, server, witnesses) : undefined,
         isCertain: isConfirmed && (finding?.share ?? 1) === 1,
       },
     ];
   });
   const isOutage = faults.length === serving.length && faults.every(({ isCertain }) => isCertain);
-  return faults.map(({ realServer, facts, extent }) => ({
+  return faults.map(({ realServer, facts, extent, standIn }) => ({
     object: service.owner,
     service: key,
     place: service.key.kind === 'address' ? key : index.describeAddresses(service),
@@ -110,21 +119,46 @@ function listFaults(
     reason: facts.reason,
     facts,
     extent,
+    standIn,
     isOutage,
   }));
 }
 
 /**
- * A server may ban any number of strangers, so their failures prove nothing. Those of its former clients do, and so do
- * those of the director itself, unless a firewall that admits only clients can explain them.
+ * Plans a connection from the VIP to a NAT server. Its reply needs the server's route to other networks, like that to a
+ * client. It counts only on the server's interface, because a wrong gateway would deliver it to the uplink.
+ */
+function planStandIn(
+  service: DesiredVirtualService,
+  { key: { rip, port } }: DesiredRealServer,
+  { index, listNeighbours }: Witnesses,
+): ServerFault['standIn'] {
+  const [listener] = index.listenersOf(service);
+  if (listener?.vip === undefined || index.protocolOf(service) === 'SCTP' || index.hasPortRange(service))
+    return undefined;
+  const [neighbour, ...others] = listNeighbours().filter(({ ip }) => ip === rip);
+  const linkIndex = others.length === 0 ? neighbour?.linkIndex : undefined;
+  return {
+    ip: rip,
+    port: port === 0 ? listener.port : port,
+    route: { mark: 0, source: listener.vip, linkIndex },
+  };
+}
+
+/**
+ * A server may ban any number of clients, also after it has served them, and a firewall may admit only clients. So
+ * neither their failures nor those of the director prove an outage, but both together do.
  */
 function isNatFaultConfirmed(
-  { reason, method, port }: Facts,
-  { hasLostClients, servedAtMs }: { readonly hasLostClients: boolean; readonly servedAtMs: number },
+  { reason, method, port, isHeldHere, isFiltered }: Facts,
+  seen: { readonly hasLostClients: boolean; readonly areStandInsLost: boolean; readonly servedAtMs: number },
 ): boolean {
+  const isLostToAll = seen.hasLostClients && (seen.areStandInsLost || isHeldHere || method === 'SNAT');
   if (reason === 'ConnectionsRefused')
-    return hasLostClients || (port === 'closed' && servedAtMs === -Infinity) || method === 'SNAT';
-  return reason === 'NoResponse' && (hasLostClients || (port === 'silent' && method === 'SNAT'));
+    return (
+      isLostToAll || (port === 'closed' && !isFiltered && seen.servedAtMs === -Infinity) || method === 'SNAT'
+    );
+  return reason === 'NoResponse' && (isLostToAll || (port === 'silent' && method === 'SNAT'));
 }
 
 function gatherFacts(
@@ -146,6 +180,7 @@ function gatherFacts(
     clients = [],
     isRepeated = true,
     isHeldHere = false,
+    isFiltered = false,
   } = traffic.recordOf(key)?.findings.get(realServer) ?? {};
   const { forwarding } = server.config;
   const throughVip = prober.resultOf(key, realServer);
@@ -166,6 +201,7 @@ function gatherFacts(
     isRefused: throughVip === 'closed' || (throughVip !== 'silent' && !isRepeated),
     returnsPackets: (traffic.counters.growthOf(key).get(realServer)?.packetsOut ?? 0) > 0,
     isHeldHere,
+    isFiltered,
   };
 }
 

@@ -119,12 +119,14 @@ export class EvidenceWatch {
     const nowMs = this.#options.clock.monotonicMs();
     const before = this.#evidence;
     let unresolved: ReadonlySet<IpAddress> | undefined;
+    let neighbours: ReturnType<HostTraffic['observeNeighbours']> | undefined;
     const found = collectEvidence(
       {
         index: this.#services,
         traffic: this.#traffic,
         prober: this.#prober,
         isUnresolved: (rip) => (unresolved ??= new Set(this.#options.traffic.listUnresolved())).has(rip),
+        listNeighbours: () => (neighbours ??= this.#options.traffic.observeNeighbours()),
         reported: Map.groupBy(before.servers, ({ service }) => service),
       },
       nowMs,

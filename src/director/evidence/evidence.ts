@@ -1,5 +1,6 @@
 import { formatObjectRef, type ClientFault, type ObjectRef } from '../../api/index.ts';
 import { formatCount } from '../../base/index.ts';
+import type { Target } from '../../health/index.ts';
 import type { Shortage } from './capacity.ts';
 import { describeCauses, type Facts } from './causes.ts';
 import type { Finding } from './findings.ts';
@@ -16,6 +17,8 @@ export interface ServerFault {
   readonly facts: Facts;
   /** Undefined if only a probe fails. */
   readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount'> | undefined;
+  /** The connection that tells a ban of some clients from a failure of all. */
+  readonly standIn: Target | undefined;
   /** Whether no stranger can have caused this evidence, and no other server of the service serves. */
   readonly isOutage: boolean;
 }

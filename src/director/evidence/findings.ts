@@ -30,6 +30,8 @@ export interface Finding {
   readonly isRepeated: boolean;
   /** Whether the server's replies reach the director and do not leave it. */
   readonly isHeldHere: boolean;
+  /** Whether TCP clients get ICMP errors, which a closed port never sends. */
+  readonly isFiltered?: boolean;
   readonly lastMs: number;
 }
 
@@ -108,10 +110,14 @@ function isOfServer(run: readonly Attempt[], ofService: readonly Attempt[], shar
   const votes = byClient.reduce((sum, own) => sum + listFailed(own).length / own.length, 0);
   if (votes < share * byClient.length) return false;
   const [first, ...failed] = listFailed(run);
-  if (byClient.length === 1 || failed.some(({ flow }) => flow.client !== first?.flow.client)) return true;
-  return ofService.some(
-    ({ outcome, flow, atMs }) =>
-      outcome === 'served' && flow.client === first?.flow.client && atMs > first.atMs,
+  if (first === undefined || failed.some(({ flow }) => flow.client !== first.flow.client)) return true;
+  const since = ofService.filter(({ atMs }) => atMs > first.atMs);
+  const own = since.filter(({ flow }) => flow.client === first.flow.client);
+  if (own.some(({ outcome }) => outcome === 'served')) return true;
+  const refusing = new Set(listFailed(own).map(({ server }) => server));
+  return (
+    byClient.length === 1 &&
+    !since.some(({ outcome, server }) => outcome === 'served' && refusing.has(server))
   );
 }
 
@@ -136,6 +142,7 @@ function describeRun(run: readonly Attempt[]): Finding | undefined {
     clientCount: clients.length,
     isRepeated: isMostly(({ isSynRepeated }) => isSynRepeated),
     isHeldHere: isMostly(({ reply }) => reply === 'arrived'),
+    isFiltered: refused.some(({ flow }) => flow.hasError && flow.protocol === 'TCP'),
     lastMs,
   };
 }

@@ -42,7 +42,7 @@ export class ServiceIndex {
       for (const { config } of realServers.values())
         if (config.tunnel?.type === 'GUE') guePorts.add(config.tunnel.port);
     this.#scope = {
-      listeners: services.flatMap((service) => this.#listenersOf(service)),
+      listeners: services.flatMap((service) => this.listenersOf(service)),
       guePorts: [...guePorts],
     };
     return this.#scope;
@@ -93,7 +93,8 @@ export class ServiceIndex {
       : [];
   }
 
-  #listenersOf(service: DesiredVirtualService): Interest['scope']['listeners'] {
+  /** Lists the TCP and SCTP ports of a service. */
+  listenersOf(service: DesiredVirtualService): Interest['scope']['listeners'] {
     const { key } = service;
     const intercepted = this.interceptionOf(service)?.ports.filter(({ protocol }) => protocol !== 'UDP');
     if (intercepted !== undefined) return intercepted.map((span) => ({ ...span, vip: undefined }));

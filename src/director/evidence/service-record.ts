@@ -23,7 +23,7 @@ const windowMs = 30_000;
 /** A client may wait this long for a server that hangs. */
 const waitingMs = 90_000;
 const mostRemembered = 64;
-/** This many former clients are more than a stranger brings, and so are three quarters of all. */
+/** A service has lost its clients if this many former ones fail, or three quarters of all. */
 const enoughFormer = 8;
 /** Failures of this time can start a suspicion, which lasts long enough for a finding. */
 const recentMs = 12_000;

@@ -1,6 +1,7 @@
-import type { Check, Checker, FailureReason, Probe, CheckState } from '../../health/index.ts';
+import type { Check, Checker, FailureReason, Probe, CheckState, Target } from '../../health/index.ts';
 import type { IpvsTable } from '../../ipvs/index.ts';
 import { formatEntry, hasProbeRoute, type DesiredState } from '../../plan/index.ts';
+import type { ServerFault } from './evidence.ts';
 import { getsClients } from './service-index.ts';
 
 const slowMs = 60_000;
@@ -22,12 +23,6 @@ type ProbeChecker = Pick<Checker, 'setChecks' | 'stateOf' | 'close'>;
 
 type Reply = 'open' | 'closed' | 'silent';
 
-/** By `formatVirtualServiceKey` and `formatRealServerKey`. */
-interface DoubtedServer {
-  readonly service: string;
-  readonly realServer: string;
-}
-
 const mostPortProbes = 64;
 const beginning = { kind: 'new', initialState: 'Up' } as const;
 
@@ -44,7 +39,7 @@ export class VipProber {
   }
 
   /** @param desired with health applied, because a server that is down needs no second opinion */
-  update(desired: DesiredState, table: IpvsTable, doubted: readonly DoubtedServer[]): void {
+  update(desired: DesiredState, table: IpvsTable, doubted: readonly ServerFault[]): void {
     const doubtedIds = new Set(doubted.map(({ service, realServer }) => formatEntry(service, realServer)));
     const checks = (desired.vipProbes ?? []).flatMap((one): readonly Check[] => {
       const server = desired.services.get(one.service)?.realServers.get(one.realServer);
@@ -58,7 +53,7 @@ export class VipProber {
       };
       return [{ id, probe, tenant: server.owner.namespace, policy, beginning }];
     });
-    checks.push(...doubted.flatMap((one) => listPortChecks(one, desired)).slice(0, mostPortProbes));
+    checks.push(...listPortChecks(doubted, desired));
     if (checks.length > 0 || !this.#isIdle) this.#checker.setChecks(checks);
     this.#isIdle = checks.length === 0;
   }
@@ -70,7 +65,12 @@ export class VipProber {
 
   /** The same for a connection to the server's own address. */
   portOf(service: string, realServer: string): Reply | undefined {
-    return replyOf(this.#checker.stateOf(portCheckId({ service, realServer })));
+    return replyOf(this.#checker.stateOf(checkId('port', service, realServer)));
+  }
+
+  /** The same for the `standIn` of a fault. */
+  standInOf(service: string, realServer: string): Reply | undefined {
+    return replyOf(this.#checker.stateOf(checkId('stand-in', service, realServer)));
   }
 
   close(): Promise<void> {
@@ -78,32 +78,38 @@ export class VipProber {
   }
 }
 
-function portCheckId({ service, realServer }: DoubtedServer): string {
-  return `port of ${formatEntry(service, realServer)}`;
+function checkId(kind: 'port' | 'stand-in', service: string, realServer: string): string {
+  return `${kind} of ${formatEntry(service, realServer)}`;
 }
 
-/** A health check of the same port makes this one unnecessary. */
-function listPortChecks(doubted: DoubtedServer, { services }: DesiredState): readonly Check[] {
-  const service = services.get(doubted.service);
-  const server = service?.realServers.get(doubted.realServer);
-  if (service?.key.kind !== 'address' || service.key.protocol !== 'TCP' || !getsClients(server)) return [];
+/** A health check of the same port makes a connection to it unnecessary. */
+function findPort({ service, realServer }: ServerFault, { services }: DesiredState): Target | undefined {
+  const { key, realServers } = services.get(service) ?? {};
+  const server = realServers?.get(realServer);
+  if (key?.kind !== 'address' || key.protocol !== 'TCP' || !getsClients(server)) return undefined;
   const { rip, port } = server.key;
-  if (server.check?.probe.target.port === port) return [];
-  const probe: Probe = {
-    target: { ip: rip, port },
-    spec: { type: 'tcp', settings: {} },
-    intervalMs: fastMs,
-    timeoutMs: 2000,
-  };
-  return [
-    {
-      id: portCheckId(doubted),
-      probe,
-      tenant: server.owner.namespace,
-      policy: { ...policy, failureThreshold: 1 },
-      beginning,
-    },
-  ];
+  return server.check?.probe.target.port === port ? undefined : { ip: rip, port };
+}
+
+function listPortChecks(doubted: readonly ServerFault[], desired: DesiredState): readonly Check[] {
+  const common = { policy: { ...policy, failureThreshold: 1 }, beginning };
+  return (['stand-in', 'port'] as const).flatMap((kind) =>
+    doubted
+      .flatMap((one) => {
+        const target = kind === 'port' ? findPort(one, desired) : one.standIn;
+        if (target === undefined) return [];
+        const probe: Probe = {
+          target,
+          spec: { type: 'tcp', settings: {} },
+          intervalMs: fastMs,
+          timeoutMs: 2000,
+        };
+        return [
+          { ...common, id: checkId(kind, one.service, one.realServer), probe, tenant: one.object.namespace },
+        ];
+      })
+      .slice(0, mostPortProbes),
+  );
 }
 
 function replyOf(checkState: CheckState | undefined): Reply | undefined {

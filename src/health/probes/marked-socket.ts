@@ -13,6 +13,7 @@ export const socketConstants = {
   SOCK_CLOEXEC: 0o2000000,
   SOL_SOCKET: 1,
   SO_MARK: 36,
+  SO_BINDTOIFINDEX: 62,
 } as const;
 
 const { AF_INET, AF_INET6, SOCK_STREAM, SOCK_DGRAM, SOCK_NONBLOCK, SOCK_CLOEXEC, SOL_SOCKET, SO_MARK } =
@@ -48,17 +49,18 @@ export function openAttentiveSocket(libc: Libc, family: IpFamily): number {
 export function openMarkedSocket(
   libc: Libc,
   type: 'stream' | 'datagram',
-  { mark, source }: MarkedRoute,
+  { mark, source, linkIndex }: MarkedRoute,
 ): number {
   const domain = ipFamily(source) === 'IPv4' ? AF_INET : AF_INET6;
   const kind = type === 'stream' ? SOCK_STREAM : SOCK_DGRAM;
   const fd = libc.socket(domain, kind | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -libc.errno();
-  const value = new Uint8Array(4);
-  new DataView(value.buffer).setUint32(0, mark, isLittleEndianHost);
+  const set = (option: number, value: number): boolean =>
+    libc.setsockopt(fd, SOL_SOCKET, option, new Uint8Array(Uint32Array.of(value).buffer), 4) === 0;
   const address = encodeSocketAddress(source, 0);
   const isReady =
-    libc.setsockopt(fd, SOL_SOCKET, SO_MARK, value, value.length) === 0 &&
+    set(SO_MARK, mark) &&
+    (linkIndex === undefined || set(socketConstants.SO_BINDTOIFINDEX, linkIndex)) &&
     libc.bind(fd, address, address.length) === 0;
   if (isReady) return fd;
   const errno = libc.errno();

@@ -16,6 +16,7 @@ const anyFacts = fc.record<Facts>({
   isOnePacket: rarely,
   isUnresolved: fc.constant(false),
   isHeldHere: rarely,
+  isFiltered: rarely,
   isUp: fc.boolean(),
   hasVip: fc.boolean(),
   isRefused: fc.boolean(),
@@ -29,6 +30,8 @@ it('there is always a cause of failing clients, and none contradicts a fact', ()
       const text = describeCauses(facts);
       assert.match(text, /^Most likely (?!undefined)/);
       if (facts.port === 'open') assert.doesNotMatch(text, /nothing listens|is down/);
+      if (facts.reason === 'ConnectionsRefused' && facts.isFiltered)
+        assert.doesNotMatch(text, /nothing listens/);
       if (facts.isUp) assert.doesNotMatch(text, /is down/);
       if (facts.family === 'IPv6') assert.doesNotMatch(text, /ARP|arp_|rp_filter/);
       if (facts.hasVip || facts.isForNetworks) assert.doesNotMatch(text, /lacks the VIP|listen on the VIP/);

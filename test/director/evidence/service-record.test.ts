@@ -90,6 +90,12 @@ describe('the record of a service', () => {
       'a',
       { share: 1 },
     ],
+    [
+      'the only sticky client of a server',
+      (_at, server) => [server === 'a' ? { ...lost, ...from(2, 7) } : served],
+      'a',
+      { clients: ['10.0.2.7'] },
+    ],
     ['responses that the director drops', () => [{ ...lost, reply: 'arrived' }], 'ab', { isHeldHere: true }],
     [
       'one client in 8 s',
@@ -121,6 +127,10 @@ describe('the record of a service', () => {
         { ...served, ...from(2, at) },
         ...[1, 2, 3].map((host) => ({ ...lost, ...from(9, host) })),
       ],
+    ],
+    [
+      'a banned client that is the only one of a server',
+      (_at, server) => [...(server === 'a' ? [served] : []), { ...lost, ...from(9, 1) }],
     ],
     ['a flood beside clients', (at) => [served, ...[1, 2, 3, 4].map((network) => from(network, at))]],
     ['a flood without TCP options', (at) => [{ isBare: true, ...from(1, at) }]],

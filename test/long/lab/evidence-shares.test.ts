@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { after, before, suite, test } from 'node:test';
-import fc from 'fast-check';
-import { EvidenceSite, type SiteService } from '../../lab/evidence-site.ts';
+import { drawClients, EvidenceSite, type SiteService } from '../../lab/evidence-site.ts';
 import { sendSpoofedSyns } from '../../lab/spoofed-syns.ts';
 
 let site: EvidenceSite;
@@ -15,19 +14,7 @@ before(async () => {
 });
 after(() => site.close());
 
-const draws = fc.sample(fc.noBias(fc.nat(499)), {
-  seed: Number(process.env['LVS_FUZZ_SEED'] ?? 1),
-  numRuns: 5000,
-});
-let drawn = 0;
-
-/** A random client of two networks. */
-function clientOf(vip: string): string {
-  const draw = draws[drawn++ % draws.length];
-  const [network, host] = [1 + (draw % 2), 1 + (draw >> 1)];
-  return vip.includes(':') ? `2001:db8:100:${network}::${host}` : `10.20.${network}.${host}`;
-}
-
+const clientOf = drawClients(Number(process.env['LVS_FUZZ_SEED'] ?? 1));
 const pick = (names: string): SiteService[] => names.split(' ').map((name) => site.service(name));
 const flush = 'iptables-legacy -F INPUT; ip6tables-legacy -F INPUT';
 const onSyn = (rule: string): string => `iptables-legacy -A INPUT -p tcp --syn ${rule}`;
@@ -220,6 +207,7 @@ suite('a healthy service', () => {
 
   test('stays ready while only banned clients come, and is quiet beside others', async () => {
     const services = pick('nat4 dr4');
+    let drawn = 0;
     await knock(services, 5);
     await onServers([1, 2], onSyn('-s 10.20.9.0/24 -j REJECT'));
     await site.knock(services, 40, { clientOf: () => `10.20.9.${1 + (drawn++ % 50)}`, eachSecond: isReady });
