@@ -63,13 +63,21 @@ export class ConnectionSearch {
     const ranks: Connection[][] = [[], [], []];
     let matched = 0;
     yield '{"schemaVersion":1,';
-    const shortfall = yield* this.#scan(query.seconds, (entry) => {
+    let known = new Set<string>();
+    const take = (entry: TableEntry): void => {
       const found = describe(entry);
-      if (found === undefined) return;
+      if (found === undefined || known.has(identify(found))) return;
       matched++;
       const rank = ranks.at(['STICKY', 'ESTABLISHED'].indexOf(found.state)) ?? [];
       if (rank.length < query.limit) rank.push(found);
-    });
+    };
+    const endMs = this.#clock.monotonicMs() + 1000 * query.seconds;
+    const shortfall = yield* this.#scan(query.seconds, take);
+    // Linux 6.1 resumes each page by position, so it skips an entry for each earlier one that has expired meanwhile.
+    if (shortfall === undefined && matched <= query.limit) {
+      known = new Set(ranks.flat().map(identify));
+      yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, take);
+    }
     const gap = (text: string): Gap => ({
       subject: 'connections',
       director,
@@ -120,6 +128,10 @@ export class ConnectionSearch {
       this.#isBusy = false;
     }
   }
+}
+
+function identify({ client, destination, virtualService, server }: Connection): string {
+  return [client, destination, virtualService, server].join(' ');
 }
 
 /** Returns a function that describes the entries that match. */

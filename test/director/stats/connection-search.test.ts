@@ -8,10 +8,10 @@ import { desire } from '../../plan/world.ts';
 const lineOf = (state: string): string => `TCP CB007107 1000 C000020A 0050 0A000001 1F90 ${state}     899\n`;
 
 /** Each chunk takes a second. */
-async function search(chunks: readonly string[], limit = 10) {
+async function search(chunks: readonly string[], limit = 10, later = chunks) {
   let nowMs = 0;
   const searcher = new ConnectionSearch({ monotonicMs: () => nowMs }, async function* () {
-    for (const chunk of chunks) {
+    for (const chunk of nowMs === 0 ? chunks : later) {
       nowMs += 1000;
       yield chunk;
     }
@@ -31,6 +31,15 @@ describe('a search for connections', () => {
       { client: '203.0.113.7:4096', server: '10.0.0.1:8080', state: 'ESTABLISHED' },
     ]);
     assert.match(gaps[0].message, /lists 1 of 6 /);
+  });
+
+  it('finds an entry that the kernel has skipped at first, and lists none twice', async () => {
+    const skipped = lineOf('ESTABLISHED').replace(' 1000 ', ' 1001 ');
+    const { connections, gaps } = await search([lineOf('ESTABLISHED')], 10, [lineOf('CLOSE') + skipped]);
+    assert.deepEqual(
+      [connections.map(({ client }) => client), gaps],
+      [['203.0.113.7:4096', '203.0.113.7:4097'], []],
+    );
   });
 
   it('ends after its time, and says so', async () => {

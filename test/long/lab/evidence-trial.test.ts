@@ -17,6 +17,8 @@ interface Trial {
   readonly rips?: string[];
   /** Runs on the second server. `PORT` is the service's port. */
   readonly make: string;
+  /** New connections for each server. A thinned sample needs more than one to find refusals in time. */
+  readonly perSecond?: number;
   /** What is said of a fault. A healthy service has none. */
   readonly told?: RegExp;
 }
@@ -57,6 +59,7 @@ const trials: readonly Trial[] = [
   },
   {
     name: 'vlan',
+    perSecond: 6,
     like: 'nat4',
     rips: ['198.51.100.131', '198.51.100.132'],
     make: `${input} -s 10.20.1.0/24 -j REJECT --reject-with icmp-host-prohibited`,
@@ -72,6 +75,7 @@ const trials: readonly Trial[] = [
   },
   {
     name: 'snat-is-banned',
+    perSecond: 3,
     like: 'snat6',
     rips: rips6,
     spec: `${snat}, healthCheck: { tcp: {}, port: 8000 }`,
@@ -136,7 +140,11 @@ function startLoad(): NodeJS.Timeout {
 const fill = (text: string, port: number): string =>
   text.replaceAll('PORT', `${port}`).replace('LAST', `${port + 5}`);
 const knock = (seconds: number, eachSecond?: () => void) =>
-  site.knock([...services, ...services], seconds, { clientOf, eachSecond });
+  site.knock(
+    services.flatMap((one, at) => Array.from({ length: 2 * (trials[at].perSecond ?? 1) }, () => one)),
+    seconds,
+    { clientOf, eachSecond },
+  );
 
 before(async () => {
   execFileSync('modprobe', ['ip_vs', 'conn_tab_bits=18']);
@@ -233,8 +241,8 @@ test('connections finds the server and the sticky entry of a client of a port ra
   );
   const lines = stdout.split('\n').filter((line) => line.includes(`198.51.100.1${server.at(-1)}`));
   assert.deepEqual(
-    lines.map((line) => /STICKY|ESTABLISHED/.exec(line)?.[0]).toSorted(),
-    ['ESTABLISHED', 'STICKY'],
+    lines.map((line) => /STICKY|ESTABLISHED/.exec(line)?.[0]),
+    ['STICKY', 'ESTABLISHED'],
     stdout,
   );
 });
