@@ -37,7 +37,8 @@ async function expectFault(
   const seen: string[][] = [];
   await knock(services, 45, () => seen.push(services.map(({ name }) => site.statusOf(name).message)));
   await repair();
-  await knock(services, 25);
+  // A small share of failures ends only when the last one has left the sample of 30 s.
+  await knock(services, 36);
   const left = site.troublesAtEnd;
   for (const [second, texts] of [...seen.entries()].slice(29))
     for (const [at, text] of texts.entries())
