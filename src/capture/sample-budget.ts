@@ -4,6 +4,8 @@ type Counts = Record<keyof Limits, number>;
 
 /** Packets a second for each of three groups: the endpoints in focus, the busiest ones, and all others. */
 const groupBudget: Counts = { control: 1500, plain: 3000 };
+/** Once the others are thinned, the SYNs for the `RepeatWatch` take the rest of their budget. */
+const thinnedBudget: Counts = { ...groupBudget, control: 1000 };
 /** More connections of one endpoint would tell nothing new. */
 const endpointBudget: Counts = { control: 400, plain: 3000 };
 const forwardedBudget = 10_000;
@@ -79,9 +81,10 @@ export class SampleBudget {
     );
     const bulk = new Set(muted);
     for (const [lot, count] of this.#countsOfLots) if (count > bulkRate * Math.max(1, seconds)) bulk.add(lot);
+    const isThinned = this.#otherRates.control > groupBudget.control;
     this.selection = {
       endpoints,
-      others: fitLimits(this.#otherRates, groupBudget),
+      others: fitLimits(this.#otherRates, isThinned ? thinnedBudget : groupBudget),
       muted: [...bulk].slice(-mostMuted),
       forwarded: fitLimit(this.#forwardedRate, forwardedBudget),
     };
