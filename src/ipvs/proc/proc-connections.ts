@@ -16,7 +16,7 @@ export function readProcConnections(text: Uint8Array): ReadonlyMap<string, ProcC
   let sum = { active: 0, inactive: 0 };
   for (const line of Buffer.from(text).toString('latin1').split('\n').slice(headingLines)) {
     if (line.startsWith(' ')) {
-      const [, active = 0, inactive = 0] = / (\d+) +(\d+) *$/.exec(line) ?? [];
+      const [, active = 0, inactive = 0] = / (\d{1,10}) +(\d{1,10}) *$/.exec(line) ?? [];
       sum.active += Number(active);
       sum.inactive += Number(inactive);
     } else if (line.includes(' ')) {
