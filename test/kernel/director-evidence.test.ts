@@ -241,8 +241,11 @@ suite('evidence from traffic and from probes through the VIP', () => {
     // The kernel evicts entries of closed connections, but never those of open ones.
     for (let count = 0; count < 60; count++)
       await site.sockets.hold(site.network.client, snat.vip, snat.port);
+    // A client gets in if an entry in the eight buckets after its own can be evicted. Many buckets make that rare.
+    writeFileSync(limit.replace('max', 'buckets'), String(2 ** 18));
     writeFileSync(limit, '50');
-    assert.ok((await site.knock([snat], 15))['snat4'] > 5);
+    const failed = await site.knock([snat], 15);
+    assert.ok(failed['snat4'] > 5, `${failed['snat4']} of 10 clients failed`);
     assert.equal(conditionOf('ClientsServed')?.reason, 'ConntrackFull');
     assert.equal(conditionOf('Ready')?.status, 'True');
     assert.match(site.statusOf('snat4').message, /nf_conntrack_max/);
