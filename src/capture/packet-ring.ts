@@ -1,4 +1,11 @@
-import { formatErrno, isLittleEndianHost, type Libc } from '../netlink/index.ts';
+import {
+  AF_PACKET,
+  SOCK_CLOEXEC,
+  SOCK_RAW,
+  formatErrno,
+  isLittleEndianHost,
+  type Libc,
+} from '../netlink/index.ts';
 import { assemble, drop } from './bpf.ts';
 import * as uapi from './uapi.ts';
 
@@ -35,12 +42,12 @@ const ringBytes = frameBytes * frameCount;
 /** Opens a ring that receives nothing until it has a filter. @returns what has failed, otherwise */
 export function openPacketRing(libc: Libc): PacketRing | string {
   const failed = (operation: string): string => `${operation}: ${formatErrno(libc.errno())}`;
-  const fd = libc.socket(uapi.AF_PACKET, uapi.SOCK_RAW | uapi.SOCK_CLOEXEC, 0);
+  const fd = libc.socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
   if (fd < 0) return failed('socket AF_PACKET');
   const set = (option: number, ...values: number[]): boolean =>
     libc.setsockopt(fd, uapi.SOL_PACKET, option, toBytes(values), 4 * values.length) === 0;
   const address = new DataView(new ArrayBuffer(20));
-  address.setUint16(0, uapi.AF_PACKET, isLittleEndianHost);
+  address.setUint16(0, AF_PACKET, isLittleEndianHost);
   address.setUint16(2, uapi.ETH_P_ALL);
   const isSetUp =
     set(uapi.PACKET_VERSION, uapi.TPACKET_V2) &&

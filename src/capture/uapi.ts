@@ -1,7 +1,4 @@
 // include/linux/socket.h, include/uapi/linux/if_ether.h, if_arp.h and if_packet.h
-export const AF_PACKET = 17;
-export const SOCK_RAW = 3;
-export const SOCK_CLOEXEC = 0o2000000;
 export const SOL_PACKET = 263;
 export const ETH_HLEN = 14;
 export const ETH_P_ALL = 0x0003;

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import type * as Koffi from 'koffi';
 import { LvsError } from '../base/index.ts';
+import { SOL_SOCKET } from './uapi.ts';
 
 /**
  * The few C library calls that netlink needs. They run synchronously on the calling thread, because the network
@@ -148,6 +149,5 @@ const O_RDONLY_CLOEXEC = 0o2000000;
 const PROT_READ_WRITE = 3;
 const MAP_SHARED = 1;
 const MAP_FAILED = -1n;
-const SOL_SOCKET = 1;
 const SO_ATTACH_FILTER = 26;
 const sockFprogBytes = 16;

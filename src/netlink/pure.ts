@@ -14,6 +14,11 @@ export { MessageReader } from './message-reader.ts';
 export { MessageWriter, isLittleEndianHost } from './message-writer.ts';
 export { encodeSocketAddress, socketDomains } from './socket-address.ts';
 export {
+  AF_INET,
+  AF_INET6,
+  AF_PACKET,
+  AF_UNIX,
+  AF_UNSPEC,
   CTRL_ATTR_FAMILY_ID,
   CTRL_ATTR_FAMILY_NAME,
   CTRL_CMD_GETFAMILY,
@@ -39,5 +44,11 @@ export {
   NLM_F_MULTI,
   NLM_F_REPLACE,
   NLM_F_REQUEST,
+  SOCK_CLOEXEC,
+  SOCK_DGRAM,
+  SOCK_NONBLOCK,
+  SOCK_RAW,
+  SOCK_STREAM,
+  SOL_SOCKET,
   netlinkAlign,
 } from './uapi.ts';

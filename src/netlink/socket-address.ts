@@ -1,8 +1,8 @@
 import { ipFamily, ipToBytes, type IpAddress } from '../base/index.ts';
 import { isLittleEndianHost } from './message-writer.ts';
+import { AF_INET, AF_INET6 } from './uapi.ts';
 
-/** AF_INET and AF_INET6 (linux/socket.h). */
-export const socketDomains = { IPv4: 2, IPv6: 10 } as const;
+export const socketDomains = { IPv4: AF_INET, IPv6: AF_INET6 } as const;
 
 /** struct sockaddr_in or sockaddr_in6: the family in host order, the port in network order. */
 export function encodeSocketAddress(ip: IpAddress, port: number): Uint8Array {

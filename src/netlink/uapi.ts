@@ -1,9 +1,16 @@
 /**
- * Numbers of the netlink interface, one to one with the kernel headers, in their order and under their names.
+ * Numbers of sockets and netlink, one to one with the kernel headers, in their order and under their names.
  */
 
 // include/linux/socket.h, include/uapi/asm-generic/socket.h
+export const AF_UNSPEC = 0;
+export const AF_UNIX = 1;
+export const AF_INET = 2;
+export const AF_INET6 = 10;
 export const AF_NETLINK = 16;
+export const AF_PACKET = 17;
+export const SOCK_STREAM = 1;
+export const SOCK_DGRAM = 2;
 export const SOCK_RAW = 3;
 export const SOCK_NONBLOCK = 0o4000;
 export const SOCK_CLOEXEC = 0o2000000;

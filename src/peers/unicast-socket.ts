@@ -11,13 +11,19 @@ import {
   type IpAddress,
 } from '../base/index.ts';
 import { syncGroup } from '../host-network/index.ts';
-import { encodeSocketAddress, loadLibc, socketDomains } from '../netlink/index.ts';
+import {
+  SOCK_CLOEXEC,
+  SOCK_DGRAM,
+  SOCK_NONBLOCK,
+  encodeSocketAddress,
+  loadLibc,
+  socketDomains,
+} from '../netlink/index.ts';
 import { compileTtlFilter, fullTtl } from './ttl-filter.ts';
 
 /** The host's firewall is open for this port. Connection sync uses it on a multicast address. */
 const port = syncGroup.directorPort;
-/** SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC */
-const socketType = 2 | 0o4000 | 0o2000000;
+const socketType = SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
 /** The level and name of IP_TTL and IPV6_UNICAST_HOPS. */
 const ttlOptions = { IPv4: [0, 2], IPv6: [41, 16] } as const;
 

@@ -1,7 +1,16 @@
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { LvsError, type Logger } from '../base/index.ts';
-import { errno, formatErrno, loadLibc, type Libc } from '../netlink/index.ts';
+import {
+  AF_UNIX,
+  SOCK_CLOEXEC,
+  SOCK_STREAM,
+  SOL_SOCKET,
+  errno,
+  formatErrno,
+  loadLibc,
+  type Libc,
+} from '../netlink/index.ts';
 import { ensureDirectory } from '../runtime/index.ts';
 
 export interface DirectorLock {
@@ -18,11 +27,7 @@ export interface DirectorLockOptions {
 
 const socketName = '\0lvs-operator/director';
 
-// include/linux/socket.h, include/uapi/asm-generic/socket.h, include/uapi/asm-generic/fcntl.h
-const AF_UNIX = 1;
-const SOCK_STREAM = 1;
-const SOCK_CLOEXEC = 0o2000000;
-const SOL_SOCKET = 1;
+// include/uapi/asm-generic/socket.h, include/uapi/asm-generic/fcntl.h
 const SO_PEERCRED = 17;
 const LOCK_EX = 2;
 const LOCK_NB = 4;

@@ -1,10 +1,5 @@
 import type { Logger } from '../../base/index.ts';
-import { formatErrno, loadLibc } from '../../netlink/index.ts';
-
-// include/linux/socket.h, include/linux/net.h
-const AF_UNIX = 1;
-const SOCK_DGRAM = 2;
-const SOCK_CLOEXEC = 0o2000000;
+import { AF_UNIX, SOCK_CLOEXEC, SOCK_DGRAM, formatErrno, loadLibc } from '../../netlink/index.ts';
 
 /**
  * Prepares the message that ends `systemctl start` for a unit of Type=notify (sd_notify(3)). Call it before any daemon

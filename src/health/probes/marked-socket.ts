@@ -1,23 +1,20 @@
 import { ipFamily, type IpFamily } from '../../base/index.ts';
-import { encodeSocketAddress, isLittleEndianHost, type Libc } from '../../netlink/index.ts';
+import {
+  SOCK_CLOEXEC,
+  SOCK_DGRAM,
+  SOCK_NONBLOCK,
+  SOCK_STREAM,
+  SOL_SOCKET,
+  encodeSocketAddress,
+  isLittleEndianHost,
+  socketDomains,
+  type Libc,
+} from '../../netlink/index.ts';
 import type { MarkedRoute } from '../probe-spec.ts';
 
-// include/linux/socket.h, asm-generic/socket.h, linux/in.h
-export const socketConstants = {
-  AF_INET: 2,
-  AF_INET6: 10,
-  SOCK_STREAM: 1,
-  SOCK_DGRAM: 2,
-  SOCK_RAW: 3,
-  SOCK_NONBLOCK: 0o4000,
-  SOCK_CLOEXEC: 0o2000000,
-  SOL_SOCKET: 1,
-  SO_MARK: 36,
-  SO_BINDTOIFINDEX: 62,
-} as const;
-
-const { AF_INET, AF_INET6, SOCK_STREAM, SOCK_DGRAM, SOCK_NONBLOCK, SOCK_CLOEXEC, SOL_SOCKET, SO_MARK } =
-  socketConstants;
+// include/uapi/asm-generic/socket.h
+const SO_MARK = 36;
+const SO_BINDTOIFINDEX = 62;
 
 // The level and name of the option that reports all ICMP errors to a socket (include/uapi/linux/in.h, in6.h).
 const receiveErrors = { IPv4: [0, 11], IPv6: [41, 25] } as const;
@@ -28,8 +25,7 @@ const receiveErrors = { IPv4: [0, 11], IPv6: [41, 25] } as const;
  * @returns a descriptor that the caller owns, or the negated errno
  */
 export function openAttentiveSocket(libc: Libc, family: IpFamily): number {
-  const domain = family === 'IPv4' ? AF_INET : AF_INET6;
-  const fd = libc.socket(domain, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const fd = libc.socket(socketDomains[family], SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -libc.errno();
   const [level, option] = receiveErrors[family];
   const on = new Uint8Array(4);
@@ -51,16 +47,15 @@ export function openMarkedSocket(
   type: 'stream' | 'datagram',
   { mark, source, linkIndex }: MarkedRoute,
 ): number {
-  const domain = ipFamily(source) === 'IPv4' ? AF_INET : AF_INET6;
   const kind = type === 'stream' ? SOCK_STREAM : SOCK_DGRAM;
-  const fd = libc.socket(domain, kind | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const fd = libc.socket(socketDomains[ipFamily(source)], kind | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -libc.errno();
   const set = (option: number, value: number): boolean =>
     libc.setsockopt(fd, SOL_SOCKET, option, new Uint8Array(Uint32Array.of(value).buffer), 4) === 0;
   const address = encodeSocketAddress(source, 0);
   const isReady =
     set(SO_MARK, mark) &&
-    (linkIndex === undefined || set(socketConstants.SO_BINDTOIFINDEX, linkIndex)) &&
+    (linkIndex === undefined || set(SO_BINDTOIFINDEX, linkIndex)) &&
     libc.bind(fd, address, address.length) === 0;
   if (isReady) return fd;
   const errno = libc.errno();

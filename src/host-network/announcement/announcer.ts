@@ -1,12 +1,15 @@
 import { LvsError, type IpAddress } from '../../base/index.ts';
-import { errno, formatErrno, isLittleEndianHost, type Libc } from '../../netlink/index.ts';
+import {
+  AF_PACKET,
+  SOCK_CLOEXEC,
+  SOCK_RAW,
+  errno,
+  formatErrno,
+  isLittleEndianHost,
+  type Libc,
+} from '../../netlink/index.ts';
 import { encodeAnnouncement, encodeQuestion, type AnnouncementFrame } from './announcement-frames.ts';
 import type { ObservedLink, VipBinding } from '../types.ts';
-
-// include/linux/socket.h
-const AF_PACKET = 17;
-const SOCK_RAW = 3;
-const SOCK_CLOEXEC = 0o2000000;
 
 /**
  * When announcements are sent after a VIP is bound, in milliseconds. There are five, because single frames are lost

@@ -1,15 +1,18 @@
 import { ipFromBytes, type IpAddress } from '../../base/index.ts';
-import { isLittleEndianHost, type Libc } from '../../netlink/index.ts';
+import {
+  AF_INET6,
+  AF_PACKET,
+  SOCK_CLOEXEC,
+  SOCK_DGRAM,
+  SOCK_NONBLOCK,
+  SOCK_RAW,
+  isLittleEndianHost,
+  type Libc,
+} from '../../netlink/index.ts';
 import { formatHardwareAddress } from '../routes/neighbour-codec.ts';
 import type { ObservedLink } from '../types.ts';
 
-// include/linux/socket.h, include/uapi/linux/in.h, include/uapi/linux/if_ether.h, include/uapi/linux/icmpv6.h
-const AF_INET6 = 10;
-const AF_PACKET = 17;
-const SOCK_DGRAM = 2;
-const SOCK_RAW = 3;
-const SOCK_NONBLOCK = 0o4000;
-const SOCK_CLOEXEC = 0o2000000;
+// include/uapi/linux/in.h, include/uapi/linux/if_ether.h, include/uapi/linux/icmpv6.h
 const ETH_P_ARP = 0x0806;
 const IPPROTO_ICMPV6 = 58;
 const ICMPV6_FILTER = 1;

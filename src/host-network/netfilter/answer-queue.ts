@@ -1,5 +1,6 @@
 import type { IpFamily } from '../../base/index.ts';
 import {
+  AF_INET6,
   NetlinkSocket,
   MessageReader,
   MessageWriter,
@@ -34,10 +35,9 @@ const NFQA_PACKET_HDR = 1;
 const NFQA_VERDICT_HDR = 2;
 /** struct nfgenmsg: family, version, number of the queue. */
 const NFGENMSG_LENGTH = 4;
-// include/uapi/linux/netfilter.h, include/linux/socket.h
+// include/uapi/linux/netfilter.h
 const NF_DROP = 0;
 const NF_ACCEPT = 1;
-const AF_INET6 = 10;
 
 const messageType = (message: number): number => (NFNL_SUBSYS_QUEUE << 8) | message;
 

@@ -1,14 +1,17 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import type { IpFamily } from '../../base/index.ts';
-import { isLittleEndianHost, type Libc } from '../../netlink/index.ts';
+import {
+  AF_INET,
+  AF_INET6,
+  SOCK_CLOEXEC,
+  SOCK_RAW,
+  isLittleEndianHost,
+  type Libc,
+} from '../../netlink/index.ts';
 import type { TableName } from '../rules/chain-parts.ts';
 
-// include/linux/socket.h
-const AF_INET = 2;
-const AF_INET6 = 10;
-const SOCK_RAW = 3;
-const SOCK_CLOEXEC = 0o2000000;
+// include/uapi/linux/in.h
 const IPPROTO_RAW = 255;
 
 // include/uapi/linux/netfilter_ipv4/ip_tables.h and netfilter_ipv6/ip6_tables.h

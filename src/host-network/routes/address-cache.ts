@@ -1,6 +1,6 @@
-import type { MessageReader } from '../../netlink/index.ts';
+import { AF_INET, type MessageReader } from '../../netlink/index.ts';
 import { decodeAddressEvent, type IndexedAddress } from './rtnetlink-codec.ts';
-import { AF_INET, RTM_DELADDR, RTM_NEWADDR } from './rtnetlink-uapi.ts';
+import { RTM_DELADDR, RTM_NEWADDR } from './rtnetlink-uapi.ts';
 
 const keyOf = ({ ip, prefixLength }: IndexedAddress): string => `${ip}/${prefixLength}`;
 

@@ -1,5 +1,8 @@
 import { ipFamily, ipFromBytes, ipToBytes, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
+  AF_INET,
+  AF_INET6,
+  AF_UNSPEC,
   NLM_F_CREATE,
   NLM_F_REPLACE,
   isLittleEndianHost,
@@ -8,9 +11,6 @@ import {
 } from '../../netlink/pure.ts';
 import type { RouteRequest } from './rtnetlink-codec.ts';
 import {
-  AF_INET,
-  AF_INET6,
-  AF_UNSPEC,
   NDA_DST,
   NDA_LLADDR,
   NDMSG_LENGTH,

@@ -1,10 +1,7 @@
 import { ipBits, ipFamily, ipToBytes, type IpAddress } from '../../base/index.ts';
-import { NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE } from '../../netlink/pure.ts';
+import { AF_INET, AF_INET6, AF_UNSPEC, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE } from '../../netlink/pure.ts';
 import type { RouteRequest } from './rtnetlink-codec.ts';
 import {
-  AF_INET,
-  AF_INET6,
-  AF_UNSPEC,
   IFA_LOCAL,
   IFF_NOARP,
   IFLA_ADDRESS,

@@ -1,9 +1,14 @@
 import { ipToBytes, type IpAddress, type IpFamily } from '../../base/index.ts';
-import { NLM_F_CREATE, NLM_F_REPLACE, type MessageReader, type MessageWriter } from '../../netlink/pure.ts';
-import type { RouteRequest } from './rtnetlink-codec.ts';
 import {
   AF_INET,
   AF_INET6,
+  NLM_F_CREATE,
+  NLM_F_REPLACE,
+  type MessageReader,
+  type MessageWriter,
+} from '../../netlink/pure.ts';
+import type { RouteRequest } from './rtnetlink-codec.ts';
+import {
   FIB_RULE_HDR_LENGTH,
   FRA_FWMARK,
   FRA_FWMASK,

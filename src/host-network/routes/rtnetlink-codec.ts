@@ -1,5 +1,8 @@
 import { ipBits, ipFamily, ipFromBytes, ipToBytes, type IpAddress, type IpFamily } from '../../base/index.ts';
 import {
+  AF_INET,
+  AF_INET6,
+  AF_UNSPEC,
   NLM_F_CREATE,
   NLM_F_EXCL,
   NLM_F_REPLACE,
@@ -8,9 +11,6 @@ import {
   type MessageWriter,
 } from '../../netlink/pure.ts';
 import {
-  AF_INET,
-  AF_INET6,
-  AF_UNSPEC,
   IFADDRMSG_LENGTH,
   IFA_ADDRESS,
   IFA_CACHEINFO,

@@ -1,10 +1,5 @@
 /** Numbers of rtnetlink, one to one with the kernel headers, in their order and under their names. */
 
-// include/linux/socket.h
-export const AF_UNSPEC = 0;
-export const AF_INET = 2;
-export const AF_INET6 = 10;
-
 // include/uapi/linux/rtnetlink.h: message types
 export const RTM_NEWLINK = 16;
 export const RTM_DELLINK = 17;

@@ -1,8 +1,6 @@
-import { NLM_F_CREATE, NLM_F_EXCL } from '../../netlink/pure.ts';
+import { AF_INET, AF_UNSPEC, NLM_F_CREATE, NLM_F_EXCL } from '../../netlink/pure.ts';
 import type { RouteRequest } from './rtnetlink-codec.ts';
 import {
-  AF_INET,
-  AF_UNSPEC,
   IFLA_AF_SPEC,
   IFLA_IFNAME,
   IFLA_INET_CONF,

@@ -1,6 +1,5 @@
 import { ipFromBytes, ipToBytes, type IpAddress, type IpFamily } from '../../base/index.ts';
-import type { MessageWriter } from '../../netlink/pure.ts';
-import { AF_INET, AF_INET6 } from './uapi.ts';
+import { AF_INET, AF_INET6, type MessageWriter } from '../../netlink/pure.ts';
 
 export function familyNumber(family: IpFamily): number {
   return family === 'IPv4' ? AF_INET : AF_INET6;

@@ -110,9 +110,7 @@ export const IP_VS_TUNNEL_ENCAP_FLAG_REMCSUM = 2;
 export const IP_VS_STATE_MASTER = 1;
 export const IP_VS_STATE_BACKUP = 2;
 
-// include/linux/socket.h, include/uapi/linux/in.h
-export const AF_INET = 2;
-export const AF_INET6 = 10;
+// include/uapi/linux/in.h
 export const IPPROTO_TCP = 6;
 export const IPPROTO_UDP = 17;
 export const IPPROTO_SCTP = 132;

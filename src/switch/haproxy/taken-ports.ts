@@ -1,11 +1,13 @@
-import { ipToBytes, parseIpAddress } from '../../base/index.ts';
-import { isLittleEndianHost, loadLibc } from '../../netlink/index.ts';
+import { ipFamily, parseIpAddress } from '../../base/index.ts';
+import {
+  SOCK_STREAM,
+  SOL_SOCKET,
+  encodeSocketAddress,
+  loadLibc,
+  socketDomains,
+} from '../../netlink/index.ts';
 
-// include/linux/socket.h, include/uapi/asm-generic/socket.h
-const AF_INET = 2;
-const AF_INET6 = 10;
-const SOCK_STREAM = 1;
-const SOL_SOCKET = 1;
+// include/uapi/asm-generic/socket.h
 const SO_REUSEADDR = 2;
 
 /**
@@ -23,16 +25,10 @@ export function findTakenPorts(binds: readonly string[]): ReadonlySet<string> {
  */
 function canBind(bind: string): boolean {
   const split = bind.lastIndexOf(':');
-  const ip = ipToBytes(parseIpAddress(bind.slice(0, split).replace(/^\[|\]$/g, '')));
-  const family = ip.length === 4 ? AF_INET : AF_INET6;
-  // struct sockaddr_in6, which has room for a struct sockaddr_in.
-  const address = new Uint8Array(28);
-  const view = new DataView(address.buffer);
-  view.setUint16(0, family, isLittleEndianHost);
-  view.setUint16(2, Number(bind.slice(split + 1)));
-  address.set(ip, family === AF_INET ? 4 : 8);
+  const ip = parseIpAddress(bind.slice(0, split).replace(/^\[|\]$/g, ''));
+  const address = encodeSocketAddress(ip, Number(bind.slice(split + 1)));
   const libc = loadLibc();
-  const fd = libc.socket(family, SOCK_STREAM, 0);
+  const fd = libc.socket(socketDomains[ipFamily(ip)], SOCK_STREAM, 0);
   if (fd < 0) return false;
   // HAProxy sets this too, so that the connections of an earlier process do not block the port.
   libc.setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, new Uint8Array(Int32Array.of(1).buffer), 4);

@@ -1,7 +1,14 @@
 import { ipFamily, type IpAddress, type IpFamily, type Timers } from '../../../base/index.ts';
-import { encodeSocketAddress, isLittleEndianHost, type Libc } from '../../../netlink/index.ts';
+import {
+  SOCK_CLOEXEC,
+  SOCK_NONBLOCK,
+  SOCK_RAW,
+  encodeSocketAddress,
+  isLittleEndianHost,
+  socketDomains,
+  type Libc,
+} from '../../../netlink/index.ts';
 import { decodeEchoReply, encodeEchoRequest, type EchoId } from './icmp-codec.ts';
-import { socketConstants } from '../marked-socket.ts';
 
 // linux/in.h, linux/icmp.h, linux/icmpv6.h
 const IPPROTO_ICMP = 1;
@@ -83,10 +90,9 @@ export class EchoSockets {
   #open(family: IpFamily, libc: Libc): number {
     const known = this.#fds.get(family);
     if (known !== undefined) return known;
-    const { AF_INET, AF_INET6, SOCK_RAW, SOCK_NONBLOCK, SOCK_CLOEXEC } = socketConstants;
     const isIpv4 = family === 'IPv4';
     const type = SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC;
-    const fd = libc.socket(isIpv4 ? AF_INET : AF_INET6, type, isIpv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+    const fd = libc.socket(socketDomains[family], type, isIpv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
     if (fd < 0) return -libc.errno();
     // A bit that is set blocks a type. Without the filter, every ICMP packet of the host would arrive at this socket.
     const filter = isIpv4 ? filterAllBut(ICMP_ECHOREPLY, 1) : filterAllBut(ICMPV6_ECHO_REPLY, 8);
