@@ -206,10 +206,12 @@ suite('directors of a cluster with BGPPeers', () => {
     let withBfd = Number.NaN;
     const [broken] = await lossesDuring(async () => void (withBfd = await cutPower()));
     await restore();
+    const sessions = () => Promise.all(hosts.map(({ uplink }) => router.session(uplink.ip4)));
+    const earlier = await sessions();
     await cluster.objects.patch(bgpPeerType, 'router', { spec: { bfd: null, holdSeconds: 9 } });
     await until(
-      'the session has the new hold time',
-      async () => (await router.session(hosts[1].uplink.ip4)).drops > 1,
+      'both sessions have the new hold time, and no BFD',
+      async () => (await sessions()).every(({ drops, bfd }, at) => drops > earlier[at].drops && bfd !== 'Up'),
       rarely,
     );
     await router.untilLed(vip, hosts);
