@@ -96,12 +96,21 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
     const run =
       (isByChance ? undefined : inRow) ?? findPartialRun(whole, share) ?? findPartialRun(settled, share);
     const finding = run && isOfServer(run, placed, share) ? describeRun(run) : undefined;
-    // The first successes after a total failure are its end, and no new share.
-    const isEnding = old?.share === 1 && listFailed(settled).at(-1)?.atMs === old.lastMs;
-    if (finding !== undefined && !isEnding) findings.set(server, finding);
+    if (finding !== undefined && (inRow !== undefined || !isEnding(old, settled)))
+      findings.set(server, finding);
     else if (run !== undefined && finding === undefined) findings.delete(server);
   }
   return findings;
+}
+
+/**
+ * The first successes after a total failure are its end, and no new share. They mix with the failures of clients that
+ * came before the repair, and give up after it.
+ */
+function isEnding(old: Finding | undefined, settled: readonly Attempt[]): boolean {
+  return (
+    old?.share === 1 && listFailed(settled).every(({ flow }) => flow.startMs <= old.lastMs + handshakeMs)
+  );
 }
 
 /** Each client has one vote, however often it retries. One that fails everywhere while others are served is banned. */

@@ -64,6 +64,14 @@ describe('the record of a service', () => {
     assert.deepEqual(new Set(runs.map((reported) => reported.at(-1))), new Set(['']));
   });
 
+  for (const [name, failure] of Object.entries({ hung: open, stalled: { ...served, responseBytes: 9000 } }))
+    it(`ends a total failure soon, although ${name} clients give up after the first served ones`, () => {
+      const traffic: Traffic = (at) =>
+        at % 2 === 0 ? [at < 30 ? { ...failure, clientEndMs: 2500 } : { ...served, clientEndMs: 10 }] : [];
+      const { reported } = run(traffic);
+      assert.deepEqual([reported[29], reported[41]], ['ab', '']);
+    });
+
   it('never reports random failures of 2 %', () => {
     assert.deepEqual(new Set(runRandomly(0.02).flat()), new Set(['']));
   });
