@@ -132,6 +132,13 @@ describe('the run of a test file', { concurrency: 2 }, () => {
     assert.match(errors[1] ?? '', /^It did not run: the process of \S+a\.test\.mjs exited with status 3/);
   });
 
+  it('tells an error that is thrown after its test has ended', async () => {
+    const { failed } = await runText(`let end;
+      test('early', () => void new Promise((resolve) => (end = resolve)).then(() => { throw new Error('late'); }));
+      test('next', () => (end(), new Promise((resolve) => setImmediate(resolve))));`);
+    assert.match(failed.map(({ error }) => error).join(), /"early".*"Error: late"/);
+  });
+
   it('runs the tests of a name only', async () => {
     const { failed, passed } = await runText("test('one', () => {}); test('two', fail);", {
       namePattern: 'one',

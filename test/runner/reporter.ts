@@ -22,9 +22,22 @@ export default async function* reportToRunner(source: AsyncIterable<TestEvent>):
       const told = translate(event, outer.length === 0 ? fileItself : outer.join(' > '));
       if (told !== undefined) yield formatEvent(file, told);
       if (outer.length === 0) yield formatEvent(file, { kind: 'ended', ms: event.data.details.duration_ms });
+    } else if (event.type === 'test:diagnostic' && isLateError(event.data)) {
+      yield formatEvent(running, {
+        kind: 'failed',
+        name: fileItself,
+        ms: 0,
+        at: '',
+        error: event.data.message,
+      });
     }
   }
   yield formatEvent(allFiles, { kind: 'ended', ms: performance.now() });
+}
+
+/** An error of a timer or a promise that has outlived its test or hook. It fails the process, and no test. */
+function isLateError({ nesting, message }: { readonly nesting: number; readonly message: string }): boolean {
+  return nesting === 0 && message.startsWith('Error: ');
 }
 
 type Verdict = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>;
