@@ -8,6 +8,8 @@ export interface Trial {
 
 /** Failures must outlast a port scan, the restart of a server and a failover. */
 const leastSpanMs = 9000;
+/** Without its longest gap, so that a stray failure does not prolong a short outage. */
+const leastDenseSpanMs = 6000;
 const leastInRow = 3;
 const leastAmongOthers = 5;
 /** A report needs this share of failures, and then lasts down to half of it. */
@@ -31,6 +33,14 @@ function spanOf(trials: readonly Trial[]): number {
   return (trials.at(-1)?.atMs ?? 0) - (trials[0]?.atMs ?? 0);
 }
 
+function isLasting(failed: readonly Trial[]): boolean {
+  const gapMs = failed.reduce(
+    (most, { atMs }, at) => Math.max(most, atMs - (failed[at - 1]?.atMs ?? atMs)),
+    0,
+  );
+  return spanOf(failed) >= Math.max(leastSpanMs, leastDenseSpanMs + gapMs);
+}
+
 /** Returns the failures since the last success, if they are enough for a report. */
 export function findTotalRun<T extends Trial>(settled: readonly T[]): readonly T[] | undefined {
   const run = settled.slice(settled.findLastIndex(({ outcome }) => outcome === 'served') + 1);
@@ -51,9 +61,7 @@ export function findPartialRun<T extends Trial>(
   const failed = listFailed(run);
   const during = run.findLastIndex(({ outcome }) => isFault(outcome)) + 1;
   const isEnough = failed.length >= Math.max(leastAmongOthers, share * run.length);
-  return isEnough && spanOf(failed) >= leastSpanMs && !hasRecovered(run, failed.length / during)
-    ? run
-    : undefined;
+  return isEnough && isLasting(failed) && !hasRecovered(run, failed.length / during) ? run : undefined;
 }
 
 /** @param share of the trials that failed during the fault */

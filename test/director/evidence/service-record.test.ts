@@ -72,6 +72,15 @@ describe('the record of a service', () => {
       assert.deepEqual([reported[29], reported[41]], ['ab', '']);
     });
 
+  it('never reports a pause of 6 s with one stray failure before or after it', () => {
+    const strays = Array.from({ length: 40 }, (_, at) => 10 + at);
+    const isReported = (stray: number): boolean =>
+      run((at) => [
+        { ...from(1, at), ...(at === stray || (at >= 30 && at < 36) ? lost : served) },
+      ]).reported.some(Boolean);
+    assert.deepEqual(strays.filter(isReported), []);
+  });
+
   it('never reports random failures of 2 %', () => {
     assert.deepEqual(new Set(runRandomly(0.02).flat()), new Set(['']));
   });
