@@ -16,7 +16,7 @@ after(() => site.close());
 
 const clientOf = drawClients(Number(process.env['LVS_FUZZ_SEED'] ?? 1));
 const pick = (names: string): SiteService[] => names.split(' ').map((name) => site.service(name));
-const flush = 'iptables-legacy -F INPUT; ip6tables-legacy -F INPUT';
+const flush = 'iptables-legacy -F; ip6tables-legacy -F';
 const onSyn = (rule: string): string => `iptables-legacy -A INPUT -p tcp --syn ${rule}`;
 
 async function onServers(numbers: readonly number[], command: string): Promise<void> {
@@ -48,7 +48,9 @@ async function expectFault(
 }
 
 suite('a fault is reported within 30 s and stays, with its cause first', () => {
-  const halfOfAll = '-m u32 --u32 "0>>22&0x3C@4>>8&1=1"';
+  // The mark keeps a repeated SYN from counting again.
+  const everyOther =
+    '-m connmark --mark 0 -m statistic --mode nth --every 2 --packet 0 -j CONNMARK --set-mark 1';
   const faults: [
     name: string,
     servers: number[],
@@ -83,7 +85,7 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
     [
       'one server drops every other connection',
       [2],
-      onSyn(`--dport 8002 ${halfOfAll} -j DROP`),
+      `${onSyn(`--dport 8002 ${everyOther}`)}; iptables-legacy -A OUTPUT -m connmark --mark 1 -j DROP`,
       'snat4',
       [/198\.51\.100\.12:8002 \(SNAT\).* about [3-7]0 %/],
     ],
