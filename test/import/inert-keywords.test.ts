@@ -11,6 +11,10 @@ it('each pattern of keywords that import only notes has a line in the behaviour 
     'authentication',
     // These need daemons that the lab lacks.
     'enable_dbus',
+    // IPv6 addresses imply it, and keepalived does not start with it and IPv4 addresses.
+    'native_ipv6',
+    // It needs unicast peers, which no scenario has.
+    'unicast_ttl',
     // These are carried over or counted wherever they have an effect.
     ...'track_interface nb_get_retry global_tracking sync_group_tracking_weight umask set_supplementary_groups'.split(
       ' ',

@@ -26,8 +26,7 @@ export async function compareBehaviour(scenario: Scenario): Promise<Outcome> {
   try {
     const groups: number[] = [];
     for (const [index, host] of site.network.directors.entries()) {
-      groups.push(startKeepalived(site, host, index));
-      await sleep(electionMs);
+      groups.push(await startKeepalived(site, host, index));
     }
     const theirs = await play(site);
     const { counted, failures, directors } = await takeOver(site, groups);
@@ -51,11 +50,20 @@ function isAlike(event: string, theirs: unknown, ours: unknown, { intervalMs }: 
 }
 
 /** @returns its process group */
-function startKeepalived({ folder, scenario }: Site, host: DirectorHost, index: number): number {
+async function startKeepalived(
+  { folder, scenario }: Site,
+  host: DirectorHost,
+  index: number,
+): Promise<number> {
   const file = join(folder, `${index}.conf`);
   writeFileSync(file, scenario.configure(index, folder));
   const pidFiles = ['pid', 'vrrp_pid', 'checkers_pid'].map((name) => `--${name}=${folder}/${index}.${name}`);
-  const child = host.spawn(['setsid', 'keepalived', '--dont-fork', '--no-syslog', '-f', file, ...pidFiles]);
+  const flags = ['--dont-fork', '--no-syslog', '--log-console', '-f', file, ...pidFiles];
+  const child = host.spawn(['setsid', 'keepalived', ...flags]);
+  let log = '';
+  child.stderr?.on('data', (text) => (log += text));
+  await sleep(electionMs);
+  assert.equal(child.exitCode ?? child.signalCode, null, `keepalived has ended:\n${log}`);
   return child.pid ?? assert.fail('keepalived has not started');
 }
 

@@ -1,4 +1,7 @@
-/** Lines that `import` only notes. A scenario with all of them shows that clients see no difference. */
+/**
+ * Lines that `import` only notes. A scenario with all of them shows that clients see no difference. That proves nothing
+ * for those that the lab's keepalived 2.2.7 logs as unknown.
+ */
 const lines = (text: string): string =>
   text
     .trim()
@@ -18,8 +21,8 @@ export const inertLines = {
     vrrp_mcast_group4 224.0.0.19, vrrp_version 2, v3_checksum_as_v2, vrrp_higher_prio_send_advert
     vrrp_skip_check_adv_addr, vrrp_check_unicast_src, linkbeat_use_polling, instance lb, use_pid_dir`),
   instance: lines(`
-    auth_type PASS, track_src_ip, native_ipv6, down_timer_adverts 3, timer_expired_backup, owner_ignore_adverts
-    old_unicast_checksum never, unicast_ttl 255, strict_mode off, accept, debug 1, promote_secondaries
+    auth_type PASS, track_src_ip, down_timer_adverts 3, timer_expired_backup, owner_ignore_adverts
+    old_unicast_checksum never, strict_mode off, accept, debug 1, promote_secondaries
     no_virtual_ipaddress, dont_track_primary, garp_master_delay 2`),
   service: lines('ha_suspend, nat_mask 255.255.255.0, net_mask 255.255.255.0, hashed, warmup 1, omega'),
   check: lines('http_protocol 1.0, tls_compliant, regex_stack 1024 4096'),
