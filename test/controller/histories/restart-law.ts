@@ -187,7 +187,9 @@ class Cluster extends GatewayRig {
       await this.settled(1100);
       await this.director('a', this.#report);
       await sleep(attempt === 0 ? 2000 : restMs);
-      const now = JSON.stringify([...(await this.read())].filter(([key]) => !key.startsWith('Director ')));
+      // The director must also follow a change to Stalled, which `read` leaves out.
+      const followed = written.filter((type) => type !== types.directorType);
+      const now = JSON.stringify(await Promise.all(followed.map((type) => this.#list(type))));
       if (now === last) return;
       last = now;
     }
