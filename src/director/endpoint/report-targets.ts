@@ -5,7 +5,7 @@ import type { DesiredState } from '../../plan/index.ts';
 
 const defaultPath = '/load';
 const none: readonly ReportTarget[] = [];
-const lists = new WeakMap<DesiredState['services'], readonly ReportTarget[]>();
+const lists = new WeakMap<DesiredState, readonly ReportTarget[]>();
 
 /**
  * Lists the real servers that report their own load (`metrics.source: Endpoint` in a weight policy), each address once
@@ -14,8 +14,8 @@ const lists = new WeakMap<DesiredState['services'], readonly ReportTarget[]>();
  */
 export function listReportTargets(desired: DesiredState | undefined): readonly ReportTarget[] {
   if (desired === undefined) return none;
-  let list = lists.get(desired.services);
-  if (list === undefined) lists.set(desired.services, (list = computeTargets(desired)));
+  let list = lists.get(desired);
+  if (list === undefined) lists.set(desired, (list = computeTargets(desired)));
   return list;
 }
 
