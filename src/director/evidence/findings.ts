@@ -96,8 +96,8 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
     const run =
       (isByChance ? undefined : inRow) ?? findPartialRun(whole, share) ?? findPartialRun(settled, share);
     const finding = run && isOfServer(run, placed, share) ? describeRun(run) : undefined;
-    if (finding !== undefined && (inRow !== undefined || !isEnding(old, settled)))
-      findings.set(server, finding);
+    const isGoingOn = inRow !== undefined && finding?.lastMs !== old?.lastMs;
+    if (finding !== undefined && (isGoingOn || !isEnding(old, settled))) findings.set(server, finding);
     else if (run !== undefined && finding === undefined) findings.delete(server);
   }
   return findings;

@@ -72,6 +72,13 @@ describe('the record of a service', () => {
       assert.deepEqual([reported[29], reported[41]], ['ab', '']);
     });
 
+  it('keeps the description of a total failure while no more clients come', () => {
+    const [early, late] = [34, 48].map(
+      (seconds) => run((at) => (at < 30 ? [{ ...lost, ...from(1, at) }] : []), { seconds }).record.findings,
+    );
+    assert.deepEqual([late.size, late], [2, early]);
+  });
+
   it('never reports a pause of 6 s with one stray failure before or after it', () => {
     const strays = Array.from({ length: 40 }, (_, at) => 10 + at);
     const isReported = (stray: number): boolean =>
