@@ -15,7 +15,7 @@ const batchRuns = 100;
 /** Returns a whole number from 0 to `limit - 1`. */
 export type Random = (limit: number) => number;
 
-function randomOf(run: number): Random {
+export function randomOf(run: number): Random {
   let state = Math.imul(seed, 0x2545f491) ^ Math.imul(run + 1, 0x632be5ab);
   return (limit) => {
     state = (state + 0x9e3779b9) | 0;

@@ -12,7 +12,7 @@ import { Eyes } from './director-eyes.ts';
 export const pairGateway = '198.51.100.254';
 
 /** A network with directors whose real servers answer through the owner of the addresses. */
-export async function layOutPair(realServers = 2, directors: 2 | 3 = 2): Promise<LabNetwork> {
+export async function layOutPair(realServers = 2, directors = 2): Promise<LabNetwork> {
   const network = await layOutNetwork({ realServers, directors });
   for (const server of network.realServers) await server.ip([`route replace default via ${pairGateway}`]);
   return network;

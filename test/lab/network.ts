@@ -135,7 +135,7 @@ let networksSoFar = 0;
 
 /** Lays out a client, a director and real servers. Takes about half a second; `remove()` when done. */
 export async function layOutNetwork(
-  options: { realServers?: number; directors?: 1 | 2 | 3 } = {},
+  options: { realServers?: number; directors?: number } = {},
 ): Promise<LabNetwork> {
   networksSoFar += 1;
   const prefix = `n${process.pid}-${networksSoFar}`;

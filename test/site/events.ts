@@ -1,0 +1,81 @@
+/** What happens to a site, and which open connections the manual promises to keep through it. */
+import { sleep } from '../kernel/director-eyes.ts';
+import { addVlan, configureUplink, loadFirewall, uplinkOf } from './hosts.ts';
+import type { Scenario } from './scenario.ts';
+import { otherServiceOf } from './services.ts';
+import type { SiteDirector } from './site.ts';
+import type { Method, Row } from './table.ts';
+
+/** The law is checked after each step. */
+export interface Step {
+  readonly name: string;
+  readonly run: () => Promise<unknown>;
+  readonly keeps: (method: Method, row: Row) => boolean;
+}
+
+/** @param directors the master comes first */
+export type SiteEvent = (scenario: Scenario, directors: readonly SiteDirector[]) => readonly Step[];
+
+const all = () => true;
+const plannedMove: Step['keeps'] = (method, row) => method !== 'SNAT' || row.announcement !== 'BGP';
+const lostNetwork: Step['keeps'] = (method) => method !== 'SNAT';
+const lostHost: Step['keeps'] = (method, row) => method !== 'SNAT' && row.announcement !== 'single';
+
+/** The master comes last, so that a damaged backup may have to take over. */
+function onEach(
+  keeps: Step['keeps'],
+  act: (director: SiteDirector, scenario: Scenario) => Promise<void>,
+): SiteEvent {
+  return (scenario, directors) =>
+    directors.toReversed().map((director) => ({
+      name: `the event on the ${director === directors[0] ? 'master' : 'backup'} ${director.host.name}`,
+      run: () => act(director, scenario),
+      keeps,
+    }));
+}
+
+export const events: Record<Row['event'], SiteEvent> = {
+  restart: onEach(all, (director, { site }) => site.restart(director)),
+  'service-added': (scenario) => [
+    { name: 'the new service', run: () => scenario.addService(otherServiceOf(scenario.row)), keeps: all },
+  ],
+  'service-removed': (scenario) => [
+    { name: 'the removal', run: () => scenario.removeService('other'), keeps: all },
+  ],
+  drain: (scenario, [master]) => [
+    { name: 'the drain', run: () => scenario.setState(master, 'drained'), keeps: plannedMove },
+    { name: 'the undrain', run: () => scenario.setState(master, 'serving'), keeps: plannedMove },
+  ],
+  'firewall-reload': onEach(all, ({ host }, { row }) => loadFirewall(host, row)),
+  flush: onEach(lostNetwork, async ({ host }, { row }) => {
+    const flush = ['route flush table all proto 76', `addr flush dev ${uplinkOf(row)} scope global`];
+    await host.ip([...flush, ...configureUplink(host, row)]);
+  }),
+  'new-interface': onEach(lostNetwork, async ({ host }, { site, row }) => {
+    await host.ip([`link del ${uplinkOf(row)}`]);
+    await sleep(3000);
+    await (row.vlanOnBond ? host.ip([addVlan]) : site.connect(host, host.uplink, 'clients'));
+    await host.ip(configureUplink(host, row));
+  }),
+  shutdown: (scenario, [master]) => {
+    const shutDown = async () => {
+      await master.stop();
+      master.host.killAll('SIGTERM');
+      await sleep(2000);
+      await scenario.setState(master, 'off');
+    };
+    return [
+      { name: 'the shutdown', run: shutDown, keeps: lostHost },
+      { name: 'the boot', run: () => scenario.setState(master, 'serving'), keeps: plannedMove },
+    ];
+  },
+};
+
+/** It follows every event. A single director has to take over from itself. */
+export const failover: SiteEvent = (scenario, [master, ...backups]) => {
+  const run = async () => {
+    await scenario.setState(master, 'off');
+    if (backups.length === 0) await scenario.setState(master, 'serving');
+  };
+  return [{ name: `the power cut of ${master.host.name}`, run, keeps: lostHost }];
+};
