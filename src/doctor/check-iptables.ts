@@ -1,8 +1,9 @@
-import { backendOf } from '../director/index.ts';
+import { backendOf, otherFirewall } from '../director/index.ts';
 import { inspectIptables, type NetfilterBackend } from '../host-network/index.ts';
 import { unseenModules } from './check-kernel.ts';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
 import { findAbsentModules, findModule } from './kernel-modules.ts';
+import { readRunningStatus } from './running-status.ts';
 import { canAdminister, type Subject } from './subject.ts';
 
 /** The matches and targets of `host-network/rules`. */
@@ -44,14 +45,21 @@ export function checkIptables(subject: Subject): readonly Outcome[] {
         `Look at "iptables-${other}-save". Move those rules to iptables-${backend}, or let them admit the VIPs.`,
       ),
     );
-  if (firewalls.length > 0)
+  if (firewalls.length > 0 && !seesNoBlockedClients(subject))
     outcomes.push(
       warning(
         `nftables "${firewalls.join('", "')}" drop by default, which the director's rules cannot override.`,
-        'Make sure that they admit clients of the VIPs and replies from real servers, and VRRP for failover.',
+        'Open the ports of the services there, for example with "firewall-cmd --add-port=80/tcp". For failover, also admit the other directors.',
       ),
     );
   return outcomes;
+}
+
+function seesNoBlockedClients({ stateDirectory }: Subject): boolean {
+  return (
+    readRunningStatus(stateDirectory).value?.conditions.every(({ reason }) => reason !== otherFirewall) ===
+    true
+  );
 }
 
 /** @param mayFallBack whether the director tries the other backend when the kernel refuses a rule */

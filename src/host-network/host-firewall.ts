@@ -1,4 +1,4 @@
-import { hostChainNames, syncGroup, type HostChainName } from './types.ts';
+import { hostChainNames, syncGroup, type HostChainName, type StateRule } from './types.ts';
 
 /**
  * Finds the chains in which foreign rules deny or redirect packets: by their policy, by a rule, or by a rule in a chain
@@ -96,6 +96,41 @@ export function needsTrackedPeers(text: string, isOwn: (chain: string) => boolea
       );
     });
   });
+}
+
+/**
+ * Finds out what foreign rules do with the conntrack states of our clients' packets.
+ * @param text output of `iptables-save`
+ */
+export function findStateRules(text: string, isOwn: (chain: string) => boolean): readonly StateRule[] {
+  const [filter, mangle] = [readChains(text, 'filter', isOwn), readChains(text, 'mangle', isOwn)];
+  const early = follow(
+    ['PREROUTING', 'INPUT', 'FORWARD'].flatMap((name) => mangle.get(name) ?? []),
+    mangle,
+  );
+  // A missing jump of ours is about to be inserted first.
+  const before = (chain: string, ours: string): readonly ForeignRule[] => {
+    const rules = filter.get(chain) ?? [];
+    return follow(rules.slice(0, rules.findIndex(({ target }) => target === ours) + 1), filter);
+  };
+  const dropsInvalid = (rules: readonly ForeignRule[], chains: ForeignChains): boolean =>
+    follow(
+      rules.filter(({ matches }) => /(?<!! )--(?:ct)?state \S*INVALID/.test(matches)),
+      chains,
+    ).some(isDenial);
+  // kube-proxy's chains concern only its own Services.
+  const testsNew = (rule: ForeignRule): boolean =>
+    !isOwn(rule.target) &&
+    !rule.target.startsWith('KUBE-') &&
+    (rule.target === 'CONNMARK' || matchesState(rule, 'NEW') !== matchesState(rule, 'UNTRACKED'));
+  const found: StateRule[] = [];
+  if ([...early, ...follow(filter.get('INPUT') ?? [], filter)].some(testsNew)) found.push('TestsNew');
+  if (
+    dropsInvalid(early, mangle) ||
+    dropsInvalid([...before('INPUT', 'LVS-GUARD'), ...before('FORWARD', 'LVS-ANSWER')], filter)
+  )
+    found.push('DropsInvalid');
+  return found;
 }
 
 interface ForeignRule {

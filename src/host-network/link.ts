@@ -4,6 +4,7 @@ import { Announcer, type StartTimer } from './announcement/announcer.ts';
 import { AnswerQueue } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import { NatBypass } from './netfilter/nat-bypass.ts';
+import { NativeFirewalls } from './netfilter/native-firewalls.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
 import { Netfilter } from './netfilter/netfilter.ts';
 import type { Neighbour } from './routes/neighbour-codec.ts';
@@ -19,6 +20,7 @@ import { ConntrackTable } from './netfilter/conntrack-table.ts';
 import { SysctlFolder, type SysctlOutcome } from './sysctl.ts';
 import type {
   HostChain,
+  StateRule,
   NodePaths,
   ObservedAddress,
   ObservedLink,
@@ -105,6 +107,8 @@ export interface Link {
   readonly denyingChains: readonly HostChain[];
   /** Whether those rules might reject connection sync without conntrack. */
   needsTrackedPeers(): boolean;
+  /** What those rules and other nftables tables do with the states of conntrack, in a fixed order. */
+  listStateRules(): readonly StateRule[];
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
   listFirewalls(): readonly string[];
   /**
@@ -219,7 +223,7 @@ export function openLink(options: LinkOptions = {}): Link {
       return netfilter.denyingChains;
     },
     listFirewalls: () => probe.listFirewalls(),
-    ...accessPacketRules(netfilter, bypass, intercepts, options),
+    ...accessPacketRules({ netfilter, nftables, bypass, intercepts, conntrack, sysctls }, options),
     observeNodePaths: () => routes.listNodePaths(),
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
@@ -261,10 +265,23 @@ export function openLink(options: LinkOptions = {}): Link {
   };
 }
 
+interface RuleKeepers {
+  readonly netfilter: Netfilter;
+  readonly nftables: NftablesClient;
+  readonly bypass: NatBypass;
+  readonly intercepts: InterceptRoutes;
+  readonly conntrack: ConntrackTable;
+  readonly sysctls: SysctlFolder;
+}
+
+/** Whether the kernel allows the `DirectTracking` of all requests. */
+function canPickUp({ conntrack, sysctls }: Pick<RuleKeepers, 'conntrack' | 'sysctls'>): boolean {
+  const path = 'net/netfilter/nf_conntrack_tcp_loose';
+  return sysctls.read([path]).get(path) === '1' && conntrack.hasZones;
+}
+
 function accessPacketRules(
-  netfilter: Netfilter,
-  bypass: NatBypass,
-  intercepts: InterceptRoutes,
+  { netfilter, nftables, bypass, intercepts, ...kernel }: RuleKeepers,
   { holdsAnswers }: LinkOptions,
 ): Pick<
   Link,
@@ -275,8 +292,12 @@ function accessPacketRules(
   | 'writePacketRules'
   | 'bypassForeignNat'
   | 'needsTrackedPeers'
+  | 'listStateRules'
   | 'pollPacketRulesChanged'
 > {
+  const native = new NativeFirewalls(nftables);
+  const applyBypass = (rules: PacketRules) =>
+    bypass.apply(rules, netfilter.backend, native.listStateRules().includes('NativeDropsInvalid'));
   const beginWrite = (rules: PacketRules) => {
     const failure = intercepts.add(rules);
     return {
@@ -284,7 +305,7 @@ function accessPacketRules(
       possible: failure === undefined ? rules : { ...rules, interceptions: [] },
       finish: () => {
         intercepts.prune(rules);
-        bypass.apply(rules, netfilter.backend);
+        applyBypass(rules);
         if (failure !== undefined) throw failure;
       },
     };
@@ -300,6 +321,10 @@ function accessPacketRules(
     pollPacketRulesChanged: () => netfilter.pollChanged(),
     rereadPacketRules: () => netfilter.reread(),
     needsTrackedPeers: () => netfilter.needsTrackedPeers,
+    listStateRules: () =>
+      [...new Set([...netfilter.stateRules, ...native.listStateRules()])]
+        .filter((rule) => rule !== 'AdmitsOnlyNew' || canPickUp(kernel))
+        .toSorted(),
     writePacketRules: (rules) => {
       const { possible, finish } = beginWrite(rules);
       return netfilter.write(possible).then(finish);
@@ -309,7 +334,7 @@ function accessPacketRules(
       netfilter.apply(possible);
       finish();
     },
-    bypassForeignNat: (rules) => (holdsAnswers === true ? bypass.apply(rules, netfilter.backend) : []),
+    bypassForeignNat: (rules) => (holdsAnswers === true ? applyBypass(rules) : []),
   };
 }
 

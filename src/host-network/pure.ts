@@ -28,7 +28,7 @@ export {
   type AddressRules,
   type HostWideRules,
 } from './rules/address-rules.ts';
-export { clipToSpans, passedPorts, subtractPorts } from './rules/port-spans.ts';
+export { clipToSpans, passedPorts, subtractSpans } from './rules/port-spans.ts';
 export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
 export { renderRuleTables } from './rules/chain-layout.ts';
@@ -51,7 +51,9 @@ export {
   vipAddressProtocol,
   withdrawnVipDevice,
   type DefaultRoute,
+  type DirectTracking,
   type HostChain,
+  type StateRule,
   type Interception,
   type MssClamp,
   type NatAnswer,

@@ -17,6 +17,8 @@ export interface SysctlNeeds {
   readonly hasInterceptionTunnel?: boolean;
   /** Whether a firewall filters the packets that this host routes. @default false */
   readonly filtersForwarding?: boolean;
+  /** Whether a firewall admits a service's packets only if conntrack has its connections. @default false */
+  readonly isConntrackDemanded?: boolean;
   /** Whether an SCTP service has several addresses, between which its clients may fail over. */
   readonly hasSctpPaths: boolean;
   /** Whether this director synchronizes its connections to other directors. */
@@ -92,14 +94,15 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   // finds the real server by the hash if any packet may start a connection.
   if (needs.hasRoutedHash) profile.set('net/ipv4/vs/sloppy_tcp', '1');
   // The nat table only sees tracked packets. It is never turned off, because the site's own SNAT rules may need it.
-  if (needs.hasSourceNat) profile.set('net/ipv4/vs/conntrack', '1');
+  const isTracked = needs.hasSourceNat || needs.isConntrackDemanded === true;
+  if (isTracked) profile.set('net/ipv4/vs/conntrack', '1');
   // A stateful firewall forwards the responses of a cache only if conntrack has kept the request.
   if (needs.hasInterception === true && needs.filtersForwarding === true)
     profile.set('net/ipv4/vs/conntrack', '1');
   // When a VIP returns, conntrack still has its old entries, and would drop packets that acknowledge data which another
   // director forwarded meanwhile (tcp_in_window). IPVS translates an untracked packet into a second entry, which
   // clashes.
-  if (needs.hasSourceNat && needs.synchronizesConnections)
+  if (isTracked && needs.synchronizesConnections)
     profile.set('net/netfilter/nf_conntrack_tcp_be_liberal', '1');
   // NAT responses are routed after their source is rewritten to the VIP, not before (ip_vs_out).
   if (needs.hasIpv4Nat || needs.hasIpv6Nat) profile.set('net/ipv4/vs/snat_reroute', '1');

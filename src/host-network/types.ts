@@ -90,6 +90,20 @@ export type HostChainName = (typeof hostChainNames)[number];
 /** A built-in chain of one family: PREROUTING in the table `nat`, the others in `filter`. */
 export type HostChain = `${IpFamily} ${HostChainName}`;
 
+/**
+ * What the host's firewalls do with the states of conntrack.
+ *
+ * - `TestsNew`: a rule treats a new connection otherwise than an untracked packet.
+ * - `DropsInvalid`: iptables drops INVALID packets before our rules can accept them.
+ * - `NativeDropsInvalid`: another nftables table drops them.
+ * - `AdmitsOnlyNew`: such a table admits new connections and no untracked packets, and the kernel allows `Requests`.
+ */
+export type StateRule = 'TestsNew' | 'DropsInvalid' | 'NativeDropsInvalid' | 'AdmitsOnlyNew';
+
+/** Which packets for DR and TUN servers have the state NEW: none, those that open a connection, or all. */
+export const directTrackings = ['None', 'Openings', 'Requests'] as const;
+export type DirectTracking = (typeof directTrackings)[number];
+
 /** All our iptables rules, for both families. Order does not matter. */
 export interface PacketRules {
   /** Every VIP that the default reject rule protects, claimed or not. */
@@ -115,12 +129,16 @@ export interface PacketRules {
   readonly answers?: readonly NatAnswer[];
   /** Built-in chains in which foreign rules deny or redirect packets, and our traffic must pass. @default none */
   readonly acceptIn?: readonly HostChain[];
-  /** Interfaces on which clients arrive. Needed only if `acceptIn` has PREROUTING. @default none */
+  /** Interfaces on which clients arrive. Needed only for `direct`, or if `acceptIn` has PREROUTING. @default none */
   readonly uplinks?: readonly string[];
   /**
    * Ports with NAT real servers, which conntrack must track. Needed only if `acceptIn` has PREROUTING. @default none
    */
   readonly tracked?: readonly PortSpan[];
+  /** Ports with only DR and TUN real servers, to which `directTracking` applies. @default none */
+  readonly direct?: readonly PortSpan[];
+  /** With any value, DR packets are also exempt from foreign SNAT. @default None if there are such ports */
+  readonly directTracking?: DirectTracking | undefined;
   /** Whether packets for local pods arrive on a path that bypasses IPVS (`NodePaths`). @default false */
   readonly hasNodePaths?: boolean;
   /** The directors to which this one relays packets of unknown connections. @default none */

@@ -22,6 +22,7 @@ import type {
 import type { Probe, QuorumPolicy, Thresholds } from '../health/pure.ts';
 import type {
   HostChain,
+  StateRule,
   Interception,
   NodePath,
   NodePaths,
@@ -131,6 +132,7 @@ export interface DirectorFacts {
   readonly denyingChains?: readonly HostChain[] | undefined;
   /** Whether the host has a firewall that our iptables rules cannot override. @default false */
   readonly hasOtherFirewall?: boolean | undefined;
+  readonly stateRules?: readonly StateRule[] | undefined;
   /** Addresses of the other directors; undefined if unknown. */
   readonly otherDirectors?: readonly IpAddress[] | undefined;
   /** Undefined if this director has no others, or does not know them. */

@@ -78,6 +78,8 @@ const packetRules = object<PacketRules>({
   acceptIn: optional(list(name<Rule<'acceptIn'>>())),
   uplinks: optional(list(text)),
   tracked: optional(list(object<Rule<'tracked'>>(span))),
+  direct: optional(list(object<Rule<'direct'>>(span))),
+  directTracking: optional(oneOf('None', 'Openings', 'Requests')),
   peers: optional(list(ip)),
   untrackedPeers: optional(list(ip)),
   syncSources: optional(list(ip)),

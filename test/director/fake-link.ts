@@ -31,6 +31,7 @@ export const fakeLink = {
   showNodePath: () => {},
   denyingChains: [],
   needsTrackedPeers: () => false,
+  listStateRules: () => [],
   listFirewalls: () => noFirewalls,
   bypassForeignNat: () => noFirewalls,
   isDefending: () => false,

@@ -80,12 +80,14 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
       ),
       { maxLength: 20 },
     ),
+    directTracking: fc.constantFrom(undefined, 'None', 'Openings', 'Requests'),
     first: fc.nat(25),
   })
   .map(({ vips, sharedVips, claims, sourceNat, mssClamps, answers, tracked, passing, first, ...rest }) => ({
     ...rest,
     servedHere: claims.slice(first + 10).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
     acceptedFirst: claims.slice(first).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
+    direct: claims.slice(first % 7).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
     mixed: sourceNat
       .slice(first % 12)
       .map(([vip, protocol, ports]) => ({ vip, protocol, ...ports, port: ports.endPort })),

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findDenyingChains, needsTrackedPeers } from '../../src/host-network/host-firewall.ts';
+import {
+  findDenyingChains,
+  findStateRules,
+  needsTrackedPeers,
+} from '../../src/host-network/host-firewall.ts';
 
 const isOwn = (chain: string): boolean => chain.startsWith('LVS-');
 
@@ -100,4 +104,27 @@ for (const [scenario, isNeeded, filter] of [
 ] as const)
   test(`sync ${isNeeded ? 'needs' : 'does not need'} conntrack with ${scenario}`, () => {
     assert.equal(needsTrackedPeers(`*filter\n${filter}\nCOMMIT\n`, isOwn), isNeeded);
+  });
+
+const dropInvalid = '-m conntrack --ctstate INVALID -j DROP';
+
+for (const [table, rules, found] of [
+  ['filter', '-A INPUT -m state --state RELATED,ESTABLISHED -j ACCEPT', []],
+  ['filter', '-A INPUT -j bans\n-A bans -s 192.0.2.9/32 -m state --state NEW -j DROP', ['TestsNew']],
+  ['filter', '-A INPUT -m conntrack --ctstate ESTABLISHED,UNTRACKED -j ACCEPT', ['TestsNew']],
+  ['filter', '-A INPUT -m connlimit --connlimit-above 9 -j DROP', ['TestsNew']],
+  ['filter', '-A INPUT -m conntrack --ctstate NEW -j KUBE-PROXY-FIREWALL', []],
+  ['filter', '-A INPUT -m conntrack --ctstate NEW -j LVS-KEEP', []],
+  ['filter', `-A INPUT ${dropInvalid}`, []],
+  ['filter', `-A INPUT -j LVS-GUARD\n-A INPUT ${dropInvalid}`, []],
+  [
+    'filter',
+    `-A FORWARD -j KUBE-FORWARD\n-A FORWARD -j LVS-ANSWER\n-A KUBE-FORWARD ${dropInvalid}`,
+    ['DropsInvalid'],
+  ],
+  ['mangle', `-A PREROUTING ${dropInvalid}`, ['DropsInvalid']],
+  ['mangle', '-A PREROUTING -j CONNMARK --save-mark', ['TestsNew']],
+] as const)
+  test(`the states that matter to ${table} ${rules.replaceAll('\n', ' ')}`, () => {
+    assert.deepEqual(findStateRules(`*${table}\n${rules}\nCOMMIT\n`, isOwn), found);
   });

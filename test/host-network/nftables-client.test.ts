@@ -9,7 +9,7 @@ import {
 import { MessageReader, type Libc } from '../../src/netlink/index.ts';
 
 /** NFT_MSG_NEWCHAIN as the kernel writes it, with the attributes that matter. @param policy undefined: it hangs on no hook */
-function chain(family: number, table: string, policy?: number): MessageReader {
+function chain(family: number, table: string, policy?: number, name = 'INPUT'): MessageReader {
   const attribute = (type: number, value: Buffer): Buffer => {
     const bytes = Buffer.alloc(Math.ceil((4 + value.length) / 4) * 4);
     bytes.writeUInt16LE(4 + value.length, 0);
@@ -20,6 +20,7 @@ function chain(family: number, table: string, policy?: number): MessageReader {
   const body = Buffer.concat([
     Buffer.from([family, 0, 0, 0]),
     attribute(1, Buffer.from(`${table}\0`)),
+    attribute(3, Buffer.from(`${name}\0`)),
     ...(policy === undefined
       ? []
       : [
@@ -55,6 +56,7 @@ it('a firewall is a table with a policy that drops, or that of firewalld, and no
   assert.equal(decodeFirewall(chain(inet, 'filter', drop)), 'inet filter');
   assert.equal(decodeFirewall(chain(ipv6, 'mine', drop)), 'ip6 mine');
   assert.equal(decodeFirewall(chain(inet, 'firewalld', accept)), 'inet firewalld');
+  assert.equal(decodeFirewall(chain(ipv4, 'filter', drop, 'input')), 'ip filter');
   for (const other of [
     chain(inet, 'filter', accept),
     chain(inet, 'filter'),

@@ -2,7 +2,7 @@ import { formatObjectRef } from '../../api/index.ts';
 import type { IpAddress } from '../../base/index.ts';
 import { serviceFlags } from '../../ipvs/index.ts';
 import type { DesiredRealServer, DesiredVirtualService } from '../../plan/index.ts';
-import { describeFaults, type Evidence, type Proof, type ServerFault } from './evidence.ts';
+import { describeFaults, mostNamed, type Evidence, type Proof, type ServerFault } from './evidence.ts';
 import type { Facts } from './causes.ts';
 import type { Finding } from './findings.ts';
 import { familyOf, getsClients, type ServiceIndex } from './service-index.ts';
@@ -34,11 +34,14 @@ export function collectEvidence(
   const probed = new Set(vipProbes.map(({ service }) => service));
   const proofs = new Map<string, Proof>();
   const servers: ServerFault[] = [];
+  const unreached: string[] = [];
   for (const [key, service] of services) {
     if (service.isForProbes === true) continue;
     const record = witnesses.traffic.recordOf(key);
     if ((record?.findings.size ?? 0) > 0 || probed.has(key))
       servers.push(...listFaults(key, service, witnesses, nowMs));
+    if (record?.isUnreached === true && [...service.realServers.values()].some(getsClients))
+      unreached.push(service.key.kind === 'address' ? key : witnesses.index.describeAddresses(service));
     const proof =
       record?.servedAtMs === undefined || obstacle !== undefined
         ? proveByProbe(key, service, witnesses)
@@ -47,7 +50,13 @@ export function collectEvidence(
     const owner = formatObjectRef(service.owner);
     if (proofs.get(owner) !== 'Traffic') proofs.set(owner, proof);
   }
-  return { servers, services: describeFaults(servers), proofs, obstacle };
+  return {
+    servers,
+    services: describeFaults(servers),
+    proofs,
+    unreached: unreached.slice(0, mostNamed),
+    obstacle,
+  };
 }
 
 function proveByProbe(

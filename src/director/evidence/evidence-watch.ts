@@ -144,6 +144,7 @@ function isSameEvidence(a: Evidence, b: Evidence): boolean {
     a.obstacle === b.obstacle &&
     a.isConntrackFull === b.isConntrackFull &&
     isEqualJson(a.capacity, b.capacity) &&
+    isEqualJson(a.unreached, b.unreached) &&
     isEqualJson(a.servers, b.servers) &&
     a.proofs.size === b.proofs.size &&
     [...a.proofs].every(([key, proof]) => b.proofs.get(key) === proof)

@@ -43,6 +43,8 @@ export interface Evidence {
   readonly services: ReadonlyMap<string, ServiceFault>;
   /** By `formatObjectRef`. A VirtualService without an entry is not proven yet. */
   readonly proofs: ReadonlyMap<string, Proof>;
+  /** A few services whose clients arrive at this host, and do not get as far as IPVS. */
+  readonly unreached: readonly string[];
   /** Why the director cannot tell whether clients are served. */
   readonly obstacle: string | undefined;
   /** Whether conntrack drops packets because its table is full. IPVS never sees them. */
@@ -58,12 +60,13 @@ export const noEvidence: Evidence = {
   servers: [],
   services: new Map(),
   proofs: new Map(),
+  unreached: [],
   obstacle: undefined,
   isConntrackFull: false,
   capacity: { shortages: [], sourcePortShare: 0 },
 };
 
-const mostNamed = 3;
+export const mostNamed = 3;
 
 /** Sums the faults of servers up for each VirtualService. */
 export function describeFaults(servers: readonly ServerFault[]): Evidence['services'] {

@@ -22,6 +22,8 @@ export interface Sample {
 const windowMs = 30_000;
 /** A client may wait this long for a server that hangs. */
 const waitingMs = 90_000;
+/** A SYN may wait this long for the server's MAC address. */
+const forwardingMs = 3000;
 const mostRemembered = 64;
 /** A service has lost its clients if this many former ones fail, or three quarters of all. */
 const enoughFormer = 8;
@@ -46,12 +48,14 @@ export class ServiceRecord {
   readonly #recoveredMs = new Map<string | undefined, number>();
   readonly #servedClients = new Set<IpAddress>();
   #leastRequestBytes: number | undefined;
+  #judgedMs = -Infinity;
   #suspectUntilMs = -Infinity;
   /** The share of failures at which the last suspicion came to nothing. */
   #usualShare = 0;
 
   /** @param service `responds` is whether its port or check shows that it responds to requests */
   judge(service: { readonly servers: number; readonly responds: boolean }, nowMs: number): void {
+    this.#judgedMs = nowMs;
     for (const sample of this.samples) this.#learn(sample);
     const leastBytes = this.#leastRequestBytes ?? (service.responds ? 1 : Infinity);
     let failed: readonly Attempt[] = [];
@@ -84,6 +88,21 @@ export class ServiceRecord {
       Math.min(enoughFormer, 0.75 * this.#servedClients.size);
     this.hasLostClients = this.findings.size > 0 && (this.hasLostClients || (lost.size > 0 && isEnough));
     this.#suspect(failed, service.servers, nowMs);
+  }
+
+  /** Whether no recent connection got as far as IPVS. Once it has served, strangers do not count, who may be banned. */
+  get isUnreached(): boolean {
+    const recent = this.samples.slice(
+      this.samples.findLastIndex(
+        ({ flow, server }) => server !== undefined || flow.isEstablished || flow.forwardedTo !== undefined,
+      ) + 1,
+    );
+    return recent.some(
+      ({ flow }) =>
+        flow.isForwardingSeen &&
+        flow.startMs < this.#judgedMs - forwardingMs &&
+        (this.servedAtMs === undefined || this.#servedClients.has(flow.client)),
+    );
   }
 
   /** Forgets the failures of a server that is out of service, so that it returns without them. */

@@ -21,6 +21,7 @@ export interface TrafficRecord {
   readonly findings: Findings;
   readonly servedAtMs: number | undefined;
   readonly hasLostClients?: boolean;
+  readonly isUnreached?: boolean;
 }
 
 const judgeMs = 2400;

@@ -23,7 +23,7 @@ import type { ClusterFacts, DirectorFacts, Uplink } from '../../plan/index.ts';
 
 export interface FactsInput extends Pick<
   DirectorFacts,
-  'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall'
+  'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall' | 'stateRules'
 > {
   readonly links: readonly ObservedLink[];
   readonly addresses: readonly ObservedAddress[];
@@ -80,6 +80,7 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     nextHops: input.nextHops,
     addressesOfOthers: input.addressesOfOthers,
     denyingChains: input.denyingChains,
+    stateRules: input.stateRules,
     hasOtherFirewall: input.hasOtherFirewall,
     isFlooded: input.isFlooded,
     hasNodePaths: input.hasNodePaths,

@@ -2,10 +2,15 @@ import { isLvsError, keepIfEqual } from '../../base/index.ts';
 import { emptyPacketRules, type Link, type PacketRules } from '../../host-network/index.ts';
 import type { HostOptions, HostState } from './host-state.ts';
 
-type RulesState = Pick<
-  HostState,
-  'packetRules' | 'denyingChains' | 'firewalls' | 'natTables' | 'needsTrackedPeers'
->;
+const fields = [
+  'packetRules',
+  'denyingChains',
+  'firewalls',
+  'natTables',
+  'needsTrackedPeers',
+  'stateRules',
+] as const;
+type RulesState = Pick<HostState, (typeof fields)[number]>;
 
 /** Reads and writes the director's iptables rules, and notices the firewalls of other programs. */
 export class HostRules {
@@ -38,10 +43,9 @@ export class HostRules {
     const firewalls = this.#link.listFirewalls();
     const natTables = packetRules && keepIfEqual(last.natTables, this.#link.bypassForeignNat(packetRules));
     const needsTrackedPeers = this.#link.needsTrackedPeers();
-    this.#state = { packetRules, denyingChains, firewalls, natTables, needsTrackedPeers };
-    return (['packetRules', 'denyingChains', 'firewalls', 'natTables', 'needsTrackedPeers'] as const).some(
-      (key) => this.#state[key] !== last[key],
-    );
+    const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
+    this.#state = { packetRules, denyingChains, firewalls, natTables, needsTrackedPeers, stateRules };
+    return fields.some((key) => this.#state[key] !== last[key]);
   }
 
   /** Rereads the rules in the background. The next `observe`, a second later, sees the result. */

@@ -2,7 +2,7 @@ import type { DirectorConfiguration } from '../../api/index.ts';
 import type { IpAddress, Logger } from '../../base/index.ts';
 import type { Failover } from '../../failover/index.ts';
 import type { IpvsClient, ProcConnections } from '../../ipvs/index.ts';
-import type { HostChain, Link, ObservedAddress, ObservedLink } from '../../host-network/index.ts';
+import type { HostChain, Link, ObservedAddress, ObservedLink, StateRule } from '../../host-network/index.ts';
 import type { NetlinkCounters } from '../../netlink/index.ts';
 import type { ObservedState } from '../../plan/index.ts';
 import type { ConnectionFiles } from './connection-files.ts';
@@ -23,6 +23,8 @@ export interface HostState extends ObservedState {
   readonly firewalls: readonly string[];
   /** Whether other programs' iptables rules would reject VRRP or sync without conntrack. */
   readonly needsTrackedPeers?: boolean | undefined;
+  /** The list keeps its identity while unchanged. */
+  readonly stateRules?: readonly StateRule[] | undefined;
   /** The nftables tables with DNAT that the director could not bypass. */
   readonly natTables?: readonly string[] | undefined;
   /** Desired VIPs that are not bound because other hosts hold them. The list keeps its identity while unchanged. */

@@ -155,6 +155,7 @@ export class DeclaredState {
       addressesOfOthers: state.addressesOfOthers,
       denyingChains: state.denyingChains,
       hasOtherFirewall: state.firewalls.length > 0 || state.needsTrackedPeers === true,
+      stateRules: state.stateRules,
       isFlooded: state.isFlooded,
       hasNodePaths: state.hasNodePaths,
       reservedPages: this.#pages,

@@ -29,7 +29,7 @@ export const conditionRules: Readonly<Record<Exclude<DirectorConditionType, 'Led
   SysctlsApplied: (pass) =>
     failureOf(pass, 'setSysctl') ??
     yes('Applied', 'The kernel settings have the values that the services need.'),
-  PacketRulesApplied: (pass) => failureOf(pass, 'setPacketRules') ?? describeFirewalls(pass.host),
+  PacketRulesApplied: (pass) => failureOf(pass, 'setPacketRules') ?? describeFirewalls(pass),
   AddressesBound: (pass) =>
     failureOf(pass, 'bindVip') ??
     failureOf(pass, 'releaseVip') ??
@@ -100,7 +100,8 @@ function failureOf({ failures }: ReconcileResult, type: Change['type']): Conditi
   return failure && no('Refused', formatErrorForPeople(failure.error));
 }
 
-function describeFirewalls({ firewalls: tables, natTables = [] }: ReconcileResult['host']): ConditionState {
+function describeFirewalls({ host, evidence = noEvidence }: ReconcileResult): ConditionState {
+  const { firewalls: tables, natTables = [] } = host;
   if (natTables.length > 0)
     return yes(
       otherFirewall,
@@ -108,12 +109,15 @@ function describeFirewalls({ firewalls: tables, natTables = [] }: ReconcileResul
         'the virtual addresses. Give these chains a priority above -199, and check that the kernel has the modules ' +
         'nft_nat, nft_fib_ipv4 and nft_fib_ipv6.',
     );
-  if (tables.length === 0) return yes('Applied', 'The iptables rules are in the kernel.');
+  const { unreached, obstacle } = evidence;
+  if (tables.length === 0 || (unreached.length === 0 && obstacle === undefined))
+    return yes('Applied', 'The iptables rules are in the kernel.');
   return yes(
     otherFirewall,
     `The iptables rules are in the kernel. But nftables "${tables.join('", "')}" drop by default, which the ` +
-      "director's rules cannot override. Make sure that they admit clients of the virtual addresses and replies from " +
-      'real servers.',
+      "director's rules cannot override. " +
+      (unreached.length === 0 ? '' : `Clients of ${unreached.join(', ')} arrive, but do not reach IPVS. `) +
+      'Open the ports of the services there, for example with "firewall-cmd --add-port=80/tcp".',
   );
 }
 

@@ -160,6 +160,7 @@ export class StatusReporter {
     this.#lastReconcile = { ...this.#lastReconcile, evidence };
     this.#applyRule('ClientsServed', this.#lastReconcile);
     this.#applyRule('CapacityAvailable', this.#lastReconcile);
+    this.#applyRule('PacketRulesApplied', this.#lastReconcile);
     this.#schedule();
   }
 

@@ -22,6 +22,7 @@ const CTA = {
   NAT_SRC: 6,
   TIMEOUT: 7,
   MARK: 8,
+  ZONE: 18,
   MARK_MASK: 21,
 };
 const CTA_TUPLE = { IP: 1, PROTO: 2 };
@@ -84,6 +85,11 @@ export function tupleRequest(
   tuple: Tuple,
 ): NetlinkRequest {
   return request(operation, tuple.source, (writer) => writeTuple(writer, CTA.TUPLE_ORIG, tuple));
+}
+
+/** Lacks a tuple, but a kernel without zones objects to the zone first (ctnetlink_get_conntrack). */
+export function zoneRequest(): NetlinkRequest {
+  return request('IPCTNL_MSG_CT_GET', undefined, (writer) => writer.attributeU16be(CTA.ZONE, 1));
 }
 
 export function renewRequest(entry: SourceNatEntry, seconds: number): NetlinkRequest {

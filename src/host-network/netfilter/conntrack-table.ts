@@ -17,6 +17,7 @@ import {
   requestTuple,
   responseTuple,
   tupleRequest,
+  zoneRequest,
   type ObservedSourceNat,
   type Tuple,
 } from './conntrack-codec.ts';
@@ -32,6 +33,7 @@ export class ConntrackTable {
   readonly #options: NetlinkConnectionOptions;
   /** Opened at first use, because the first request loads a kernel module. */
   #connection: NetlinkConnection | undefined;
+  #hasZones: boolean | undefined;
 
   constructor(options: Omit<NetlinkConnectionOptions, 'protocol'>) {
     this.#options = { ...options, protocol: NETLINK_NETFILTER };
@@ -72,6 +74,15 @@ export class ConntrackTable {
   /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */
   assureAdverts(own: IpAddress, peer: IpAddress): void {
     this.#send(assureAdvertsRequest(own, peer));
+  }
+
+  get hasZones(): boolean {
+    try {
+      if (this.#hasZones === undefined) this.#send(zoneRequest());
+    } catch (error) {
+      this.#hasZones = isLvsError(error) && error.errno === errno.EINVAL;
+    }
+    return this.#hasZones === true;
   }
 
   close(): void {

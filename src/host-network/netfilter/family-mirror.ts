@@ -1,10 +1,10 @@
 import { isEqualJson, isSameList } from '../../base/index.ts';
-import { findDenyingChains, needsTrackedPeers } from '../host-firewall.ts';
+import { findDenyingChains, findStateRules, needsTrackedPeers } from '../host-firewall.ts';
 import { emptyTable, tableNames, type RuleTables, type TableName } from '../rules/chain-parts.ts';
 import { proxyBypassChain } from '../rules/proxy-firewall.ts';
 import { guardTree, ownChainPattern } from '../rules/rule-tables.ts';
 import { movesJumps, parseSavedRules, respell } from '../rules/saved-rules.ts';
-import type { HostChainName } from '../types.ts';
+import type { HostChainName, StateRule } from '../types.ts';
 import type { Steps } from './run-command.ts';
 import {
   detach,
@@ -29,6 +29,7 @@ export class FamilyMirror {
   /** The chains in which foreign rules deny packets. */
   denyingChains: readonly HostChainName[] = [];
   needsTrackedPeers = false;
+  stateRules: readonly StateRule[] = [];
   readonly #own = byTable(() => new Map<string, readonly string[]>());
   readonly #foreign = byTable((): SavedChains => new Map());
   /** Our chains that were written during a read, whose result is then older. */
@@ -120,6 +121,9 @@ export class FamilyMirror {
     if (isLarge) yield [];
     const denyingChains = findDenyingChains(text, isOwn);
     if (isLarge) yield [];
+    const stateRules = findStateRules(text, isOwn);
+    if (isLarge) yield [];
+    this.stateRules = stateRules;
     this.needsTrackedPeers = needsTrackedPeers(text, isOwn);
     this.denyingChains = denyingChains;
     this.#jumps = jumps;

@@ -12,6 +12,12 @@ export const bypassPriority = -199;
 /** What the chains of our table depend on. The VIPs are in sets. */
 export interface Bypass {
   readonly family: IpFamily;
+  /** Whether another table has DNAT rules. */
+  readonly keepsDestination: boolean;
+  /** Whether another table has SNAT rules, and DR packets may be tracked. */
+  readonly keepsSource: boolean;
+  /** Whether another table drops INVALID packets. */
+  readonly hidesInvalid: boolean;
   /** Whether some VIPs leave their other ports to the host. */
   readonly hasPorts: boolean;
   /** The interfaces on which clients arrive; undefined for all. */
@@ -30,13 +36,13 @@ const messages = {
 } as const;
 const NLM_F_CREATE = 0x400;
 const NLM_F_APPEND = 0x800;
-const NF_INET_PRE_ROUTING = 0;
-const NF_INET_LOCAL_OUT = 3;
+const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 } as const;
 const NFT_REG_1 = 1;
 /** The first four bytes of NFT_REG_1. */
 const NFT_REG32_00 = 8;
 const NFT_META_MARK = 3;
 const NFT_META_IIFNAME = 6;
+const NFT_META_OIFNAME = 7;
 const NFT_META_L4PROTO = 16;
 const NFT_CMP_EQ = 0;
 const NFT_CMP_NEQ = 1;
@@ -44,6 +50,7 @@ const NFT_PAYLOAD_NETWORK_HEADER = 1;
 const NFT_PAYLOAD_TRANSPORT_HEADER = 2;
 const NFT_FIB_RESULT_ADDRTYPE = 3;
 const NFTA_FIB_F_DADDR = 2;
+const NFT_NAT_SNAT = 0;
 const NFT_NAT_DNAT = 1;
 const RTN_LOCAL = 2;
 const IFNAMSIZ = 16;
@@ -97,8 +104,10 @@ export function encodeElements(
 }
 
 /** The chains of `encodeBypass`, each with its number of rules. */
-export function outlineBypass({ hasPorts, uplinks }: Bypass): readonly string[] {
-  return [`clients ${(uplinks?.length ?? 1) * (hasPorts ? 3 : 1)}`, 'probes 1'];
+export function outlineBypass(bypass: Bypass): readonly string[] {
+  return listChains(bypass)
+    .map(({ name, rules }) => `${name} ${rules.length}`)
+    .toSorted();
 }
 
 type Value = number | string | Uint8Array | readonly Attribute[];
@@ -109,32 +118,10 @@ export function encodeRemoval(family: IpFamily): readonly NetlinkRequest[] {
   return [request(family, 'NEWTABLE'), request(family, 'DELTABLE')];
 }
 
-/**
- * Creates our table with empty sets. Its rules translate the destination to itself, which changes no packet. But the
- * kernel makes one decision for each connection, and skips all later nat chains of every table (nf_nat_inet_fn).
- */
-export function encodeBypass({ family, hasPorts, uplinks }: Bypass): readonly NetlinkRequest[] {
-  const { protocol, keyType, offset, length } = families[family];
-  const destination = expression('payload', NFT_REG_1, NFT_PAYLOAD_NETWORK_HEADER, offset, length);
-  const keep = [destination, expression('nat', NFT_NAT_DNAT, protocol, NFT_REG_1)];
-  const targets = [[expression('lookup', 'vips', NFT_REG_1)], ...(hasPorts ? matchPorts(length) : [])];
-  const isHeld = [
-    expression('fib', NFT_REG_1, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
-    compare(NFT_CMP_EQ, hostOrder(RTN_LOCAL)),
-  ];
-  const isProbe = [
-    expression('meta', NFT_REG_1, NFT_META_MARK),
-    expression('bitwise', NFT_REG_1, NFT_REG_1, 4, data(hostOrder(serviceMarkMask)), data(hostOrder(0))),
-    compare(NFT_CMP_EQ, hostOrder(serviceMarkBase)),
-  ];
-  // What arrives on lvs-in is meant for a service proxy.
-  const arrivals = uplinks?.map((name) => matchInterface(NFT_CMP_EQ, name)) ?? [
-    matchInterface(NFT_CMP_NEQ, nodePathDevices.in),
-  ];
-  const natChain = (name: string, hook: number, rules: readonly (readonly Attribute[])[]) => [
-    request(family, 'NEWCHAIN', { 3: name, 4: numbered(hook, bypassPriority), 7: 'nat' }),
-    ...rules.map((rule) => request(family, 'NEWRULE', { 2: name, 4: rule })),
-  ];
+/** Creates our table with empty sets. */
+export function encodeBypass(bypass: Bypass): readonly NetlinkRequest[] {
+  const { family, hasPorts } = bypass;
+  const { keyType, length } = families[family];
   return [
     request(family, 'NEWTABLE'),
     // The last attribute is an ID that the kernel insists on.
@@ -142,15 +129,75 @@ export function encodeBypass({ family, hasPorts, uplinks }: Bypass): readonly Ne
     ...(hasPorts ? ['ports', 'blocks'] : []).map((set, index) =>
       request(family, 'NEWSET', { 2: set, 4: withPortType(keyType), 5: length + 8, 10: 2 + index }),
     ),
-    ...natChain(
-      'clients',
-      NF_INET_PRE_ROUTING,
-      arrivals.flatMap((arrival) =>
-        targets.map((target) => [...arrival, destination, ...target, ...isHeld, ...keep]),
-      ),
-    ),
-    ...natChain('probes', NF_INET_LOCAL_OUT, [[...isProbe, ...keep]]),
+    ...listChains(bypass).flatMap(({ name, type, hook, rules }) => [
+      request(family, 'NEWCHAIN', { 3: name, 4: numbered(hooks[hook], bypassPriority), 7: type }),
+      ...rules.map((rule) => request(family, 'NEWRULE', { 2: name, 4: rule })),
+    ]),
   ];
+}
+
+interface Chain {
+  readonly name: string;
+  readonly type: 'nat' | 'filter';
+  readonly hook: keyof typeof hooks;
+  readonly rules: readonly (readonly Attribute[])[];
+}
+
+const isHeld = [
+  expression('fib', NFT_REG_1, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
+  compare(NFT_CMP_EQ, hostOrder(RTN_LOCAL)),
+];
+const isProbe = [
+  expression('meta', NFT_REG_1, NFT_META_MARK),
+  expression('bitwise', NFT_REG_1, NFT_REG_1, 4, data(hostOrder(serviceMarkMask)), data(hostOrder(0))),
+  compare(NFT_CMP_EQ, hostOrder(serviceMarkBase)),
+];
+
+/**
+ * The nat chains translate an address to itself, which changes no packet. But the kernel makes one decision for each
+ * connection, and skips all later nat chains of every table (nf_nat_inet_fn).
+ *
+ * The filter chains come after conntrack, where `notrack` changes only INVALID packets (nft_notrack_eval). The firewall
+ * then judges them by address and port. They occur on a port with several methods, and after a failover.
+ */
+function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly Chain[] {
+  const { protocol, offset, length } = families[family];
+  const load = (at: number) => expression('payload', NFT_REG_1, NFT_PAYLOAD_NETWORK_HEADER, at, length);
+  const [source, destination] = [load(offset - length), load(offset)];
+  const isVip = expression('lookup', 'vips', NFT_REG_1);
+  const toVips = (...rest: readonly Attribute[]) =>
+    [[isVip], ...(hasPorts ? matchPorts(length) : [])].map((target) => [destination, ...target, ...rest]);
+  const chains: Chain[] = [];
+  if (wanted.keepsDestination) {
+    const keep = [destination, expression('nat', NFT_NAT_DNAT, protocol, NFT_REG_1)];
+    // What arrives on lvs-in is meant for a service proxy.
+    const arrivals = uplinks?.map((name) => matchInterface(NFT_CMP_EQ, name)) ?? [
+      matchInterface(NFT_CMP_NEQ, nodePathDevices.in),
+    ];
+    const rules = arrivals.flatMap((arrival) => toVips(...arrival, ...isHeld, ...keep));
+    chains.push(
+      { name: 'clients', type: 'nat', hook: 'prerouting', rules },
+      { name: 'probes', type: 'nat', hook: 'output', rules: [[...isProbe, ...keep]] },
+    );
+  }
+  if (wanted.keepsSource) {
+    const keep = [source, expression('nat', NFT_NAT_SNAT, protocol, NFT_REG_1)];
+    const rules = toVips(...matchInterface(NFT_CMP_NEQ, 'lo', NFT_META_OIFNAME), ...isHeld, ...keep);
+    chains.push({ name: 'direct', type: 'nat', hook: 'postrouting', rules });
+  }
+  if (wanted.hidesInvalid) {
+    const untrack = expression('notrack');
+    chains.push(
+      { name: 'input', type: 'filter', hook: 'input', rules: toVips(untrack) },
+      {
+        name: 'forward',
+        type: 'filter',
+        hook: 'forward',
+        rules: [...toVips(untrack), [source, isVip, untrack]],
+      },
+    );
+  }
+  return chains;
 }
 
 /** The first attribute of every message is the table. */
@@ -204,10 +251,10 @@ function compare(operator: number, bytes: Uint8Array): Attribute {
   return expression('cmp', NFT_REG_1, operator, data(bytes));
 }
 
-function matchInterface(operator: number, name: string): readonly Attribute[] {
+function matchInterface(operator: number, name: string, key = NFT_META_IIFNAME): readonly Attribute[] {
   const bytes = Buffer.alloc(IFNAMSIZ);
   bytes.write(name);
-  return [expression('meta', NFT_REG_1, NFT_META_IIFNAME), compare(operator, bytes)];
+  return [expression('meta', NFT_REG_1, key), compare(operator, bytes)];
 }
 
 /** Looks up the port, and its block. Both expect the destination address in the first registers. */

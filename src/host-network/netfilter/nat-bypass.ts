@@ -14,7 +14,7 @@ import {
   type Bypass,
   type SetElement,
 } from './nat-bypass-codec.ts';
-import { listTables, type BaseChain, type NftablesClient } from './nftables-client.ts';
+import { isNative, listTables, type BaseChain, type NftablesClient } from './nftables-client.ts';
 import type { NetfilterBackend } from './rule-change-probe.ts';
 
 const familyNames = { IPv4: 'ip', IPv6: 'ip6' } as const;
@@ -29,15 +29,21 @@ interface Written {
 }
 
 /**
- * Keeps DNAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
+ * Keeps NAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
  * rule cannot: after its ACCEPT the other tables still follow, and NAT services need conntrack. So a table of our own
  * comes before them all. It exists only beside such a table, because it would otherwise enable conntrack.
+ * It also hides the state INVALID of packets for VIPs from a firewall that would drop them.
  */
 export class NatBypass {
   readonly #nftables: Nftables;
   readonly #written = new Map<IpFamily, Written>();
   #last:
-    | { readonly rules: PacketRules; readonly chains: readonly BaseChain[]; readonly left: readonly string[] }
+    | {
+        readonly rules: PacketRules;
+        readonly chains: readonly BaseChain[];
+        readonly hidesInvalid: boolean;
+        readonly left: readonly string[];
+      }
     | undefined;
 
   constructor(nftables: Nftables) {
@@ -49,23 +55,27 @@ export class NatBypass {
    * @param backend that of our iptables rules, which take care of its own nat table
    * @returns the tables that can still translate packets for VIPs
    */
-  apply(rules: PacketRules, backend: NetfilterBackend): readonly string[] {
+  apply(rules: PacketRules, backend: NetfilterBackend, hidesInvalid = false): readonly string[] {
     const chains = this.#nftables.listBaseChains();
     const isUnedited = [...this.#written].every(
       ([family, { setEdits }]) => setEdits === this.#countSetEdits(family),
     );
-    if (isUnedited && this.#last?.rules === rules && this.#last.chains === chains) return this.#last.left;
+    const last = this.#last;
+    if (isUnedited && last?.rules === rules && last.chains === chains && last.hidesInvalid === hidesInvalid)
+      return last.left;
     const foreign = chains.filter(
-      (chain) =>
-        chain.canTranslate &&
-        chain.ruleCount > 0 &&
-        chain.table !== bypassTable &&
-        !(backend === 'nft' && isOfIptables(chain)),
+      (chain) => chain.ruleCount > 0 && chain.table !== bypassTable && (backend !== 'nft' || isNative(chain)),
     );
     const left = listTables(
       ipFamilies.flatMap((family) => {
-        const rivals = foreign.filter((chain) => [familyNames[family], 'inet'].includes(chain.family));
-        const bypass = rivals.length === 0 ? undefined : computeBypass(rules, family);
+        const ofFamily = foreign.filter((chain) => [familyNames[family], 'inet'].includes(chain.family));
+        const rivals = ofFamily.filter(({ canTranslate }) => canTranslate);
+        const bypass = computeBypass(rules, family, {
+          keepsDestination: rivals.length > 0,
+          keepsSource:
+            rules.directTracking !== undefined && ofFamily.some(({ canMasquerade }) => canMasquerade),
+          hidesInvalid,
+        });
         if (bypass === undefined) {
           this.#written.delete(family);
           if (!this.#hasChains(family, [])) this.#nftables.commit(encodeRemoval(family));
@@ -77,7 +87,7 @@ export class NatBypass {
         return rivals.filter(({ priority }) => !isInPlace || priority <= bypassPriority);
       }),
     );
-    this.#last = { rules, chains, left };
+    this.#last = { rules, chains, hidesInvalid, left };
     return left;
   }
 
@@ -133,10 +143,6 @@ export class NatBypass {
   }
 }
 
-function isOfIptables({ family, table, name }: BaseChain): boolean {
-  return family !== 'inet' && table === 'nat' && (name === 'PREROUTING' || name === 'OUTPUT');
-}
-
 /** Addresses that other programs use too keep their DNAT, as in `renderEvasion`. */
 function listElements(rules: PacketRules, addresses: readonly IpAddress[]): readonly SetElement[] {
   return addresses.flatMap((address) => {
@@ -152,12 +158,17 @@ function without(elements: readonly SetElement[], others: readonly SetElement[])
   return elements.filter((element) => !excluded.has(format(element)));
 }
 
-function computeBypass(rules: PacketRules, family: IpFamily): Bypass | undefined {
+function computeBypass(
+  rules: PacketRules,
+  family: IpFamily,
+  wanted: Pick<Bypass, 'keepsDestination' | 'keepsSource' | 'hidesInvalid'>,
+): Bypass | undefined {
   const { host, traits } = indexRules(rules);
-  if (!traits.has(`${family} evading`)) return undefined;
+  if (!traits.has(`${family} evading`) || !Object.values(wanted).includes(true)) return undefined;
   // Beside kube-proxy, the packets of local pods are left to it.
   const hasProxy = host.acceptIn?.includes(`${family} PREROUTING`) === true;
   return {
+    ...wanted,
     family,
     hasPorts: traits.has(`${family} openVips`),
     uplinks: hasProxy ? (host.uplinks ?? []) : undefined,

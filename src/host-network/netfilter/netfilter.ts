@@ -14,7 +14,7 @@ import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
 import { ChainLayout } from '../rules/chain-layout.ts';
 import type { RuleTables } from '../rules/chain-parts.ts';
 import { forgiveOpenJump, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
-import type { HostChain, PacketRules } from '../types.ts';
+import type { HostChain, PacketRules, StateRule } from '../types.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /** About a thousand rules. */
@@ -99,6 +99,10 @@ export class Netfilter {
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
   get needsTrackedPeers(): boolean {
     return this.#openMirror?.needsTrackedPeers === true;
+  }
+
+  get stateRules(): readonly StateRule[] {
+    return this.#openMirror?.stateRules ?? [];
   }
 
   /** What the relay rules named at the last read. */

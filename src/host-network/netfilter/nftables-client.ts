@@ -40,13 +40,14 @@ const NFTA_HOOK_HOOKNUM = 1;
 const NFTA_HOOK_PRIORITY = 2;
 /** NF_INET_PRE_ROUTING and NF_INET_LOCAL_OUT, where destinations are translated. */
 const dnatHooks: readonly number[] = [0, 3];
+const NF_INET_POST_ROUTING = 4;
 const NF_DROP = 0;
 const NFTA_GEN_ID = 1;
 const NFNLGRP_NFTABLES = 7;
 /** NFPROTO_IPV4 and NFPROTO_IPV6. */
 const families: Readonly<Record<number, IpFamily>> = { 2: 'IPv4', 10: 'IPv6' };
 /** The table of kube-proxy in `nftables` mode, in both families. */
-const kubeProxyTable = 'kube-proxy';
+export const kubeProxyTable = 'kube-proxy';
 /** The chains of firewalld end with a reject rule, whatever their policy is. */
 const firewalldTable = 'firewalld';
 
@@ -66,6 +67,8 @@ export interface BaseChain extends ChainName {
   readonly isDenying: boolean;
   /** Whether its type and hook allow DNAT. */
   readonly canTranslate: boolean;
+  /** The same for SNAT. */
+  readonly canMasquerade: boolean;
 }
 
 export interface NftablesClientOptions {
@@ -88,8 +91,8 @@ export class NftablesClient {
   /** Undefined until the first dump. Notifications then keep it current, because a dump has every chain of kube-proxy. */
   #baseChains: Map<string, BaseChain> | undefined;
   readonly #staleChains = new Map<string, ChainName>();
-  /** Has only the tables that were asked for. */
-  readonly #setEdits = new Map<string, number>();
+  /** Has only the counts that were asked for. */
+  readonly #edits = new Map<string, number>();
   #isOverrun = false;
   #searches = 0;
   #chains: readonly BaseChain[] = [];
@@ -132,9 +135,39 @@ export class NftablesClient {
 
   /** Counts the set elements that any program has added or deleted since the first call. Lost events count too. */
   countSetEdits(family: string, table: string): number {
-    const count = this.#setEdits.get(`${family} ${table}`) ?? 0;
-    this.#setEdits.set(`${family} ${table}`, count);
+    return this.#countEdits(`sets ${family} ${table}`);
+  }
+
+  /** The same for chains and rules. */
+  countRuleEdits(family: string, table: string): number {
+    return this.#countEdits(`rules ${family} ${table}`);
+  }
+
+  #countEdits(key: string): number {
+    const count = this.#edits.get(key) ?? 0;
+    this.#edits.set(key, count);
     return count + this.#searches;
+  }
+
+  dump<Item>(
+    request: NetlinkRequest,
+    decode: (message: MessageReader) => Item | undefined,
+  ): readonly Item[] | undefined {
+    return this.#ask((connection) => connection.dump(request, decode));
+  }
+
+  /** Also returns undefined if the client is closed meanwhile. */
+  async dumpInBackground<Item>(
+    request: NetlinkRequest,
+    decode: (message: MessageReader) => Item | undefined,
+  ): Promise<readonly Item[] | undefined> {
+    const items: Item[] = [];
+    try {
+      for await (const part of dumpInBackground(this.#socket, request, decode)) items.push(...part);
+    } catch {
+      return undefined;
+    }
+    return this.#connection && items;
   }
 
   hasChain(chain: ChainName): boolean {
@@ -199,10 +232,11 @@ export class NftablesClient {
     let events = 0;
     const note = (message: MessageReader): void => {
       events++;
-      const table = decodeSetEdit(message) ?? '';
-      const edits = this.#setEdits.get(table);
-      if (edits !== undefined) this.#setEdits.set(table, edits + 1);
       const chain = this.#log.add(message);
+      const key =
+        chain === undefined ? `sets ${decodeSetEdit(message)}` : `rules ${chain.family} ${chain.table}`;
+      const edits = this.#edits.get(key);
+      if (edits !== undefined) this.#edits.set(key, edits + 1);
       if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
         this.#staleChains.set(chain.key, chain);
     };
@@ -240,16 +274,8 @@ export class NftablesClient {
   }
 
   /** Returns no entry for a chain without a hook, and undefined if there is no such chain. */
-  #getChain({ family, table, name }: ChainName): readonly BaseChain[] | undefined {
-    const [protocol] = Object.entries(familyNames).find(([, each]) => each === family) ?? [];
-    const request: NetlinkRequest = {
-      ...chainsRequest,
-      encode: (writer) => {
-        writer.raw(Uint8Array.of(Number(protocol), 0, 0, 0));
-        writer.attributeString(NFTA_CHAIN_TABLE, table);
-        writer.attributeString(NFTA_CHAIN_NAME, name);
-      },
-    };
+  #getChain(chain: ChainName): readonly BaseChain[] | undefined {
+    const request = tableRequest('NFT_MSG_GETCHAIN', NFT_MSG_GETCHAIN, chain, [NFTA_CHAIN_NAME, chain.name]);
     return this.#ask((connection) => connection.request(request, decodeBaseChain));
   }
 
@@ -274,15 +300,39 @@ export function nftablesRequest(operation: string, message: number): NetlinkRequ
   return { operation, type, encode: (writer) => writer.zeros(NFGENMSG_LENGTH) };
 }
 
+/** A request about one table, which is the first attribute of every such message. */
+export function tableRequest(
+  operation: string,
+  message: number,
+  { family, table }: ChainName,
+  name?: readonly [attribute: number, text: string],
+): NetlinkRequest {
+  const [protocol] = Object.entries(familyNames).find(([, each]) => each === family) ?? [];
+  return {
+    ...nftablesRequest(operation, message),
+    encode: (writer) => {
+      writer.raw(Uint8Array.of(Number(protocol), 0, 0, 0));
+      writer.attributeString(NFTA_TABLE_NAME, table);
+      if (name !== undefined) writer.attributeString(...name);
+    },
+  };
+}
+
 /** Names the tables of these chains as nft does: `inet filter`. */
 export function listTables(chains: readonly BaseChain[]): readonly string[] {
   return [...new Set(chains.map(({ family, table }) => `${family} ${table}`))].toSorted();
 }
 
-/** Whether a chain denies by default, in a table that iptables does not show. */
-export function isFirewall({ family, table, isDenying }: BaseChain): boolean {
-  const isOfIptables = family !== 'inet' && table === 'filter';
-  return !isOfIptables && (isDenying || table === firewalldTable);
+/** Whether a chain is none of the built-in ones of iptables-nft. */
+export function isNative({ family, table, name }: BaseChain): boolean {
+  return !/^ip6? (?:filter|mangle|nat|raw|security) (?:PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING)$/.test(
+    formatChainName({ family, table, name }),
+  );
+}
+
+/** Whether a chain denies by default, and iptables does not show it. */
+export function isFirewall(chain: BaseChain): boolean {
+  return isNative(chain) && (chain.isDenying || chain.table === firewalldTable);
 }
 
 function decodeKubeProxyTable(message: MessageReader): IpFamily | undefined {
@@ -318,7 +368,12 @@ export function decodeBaseChain(message: MessageReader): BaseChain | undefined {
     }
   }
   if (family === undefined || hook === undefined) return undefined;
-  return { ...chain, family, canTranslate: isNat && dnatHooks.includes(hook) };
+  return {
+    ...chain,
+    family,
+    canTranslate: isNat && dnatHooks.includes(hook),
+    canMasquerade: isNat && hook === NF_INET_POST_ROUTING,
+  };
 }
 
 function decodeGeneration(message: MessageReader): number | undefined {

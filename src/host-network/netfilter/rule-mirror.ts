@@ -2,7 +2,7 @@ import { inParts, isLvsError, type IpFamily } from '../../base/index.ts';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { ownChainPattern } from '../rules/rule-tables.ts';
 import { movesJumps } from '../rules/saved-rules.ts';
-import type { HostChain } from '../types.ts';
+import type { HostChain, StateRule } from '../types.ts';
 import { FamilyMirror, type ReadChains } from './family-mirror.ts';
 import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
 import type { NftablesClient } from './nftables-client.ts';
@@ -83,6 +83,10 @@ export class RuleMirror {
 
   get needsTrackedPeers(): boolean {
     return ipFamilies.some((family) => this.#families[family].needsTrackedPeers);
+  }
+
+  get stateRules(): readonly StateRule[] {
+    return ipFamilies.flatMap((family) => this.#families[family].stateRules);
   }
 
   get isLarge(): boolean {

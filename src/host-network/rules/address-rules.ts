@@ -7,7 +7,7 @@ import {
   type Cidr,
   type IpAddress,
 } from '../../base/index.ts';
-import { clipToSpans, passedPorts } from './port-spans.ts';
+import { clipToSpans, passedPorts, subtractSpans } from './port-spans.ts';
 import type { HostChainName, PacketRules, PortSpan, VipClaim } from '../types.ts';
 
 export const addressLists = [
@@ -24,6 +24,7 @@ export const addressLists = [
   'servedHere',
   'answers',
   'tracked',
+  'direct',
 ] as const;
 type AddressList = (typeof addressLists)[number];
 
@@ -127,6 +128,7 @@ export function normalizeAddressRules(
     openVips,
     sourceNat,
     tracked,
+    direct: spansOf(subtractSpans(clipToSpans(claims, rules.direct), rules.tracked)),
     mssClamps: mergeIntervals(clamps, Math.min, String).map(({ port, endPort, value }) => ({
       vip,
       port,

@@ -1,5 +1,13 @@
 import { canEvade, type AddressRules } from './address-rules.ts';
-import { matchPorts, mergeTables, type Dispatch, type FamilyRules, type RuleTable } from './chain-parts.ts';
+import {
+  matchPorts,
+  mergeTables,
+  unlessEmpty,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
+import { matchDirect } from './direct-rules.ts';
 import { serviceMarks } from '../marks.ts';
 import { acceptPassedRule, relayTree } from './passing-rules.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
@@ -9,10 +17,8 @@ import { matchTcpRange, unclaimedPorts } from './source-nat-rules.ts';
  * Matches the ports that conntrack must keep tracking: those with NAT real servers, and the TCP ports without a service
  * on which FTP data connections or responses to SNAT arrive.
  */
-function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): readonly string[] | undefined {
-  const usesUnclaimed = sourceVips.length + ftp.length > 0;
-  if (tracked.length === 0 && !usesUnclaimed) return undefined;
-  const unclaimed = usesUnclaimed ? unclaimedPorts(claims) : [];
+function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): readonly string[] {
+  const unclaimed = sourceVips.length + ftp.length > 0 ? unclaimedPorts(claims) : [];
   return [...matchPorts(tracked), ...unclaimed.map((range) => matchTcpRange('--dport', range))];
 }
 
@@ -23,6 +29,7 @@ function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): reado
  *
  * - Requests to NAT real servers stay tracked, because only conntrack recognizes their responses
  *   (`net.ipv4.vs.conntrack`). See `keptTree`.
+ * - Those to DR and TUN servers stay tracked as far as a firewall needs it. See direct-rules.ts.
  * - A director that does not currently have the VIP leaves the packet to those programs.
  * - So does every director for packets from its own pods, which arrive on no uplink and are served correctly.
  * - A probe through a service has its mark from the start, whereas clients on the director have none yet.
@@ -32,29 +39,38 @@ export const evasionTree: Dispatch = {
   root: 'LVS-EVADE',
   by: 'destination',
   leaf: (rules, { family, accepts }) => {
-    if (!accepts.PREROUTING || !canEvade(rules)) return undefined;
+    const direct = matchDirect(rules.direct);
+    if (!accepts.PREROUTING || !canEvade(rules)) return unlessEmpty(direct);
     const exempt =
       rules.openVips.length > 0
         ? matchPorts(rules.claims)
         : [`! -p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'}`];
     return [
-      ...(matchTracked(rules) ?? []).map((match) => `${match} -j RETURN`),
+      ...direct,
+      ...matchTracked(rules).map((match) => `${match} -j RETURN`),
       ...exempt.map((match) => `${match} -m addrtype --dst-type LOCAL -j CT --notrack`),
     ];
   },
 };
 
-export function renderEvasion({ host: { uplinks = [] }, enter }: FamilyRules): RuleTable | undefined {
-  const evasion = enter(evasionTree, [
-    ...uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${evasionTree.root}` })),
-    { chain: 'OUTPUT', rule: `-m mark --mark ${serviceMarks} -j LVS-PROBES` },
-  ]);
-  if (evasion === undefined) return undefined;
-  return mergeTables(evasion, { chains: new Map([['LVS-PROBES', ['-j CT --notrack']]]), jumps: [] });
+export function renderEvasion({
+  host: { uplinks = [] },
+  accepts,
+  enter,
+}: FamilyRules): RuleTable | undefined {
+  const evasion = enter(
+    evasionTree,
+    uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${evasionTree.root}` })),
+  );
+  if (evasion === undefined || !accepts.PREROUTING) return evasion;
+  return mergeTables(evasion, {
+    chains: new Map([['LVS-PROBES', ['-j CT --notrack']]]),
+    jumps: [{ chain: 'OUTPUT', rule: `-m mark --mark ${serviceMarks} -j LVS-PROBES` }],
+  });
 }
 
 /**
- * Accepts packets for NAT real servers in PREROUTING before foreign rules can translate them. In nf_tables, the chains
+ * Accepts tracked packets for services in PREROUTING before foreign rules can translate them. In nf_tables, the chains
  * of other tables still follow, and kube-proxy in `nftables` mode has its own.
  */
 export const keptTree: Dispatch = {
@@ -63,7 +79,11 @@ export const keptTree: Dispatch = {
   by: 'destination',
   leaf: (rules, { accepts }) =>
     accepts.PREROUTING
-      ? matchTracked(rules)?.map((match) => `${match} -m addrtype --dst-type LOCAL -j ACCEPT`)
+      ? unlessEmpty(
+          [...matchTracked(rules), ...matchPorts(rules.direct)].map(
+            (match) => `${match} -m addrtype --dst-type LOCAL -j ACCEPT`,
+          ),
+        )
       : undefined,
 };
 

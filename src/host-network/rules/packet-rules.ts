@@ -193,9 +193,12 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
       .map((name) => `${family} ${name}` as const)
       .filter((chain) => rules.acceptIn?.includes(chain) === true),
   );
-  const uplinks = acceptIn.some((chain) => chain.endsWith('PREROUTING'))
-    ? [...new Set(rules.uplinks)].toSorted()
-    : [];
+  const hasDirect = isCounted(traits, 'direct');
+  const { directTracking = hasDirect ? 'None' : undefined } = rules;
+  const uplinks =
+    hasDirect || acceptIn.some((chain) => chain.endsWith('PREROUTING'))
+      ? [...new Set(rules.uplinks)].toSorted()
+      : [];
   const { passing } = rules;
   const isPassing = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
   const peers = isServing ? sortAddresses(rules.peers) : [];
@@ -210,6 +213,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     ...(isPassing && { passing: normalizePassing(passing) }),
     ...(acceptIn.length > 0 && { acceptIn }),
     ...(interceptions.length > 0 && { interceptions }),
+    ...(hasVips && directTracking !== undefined && { directTracking }),
     ...(uplinks.length > 0 && { uplinks }),
     ...(rules.hasNodePaths === true && hasVips && { hasNodePaths: true }),
     ...(rules.hasLegacyMarks === true && { hasLegacyMarks: true }),

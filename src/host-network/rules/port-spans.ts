@@ -33,6 +33,16 @@ export function subtractPorts(
   return left;
 }
 
+/** Like `subtractPorts`, for the spans of one VIP. */
+export function subtractSpans(spans: readonly PortSpan[], taken: readonly PortSpan[]): readonly PortSpan[] {
+  return spans.flatMap((span) =>
+    subtractPorts(
+      span,
+      taken.filter(({ protocol }) => protocol === span.protocol),
+    ),
+  );
+}
+
 /** Returns the ports on which connections are relayed. */
 export function passedPorts({
   sourceNat,

@@ -8,6 +8,7 @@ import {
 import type { AddressRules, HostWideRules } from './address-rules.ts';
 import { renderRuleTables } from './chain-layout.ts';
 import { digestPattern, type Dispatch, type RuleTables } from './chain-parts.ts';
+import { directChain, readDirectTracking } from './direct-rules.ts';
 import { readDispatched } from './dispatch-tree.ts';
 import { evasionTree } from './evasion-rules.ts';
 import { ftpTree } from './ftp-rules.ts';
@@ -53,7 +54,7 @@ const families = ['IPv4', 'IPv6'] as const;
 
 /** For each built-in chain, our chain that exists only to get packets past foreign rules there. */
 const acceptingChains: Readonly<Record<HostChainName, string>> = {
-  PREROUTING: 'LVS-EVADE',
+  PREROUTING: 'LVS-PROBES',
   INPUT: 'LVS-REPLY',
   FORWARD: 'LVS-ANSWER',
   OUTPUT: 'LVS-SENT',
@@ -134,6 +135,7 @@ function readAddresses(tables: Tables): AddressRules {
       mss: Number(span.rule.split(' ').at(-1)),
     })),
     tracked: readSpans(leavesOf(evasionTree), /--dports \S+ -j RETURN$/),
+    direct: readSpans(leavesOf(evasionTree), new RegExp(`-g ${directChain}$`)),
     ftp: readSpans(leavesOf(ftpTree), / --helper ftp$/),
   };
 }
@@ -151,6 +153,7 @@ function readHostWide(tables: Tables): HostWideRules {
     uplinks: both
       .flatMap((each) => each.get('raw')?.jumps ?? [])
       .flatMap(({ rule }) => /^-i (\S+) -j LVS-EVADE$/.exec(rule)?.[1] ?? []),
+    directTracking: readDirectTracking(tables.IPv4.get('raw')) ?? readDirectTracking(tables.IPv6.get('raw')),
     peers: both.flatMap((each) => readSources(each, peersChain)),
     syncSources: readSources(tables.IPv4, syncSourcesChain),
     untrackedPeers: both.flatMap((each) => readUntrackedPeers(each.get('raw'))),

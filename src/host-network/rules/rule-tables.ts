@@ -11,6 +11,7 @@ import {
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
+import { renderDirectTracking } from './direct-rules.ts';
 import { evasionTree, keptTree, renderEvasion, renderKept } from './evasion-rules.ts';
 import { admitRelatedRule, ftpTree, renderFtpHelper } from './ftp-rules.ts';
 import {
@@ -62,6 +63,8 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-EVADE  | raw    | PREROUTING         | exempts packets for VIPs from foreign address translation    |
  * | LVS-KEEP   | nat    | PREROUTING         | exempts packets for NAT real servers from it                 |
  * | LVS-PROBES | raw    | OUTPUT             | exempts health checks that go through a service from it      |
+ * | LVS-JUDGE  | raw    | LVS-EVADE          | decides which packets for DR and TUN servers are tracked     |
+ * | LVS-JUDGE  | nat    | POSTROUTING        | exempts the tracked ones from foreign SNAT                   |
  * | LVS-FTP    | raw    | PREROUTING         | gives FTP control connections the helper of conntrack        |
  * | LVS-MUTE   | raw    | OUTPUT             | drops the host's resets for responses to a VIP's SNAT ports  |
  * | LVS-AWAY   | raw    | PREROUTING         | hides packets from conntrack while this host lacks their VIP |
@@ -83,6 +86,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
   const { family, host, accepts, holdsAnswers, enter, uses } = rules;
   const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
   const intercepts = renderInterceptions(host.interceptions, family);
+  const direct = renderDirectTracking(uses(guardTree) ? host.directTracking : undefined);
   return {
     filter: [
       renderGuard(rules),
@@ -105,9 +109,10 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       renderPassing(rules),
       intercepts.mangle,
     ].reduce(mergeTables),
-    nat: [renderSourceNat(rules), renderKept(rules), intercepts.nat].reduce(mergeTables),
+    nat: [renderSourceNat(rules), renderKept(rules), direct.nat, intercepts.nat].reduce(mergeTables),
     raw: [
       renderEvasion(rules),
+      direct.raw,
       renderAbsentVips(rules),
       renderDroppedResets(rules),
       renderFtpHelper(rules),

@@ -2,7 +2,7 @@ import { keepIfEqual, type IpAddress } from '../../base/index.ts';
 import {
   clipToSpans,
   joinAddressRules,
-  subtractPorts,
+  subtractSpans,
   type AddressRules,
   type PortSpan,
   type VipClaim,
@@ -70,7 +70,7 @@ export function withLeftovers(
   const parts = leftovers.flatMap(({ kind, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
     if (kind === 'Foreign' && !isOwn) return [];
     const all = service.spans.filter((span) => span.vip === vip);
-    const spans = kind === 'Desired' ? all : subtract(all, desired.claims);
+    const spans = kind === 'Desired' ? all : subtractSpans(all, desired.claims);
     // Without SNAT and tracking until the last NAT server is gone, its replies would bypass the director.
     const keepsSourceNat = kind === 'Draining' || (kind === 'Desired' && hasLeavingNat);
     return {
@@ -96,11 +96,12 @@ function copyRules(
 ): Partial<AddressRules> {
   const known = clipToSpans(inForce.claims, spans).filter((claim) => claim.mark === mark);
   return {
-    claims: [...known, ...admitAll(subtract(spans, known), mark)],
+    claims: [...known, ...admitAll(subtractSpans(spans, known), mark)],
     mssClamps: clipToSpans(
       inForce.mssClamps.map((clamp) => ({ ...clamp, protocol: 'TCP' as const })),
       spans,
     ),
+    direct: clipToSpans(inForce.direct, spans),
     ftp: clipToSpans(inForce.ftp, spans),
     sourceVips: inForce.sourceVips,
   };
@@ -108,13 +109,4 @@ function copyRules(
 
 function admitAll(spans: readonly PortSpan[], mark: number | undefined): readonly VipClaim[] {
   return spans.map((span) => ({ ...span, sourceRanges: [], mark }));
-}
-
-function subtract(spans: readonly PortSpan[], taken: readonly PortSpan[]): readonly PortSpan[] {
-  return spans.flatMap((span) =>
-    subtractPorts(
-      span,
-      taken.filter(({ protocol }) => protocol === span.protocol),
-    ),
-  );
 }

@@ -78,6 +78,7 @@ function chooseProbes(
 /** The replies come from the VIP, which IPv4 takes for forged, and which a stateful firewall does not expect. */
 function canReceiveReplies(family: IpFamily, facts: DirectorFacts): boolean {
   if (facts.denyingChains?.includes(`${family} INPUT`) === true) return false;
+  if (facts.stateRules?.some((rule) => rule !== 'TestsNew') === true) return false;
   return family === 'IPv6' || (facts.uplinksAcceptingLocal ?? []).length > 0;
 }
 

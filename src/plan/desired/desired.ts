@@ -77,14 +77,16 @@ function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
   const served = yield* serveChanged({ groups, rules, hasSlices, vips, floating, resync }, caches);
 
   const nodePaths = caches.sum(isToNodes, drafts) > 0 ? rules.nodePaths : undefined;
+  const needs = caches.tally(needsOf, served);
   const ofRules = {
+    needs,
     parts: caches.map(rulesOf, served),
     facts,
     pools: rules.placement,
     hasNodePaths: nodePaths !== undefined,
   };
   const ruleSources = collectRuleSources(accepted, ofRules, caches);
-  const sysctls = caches.memo(computeSysctls, caches.tally(needsOf, served), { bindings, facts });
+  const sysctls = caches.memo(computeSysctls, needs, { bindings, facts });
   const rejections = [
     ...accepted.refusals,
     ...flatten(unmatched),

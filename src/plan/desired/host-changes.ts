@@ -71,6 +71,7 @@ function sharedByAll({ facts, nodePaths, policy }: HostRules): object {
   const readByNone = {
     denyingChains: 0,
     hasOtherFirewall: 0,
+    stateRules: 0,
     isFlooded: 0,
     reservedPages: 0,
     vrrpPeers: 0,

@@ -19,6 +19,9 @@ import {
 } from '../../host-network/pure.ts';
 import type { RealServerConfig } from '../../ipvs/pure.ts';
 import type { Pools } from '../addresses/pools.ts';
+import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
+import type { AllNeeds } from './sysctl-needs.ts';
+import { chooseTracking, type TrackingChoice } from './tracking.ts';
 import { segmentSize, tunnelMtu } from './tunnel-mtu.ts';
 import type {
   AcceptedServices,
@@ -36,7 +39,10 @@ export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 export type PacketRulesPart = Omit<
   AddressRules,
   'answers' | 'ftp' | 'openVips' | 'sharedVips' | 'sourceVips'
->;
+> & {
+  /** Whether this host is one of its real servers. */
+  readonly hasOwnServer: boolean;
+};
 
 /** A service without real servers uses the method of its VirtualService, as it does for the sysctls. */
 function usesNat({ resource }: VirtualServiceDraft, { service }: ServiceDraft): boolean {
@@ -67,6 +73,7 @@ export function computePacketRulesPart(
   const sourceNat: PortSpan[] = [];
   const mixed: PortSpan[] = [];
   const tracked: PortSpan[] = [];
+  const direct: PortSpan[] = [];
   const servedHere: PortSpan[] = [];
   const mssClamps: MssClamp[] = [];
   for (const draft of services) {
@@ -74,9 +81,9 @@ export function computePacketRulesPart(
     const spans = draft.claims.map(spanOf);
     if (hasSourceNat) sourceNat.push(...spans);
     if (hasSourceNat && usesDirectReturn(draft.service.realServers)) mixed.push(...spans);
-    if (hasSourceNat && [...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
+    if ([...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
       servedHere.push(...spans);
-    if (usesNat(filled, draft)) tracked.push(...spans);
+    (usesNat(filled, draft) ? tracked : direct).push(...spans);
     const mtu = smallestTunnelMtu([draft], uplinks);
     if (mtu === undefined) continue;
     const mss = segmentSize(mtu, draft.family);
@@ -97,24 +104,28 @@ export function computePacketRulesPart(
     mixed,
     mssClamps,
     tracked: tracked.slice(),
-    servedHere,
+    // kube-proxy translates these packets on their second pass, which an entry from the first would prevent.
+    direct: isFilteredByProxy || isDeliveredToNodes(spec) ? [] : direct,
+    servedHere: hasSourceNat ? servedHere : [],
+    hasOwnServer: servedHere.length > 0,
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
 }
 
 interface PacketRulesInput {
   readonly parts: ReadonlyMap<string, PacketRulesPart>;
+  readonly needs: AllNeeds;
   readonly facts: DirectorFacts;
   readonly pools: Pick<Pools, 'isManagedElsewhere' | 'isOpen'>;
   readonly hasNodePaths: boolean;
 }
 
-type Part = Partial<AddressRules>;
+type Part = Partial<AddressRules & PacketRulesPart>;
 
 /** Collects the iptables rules that the accepted services and the floating addresses need. */
 export function collectRuleSources(
   { bindings, floating }: AcceptedServices,
-  { parts, facts, pools, hasNodePaths }: PacketRulesInput,
+  { parts, needs, facts, pools, hasNodePaths }: PacketRulesInput,
   caches: Caches,
 ): RuleSources {
   const sourceVips = caches.keyed(
@@ -125,14 +136,16 @@ export function collectRuleSources(
     caches.map(toFloatingPart, floating),
     caches.map(toSourcePart, sourceVips),
   ]);
+  const { directTracking, ports: directPorts } = chooseTracking(needs, facts);
   const settings: PartSettings = {
+    directPorts,
     pools,
     hasFailover: facts.failover !== undefined,
     ftpPorts: facts.ftpPorts ?? [],
   };
   return caches.keep(collectRuleSources, {
     parts: caches.join<string, Part, Part, Part, PartSettings>(completePart, [parts, ofAddresses], settings),
-    host: caches.keep(hostWideRules, hostWideRules(facts, hasNodePaths), isEqualJson),
+    host: caches.keep(hostWideRules, { ...hostWideRules(facts, hasNodePaths), directTracking }, isEqualJson),
   });
 }
 
@@ -149,6 +162,7 @@ const toSourcePart = (_: unknown, vip: IpAddress): Part => ({ sourceVips: [vip] 
 const joinParts = (a: Part | undefined, b: Part | undefined): Part => ({ ...a, ...b });
 
 interface PartSettings extends Pick<PacketRulesInput, 'pools'> {
+  readonly directPorts: TrackingChoice['ports'];
   readonly hasFailover: boolean;
   readonly ftpPorts: readonly number[];
 }
@@ -156,10 +170,10 @@ interface PartSettings extends Pick<PacketRulesInput, 'pools'> {
 function completePart(
   ofService: Part | undefined,
   ofAddress: Part | undefined,
-  { pools, hasFailover, ftpPorts }: PartSettings,
+  { pools, hasFailover, ftpPorts, directPorts }: PartSettings,
   last: Part | undefined,
 ): Part {
-  const { vips = [], servedHere = [], ...part } = ofService ?? ofAddress ?? {};
+  const { vips = [], servedHere = [], direct = [], hasOwnServer, ...part } = ofService ?? ofAddress ?? {};
   return keepIfEqual<Part>(last, {
     ...part,
     // On an address of the host itself, an unclaimed port could be its SSH server.
@@ -167,6 +181,7 @@ function completePart(
     sharedVips: vips.filter((vip) => pools.isManagedElsewhere(vip)),
     openVips: vips.filter((vip) => pools.isOpen(vip)),
     servedHere: hasFailover ? servedHere : [],
+    direct: directPorts === 'All' || (directPorts === 'Remote' && hasOwnServer !== true) ? direct : [],
     ftp: ftpControlPorts(part.tracked ?? [], ftpPorts),
   });
 }

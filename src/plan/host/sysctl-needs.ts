@@ -8,6 +8,7 @@ export type ForwardingNeeds = Omit<
   SysctlNeeds,
   | 'hasRoutedHash'
   | 'filtersForwarding'
+  | 'isConntrackDemanded'
   | 'isFlooded'
   | 'reservedPages'
   | 'synchronizesConnections'
@@ -80,6 +81,7 @@ export function joinSysctlNeeds(
     filtersForwarding:
       facts.hasOtherFirewall === true ||
       facts.denyingChains?.some((chain) => chain.endsWith('FORWARD')) === true,
+    isConntrackDemanded: isConntrackDemanded(needs, facts),
     isFlooded: facts.isFlooded === true,
     reservedPages: facts.reservedPages,
     synchronizesConnections: facts.synchronizesConnections === true,
@@ -90,4 +92,13 @@ export function joinSysctlNeeds(
     ),
     uplinks: facts.uplinks.map(({ name }) => name),
   };
+}
+
+/** Whether the firewall admits some service's packets only if conntrack keeps the connections of IPVS. */
+function isConntrackDemanded(needs: AllNeeds, { stateRules = [] }: DirectorFacts): boolean {
+  if (stateRules.includes('AdmitsOnlyNew')) return true;
+  return (
+    (needs.has('hasIpv4Nat') || needs.has('hasIpv6Nat')) &&
+    (stateRules.includes('DropsInvalid') || stateRules.includes('NativeDropsInvalid'))
+  );
 }

@@ -213,7 +213,7 @@ export const haproxy: Layer = {
   },
 };
 
-const slowInQemu = 'test/distribution/kube-proxy.test.ts';
+const slowInQemu = 'test/distribution/{kube-proxy,native-firewalls}.test.ts';
 
 /** What is too long for CI. */
 export const long: Layer = {
@@ -233,7 +233,8 @@ export const long: Layer = {
     { files: [slowInQemu], place: 'virtual machine' },
   ],
   prepare: async (preparation) => {
-    if (preparation.files.includes(slowInQemu)) await distribution.prepare?.(preparation);
+    if (preparation.files.some((file) => file.startsWith('test/distribution/')))
+      await distribution.prepare?.(preparation);
     await prepare(preparation);
     const has = (start: string): boolean => preparation.files.some((file) => file.startsWith(start));
     return {

@@ -1,0 +1,84 @@
+import type { StateRule } from '../types.ts';
+import { bypassTable } from './nat-bypass-codec.ts';
+import {
+  decodeNativeRule,
+  decodeStateElements,
+  judgeNativeRules,
+  resolveSet,
+  type NativeRule,
+} from './native-rules.ts';
+import {
+  isNative,
+  kubeProxyTable,
+  tableRequest,
+  type BaseChain,
+  type NftablesClient,
+} from './nftables-client.ts';
+
+const NFT_MSG_GETRULE = 7;
+const NFT_MSG_GETSETELEM = 13;
+const NFTA_SET_ELEM_LIST_SET = 2;
+
+interface TableCopy {
+  /** The count of edits when the last read began. */
+  edits: number | undefined;
+  isReading: boolean;
+  rules: readonly NativeRule[];
+}
+
+/** Follows what the nftables tables of other programs need from conntrack. iptables does not show them. */
+export class NativeFirewalls {
+  readonly #nftables: NftablesClient;
+  #tables: ReadonlyMap<string, TableCopy> | undefined;
+
+  constructor(nftables: NftablesClient) {
+    this.#nftables = nftables;
+  }
+
+  /** The first call reads the tables. After that, a changed one is read in the background for a later call. */
+  listStateRules(): readonly StateRule[] {
+    const chains = this.#nftables
+      .listBaseChains()
+      .filter((chain) => isNative(chain) && chain.table !== bypassTable && chain.table !== kubeProxyTable);
+    const tables = new Map<string, TableCopy>();
+    const found = [...Map.groupBy(chains, ({ family, table }) => `${family} ${table}`)].flatMap(
+      ([name, own]) => {
+        const copy = this.#tables?.get(name) ?? { edits: undefined, isReading: false, rules: [] };
+        tables.set(name, copy);
+        if (own[0] !== undefined) void this.#update(copy, own[0]);
+        return judgeNativeRules(
+          copy.rules,
+          own.some(({ isDenying }) => isDenying),
+        );
+      },
+    );
+    this.#tables = tables;
+    return found;
+  }
+
+  async #update(copy: TableCopy, chain: BaseChain): Promise<void> {
+    const nftables = this.#nftables;
+    const edits = nftables.countRuleEdits(chain.family, chain.table);
+    if (copy.isReading || copy.edits === edits) return;
+    copy.isReading = true;
+    const request = tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain);
+    const rules =
+      this.#tables === undefined
+        ? nftables.dump(request, decodeNativeRule)
+        : await nftables.dumpInBackground(request, decodeNativeRule);
+    copy.isReading = false;
+    if (rules === undefined) return;
+    copy.edits = edits;
+    copy.rules = rules.flatMap((rule) =>
+      rule.set === undefined ? rule : resolveSet(rule, this.#readSet(chain, rule.set)),
+    );
+  }
+
+  #readSet(chain: BaseChain, name: string): readonly NativeRule[] {
+    const request = tableRequest('NFT_MSG_GETSETELEM', NFT_MSG_GETSETELEM, chain, [
+      NFTA_SET_ELEM_LIST_SET,
+      name,
+    ]);
+    return this.#nftables.dump(request, decodeStateElements)?.flat() ?? [];
+  }
+}
