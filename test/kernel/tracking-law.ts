@@ -58,6 +58,8 @@ export async function openTrackingSite(test: TestContext, names: readonly Servic
   test.after(async () => {
     await director.stop();
     sockets.close();
+    // With two processors, a late packet can make IPVS cache a route to a dying interface, which then never goes away.
+    await host.check(['ipvsadm', '-C']);
     await network.remove();
   });
   await director.start();
