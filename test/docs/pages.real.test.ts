@@ -12,6 +12,7 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { until } from '../support/until.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
+import { isTranscript } from './transcript.ts';
 
 /** Blocks that other tests cover: snippets, health, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
 const elsewhere =
@@ -87,7 +88,6 @@ function followsTaskGuides(): void {
   it('keeps the client IP', async () => {
     await follow('docs/guides/keep-the-client-ip.md');
     await expectField('service/downloads', '.status.loadBalancer.ingress[0].ipMode', 'VIP');
-    assert.match(await reader.run('kubectl get lvsvs downloads'), / mh +DR /);
   });
 
   it('makes sessions sticky', async () => {
@@ -107,9 +107,6 @@ function followsTaskGuides(): void {
 
   it('sets up Prometheus and Grafana', async () => {
     await follow('docs/guides/grafana.md');
-    const shown = await reader.run(`set -e\n${blockWith('docs/guides/grafana.md', 'kubectl get').text}`);
-    for (const object of [/servicemonitor\S+director/, /prometheusrule\S+\/lvs/, /^lvs\S*dashboard/m])
-      assert.match(shown, object);
   });
 }
 
@@ -304,7 +301,12 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
 it('leaves no block of the manual untried', () => {
   const sections = manualPages.flatMap((page) =>
     blocksOf(page)
-      .filter((block) => isShell(block) || block.language === 'yaml')
+      .filter(
+        (block) =>
+          isShell(block) ||
+          (isTranscript(block) && !page.includes('/reference/')) ||
+          block.language === 'yaml',
+      )
       .map(({ heading }) => `${page}: ${heading}`),
   );
   assert.deepEqual(

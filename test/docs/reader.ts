@@ -18,7 +18,9 @@ import { controllerAccount } from '../chart/deployment.ts';
 import { ClusterRig } from '../controller/cluster-rig.ts';
 import { listSwitchPod } from '../controller/gateways/switch-pods.ts';
 import { hostTime, sleep, time } from '../kube/own-time.ts';
+import { until } from '../support/until.ts';
 import { blocksOf, commandsOf, isShell, objectsOf, type Block } from './pages.ts';
+import { assertShown, isTranscript, listExchanges, type Exchange } from './transcript.ts';
 
 export const address = '192.0.2.77';
 
@@ -84,6 +86,7 @@ export class Reader {
     for (const block of blocks) {
       if (block.language === 'yaml') await this.#apply(block);
       else if (isShell(block)) for (const line of commandsOf(block)) await this.type(line);
+      else if (isTranscript(block)) for (const one of listExchanges(block.text)) await this.#expect(one);
     }
   }
 
@@ -122,7 +125,8 @@ export class Reader {
     for (const number of [1, 2, 3]) {
       const ip = `10.8.0.${++this.#pods}`;
       const metadata = { name: `${name}-${number}`, namespace: 'default', labels: { app: name } };
-      const spec = { containers: [{ name: 'main', image: 'example.org/main' }] };
+      const resources = { limits: { cpu: String(number) } };
+      const spec = { containers: [{ name: 'main', image: 'example.org/main', resources }] };
       const pod = await client.create(podType, { apiVersion: 'v1', kind: 'Pod', metadata, spec });
       const status = {
         phase: 'Running',
@@ -177,6 +181,14 @@ export class Reader {
         throw error;
       }
     });
+  }
+
+  async #expect(exchange: Exchange): Promise<void> {
+    const isShown = async () =>
+      assertShown(exchange, (await this.run(this.fillIn(exchange.command))).replaceAll(this.node, 'NODE'));
+    await this.whileDirectorReports(() =>
+      until('the output is that of the page', isShown, { retriesErrors: true }),
+    );
   }
 
   async #apply(block: Block): Promise<void> {

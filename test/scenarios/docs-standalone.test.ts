@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { blocksOf, commandsOf, isShell } from '../docs/pages.ts';
+import { assertShown, isTranscript, listExchanges, type Exchange } from '../docs/transcript.ts';
 import { productFile } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
@@ -50,6 +51,16 @@ async function repeatUntil(host: LabHost, line: string, expected: RegExp): Promi
   });
 }
 
+async function expectOutput(host: LabHost, exchange: Exchange): Promise<void> {
+  const isShown = async () =>
+    assertShown(
+      exchange,
+      (await host.check(shell(host, `${exchange.command} 2>&1`))).replaceAll(folder, etc),
+    );
+  await sleep(10_000);
+  await until('the output is that of the page', isShown, { intervalMs: 10_000, retriesErrors: true });
+}
+
 async function type(host: LabHost, line: string): Promise<void> {
   if (line.startsWith('curl ')) await repeatUntil(host, `${line} --max-time 5`, /server\d/);
   else if (line.startsWith('systemctl ')) await systemctl(host, line);
@@ -70,7 +81,9 @@ async function systemctl(host: LabHost, line: string): Promise<void> {
 /** Follows a page, or the sections with these headings. */
 async function follow(page: string, ...headings: readonly string[]): Promise<void> {
   const blocks = blocksOf(page).filter(
-    ({ heading, language }) => language !== 'text' && (headings.length === 0 || headings.includes(heading)),
+    (block) =>
+      (block.language !== 'text' || isTranscript(block)) &&
+      (headings.length === 0 || headings.includes(block.heading)),
   );
   for (const heading of headings)
     assert.ok(
@@ -79,10 +92,11 @@ async function follow(page: string, ...headings: readonly string[]): Promise<voi
     );
   for (const block of blocks) {
     const { label = `${etc}/manifests/unnamed.yaml` } = block;
-    if (!isShell(block)) writeFileSync(label.replace(etc, folder), block.text);
+    if (block.language === 'yaml') writeFileSync(label.replace(etc, folder), block.text);
     else
       for (const host of hosts[label] ?? assert.fail(`no host is "${label}"`))
-        for (const line of commandsOf(block)) await type(host, line);
+        if (isShell(block)) for (const line of commandsOf(block)) await type(host, line);
+        else for (const exchange of listExchanges(block.text)) await expectOutput(host, exchange);
   }
 }
 
@@ -159,6 +173,7 @@ test('a second VLAN is served, and clients behind its router only with the route
 test('a floating IP and an L7 switch join, and all addresses leave a stopped master under traffic', async () => {
   const watch = new AddressWatch(network);
   try {
+    hosts['on the master'] = [await watch.untilOwned(vip)];
     await follow('docs/guides/floating-ip.md');
     await follow('docs/guides/http-on-a-host.md');
     for (const host of network.directors) await repeatUntil(host, 'lvs-operator status', /shop .* 1\/1/);
