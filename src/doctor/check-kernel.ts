@@ -23,7 +23,7 @@ export function checkRelease(release: string): Outcome {
   if (major > 5 || (major === 5 && minor >= 9)) return ok(`Linux ${release}.`);
   return warning(
     `Linux ${release}. Before 5.9, a client that reuses its port can wait a second for a connection.`,
-    'Use a newer kernel. lvs-operator is tested with 6.1.',
+    'Use a newer kernel. lvs-operator is tested with 6.1 and later.',
   );
 }
 

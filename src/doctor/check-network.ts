@@ -7,6 +7,8 @@ import {
   type ObservedAddress,
   type ObservedLink,
 } from '../host-network/index.ts';
+import { checkManagers } from './check-managers.ts';
+import { listForeignProcesses } from './check-programs.ts';
 import { ok, outcomeOf, warning, type Outcome } from './finding.ts';
 import type { Subject } from './subject.ts';
 
@@ -38,6 +40,23 @@ export function checkUplinks({ configuration }: Subject, { links, addresses }: N
   return ok(
     `${uplinks.map(({ name, subnets }) => `${name} (${subnets.map(formatCidr).join(', ')})`).join(', ')}.`,
   );
+}
+
+export function checkNetworkManagers(
+  { configuration }: Subject,
+  { links, addresses }: Network,
+): readonly Outcome[] {
+  // Gateway addresses can be on an interface that is no configured uplink.
+  const uplinks = computeUplinks(links, addresses, { ...configuration, uplinks: undefined }).map(
+    ({ name }) => name,
+  );
+  uplinks.push(...(configuration.uplinks ?? []).map((uplink) => uplink.interface));
+  return checkManagers({
+    links,
+    uplinks: [...new Set(uplinks)],
+    processes: listForeignProcesses(),
+    root: '',
+  });
 }
 
 /** @throws LvsError LVS_CONFIG_INVALID */

@@ -69,7 +69,7 @@ export function isEnabledUnit(name: string): boolean {
 }
 
 /** Lists the names of running programs, without the keepalived of a director. */
-function listForeignProcesses(): readonly string[] {
+export function listForeignProcesses(): readonly string[] {
   const names = readdirSync('/proc')
     .filter((pid) => /^\d+$/.test(pid))
     .filter((pid) => readText(`/proc/${pid}/cmdline`)?.includes('/failover/keepalived.conf') === false)

@@ -13,7 +13,7 @@ import {
   checkSysctls,
   findMissingCapabilities,
 } from './check-kernel.ts';
-import { checkFailover, checkUplinks, observeNetwork } from './check-network.ts';
+import { checkFailover, checkNetworkManagers, checkUplinks, observeNetwork } from './check-network.ts';
 import { checkHaproxy, checkKeepalived, checkRivals } from './check-programs.ts';
 import { checkScripts } from './check-scripts.ts';
 import { error, runCheck, type CheckResult, type Outcome } from './finding.ts';
@@ -52,6 +52,7 @@ export function examineHost(options: ExamineOptions): readonly CheckResult[] {
     capacity: () => checkCapacity(subject),
     iptables: () => checkIptables(subject),
     uplinks: () => checkUplinks(subject, observeNetwork()),
+    network: () => checkNetworkManagers(subject, observeNetwork()),
     failover: () => [...checkFailover(subject, observeNetwork()), ...checkElection(subject)],
     keepalived: () => checkKeepalived(subject),
     bgp: () => checkBgp(subject),
