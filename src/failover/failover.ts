@@ -1,6 +1,12 @@
 import type { DirectorConfiguration } from '../api/index.ts';
 import { LvsError, type Clock, type IpAddress } from '../base/index.ts';
-import { findAdoptable, vipAddressProtocol, type Link, type VipBinding } from '../host-network/index.ts';
+import {
+  findAdoptable,
+  passedPorts,
+  vipAddressProtocol,
+  type Link,
+  type VipBinding,
+} from '../host-network/index.ts';
 import type { Peers } from '../peers/index.ts';
 import type { VrrpRole } from '../plan/index.ts';
 import type { SharedGroup } from './keepalived/address-groups.ts';
@@ -10,9 +16,11 @@ import { attempt } from './attempt.ts';
 import { ConnectionPassing } from './connections/connection-passing.ts';
 import { ConnectionSync, syncId, type SyncDaemons } from './connections/connection-sync.ts';
 import { Election, type ElectionFacts, type ElectionState } from './election/election.ts';
-import type { FailoverConfiguration } from './keepalived/keepalived-configuration.ts';
+import type { FailoverConfiguration, VrrpInterface } from './keepalived/keepalived-configuration.ts';
 import { KeepalivedProcess } from './keepalived/keepalived-process.ts';
 import { PeerSync } from './connections/peer-sync.ts';
+import { SyncComparison, type CountConnections } from './connections/sync-comparison.ts';
+import { openGate, type RepairGate } from './repair-gate.ts';
 import { SyncFilter } from './connections/sync-filter.ts';
 import { RoutedElection } from './election/routed-election.ts';
 import { SharedProbes } from './election/shared-probes.ts';
@@ -52,6 +60,8 @@ export interface Ability extends ElectionFacts {
   readonly hasHealthyServers: boolean;
   /** The VIPs that this director wants on `lvs0`, or undefined if none of its VIPs is routed. */
   readonly routedVips: readonly IpAddress[] | undefined;
+  /** Without it, the directors do not compare their connections. */
+  readonly countConnections?: CountConnections;
 }
 
 export interface FailoverOptions {
@@ -65,6 +75,8 @@ export interface FailoverOptions {
   /** Undefined in a process that does not serve, which sends nothing to other directors. */
   readonly peers?: Peers | undefined;
   readonly clock: Clock;
+  /** @default no log and no back-off */
+  readonly repairs?: RepairGate;
 }
 
 /** The failover of one director. The director binds VIPs, probes them and writes its rules through the three parts. */
@@ -81,6 +93,7 @@ export class Failover {
   readonly #adverts: AdvertEntries;
   readonly #sync: ConnectionSync;
   readonly #peerSync: PeerSync;
+  readonly #comparison: SyncComparison;
   readonly #syncFilter: SyncFilter;
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
   #isBehind = false;
@@ -89,7 +102,7 @@ export class Failover {
 
   /** @throws LvsError LVS_CONFIG_INVALID if keepalived cannot use the state directory */
   constructor(options: FailoverOptions) {
-    const { stateDirectory, clock, keepalived, link, syncDaemons } = options;
+    const { stateDirectory, clock, keepalived, link, syncDaemons, repairs = openGate } = options;
     if (!/^[\w./-]+$/.test(stateDirectory))
       throw new LvsError(
         'LVS_CONFIG_INVALID',
@@ -115,9 +128,10 @@ export class Failover {
     });
     this.#syncFilter = new SyncFilter(link);
     this.packetRules = new ConnectionPassing(link, this.#syncFilter);
-    this.#lifetimes = new AddressLifetimes(router, link);
+    this.#lifetimes = new AddressLifetimes(router, link, repairs);
     this.#adverts = new AdvertEntries(router, link);
-    this.#sync = new ConnectionSync(syncDaemons, stateDirectory);
+    this.#sync = new ConnectionSync(syncDaemons, stateDirectory, repairs);
+    this.#comparison = new SyncComparison(options.peers);
     this.#peerSync = new PeerSync(options);
   }
 
@@ -237,10 +251,11 @@ export class Failover {
     this.#adverts.keep(this.packetRules.rules, nowMs);
     this.#announceRouted(ability, problem === undefined, nowMs);
     const syncProblem = this.#shareConnections(nowMs);
+    const lag = this.#compareConnections(ability, nowMs);
     this.probes.holders.watch(problem === undefined && state.isDecided ? election.listHeldElsewhere() : []);
     if (!this.sharesAddresses && problem === undefined) return this.#describeOnlyDirector();
     this.#lifetimes.renew(election.groups, nowMs);
-    this.#lifetimes.restore(ability.hasLink);
+    this.#lifetimes.restore(this.vips.lastObserved, nowMs);
     this.#hasSplitBrain = this.probes.detectSplitBrain(nowMs);
     return {
       ...state,
@@ -255,8 +270,14 @@ export class Failover {
         ability.canServe && problem === undefined && state.deadVrrpDevice === undefined && !state.hasLeft,
       network: this.#router.peers.vrrpInterface?.network,
       problem,
-      syncProblem,
+      syncProblem: syncProblem ?? lag,
     };
+  }
+
+  /** Adds the shared addresses that this master has lost, without waiting for `reconcile`. @throws LvsError */
+  restoreAddresses(): void {
+    const { link, clock } = this.#options;
+    if (this.isOwner) this.#lifetimes.restore(link.observeAddresses(), clock.monotonicMs());
   }
 
   /** Closes the sockets. keepalived keeps running. */
@@ -320,12 +341,32 @@ export class Failover {
       this.#sync.end();
       this.#syncFilter.keep(undefined);
     } else if (vrrpInterface !== undefined) {
-      this.#sync.ensure(vrrpInterface);
+      // The daemons would stay bound to no address, or to a VIP, if they started before the director's own is back.
+      const linkIndex = this.#findLinkIndex(vrrpInterface);
+      if (linkIndex !== undefined && this.#sync.ensure(vrrpInterface, linkIndex)) this.#peerSync.restart();
       const problem = this.#peerSync.reconcile(vrrpInterface, this.#election.groups, this.packetRules.rules);
       this.#peerSync.keepFilter(this.#syncFilter, this.peers);
       return problem;
     }
     return undefined;
+  }
+
+  #findLinkIndex({ ip, device }: VrrpInterface): number | undefined {
+    const { link } = this.#options;
+    if (!link.observeAddresses().some((own) => own.ip === ip && own.device === device)) return undefined;
+    return link.observeLinks().find(({ name, isUp }) => name === device && isUp)?.index;
+  }
+
+  #compareConnections({ countConnections }: Ability, nowMs: number): LvsError | undefined {
+    if (countConnections === undefined || !this.synchronizesConnections) return undefined;
+    const count: CountConnections = (lists) => {
+      // A new backup does not get the idle connections that it could only relay.
+      const { rules } = this.packetRules;
+      const relayed = new Set(rules && passedPorts(rules).map(({ vip }) => vip));
+      for (const vip of rules?.sourceVips ?? []) relayed.delete(vip);
+      return countConnections(lists.map((vips) => vips.filter((vip) => !relayed.has(vip))));
+    };
+    return this.#comparison.check(this.#election.groups, this.peers, count, nowMs);
   }
 
   #relayConnections(hasTurned: boolean, nowMs: number): LvsError | undefined {

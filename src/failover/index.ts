@@ -13,3 +13,4 @@ export { findKeepalived, keepalivedVersion } from './keepalived/keepalived-proce
 export { warnOfSettings, type SettingFacts } from './keepalived/setting-warnings.ts';
 export type { VipLink } from './addresses/shared-vips.ts';
 export type { SharingChange } from './keepalived/sharing.ts';
+export type { RepairGate } from './repair-gate.ts';

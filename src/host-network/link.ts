@@ -31,6 +31,7 @@ import type {
   VipBinding,
   VipOutcome,
 } from './types.ts';
+import type { RoutingGuard } from './routes/routing-guard.ts';
 import { InterceptRoutes } from './routes/intercept-routes.ts';
 
 export interface LinkOptions {
@@ -140,6 +141,8 @@ export interface Link {
    * @throws LvsError LVS_KERNEL_REFUSED
    */
   keepPassingRoutes(route: PassingRoute | undefined): void;
+  /** Notices what the host loses, and restores the routing that was set up here. */
+  readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
   /** The conntrack entries of `PacketRules.sourceVips` and of VRRP. */
   readonly conntrack: ConntrackTable;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
@@ -171,7 +174,7 @@ export function openLink(options: LinkOptions = {}): Link {
   const nftables = new NftablesClient(socket);
   const probe = openRuleChangeProbe({ ...socket, nftables });
   const bypass = new NatBypass(nftables);
-  const intercepts = new InterceptRoutes(libc);
+  const intercepts = new InterceptRoutes(libc, routes.guard);
   let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
   const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
   const announcer = new Announcer({
@@ -228,6 +231,7 @@ export function openLink(options: LinkOptions = {}): Link {
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
     conntrack,
+    guard: routes.guard,
     removeEverything: () => {
       bypass.remove();
       netfilter.remove();
@@ -314,7 +318,7 @@ function accessPacketRules(
     observePassing: () => netfilter.passing,
     observePacketRules: (scope) => {
       const rules = netfilter.observe(scope?.isFull);
-      // Network managers remove policy rules that they do not know.
+      // This adopts the routing of an earlier process, and restores the XFRM policy, which the guard does not watch.
       if (holdsAnswers === true) intercepts.add(rules);
       return rules;
     },

@@ -115,6 +115,8 @@ export {
   likelyWriter,
   noRepairs,
   recordRepairs,
+  repairSubjects,
+  isBackedOff,
   withholdRepairs,
   type RepairLog,
   type WriterHints,

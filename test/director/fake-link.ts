@@ -29,6 +29,7 @@ export const fakeLink = {
   observeNodePaths: () => undefined,
   makeNodePaths: () => {},
   showNodePath: () => {},
+  guard: { keep: () => {} },
   denyingChains: [],
   needsTrackedPeers: () => false,
   listStateRules: () => [],

@@ -49,6 +49,7 @@ function open(): SharedVips {
       warning: undefined,
     }));
   const link: Partial<Link> = {
+    observeLinks: () => [],
     observeAddresses: () => host,
     limitVips: () => {},
     bindVips: (bindings) => {

@@ -12,6 +12,7 @@ import {
 } from '../../plan/index.ts';
 import type { Logger } from '../../base/index.ts';
 import type { Host } from './host.ts';
+import { logRestored } from './repairs.ts';
 
 /** Tracks repairs across reconciles, and looks for the conflicting program only while an entry is contested. */
 export class ConflictingWriterMonitor {
@@ -34,22 +35,25 @@ export class ConflictingWriterMonitor {
   }
 
   record(applied: readonly Change[], nowMs: number): void {
-    this.#state = recordRepairs(
-      this.#state,
-      [...new Set(applied.filter(isRepair).map(entryOfChange))],
-      nowMs,
-    );
-    const contested = contestedEntries(this.#state);
+    const repaired = [...new Set(applied.filter(isRepair).map(entryOfChange))];
+    logRestored(this.#logger, repaired);
+    this.#state = recordRepairs(this.#state, repaired, nowMs);
+    const contested = contestedEntries(this.#all);
     // The warning is logged once per entry, not once per repair.
     if (contested.some((entry) => !this.#logged.has(entry)))
       this.#logger.warn('another program changes entries of this director', { detail: this.describe() });
     this.#logged = new Set(contested);
   }
 
+  get #all(): RepairLog {
+    const { entries } = this.#host.repairLog;
+    return entries.size === 0 ? this.#state : { entries: new Map([...this.#state.entries, ...entries]) };
+  }
+
   /** The message of the condition; undefined while no entry is contested. */
   describe(): string | undefined {
-    if (contestedEntries(this.#state).length === 0) return undefined;
-    return describeConflictingWriter(this.#state, {
+    if (contestedEntries(this.#all).length === 0) return undefined;
+    return describeConflictingWriter(this.#all, {
       interfaces: this.#host.state.links.map((link) => link.name),
       processes: listProcessNames(),
     });

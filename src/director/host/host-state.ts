@@ -6,6 +6,7 @@ import type { HostChain, Link, ObservedAddress, ObservedLink, StateRule } from '
 import type { NetlinkCounters } from '../../netlink/index.ts';
 import type { ObservedState } from '../../plan/index.ts';
 import type { ConnectionFiles } from './connection-files.ts';
+import type { Repairs } from './repairs.ts';
 import type { UplinkHistory } from './uplink-history.ts';
 
 /** What a director knows of its host. `version` changes whenever any part may differ from before. */
@@ -53,6 +54,8 @@ export interface HostCounters {
 export interface HostOptions {
   /** Set if the director shares its VIPs with others. VIPs, probes and rules then go through it. */
   readonly failover?: Failover | undefined;
+  /** @default none, so that only the plan repairs */
+  readonly repairs?: Repairs;
   readonly client: IpvsClient;
   readonly link: Link;
   readonly configuration: DirectorConfiguration;

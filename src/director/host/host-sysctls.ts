@@ -1,7 +1,12 @@
 import type { DirectorConfiguration } from '../../api/index.ts';
 import { isSameMap, LvsError } from '../../base/index.ts';
 import type { OperationOutcome } from '../../ipvs/index.ts';
-import { expireNodestConnPath, type Link, type SysctlProfile } from '../../host-network/index.ts';
+import {
+  expireNodestConnPath,
+  type Link,
+  type ObservedLink,
+  type SysctlProfile,
+} from '../../host-network/index.ts';
 
 /** Reads and writes the sysctls that a director needs, and remembers their original values. */
 export class HostSysctls {
@@ -10,6 +15,8 @@ export class HostSysctls {
   #values: SysctlProfile = new Map();
   #desired: SysctlProfile | undefined;
   readonly #before = new Map<string, string>();
+  /** The interface index for which each `accept_ra` was last checked. */
+  readonly #checkedIndexes = new Map<string, number>();
 
   constructor(link: Link, mode: DirectorConfiguration['sysctls']) {
     this.#link = link;
@@ -39,6 +46,25 @@ export class HostSysctls {
     this.#values = values;
     this.#desired = desired;
     return isChanged;
+  }
+
+  /**
+   * Lets an interface that was made anew accept router advertisements, if its predecessor was told to when IPv6
+   * forwarding was turned on. That is no part of the profile, because a network manager may own the setting.
+   * @param written the sysctls that a director has written on this host
+   * @returns the names of those that were set again
+   */
+  keepAcceptRa(written: Iterable<string>, links: readonly ObservedLink[]): readonly string[] {
+    const renewed = [...written].filter((path) => {
+      const device = /^net\/ipv6\/conf\/(.+)\/accept_ra$/.exec(path)?.[1];
+      const index = device === undefined ? undefined : links.find(({ name }) => name === device)?.index;
+      const isNew = index !== undefined && index !== this.#checkedIndexes.get(path);
+      if (isNew) this.#checkedIndexes.set(path, index);
+      return isNew && this.#link.observeSysctls([path]).get(path) === '1';
+    });
+    if (renewed.length === 0 || this.#mode === 'Report') return [];
+    const { previous } = this.#link.applySysctls(new Map(renewed.map((path) => [path, '2'])));
+    return [...previous.keys()].map((path) => `sysctl ${path.replaceAll('/', '.')}`);
   }
 
   write(profile: SysctlProfile): readonly OperationOutcome[] {

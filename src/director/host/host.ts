@@ -1,5 +1,12 @@
 import { release } from 'node:os';
-import { isEqualJson, keepEqualItems, keepIfEqual, type IpAddress, type LvsError } from '../../base/index.ts';
+import {
+  isEqualJson,
+  isLvsError,
+  keepEqualItems,
+  keepIfEqual,
+  type IpAddress,
+  type LvsError,
+} from '../../base/index.ts';
 import {
   endFailover,
   type Failover,
@@ -19,6 +26,7 @@ import {
   type SysctlProfile,
   type VipBinding,
 } from '../../host-network/index.ts';
+import { noRepairs, repairSubjects, type RepairLog } from '../../plan/index.ts';
 import { AddressConflicts } from './address-conflicts.ts';
 import { findLeadingVips } from './address-order.ts';
 import type { HostWriter } from './apply.ts';
@@ -31,6 +39,7 @@ import { clusterTcpSeconds, desiredTimeouts, kernelTcpSeconds } from './idle-tim
 import { KernelTable } from './kernel-table.ts';
 import { TableChecks } from './table-checks.ts';
 import { NodePathReconciler } from './node-path-reconciler.ts';
+import { logRestored } from './repairs.ts';
 import { ResetFilter } from './reset-filter.ts';
 import { extendHistory, noHistory } from './uplink-history.ts';
 
@@ -59,6 +68,7 @@ export class Host implements HostWriter {
   #isFirstCheck = true;
   #hasSetTimeouts = false;
   #isOrderInDoubt = false;
+  #isRoutingInDoubt = false;
 
   constructor(options: HostOptions) {
     this.#options = options;
@@ -212,7 +222,7 @@ export class Host implements HostWriter {
     if (client.getTimeouts().tcp === clusterTcpSeconds) client.setTimeouts({ tcp: kernelTcpSeconds });
   }
 
-  /** Moves VIPs behind the host's own address, by adding them again. keepalived does that itself for those it holds. */
+  /** Moves VIPs behind the host's own address, by adding them again. `restoreLosses` adds the shared ones. */
   keepOwnAddressFirst(): void {
     const { link, logger, failover } = this.#options;
     if (!this.#isOrderInDoubt) return;
@@ -232,6 +242,39 @@ export class Host implements HostWriter {
     const isOfKeepalived = (ip: IpAddress): boolean =>
       failover?.vips.has(ip) === true || gateways.some(({ vip }) => vip === ip);
     link.bindVips(ourBindings(leading).filter(({ vip }) => !isOfKeepalived(vip)));
+  }
+
+  /**
+   * Restores the shared addresses and the routing that the kernel has announced as deleted.
+   * @param isDriftCheck whether to look also for routes that may have left without an event
+   * @returns whether another VIP is lost, which a reconcile restores
+   */
+  restoreLosses(isDriftCheck: boolean): boolean {
+    const { link, failover, repairs, logger } = this.#options;
+    if (repairs === undefined || this.#isFirstCheck) return false;
+    try {
+      const { addresses, routing } = link.guard.poll();
+      this.#isRoutingInDoubt ||= routing !== 'None';
+      if (addresses.length > 0) failover?.restoreAddresses();
+      if (routing === 'Likely' || (isDriftCheck && this.#isRoutingInDoubt))
+        this.#isRoutingInDoubt = !repairs.run(repairSubjects.routing, () => link.guard.restore());
+      return addresses.some((ip) => this.#conflicts.isBound(ip) && failover?.vips.has(ip) !== true);
+    } catch (error) {
+      if (!isLvsError(error)) throw error;
+      // The reconcile reads the same, and reports an error that lasts.
+      logger.debug('the network of this host could not be read', { error });
+      return false;
+    }
+  }
+
+  /** The recent repairs outside the plan. */
+  get repairLog(): RepairLog {
+    return this.#options.repairs?.log ?? noRepairs;
+  }
+
+  /** See `HostSysctls.keepAcceptRa`. */
+  keepAcceptRa(written: Iterable<string>): void {
+    logRestored(this.#options.logger, this.#sysctls.keepAcceptRa(written, this.#links));
   }
 
   /** Must be called periodically, so that Ethernet switches keep the path to this director's pods. */

@@ -23,12 +23,12 @@ export class NodePathReconciler {
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
   keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
+    this.#link.guard.keep('nodePaths', paths && (() => this.#make(paths)));
     if (paths === undefined || (paths === this.#made?.paths && links === this.#made.links)) return true;
     this.#made = { paths, links };
     if (coversNodePaths(this.#link.observeNodePaths(), paths)) return true;
     try {
-      this.#link.makeNodePaths(paths);
-      this.#link.showNodePath(paths);
+      this.#make(paths);
       return true;
     } catch (error) {
       if (!isLvsError(error)) throw error;
@@ -41,5 +41,10 @@ export class NodePathReconciler {
       this.isPossible = false;
       return false;
     }
+  }
+
+  #make(paths: NodePaths): void {
+    this.#link.makeNodePaths(paths);
+    this.#link.showNodePath(paths);
   }
 }

@@ -8,6 +8,7 @@ import type { Peers } from '../../peers/index.ts';
 import { openConnectionFiles } from './connection-files.ts';
 import { Host } from './host.ts';
 import { ProcTableReader } from './proc-table-reader.ts';
+import { Repairs } from './repairs.ts';
 
 export interface OpenHostOptions {
   readonly stateDirectory: string;
@@ -43,6 +44,7 @@ export function openHost(options: OpenHostOptions): Host {
       ...(netlinkDebug === undefined ? {} : { debug: { sink: netlinkDebug } }),
     });
     const { failover: shared } = configuration;
+    const repairs = new Repairs(options.clock, logger);
     const failover =
       shared === undefined
         ? undefined
@@ -53,12 +55,14 @@ export function openHost(options: OpenHostOptions): Host {
             addressCheck: configuration.addressCheck,
             syncDaemons: client,
             link,
+            repairs,
           });
     const procTable = new ProcTableReader();
     return new Host({
       client,
       link,
       failover,
+      repairs,
       configuration,
       logger,
       isInCluster: options.isInCluster,

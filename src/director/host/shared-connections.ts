@@ -1,5 +1,5 @@
 import { isAnyDestination, type IpAddress } from '../../base/index.ts';
-import type { VirtualServiceKey } from '../../ipvs/index.ts';
+import { procServiceName, type ProcConnections, type VirtualServiceKey } from '../../ipvs/index.ts';
 import { vipsByMark, type DesiredState } from '../../plan/index.ts';
 import type { Host } from './host.ts';
 import type { FailoverState } from '../../failover/index.ts';
@@ -39,6 +39,24 @@ export class SharedConnections {
       if (!(Math.abs(active - last) <= newsShare * Math.max(active, last))) this.#count = active;
     }
     return this.#count;
+  }
+
+  /** Counts the connections to each list of VIPs, from one reading. */
+  countEach(lists: readonly (readonly IpAddress[])[], desired: DesiredState): readonly ProcConnections[] {
+    const { traffic, state } = this.#host;
+    const counted = lists.some((vips) => vips.length > 0) ? traffic.readConnections() : undefined;
+    return lists.map((list) => {
+      const vips = new Set(list);
+      const sum = { active: 0, inactive: 0 };
+      if (vips.size === 0) return sum;
+      for (const { key } of state.table.values()) {
+        if (!hasOnlyVips(key, desired, (vip) => vips.has(vip))) continue;
+        const { active = 0, inactive = 0 } = counted?.get(procServiceName(key)) ?? {};
+        sum.active += active;
+        sum.inactive += inactive;
+      }
+      return sum;
+    });
   }
 }
 

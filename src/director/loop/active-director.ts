@@ -177,7 +177,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
         };
       },
       start: async () => {
-        stopFiltering = filterResets(options, host, agent);
+        stopFiltering = watchHost(options, host, agent);
         await agent.start();
         scripts?.start();
         evidence.start();
@@ -212,12 +212,13 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
   }
 }
 
-/** @returns a function that stops it */
-function filterResets({ timers, clock }: DirectorOptions, host: Host, agent: DirectorAgent): () => void {
+/** Handles what cannot wait for the drift check. @returns a function that stops it */
+function watchHost({ timers, clock }: DirectorOptions, host: Host, agent: DirectorAgent): () => void {
   let cancel = (): void => {};
   const filter = (): void => {
     cancel = timers.after(answersWaitMs, filter);
-    if (host.resets.filterQueued(clock.monotonicMs())) agent.wake();
+    const hasLostVip = host.restoreLosses(false);
+    if (host.resets.filterQueued(clock.monotonicMs()) || hasLostVip) agent.wake();
   };
   filter();
   return () => cancel();

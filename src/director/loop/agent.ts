@@ -192,6 +192,8 @@ export class DirectorAgent {
     host.conflicts.check(clock.monotonicMs());
     host.checkForFlood(clock.monotonicMs());
     host.keepOwnAddressFirst();
+    host.restoreLosses(true);
+    host.keepAcceptRa(Object.keys(this.#ledger.current.sysctlsBefore));
     const among = await this.#planner.resync();
     if (among.length === 0) return;
     metrics?.count('lvs_director_resync_repairs_total', {});

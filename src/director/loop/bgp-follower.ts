@@ -38,7 +38,7 @@ export interface BgpFollowerOptions {
 }
 
 /** Loopback and link-local addresses, and those with which keepalived marks a master. */
-const hostOnly = ['127.0.0.0/8', '::1/128', 'fe80::/10', '169.254.77.0/24'].map(parseCidr);
+const hostOnly = ['127.0.0.0/8', '::1/128', 'fe80::/10', '169.254.77.0/24', '169.254.78.0/24'].map(parseCidr);
 const noPeers: readonly BgpPeerResource[] = [];
 
 /** Passes the BGPPeers, the pools and the addresses of this host to the BGP speaker when they change. */

@@ -110,6 +110,7 @@ export class FailoverFollower implements Follower {
       ...fitness,
       hasClients: this.#clients.hasClients(this.#failover.isOwner, desired, nowMs),
       hasConnections: (this.#state?.knownConnections ?? 0) > 0,
+      countConnections: (lists) => this.#connections.countEach(lists, desired),
     });
     const vips = new Set(found?.isAlone === false ? found.groups.flatMap((group) => group.vips) : []);
     const knownConnections = this.#connections.check(vips, desired, nowMs);

@@ -26,6 +26,7 @@ export class PeerSync {
   #vrrpInterface: VrrpInterface | undefined;
   #session: SyncSession | undefined;
   #openedMs = 0;
+  #hasGap = false;
 
   constructor(options: PeerSyncOptions) {
     const { configuration, link, clock } = options;
@@ -44,6 +45,8 @@ export class PeerSync {
     if (!isEqualJson(vrrpInterface, this.#vrrpInterface)) {
       this.close();
       this.#session = this.#open(vrrpInterface);
+      if (this.#hasGap) this.#session?.resend();
+      this.#hasGap = false;
       this.#vrrpInterface = vrrpInterface;
       this.#openedMs = this.#options.clock.monotonicMs();
     }
@@ -53,6 +56,12 @@ export class PeerSync {
     }
     const held = new Set(groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])));
     return this.#session?.reconcile({ held, isBackup: groups.some(({ isOwner }) => !isOwner), rules });
+  }
+
+  /** Makes up for a gap in the sync. A new session has new sockets, and the directors send each other their tables. */
+  restart(): void {
+    this.close();
+    this.#hasGap = true;
   }
 
   /** Whether the others may still lack SNAT state of a VIP that this director has held. */

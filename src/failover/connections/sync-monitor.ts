@@ -31,6 +31,11 @@ export class SyncMonitor {
     this.#lastGreeted = this.#heard.directorPort = this.#beat;
   }
 
+  /** Has the table sent as if a director had appeared. */
+  resend(): void {
+    this.#appeared = this.#beat + 1;
+  }
+
   /**
    * Advances the time by one beat.
    * @param isBackup whether another director should be sending connections

@@ -94,6 +94,11 @@ export class SyncSession {
     );
   }
 
+  /** Sends the whole table again. */
+  resend(): void {
+    this.#watch.resend();
+  }
+
   close(): void {
     this.#socket.close();
     this.#sampler?.close();

@@ -79,6 +79,15 @@ export function ownerAddress(virtualRouterId: number, family: IpFamily): IpAddre
 }
 
 /**
+ * Returns the address on `lo` whose loss makes keepalived resign, after which a master adds all addresses again. It
+ * expires with the VIPs. The placeholder cannot serve for that, because a late renewal would make a backup look like
+ * the master.
+ */
+export function watchdogAddress(virtualRouterId: number): IpAddress {
+  return parseIpAddress(`169.254.78.${virtualRouterId}`);
+}
+
+/**
  * Finds this host among the directors. Directors in other networks cannot hold its VIPs, and are omitted.
  * @throws LvsError LVS_CONFIG_INVALID if this host is not among them
  */
@@ -209,7 +218,10 @@ function formatBonus(name: string, file: string, weight: number): string {
 `;
 }
 
-/** By default, keepalived leaves the election when the link of any address fails. Here that only costs priority. */
+/**
+ * By default, keepalived resigns when an address or its link is lost. Here the director restores the address, and a
+ * link only costs priority.
+ */
 function formatInstance(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
@@ -220,7 +232,9 @@ function formatInstance(
     addresses.map(({ device }) => device).filter((name) => name !== vrrpInterface.device),
   );
   const weighted = [...links].toSorted().map((name) => `${name} weight ${computeLinkWeight(links.size)}`);
-  const excluded = addresses.map((one) => `${formatAddress(one)}${links.has(one.device) ? ' no_track' : ''}`);
+  const excluded = addresses.map((one) => `${formatAddress(one)} no_track`);
+  // Because of its scope, `readInstances` of no version takes this for a VIP.
+  if (excluded.length > 0) excluded.push(`${watchdogAddress(virtualRouterId)}/32 dev lo scope host`);
   return `track_file weight-${virtualRouterId} {
   file ${weightPrefix}${virtualRouterId}
   init_file ${addresses.length === 0 ? joiningWeight : startingWeight} overwrite

@@ -166,7 +166,23 @@ export class VrrpRouter {
     const routedMaster = this.#hasRouted
       ? findRoutedMaster(configuration, vrrpInterface, directors, commandFiles)
       : undefined;
-    keepalived.ensure(this.#format(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster));
+    const text = this.#format(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster);
+    keepalived.ensure(text + this.#formatIndexes([vrrpInterface, ...listAddresses(configured)]));
     this.#instances = { desired, configured };
+  }
+
+  /**
+   * Returns a comment that causes a reload when an interface was made anew, because keepalived can stay in its fault
+   * state then. It would reject a reload while an interface is missing.
+   */
+  #formatIndexes(addresses: readonly AddressOnDevice[]): string {
+    const names = new Set(addresses.map(({ device }) => device));
+    const links = this.#options.link.observeLinks().filter(({ name }) => names.has(name));
+    if (links.length < names.size)
+      return /^# Interfaces: .*\n/m.exec(this.keepalived.configuration ?? '')?.[0] ?? '';
+    return `# Interfaces: ${links
+      .map(({ name, index }) => `${name}=${index}`)
+      .toSorted()
+      .join(' ')}\n`;
   }
 }

@@ -11,6 +11,7 @@ import { interceptMarks } from '../marks.ts';
 import type { PacketRules } from '../types.ts';
 import { listRules, send, type PassingHost } from './passing-routes.ts';
 import { deleteRouteRequest, ownRuleRequest, replaceRouteRequest } from './policy-codec.ts';
+import type { RoutingGuard } from './routing-guard.ts';
 import { RT_TABLE_MAIN } from './rtnetlink-uapi.ts';
 import { addBlockRequest, deleteBlockRequest, NETLINK_XFRM } from './xfrm-codec.ts';
 
@@ -36,9 +37,11 @@ const policyRules = [
  */
 export class InterceptRoutes {
   readonly #libc: Libc;
+  readonly #guard: Pick<RoutingGuard, 'keep'>;
   readonly #families = new Set<IpFamily>();
 
-  constructor(libc: Libc) {
+  constructor(libc: Libc, guard: Pick<RoutingGuard, 'keep'>) {
+    this.#guard = guard;
     this.#libc = libc;
   }
 
@@ -60,6 +63,9 @@ export class InterceptRoutes {
 
   #create(family: IpFamily): void {
     this.#families.add(family);
+    this.#guard.keep('interception', () => {
+      for (const each of this.#families) this.#create(each);
+    });
     this.#use(NETLINK_XFRM, (kernel) => send(kernel, [addBlockRequest(family, marks)], [errno.EEXIST]));
     this.#use(NETLINK_ROUTE, (kernel) => {
       const route = replaceRouteRequest(family, { table, link: loopback, gateway: undefined });
@@ -73,6 +79,7 @@ export class InterceptRoutes {
 
   #remove(family: IpFamily): void {
     this.#families.delete(family);
+    if (this.#families.size === 0) this.#guard.keep('interception', undefined);
     attempt(() =>
       this.#use(NETLINK_ROUTE, (kernel) => {
         if (countRules(family, kernel) === 0) return;

@@ -14,6 +14,7 @@ import {
   MACVLAN_MODE_BRIDGE,
   NDA_DST,
   NDA_LLADDR,
+  NDA_PROTOCOL,
   NUD_PERMANENT,
   RTA_DST,
   RTA_OIF,
@@ -124,6 +125,7 @@ export function setNeighbourRequest(ip: IpAddress, hardwareAddress: string, link
       writer.zeros(2);
       writer.attributeBytes(NDA_DST, ipToBytes(ip));
       writer.attributeBytes(NDA_LLADDR, parseHardwareAddress(hardwareAddress));
+      writer.attributeU8(NDA_PROTOCOL, vipAddressProtocol);
     },
   };
 }

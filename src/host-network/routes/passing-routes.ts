@@ -33,6 +33,9 @@ const nextDirector: Readonly<Record<IpFamily, IpAddress>> = {
 /** The gateway of version 0.1.0. The kernel rejects it on a node that also has it on `tunl0`. */
 const legacyNextDirector = '169.254.76.87' as IpAddress;
 
+/** The interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is added later. */
+const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
+
 const families = ['IPv4', 'IPv6'] as const;
 
 export interface PassingHost {
@@ -55,15 +58,19 @@ export function keepPassingRoutes(route: PassingRoute | undefined, host: Passing
   }
   for (const family of families) {
     const next = nextDirector[family];
-    send(host, [
-      replaceRouteRequest(family, { table: tables.here, link: loopback, gateway: undefined }),
-      ...(route.next === undefined
-        ? []
-        : [
-            setNeighbourRequest(next, route.next, device),
-            replaceRouteRequest(family, { table: tables.onward, link: device, gateway: next }),
-          ]),
-    ]);
+    send(
+      host,
+      [
+        replaceRouteRequest(family, { table: tables.here, link: loopback, gateway: undefined }),
+        ...(route.next === undefined || !device.isUp
+          ? []
+          : [
+              setNeighbourRequest(next, route.next, device),
+              replaceRouteRequest(family, { table: tables.onward, link: device, gateway: next }),
+            ]),
+      ],
+      linkErrors,
+    );
     // Without an onward route, the VRRP master receives the packet itself and resets the connection.
     if (route.next === undefined && route.keepsNext !== true)
       send(host, [deleteRouteRequest(family, tables.onward)], [errno.ESRCH]);

@@ -40,6 +40,7 @@ import { rtnetlinkNames } from './debug-names.ts';
 import { makeNodePaths, readNodePaths, removeNodePaths } from './node-paths.ts';
 import { keepLocalRoutes } from './local-routes.ts';
 import { keepPassingRoutes } from './passing-routes.ts';
+import { RoutingGuard } from './routing-guard.ts';
 import { keepTunnelEnds, removeTunnelEnds, type TunnelHost } from './tunnel-ends.ts';
 import {
   isAnnouncedOn,
@@ -67,13 +68,15 @@ export interface RouteClientOptions {
 
 /** Links and addresses of one network namespace. Synchronous; adds and removes nothing but VIPs and `lvs0`. */
 export class RouteClient {
+  readonly guard: RoutingGuard;
   readonly #connection: NetlinkConnection;
   readonly #monitor: NetlinkMonitor;
   readonly #ipv4 = new AddressCache();
   #hasEvents = false;
   #recent: readonly ObservedAddress[] | undefined;
 
-  private constructor(connection: NetlinkConnection, monitor: NetlinkMonitor) {
+  private constructor(connection: NetlinkConnection, monitor: NetlinkMonitor, libc: Libc) {
+    this.guard = new RoutingGuard(libc, connection);
     this.#connection = connection;
     this.#monitor = monitor;
   }
@@ -85,7 +88,7 @@ export class RouteClient {
     const connection = NetlinkConnection.open(socket);
     try {
       const groups = [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR];
-      return new RouteClient(connection, NetlinkMonitor.open({ ...socket, groups }));
+      return new RouteClient(connection, NetlinkMonitor.open({ ...socket, groups }), options.libc);
     } catch (error) {
       connection.close();
       throw error;
@@ -96,6 +99,7 @@ export class RouteClient {
   close(): void {
     this.#connection.close();
     this.#monitor.close();
+    this.guard.close();
   }
 
   listLinks(): ObservedLink[] {
@@ -316,11 +320,16 @@ export class RouteClient {
 
   /** Sets up policy routing for packets that this host relays to other directors. Undefined removes it. */
   keepPassingRoutes(route: PassingRoute | undefined): void {
-    keepPassingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
+    const make = () =>
+      keepPassingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
+    this.guard.keep('relay', route && make);
+    make();
   }
 
   keepLocalRoutes(vips: readonly IpAddress[]): void {
-    keepLocalRoutes(vips, this.#connection);
+    const make = () => keepLocalRoutes(vips, this.#connection);
+    this.guard.keep('localRoutes', vips.length > 0 ? make : undefined);
+    make();
   }
 
   /** @returns what was missing */

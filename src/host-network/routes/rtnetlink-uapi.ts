@@ -19,6 +19,7 @@ export const RTM_GETRULE = 34;
 
 // include/uapi/linux/rtnetlink.h: enum rtnetlink_groups
 export const RTNLGRP_LINK = 1;
+export const RTNLGRP_NEIGH = 3;
 export const RTNLGRP_IPV4_IFADDR = 5;
 export const RTNLGRP_IPV4_ROUTE = 7;
 export const RTNLGRP_IPV4_RULE = 8;
@@ -77,6 +78,7 @@ export const INFINITY_LIFE_TIME = 0xffffffff;
 // include/uapi/linux/neighbour.h
 export const NDA_DST = 1;
 export const NDA_LLADDR = 2;
+export const NDA_PROTOCOL = 12;
 export const NTF_USE = 0x01;
 export const NUD_INCOMPLETE = 0x01;
 export const NUD_PROBE = 0x10;

@@ -134,6 +134,17 @@ export function entryOfChange(change: Change): string {
 const entriesNamed = 4;
 const packetRulesEntry = 'The set of iptables rules';
 
+/** The entries that are repaired outside the plan. */
+export const repairSubjects = {
+  routing: 'The set of routes and policy rules',
+  sharedVips: 'The set of shared VIPs',
+  syncDaemons: 'The pair of sync daemons',
+} as const;
+
+function isOfNetworkManager(entry: string): boolean {
+  return entry === repairSubjects.routing || entry === repairSubjects.sharedVips;
+}
+
 /** What the director can see of other programs on the host. */
 export interface WriterHints {
   /** Interface names. */
@@ -168,7 +179,9 @@ export function describeConflictingWriter(state: RepairLog, hints: WriterHints):
   if (first === undefined) return undefined;
   const named = contested.slice(0, entriesNamed).join(', ');
   const more = contested.length > entriesNamed ? ` and ${contested.length - entriesNamed} more` : '';
-  const writer = likelyWriter(hints) ?? `another program on this host; find out ${otherWriterOf(first)}`;
+  const writer = contested.every(isOfNetworkManager)
+    ? 'a network manager; "lvs-operator doctor" names its settings'
+    : (likelyWriter(hints) ?? `another program on this host; find out ${otherWriterOf(first)}`);
   return (
     `${named}${more} ${contested.length === 1 ? 'is' : 'are'} changed repeatedly, probably by ${writer}. ` +
     'Repairs wait up to a minute.'

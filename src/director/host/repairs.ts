@@ -1,0 +1,46 @@
+import type { Clock, Logger } from '../../base/index.ts';
+import type { RepairGate } from '../../failover/index.ts';
+import { isBackedOff, noRepairs, recordRepairs, type RepairLog } from '../../plan/index.ts';
+
+/** A network manager removes things one by one. The repairs within this time count as one. */
+const burstMs = 1000;
+const entriesLogged = 8;
+
+export function logRestored(logger: Logger, entries: readonly string[]): void {
+  if (entries.length === 0) return;
+  logger.info('restored what this host had lost', {
+    count: entries.length,
+    entries: entries.slice(0, entriesLogged).join(', '),
+  });
+}
+
+/** Logs the repairs that are no part of the plan, and backs them off by the same rule as those that are. */
+export class Repairs implements RepairGate {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #logger: Logger;
+  readonly #burstEndsMs = new Map<string, number>();
+  #log = noRepairs;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /** The recent repairs. */
+  get log(): RepairLog {
+    return recordRepairs(this.#log, [], this.#clock.monotonicMs());
+  }
+
+  run(subject: string, restore: () => readonly string[]): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const isInBurst = nowMs < (this.#burstEndsMs.get(subject) ?? -Infinity);
+    if (!isInBurst && isBackedOff(this.#log, subject, nowMs)) return false;
+    const restored = restore();
+    logRestored(this.#logger, restored);
+    if (restored.length > 0 && !isInBurst) {
+      this.#log = recordRepairs(this.#log, [subject], nowMs);
+      this.#burstEndsMs.set(subject, nowMs + burstMs);
+    }
+    return true;
+  }
+}
