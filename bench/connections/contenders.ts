@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { conditionOf } from '../../test/kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../test/kernel/director-objects.ts';
 import { keepalivedPids, startPair } from '../../test/kernel/director-pair.ts';
-import { echoPort } from '../../test/kernel/sync-rig.ts';
+import { echoPort } from '../../test/site/streams.ts';
 import type { LabDirector } from '../../test/lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../../test/lab/network.ts';
 import { until } from '../../test/support/until.ts';

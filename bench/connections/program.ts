@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { inNetns, loadLibc } from '../../src/netlink/index.ts';
 import { sleep } from '../../test/kernel/director-eyes.ts';
 import { AddressWatch } from '../../test/kernel/director-pair.ts';
-import { countLost, SyncRig } from '../../test/kernel/sync-rig.ts';
+import { Site } from '../../test/site/site.ts';
+import { countLost } from '../../test/site/streams.ts';
 import { askEndpoint } from '../../test/lab/ask-endpoint.ts';
 import { runInLab, type LabHost } from '../../test/lab/host.ts';
-import type { DirectorHost } from '../../test/lab/network.ts';
 import type { Measurement } from '../report.ts';
 import type { ConnectionsRun } from './benchmark.ts';
 import { startBalancers, type Balancer } from './contenders.ts';
@@ -61,7 +61,7 @@ async function watchPauses(balancer: Balancer, title: string, work: () => Promis
   const working = work().finally(() => (state.isWorking = false));
   while (isOurs && state.isWorking) {
     const beforeMs = balancer.mainThreadMs();
-    const ms = await timeMs(() => askEndpoint(rig.sockets, host, { path: '/healthz', timeoutMs: 600_000 }));
+    const ms = await timeMs(() => askEndpoint(site.sockets, host, { path: '/healthz', timeoutMs: 600_000 }));
     state.longestMs = Math.max(state.longestMs, ms);
     state.busiestMs = Math.max(state.busiestMs, balancer.mainThreadMs() - beforeMs);
     await sleep(50);
@@ -93,18 +93,14 @@ if (hasSourceNat) {
   writeFileSync('/proc/sys/net/netfilter/nf_conntrack_max', String(2 ** 21));
   writeFileSync('/proc/sys/net/netfilter/nf_conntrack_buckets', String(2 ** 19));
 }
-const rig = await SyncRig.layOut(async (host) => {
-  // A host keeps its MAC addresses through a reboot. Otherwise it would miss the master's adverts at first.
-  const { uplink, inside } = host as DirectorHost;
-  await host.ip([
-    ...[uplink, inside].map(
-      ({ device, ip4 }, at) => `link set ${device} address 02:00:00:00:0${at}:0${ip4.at(-1)}`,
-    ),
-    `route add ${crowdNetwork} via 192.0.2.200`,
-  ]);
-  await host.check(['sysctl', '-q', 'net.ipv4.ip_forward=1']);
+const site = await Site.layOut({
+  prepare: async (host) => {
+    await host.ip([`route add ${crowdNetwork} via 192.0.2.200`]);
+    await host.check(['sysctl', '-q', 'net.ipv4.ip_forward=1']);
+  },
 });
-const { network } = rig;
+await site.serveEcho();
+const { network } = site;
 const vip = network.vip4(0);
 const [server] = network.realServers;
 // Each address of a server has ports for 64,000 SNAT connections.
@@ -118,7 +114,7 @@ const [master, backup] = pair[0].host === first ? pair : pair.toReversed();
 watch.close();
 
 // All namespaces share one hash table, so the backup is off while packets are timed.
-await rig.cutPower(backup);
+await site.cutPower(backup);
 await sleep(5000);
 const emptyMb = readKernelMb();
 const crowd = await Crowd.open({ client: network.client, server }, { vip, size, isAnswered: hasSourceNat });
@@ -135,10 +131,10 @@ const idleMs = await timeMs(() => sleep(20_000));
 record('idle', 'idle CPU', '%', [(100 * (master.cpuMs() - cpuMs)) / idleMs]);
 
 // Real clients send a line twice a second from here on.
-const streams = await rig.open(vip, 20);
+const streams = await site.open(vip, 20);
 const sending = setInterval(() => streams.forEach((stream) => stream.send()), 500);
 await watchPauses(master, 'when idle', () => sleep(6000));
-await rig.boot(backup);
+await site.boot(backup);
 await watchPauses(master, 'while it sends its table', () => measureSync(backup.host, all + streams.length));
 // The kernel sends a busy connection again within this time.
 await sleep(15_000);
@@ -152,8 +148,8 @@ await watchPauses(master, 'in a drain', async () => {
 watch.close();
 // Without its state on the backup, SNAT does not survive the end of the first director.
 if (contender !== 'sourceNAT') {
-  await rig.cutPower(master);
-  await rig.boot(master);
+  await site.cutPower(master);
+  await site.boot(master);
   await sleep(20_000);
   watch = new AddressWatch({ directors: [master.host] });
   if (watch.owners(vip).length > 0) throw new Error('the rebooted director has taken the VIP');

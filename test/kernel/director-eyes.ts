@@ -87,3 +87,9 @@ export function configFlags(settings: Readonly<Record<string, unknown>>): string
   writeFileSync(path, JSON.stringify({ ...head, ...settings }));
   return ['--config', path];
 }
+
+/** The status's warning about connection sync, if any. */
+export function syncWarning(director: LabDirector): string | undefined {
+  if (!hasStatus(director)) return undefined;
+  return readStatus(director).problems.find(({ reason }) => reason === 'ConnectionSync')?.message;
+}

@@ -4,14 +4,14 @@ import { after, before, suite, test } from 'node:test';
 import { ConntrackLimit } from '../../src/director/host/conntrack-limit.ts';
 import { RecordingLogger } from '../kube/objects.ts';
 import { askEndpoint } from '../lab/ask-endpoint.ts';
-import type { LabDirector } from '../lab/director-process.ts';
 import { runInLab } from '../lab/host.ts';
 import { until } from '../support/until.ts';
-import { conditionOf, readStatus, sleep } from './director-eyes.ts';
+import { conditionOf, readStatus, sleep, syncWarning } from './director-eyes.ts';
 import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { AddressWatch } from './director-pair.ts';
 import { iptables } from './planned-move.ts';
-import { echoPort, SyncRig, syncWarning } from './sync-rig.ts';
+import { Site, type SiteDirector } from '../site/site.ts';
+import { echoPort } from '../site/streams.ts';
 
 /** A pair with stateful firewalls and too small kernel tables. The tests build on each other. */
 
@@ -26,9 +26,9 @@ const firewall = `*filter
 COMMIT
 `;
 
-let rig: SyncRig;
-let master: LabDirector;
-let backup: LabDirector;
+let site: Site;
+let master: SiteDirector;
+let backup: SiteDirector;
 
 before(async () => {
   // The administrator's value has to win over that of the package.
@@ -38,30 +38,31 @@ before(async () => {
     '-c',
     `mkdir -p /run/modprobe.d && cp ${packagedOptions}/* /tmp/ip_vs.conf /run/modprobe.d`,
   ]);
-  rig = await SyncRig.layOut((host) =>
-    host.check(['iptables-legacy-restore', '--wait'], { input: firewall }),
-  );
+  site = await Site.layOut({
+    prepare: (host) => host.check(['iptables-legacy-restore', '--wait'], { input: firewall }),
+  });
+  await site.serveEcho();
   const spec = {
     ports: [{ name: 'echo', port: echoPort }],
     forwarding: { sourceNAT: true },
     healthCheck: { tcp: {} },
   };
-  const { vip4, realServers } = rig.network;
-  await rig.start(
+  const { vip4, realServers } = site.network;
+  await site.start(
     file(labPool, virtualService('echo', vip4(0), spec), realServer('echo', realServers[0].rip4)),
   );
   await sleep(12_000);
-  [master, backup] = await rig.roles();
+  [master, backup] = await site.roles();
 });
-after(() => rig.remove());
+after(() => site.remove());
 
 /** @returns who holds the VIP while new clients arrive, for which the kernel evicts all entries that are not assured */
 async function holdersUnderPressure(seconds: number): Promise<string[]> {
-  const { client, vip4 } = rig.network;
-  const watch = new AddressWatch(rig.network);
+  const { client, vip4 } = site.network;
+  const watch = new AddressWatch(site.network);
   const holders = await watch.ownersDuring(vip4(0), async () => {
     for (let second = 0; second < seconds; second++) {
-      const sockets = Array.from({ length: 10 }, () => rig.sockets.connect(client, vip4(0), echoPort));
+      const sockets = Array.from({ length: 10 }, () => site.sockets.connect(client, vip4(0), echoPort));
       await sleep(900);
       for (const socket of sockets) socket.destroy();
     }
@@ -73,13 +74,13 @@ async function holdersUnderPressure(seconds: number): Promise<string[]> {
 suite('kernel tables', () => {
   test('conntrack shows how full it is, in a condition, in metrics and in doctor', async () => {
     assert.equal(conditionOf(master, 'CapacityAvailable'), '');
-    await rig.open(rig.network.vip4(0), 100);
+    await site.open(site.network.vip4(0), 100);
     writeFileSync(limitFile, '125');
     await until(
       'the master warns',
       () => conditionOf(master, 'CapacityAvailable') === 'False ConntrackNearlyFull',
     );
-    const { body } = await askEndpoint(rig.sockets, master.host, { path: '/metrics' });
+    const { body } = await askEndpoint(site.sockets, master.host, { path: '/metrics' });
     assert.match(body, /^lvs_director_conntrack_entries 1\d\d\n/m);
     assert.match(body, /^lvs_director_conntrack_entries_limit 125\n/m);
     const { stdout } = await master.command(['doctor', '--state-dir', master.stateDirectory, '-o', 'json']);
@@ -130,15 +131,15 @@ suite('kernel tables', () => {
     const command = (verb: string) =>
       master.command([verb, 'director', '--state-dir', master.stateDirectory]);
     await command('drain');
-    await until('the VIP has moved', () => rig.holdsVips(backup) && !rig.holdsVips(master));
-    await rig.open(rig.network.vip4(0), 60);
+    await until('the VIP has moved', () => site.holds(backup) && !site.holds(master));
+    await site.open(site.network.vip4(0), 60);
     await sleep(5000);
     const drained = () => readStatus(master).conditions.find(({ type }) => type === 'Drained')?.message ?? '';
     // A client that got through the full table counts as closing for two minutes.
     await master.waitUntil('100 are left', () => drained().startsWith('100 connections are left'));
     await command('undrain');
     await sleep(3000);
-    [master, backup] = await rig.roles();
+    [master, backup] = await site.roles();
   });
 
   test('bans that are appended one after the other are followed, and are no conflict', async () => {

@@ -3,7 +3,7 @@ import { LabHost } from '../lab/host.ts';
 import { runKubeProxy } from '../lab/kube-proxy.ts';
 import type { DirectorHost } from '../lab/network.ts';
 import { clients, defaultRoutes } from './router.ts';
-import { greetingPort, proxiedServicesOf } from './services.ts';
+import { greetingPort, proxiedServicesOf, serversMtu } from './services.ts';
 import { echoPort } from './streams.ts';
 import type { Row } from './table.ts';
 
@@ -87,9 +87,10 @@ export function configureUplink({ uplink }: DirectorHost, row: Row): string[] {
 }
 
 export async function prepareHost(host: DirectorHost, row: Row): Promise<void> {
+  const wires = new LabHost('switch', host.namespace.replace(host.name, 'switch'));
+  await wires.ip([`link set ${host.name}-eth1 mtu ${serversMtu}`]);
   if (row.vlanOnBond) {
     const [port, tagged] = [`${host.name}-eth0`, `${host.name}.7`];
-    const wires = new LabHost('switch', host.namespace.replace(host.name, 'switch'));
     await wires.ip([
       `link set ${port} nomaster`,
       `link add ${tagged} up master clients link ${port} type vlan id 7`,
@@ -103,7 +104,7 @@ export async function prepareHost(host: DirectorHost, row: Row): Promise<void> {
       addVlan,
     ]);
   }
-  await host.ip(configureUplink(host, row));
+  await host.ip([`link set eth1 mtu ${serversMtu}`, ...configureUplink(host, row)]);
   await loadFirewall(host, row);
   const forwards = Number(row.kubeProxy);
   await host.sysctl({

@@ -187,7 +187,10 @@ export function testRow(row: Row): void {
     await scenario.start();
     const found = await checkLaw(scenario, [events[row.event], failover]);
     if (found.length === 0) return;
-    const logs = site.directors.map(({ host, log }) => `=== log of ${host.name}\n${log.slice(-6000)}`);
+    const logs = site.directors.map(
+      ({ host, log }) =>
+        `=== log of ${host.name}\n${log.replaceAll(/.*real server is up.*\n/g, '').slice(-6000)}`,
+    );
     assert.fail([...found, ...logs, await describeHosts(site.network.directors)].join('\n'));
   });
 }

@@ -48,7 +48,11 @@ export async function addRouter(site: Site): Promise<void> {
       [`net/${family}/fib_multipath_hash_policy`]: 3,
     });
   for (const server of realServers)
-    await server.ip(defaultRoutes.map((route) => `${route} dev eth1 table 100`));
+    await server.ip(
+      ['198.18.0.0/24', '2001:db8:a::/64'].map(
+        (to, family) => `route add ${to} via ${routerIps[family]} dev eth1 table 100`,
+      ),
+    );
 }
 
 /** Runs BIRD on the router, and gives the directors a BGPPeer for each family. */

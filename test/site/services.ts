@@ -16,6 +16,9 @@ export interface Service {
 /** Here a server tells its name and the client's address. It is the last port of a range. */
 export const greetingPort = 82;
 
+/** The servers' network has room for the header of a tunnel. */
+export const serversMtu = 1540;
+
 const forwardings: Record<Method, object> = {
   NAT: { method: 'NAT', sourceNAT: false },
   SNAT: { method: 'NAT', sourceNAT: true },
@@ -96,6 +99,8 @@ export async function startServers(site: Site, row: Row, pods: readonly LabHost[
     .filter(({ method }) => method === 'DR' || method === 'TUN')
     .flatMap(({ vips }) => vips);
   for (const server of network.realServers) {
+    await site.wire(`set ${server.name}-eth0 mtu ${serversMtu}`);
+    await server.ip([`link set eth0 mtu ${serversMtu}`]);
     await server.prepareForTunnel(directVips);
     for (const address of directVips) await sockets.serve(server, 'UDP', greetingPort, { address });
     if (row.Local) await runKubeProxy(server, proxiedServicesOf(row));

@@ -1,9 +1,8 @@
 import { ownerKindAnnotation } from '../../../src/plan/index.ts';
-import { sleep } from '../../kernel/director-eyes.ts';
+import { sleep, syncWarning } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { startPair } from '../../kernel/director-pair.ts';
 import { iptables } from '../../kernel/planned-move.ts';
-import { syncWarning } from '../../kernel/sync-rig.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { compareOutcomes } from './compare-outcomes.ts';
 import { layOutHosts, startAll } from './hosts.ts';
