@@ -3,7 +3,7 @@ import { LabHost } from '../lab/host.ts';
 import { runKubeProxy } from '../lab/kube-proxy.ts';
 import type { DirectorHost } from '../lab/network.ts';
 import { clients, defaultRoutes } from './router.ts';
-import { greetingPort, proxiedServicesOf, serversMtu } from './services.ts';
+import { greetingPort, proxiedServicesOf, serversMtu, servicesOf } from './services.ts';
 import { echoPort } from './streams.ts';
 import type { Row } from './table.ts';
 
@@ -37,7 +37,8 @@ const sysctls: Record<Row['sysctls'], Record<string, number | string>> = {
 };
 
 /** Stateful, with a banned client, and with the services' ports open. */
-function statefulRules(family: number, ...opened: readonly string[]): string[] {
+function statefulRules(row: Row, family: number): string[] {
+  const localVips = servicesOf(row).flatMap(({ method, vips }) => (method === 'Local' ? vips : []));
   return [
     `-A INPUT -p ${family === 0 ? 'icmp' : 'ipv6-icmp'} -j ACCEPT`,
     '-A INPUT -i lo -j ACCEPT',
@@ -47,25 +48,35 @@ function statefulRules(family: number, ...opened: readonly string[]): string[] {
       `-A ${chain} -m conntrack --ctstate INVALID -j DROP`,
     ]),
     `-A INPUT -s ${clients.banned[family]} -m conntrack --ctstate NEW -j DROP`,
+    // Packets of `Local` are untracked, so the manual bans their clients by address alone.
+    ...localVips
+      .filter((vip) => Number(vip.includes(':')) === family)
+      .map((vip) => `-A INPUT -s ${clients.banned[family]} -d ${vip} -j DROP`),
     ...['tcp', 'udp'].map(
       (name) => `-A INPUT -p ${name} -m multiport --dports ${echoPort},80:${greetingPort} -j ACCEPT`,
     ),
-    ...opened.map((match) => `-A INPUT ${match} -j ACCEPT`),
   ];
 }
 
 /** The rules by table. */
-const firewalls: Record<Row['firewall'], (family: number) => Record<string, readonly string[]>> = {
+const firewalls: Record<Row['firewall'], (row: Row, family: number) => Record<string, readonly string[]>> = {
   none: () => ({}),
-  ufw: (family) => ({ filter: statefulRules(family) }),
+  ufw: (row, family) => ({ filter: statefulRules(row, family) }),
   // The lab has no native nftables. As there, nothing that a director accepts can override the table `mangle`.
-  firewalld: (family) => ({ mangle: statefulRules(family, '-p 112', '-p udp --dport 8847:8848') }),
+  firewalld: (row, family) => ({
+    mangle: [
+      ...statefulRules(row, family),
+      // As docs/guides/firewalls.md admits the other directors, and what they relay.
+      `-A INPUT -s ${['192.0.2.0/28', '2001:db8:c::/124'][family]} -j ACCEPT`,
+      `-A FORWARD -i ${uplinkOf(row)} -o ${uplinkOf(row)} -j ACCEPT`,
+    ],
+  }),
 };
 
 /** Replaces all tables, as a reload from a saved file does. */
 export async function loadFirewall(host: LabHost, row: Row): Promise<void> {
   for (const [family, command] of ['iptables', 'ip6tables'].entries()) {
-    const tables = { raw: [], mangle: [], nat: [], filter: [], ...firewalls[row.firewall](family) };
+    const tables = { raw: [], mangle: [], nat: [], filter: [], ...firewalls[row.firewall](row, family) };
     const lines = Object.entries(tables).flatMap(([name, rules]) => [`*${name}`, ...rules, 'COMMIT']);
     await host.check([`${command}-legacy-restore`, '--wait'], { input: `${lines.join('\n')}\n` });
   }
