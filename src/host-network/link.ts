@@ -278,10 +278,19 @@ interface RuleKeepers {
   readonly sysctls: SysctlFolder;
 }
 
-/** Whether the kernel allows the `DirectTracking` of all requests. */
-function canPickUp({ conntrack, sysctls }: Pick<RuleKeepers, 'conntrack' | 'sysctls'>): boolean {
+/** What a firewall's rules mean depends on whether conntrack picks connections up in the middle. */
+function fitToKernel(
+  found: readonly StateRule[],
+  { conntrack, sysctls }: Pick<RuleKeepers, 'conntrack' | 'sysctls'>,
+): readonly StateRule[] {
+  if (found.length === 0) return found;
   const path = 'net/netfilter/nf_conntrack_tcp_loose';
-  return sysctls.read([path]).get(path) === '1' && conntrack.hasZones;
+  const loose = sysctls.read([path]).get(path);
+  const rules = new Set(found);
+  if (rules.has('AdmitsOnlyNew') && !(loose === '1' && conntrack.hasZones)) rules.delete('AdmitsOnlyNew');
+  if (loose === '0' && (rules.has('DropsInvalid') || rules.has('NativeDropsInvalid')))
+    rules.add('DropsUnknown');
+  return [...rules].toSorted();
 }
 
 function accessPacketRules(
@@ -325,10 +334,7 @@ function accessPacketRules(
     pollPacketRulesChanged: () => netfilter.pollChanged(),
     rereadPacketRules: () => netfilter.reread(),
     needsTrackedPeers: () => netfilter.needsTrackedPeers,
-    listStateRules: () =>
-      [...new Set([...netfilter.stateRules, ...native.listStateRules()])]
-        .filter((rule) => rule !== 'AdmitsOnlyNew' || canPickUp(kernel))
-        .toSorted(),
+    listStateRules: () => fitToKernel([...netfilter.stateRules, ...native.listStateRules()], kernel),
     writePacketRules: (rules) => {
       const { possible, finish } = beginWrite(rules);
       return netfilter.write(possible).then(finish);

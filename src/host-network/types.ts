@@ -96,9 +96,11 @@ export type HostChain = `${IpFamily} ${HostChainName}`;
  * - `TestsNew`: a rule treats a new connection otherwise than an untracked packet.
  * - `DropsInvalid`: iptables drops INVALID packets before our rules can accept them.
  * - `NativeDropsInvalid`: another nftables table drops them.
- * - `AdmitsOnlyNew`: such a table admits new connections and no untracked packets, and the kernel allows `Requests`.
+ * - `DropsUnknown`: in addition to one of those two, every connection that began on another host is INVALID.
+ * - `AdmitsOnlyNew`: another nftables table admits new connections and no untracked packets, and the kernel allows
+ *   `Requests`.
  */
-export type StateRule = 'TestsNew' | 'DropsInvalid' | 'NativeDropsInvalid' | 'AdmitsOnlyNew';
+export type StateRule = 'TestsNew' | 'DropsInvalid' | 'NativeDropsInvalid' | 'DropsUnknown' | 'AdmitsOnlyNew';
 
 /** Which packets for DR and TUN servers have the state NEW: none, those that open a connection, or all. */
 export const directTrackings = ['None', 'Openings', 'Requests'] as const;

@@ -18,7 +18,6 @@ import { formatRow, type Row } from './table.ts';
 type Client = keyof typeof clients;
 
 /** All times are on the lab's own clock, which a busy host does not advance. */
-const recoveryMs = 40_000;
 const responseMs = 3000;
 /** Connections survive a power cut if they are older than 5 seconds. */
 const syncMs = 6000;
@@ -117,10 +116,10 @@ function checkStatus(scenario: Scenario): string[] {
 /** Gives the site time to recover, and then checks new clients and the status once more. */
 async function checkSite(scenario: Scenario): Promise<string[]> {
   const { row } = scenario;
-  const endMs = performance.now() + recoveryMs;
+  const endMs = performance.now() + scenario.recoveryMs;
   const isWell = async () =>
     checkStatus(scenario).length === 0 && (await checkClient(scenario, 'admitted')).length === 0;
-  do await sleep(3000);
+  do await scenario.followAdvice().then(() => sleep(3000));
   while (performance.now() < endMs && !(await isWell()));
   const found = await Promise.all([
     checkClient(scenario, 'admitted'),

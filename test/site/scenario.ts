@@ -1,3 +1,4 @@
+import { readStatus } from '../kernel/director-eyes.ts';
 import { clusterPool } from '../kernel/director-objects.ts';
 import { runInLab } from '../lab/host.ts';
 import { addressPoolObject } from '../support/objects.ts';
@@ -15,6 +16,8 @@ export class Scenario {
   readonly site: Site;
   readonly row: Row;
   services: readonly Service[] = [];
+  /** How long it may take after a step, on the lab's clock, until new clients are served and the status agrees. */
+  recoveryMs = 40_000;
   readonly #states = new Map<SiteDirector, DirectorState>();
 
   private constructor(site: Site, row: Row) {
@@ -47,6 +50,13 @@ export class Scenario {
     for (const service of servicesOf(row)) await this.addService(service);
     if (row.event === 'service-removed') await this.addService(otherServiceOf(row));
     await site.start(undefined, { ...(!row.NAT && { gatewayAddresses: [] }), ...failover });
+  }
+
+  /** Changes a setting that the product leaves to the administrator, but only where the status asks for that. */
+  async followAdvice(): Promise<void> {
+    for (const director of this.directorsThatAre('serving'))
+      if (readStatus(director).problems.some(({ reason }) => reason === 'StrictConntrack'))
+        await director.host.sysctl({ 'net/netfilter/nf_conntrack_tcp_loose': 1 });
   }
 
   addService(service: Service): Promise<void> {

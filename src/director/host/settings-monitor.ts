@@ -27,6 +27,17 @@ function findManagedDevices(addresses: readonly ObservedAddress[]): readonly Pro
   });
 }
 
+/** The director leaves this sysctl alone, because SYNPROXY and other defences against floods rely on it. */
+const strictConntrack: ProblemStatus = {
+  where: 'failover',
+  object: undefined,
+  severity: 'warning',
+  reason: 'StrictConntrack',
+  message:
+    'Open NAT connections can hang when their VIP moves to this director: net.netfilter.nf_conntrack_tcp_loose is 0, ' +
+    'so the firewall drops their packets as invalid. Set it to 1.',
+};
+
 /** Checks the director's configuration against its host, and logs each new problem. */
 export class SettingsMonitor {
   readonly #configuration: DirectorConfiguration;
@@ -39,13 +50,14 @@ export class SettingsMonitor {
     this.#logger = logger;
   }
 
-  check(facts: SettingFacts): readonly ProblemStatus[] {
+  check(facts: SettingFacts & { readonly dropsMovedConnections: boolean }): readonly ProblemStatus[] {
     if (isSameInputs(this.#facts, facts)) return this.#problems;
     this.#facts = facts;
     const known = new Set(this.#problems.map(({ message }) => message));
     this.#problems = [
       ...findSettingProblems(this.#configuration, facts),
       ...findManagedDevices(facts.addresses),
+      ...(facts.dropsMovedConnections ? [strictConntrack] : []),
     ];
     for (const { where, reason, message } of this.#problems)
       if (!known.has(message)) this.#logger.warn(message, { reason, at: where });

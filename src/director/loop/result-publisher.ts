@@ -93,6 +93,10 @@ export class ResultPublisher {
     const { addressPools } = view.resources;
     const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
+    const dropsMovedConnections =
+      host.failover?.synchronizesConnections === true &&
+      desired.sysctls.has('net/ipv4/vs/conntrack') &&
+      host.state.stateRules?.includes('DropsUnknown') === true;
     return {
       ...outcome,
       view,
@@ -103,7 +107,12 @@ export class ResultPublisher {
       host: host.state,
       announcementProblem: host.announcementProblem,
       settings: [
-        ...this.#settings.check({ addresses: host.state.addresses, addressPools, lacksElection }),
+        ...this.#settings.check({
+          addresses: host.state.addresses,
+          addressPools,
+          lacksElection,
+          dropsMovedConnections,
+        }),
         ...problems,
       ],
       maintenance: progress,
