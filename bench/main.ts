@@ -10,6 +10,7 @@
  * `-- evidence` is what it costs a director to watch whether clients are served.
  * `-- connections` is a pair of directors with many connections; `--connections N,N` sets the sizes.
  * Directors run beside the rules of the real kube-proxy, and `-- --bare` leaves those out.
+ * `-- scale-out` is 2, 4 and 8 directors behind a router with ECMP; `--directors N,N` sets other numbers.
  * `-- cache` is the hit ratio of three Squids with each scheduler for caches.
  * `-- page` is the live page in Chromium.
  * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
@@ -32,6 +33,7 @@ import { benchmarkPage } from './page.ts';
 import { benchmarkRealWeights } from './real-weights.ts';
 import { benchmarkBurst } from './scale/burst.ts';
 import { benchmarkScale } from './scale/scale.ts';
+import { benchmarkScaleOut } from './scale-out/benchmark.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
 import { benchmarkWeights, weightsAspects } from './weights/benchmark.ts';
@@ -56,6 +58,7 @@ async function main(argv: readonly string[]): Promise<number> {
       plot: { type: 'string' },
       services: { type: 'string' },
       connections: { type: 'string' },
+      directors: { type: 'string' },
     },
     allowPositionals: true,
   });
@@ -114,6 +117,11 @@ async function main(argv: readonly string[]): Promise<number> {
     );
     return ended.outcome === 'exited' && ended.code === 0 ? 0 : 1;
   }
+  if (asked.includes('scale-out')) {
+    if (asked.length > 1) throw new Error('"scale-out" is a benchmark of its own: name no part beside it.');
+    await benchmarkScaleOut(values.directors ?? (values.quick === true ? '2' : '2,4,8'), await buildSender());
+    return 0;
+  }
   if (asked.includes('cache')) {
     if (asked.length > 1) throw new Error('"cache" is a benchmark of its own: name no part beside it.');
     return measureHitRatio();
@@ -133,7 +141,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
     throw new Error(
-      `There is no part "${unknown}": ${parts.join(', ')}, burst, cache, scale, connections, evidence, weights, real-weights, scrape, page, switch.`,
+      `There is no part "${unknown}": ${parts.join(', ')}, burst, cache, scale, scale-out, connections, evidence, weights, real-weights, scrape, page, switch.`,
     );
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   const inside = await buildProduct({ entry: 'bench/inside.ts', outfile: 'build/bench/inside.mjs' });

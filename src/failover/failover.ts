@@ -21,10 +21,13 @@ import { KeepalivedProcess } from './keepalived/keepalived-process.ts';
 import { PeerSync } from './connections/peer-sync.ts';
 import { SyncComparison, type CountConnections } from './connections/sync-comparison.ts';
 import { openGate, type RepairGate } from './repair-gate.ts';
+import { RoutedRelay, type RelayFacts } from './connections/routed-relay.ts';
+import { Takeover } from './connections/takeover.ts';
 import { SyncFilter } from './connections/sync-filter.ts';
 import { RoutedElection } from './election/routed-election.ts';
 import { SharedProbes } from './election/shared-probes.ts';
 import { SharedVips } from './addresses/shared-vips.ts';
+import { locate } from './vrrp/vrrp-peers.ts';
 import { VrrpRouter } from './vrrp/vrrp-router.ts';
 
 /** This director's current role in the VRRP election. `problem` is set if the election does not work. */
@@ -62,6 +65,8 @@ export interface Ability extends ElectionFacts {
   readonly routedVips: readonly IpAddress[] | undefined;
   /** Without it, the directors do not compare their connections. */
   readonly countConnections?: CountConnections;
+  /** Undefined leaves the relay for routed VIPs as it is. */
+  readonly relay?: RelayFacts;
 }
 
 export interface FailoverOptions {
@@ -85,6 +90,8 @@ export class Failover {
   readonly probes: SharedProbes;
   /** Adds the rules that relay connections to those of the director. */
   readonly packetRules: ConnectionPassing;
+  readonly routedRelay: RoutedRelay;
+  readonly #takeover = new Takeover();
   readonly #options: FailoverOptions;
   readonly #router: VrrpRouter;
   readonly #election: Election;
@@ -99,6 +106,7 @@ export class Failover {
   #isBehind = false;
   #hasSplitBrain = false;
   #priorityChanges = 0;
+  #relayProblem: LvsError | undefined;
 
   /** @throws LvsError LVS_CONFIG_INVALID if keepalived cannot use the state directory */
   constructor(options: FailoverOptions) {
@@ -127,8 +135,9 @@ export class Failover {
       hasProxy,
     });
     this.#syncFilter = new SyncFilter(link);
-    this.packetRules = new ConnectionPassing(link, this.#syncFilter);
     this.#lifetimes = new AddressLifetimes(router, link, repairs);
+    this.routedRelay = new RoutedRelay(this.#syncFilter, options);
+    this.packetRules = new ConnectionPassing(link, this.routedRelay);
     this.#adverts = new AdvertEntries(router, link);
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory, repairs);
     this.#comparison = new SyncComparison(options.peers);
@@ -238,6 +247,27 @@ export class Failover {
     return this.#peerSync.isHandingOver(vip) && this.isElsewhere(vip);
   }
 
+  /** Whether VIPs have moved away so recently that the sync of their youngest connections may not have left yet. */
+  get owesConnections(): boolean {
+    return this.#peerSync.owesConnections;
+  }
+
+  /** Whether VIPs have moved here so recently that this sync may not have arrived yet. */
+  get awaitsConnections(): boolean {
+    const readHeld = () => {
+      const held = attempt(() => this.#router.observeHeld());
+      return held instanceof LvsError ? [] : held.map(({ vip }) => vip);
+    };
+    return (
+      this.synchronizesConnections && this.#takeover.isPending(readHeld, this.#options.clock.monotonicMs())
+    );
+  }
+
+  /** Why some connections to routed VIPs break when routers move them. */
+  get relayProblem(): LvsError | undefined {
+    return this.#relayProblem;
+  }
+
   /**
    * Renews the heartbeat. Call it after each successful reconcile of the host, and at least once a second. Without it,
    * keepalived prefers another director after 15 seconds, and routed VIPs expire on this one after a minute.
@@ -252,6 +282,8 @@ export class Failover {
     this.#announceRouted(ability, problem === undefined, nowMs);
     const syncProblem = this.#shareConnections(nowMs);
     const lag = this.#compareConnections(ability, nowMs);
+    this.#relayProblem = attempt(() => this.#relayRouted(ability));
+    this.#followTakeover(state, nowMs);
     this.probes.holders.watch(problem === undefined && state.isDecided ? election.listHeldElsewhere() : []);
     if (!this.sharesAddresses && problem === undefined) return this.#describeOnlyDirector();
     this.#lifetimes.renew(election.groups, nowMs);
@@ -376,6 +408,27 @@ export class Failover {
     else if (own !== undefined)
       this.packetRules.reconcile({ neighbours: this.#router.neighbours, own, devices }, hasTurned, nowMs);
     return this.packetRules.problem;
+  }
+
+  #relayRouted({ relay }: Ability): LvsError | undefined {
+    if (relay === undefined) return undefined;
+    const { peers, policy } = this.#router;
+    // A single director has no election, but records its connections for the day that a second one comes.
+    const place = peers.vrrpInterface ?? locate(policy.directors, this.vips.lastObserved);
+    const directors = policy.directors.map(({ ip }) => ip);
+    return this.routedRelay.reconcile(place instanceof LvsError ? undefined : place, directors, relay);
+  }
+
+  #followTakeover({ isDecided }: ElectionState, nowMs: number): void {
+    const { link, peers } = this.#options;
+    const list = (isHeld: boolean) =>
+      this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner === isHeld ? vips : []));
+    const countHeard = () => peers?.heard('LV').size ?? 0;
+    this.#takeover.follow(
+      { held: list(true), elsewhere: isDecided || countHeard() > 0 ? list(false) : [] },
+      () => link.answeredVips(this.#router.neighbours).size > countHeard(),
+      nowMs,
+    );
   }
 
   /** A director that is alone in its network shares nothing, and has bound the VIPs of L2 pools itself. */

@@ -19,6 +19,7 @@ export type { ConntrackTable } from './netfilter/conntrack-table.ts';
 export type { SysctlOutcome } from './sysctl.ts';
 export { SysctlFolder } from './sysctl.ts';
 export * from './pure.ts';
+export { tunnelHardwareAddress } from './routes/ring-routes.ts';
 export { findAdoptable } from './adoption.ts';
 export { nodePathAddress } from './routes/node-paths.ts';
 export { nodePathDevices } from './types.ts';

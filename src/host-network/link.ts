@@ -3,6 +3,7 @@ import { loadLibc, type Libc, type NetlinkDebug } from '../netlink/index.ts';
 import { Announcer, type StartTimer } from './announcement/announcer.ts';
 import { AnswerQueue } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
+import { RingSets } from './netfilter/ring-sets.ts';
 import { NatBypass } from './netfilter/nat-bypass.ts';
 import { NativeFirewalls } from './netfilter/native-firewalls.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
@@ -27,6 +28,7 @@ import type {
   ObservedRoutes,
   PacketRules,
   PassingRoute,
+  RingRoute,
   SysctlProfile,
   VipBinding,
   VipOutcome,
@@ -145,6 +147,10 @@ export interface Link {
   readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
   /** The conntrack entries of `PacketRules.sourceVips` and of VRRP. */
   readonly conntrack: ConntrackTable;
+  /** Like `keepPassingRoutes`, for `PacketRules.ring`. */
+  keepRingRoutes(route: RingRoute | undefined): void;
+  /** The sets that the rules of `PacketRules.ring` need. */
+  readonly ringSets: Pick<RingSets, 'create' | 'countOpen' | 'remove'>;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
   /** Current values; a sysctl that does not exist is absent. */
@@ -184,6 +190,7 @@ export function openLink(options: LinkOptions = {}): Link {
   const claims = new ClaimListener(libc);
   const sysctls = new SysctlFolder(options.sysctlRoot);
   const conntrack = new ConntrackTable(socket);
+  const ringSets = new RingSets(socket);
   let isFirstPoll = true;
 
   const announceVips = (bindings: readonly VipBinding[], mayMove = false) => {
@@ -206,14 +213,9 @@ export function openLink(options: LinkOptions = {}): Link {
       announcer.forget(bindings);
       return routes.releaseVips(bindings);
     },
-    removeAddresses: (addresses) => routes.removeAddresses(addresses),
-    limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
-    keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
+    ...accessRoutes(routes),
     announceVips: (bindings) => announceVips(bindings, true),
-    askForVips: (bindings) => routes.resolveNeighbours(bindings),
-    answeredVips: (bindings) => routes.listNeighbours(bindings),
-    probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
-    keepPassingRoutes: (route) => routes.keepPassingRoutes(route),
+    ringSets,
     probeDuplicates: (bindings) => announcer.ask(bindings, routes.listLinks()),
     receiveClaims: (isOurs) => {
       const heard = claims.read(isOurs);
@@ -234,7 +236,9 @@ export function openLink(options: LinkOptions = {}): Link {
     guard: routes.guard,
     removeEverything: () => {
       bypass.remove();
+      routes.keepRingRoutes(undefined);
       netfilter.remove();
+      ringSets.remove();
       intercepts.removeAll();
       routes.keepPassingRoutes(undefined);
       routes.removeRoutedDevice();
@@ -291,6 +295,19 @@ function fitToKernel(
   if (loose === '0' && (rules.has('DropsInvalid') || rules.has('NativeDropsInvalid')))
     rules.add('DropsUnknown');
   return [...rules].toSorted();
+}
+
+function accessRoutes(routes: RouteClient) {
+  return {
+    removeAddresses: (addresses) => routes.removeAddresses(addresses),
+    limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
+    keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
+    askForVips: (bindings) => routes.resolveNeighbours(bindings),
+    answeredVips: (bindings) => routes.listNeighbours(bindings),
+    probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
+    keepPassingRoutes: (route) => routes.keepPassingRoutes(route),
+    keepRingRoutes: (route) => routes.keepRingRoutes(route),
+  } satisfies Partial<Link>;
 }
 
 function accessPacketRules(

@@ -53,6 +53,14 @@ export const ownClientMark = 0x60000006;
 /** Makes this host reject a routed packet that no cache takes. */
 export const refusedMark = 0x60000007;
 
+/** Marks for packets of routed VIPs; see `ring-rules.ts`. */
+export const ringMarks = {
+  /** Routes the packet to the next director. */
+  onward: 0x60000008,
+  /** The packet has left the tunnel, and is not yet known to be for a relayed port. */
+  unwrapped: 0x60000009,
+} as const;
+
 /** The marks of services for destination networks, which `intercept-routes.ts` delivers to IPVS. */
 export const interceptMarks = { first: 0x60000080, count: 128, mask: 0xffffff80 } as const;
 

@@ -25,6 +25,8 @@ export interface SysctlNeeds {
   readonly synchronizesConnections: boolean;
   /** Routers spread clients over directors that choose real servers by the same hash. */
   readonly hasRoutedHash: boolean;
+  /** Whether directors relay packets of routed VIPs to each other. @default false */
+  readonly hasRoutedRelay?: boolean;
   /** Whether most connections are half-open, as in a SYN flood. */
   readonly isFlooded: boolean;
   /** Memory that the kernel keeps free for itself, in pages; undefined if unknown. */
@@ -109,7 +111,11 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   if (needs.hasTunnel || needs.hasDirectRouting) {
     // ICMP errors for a server, such as "fragmentation needed" for its responses, arrive here because the VIP is the
     // source of the responses. They must reach the server even if another director scheduled the connection.
-    profile.set('net/ipv4/vs/schedule_icmp', '1');
+    // The relay does that for every scheduler, unless IPVS takes them on their way (ip_vs_forward_icmp).
+    profile.set(
+      'net/ipv4/vs/schedule_icmp',
+      needs.hasRoutedRelay === true && !needs.hasRoutedHash ? '0' : '1',
+    );
   }
   if (needs.hasSctpPaths) {
     // An association that fails over to another address continues there without a new INIT. This setting lets IPVS

@@ -145,6 +145,10 @@ export interface PacketRules {
   readonly hasNodePaths?: boolean;
   /** The directors to which this one relays packets of unknown connections. @default none */
   readonly passing?: Passing | undefined;
+  /** The TCP ports of routed VIPs whose connections only one director can serve. @default none */
+  readonly routed?: readonly PortSpan[];
+  /** The directors to which this one relays packets for those ports. @default none */
+  readonly ring?: Ring | undefined;
   /** The other directors, whose VRRP and sync traffic has to pass a firewall on this host. @default none */
   readonly peers?: readonly IpAddress[];
   /** The other directors. Where conntrack is in use, UDP messages to and from them bypass it. @default none */
@@ -202,6 +206,40 @@ export interface PassingRoute {
   readonly hasLegacyMarks?: boolean;
   /** Whether they mark the host's own packets for `PacketRules.servedHere`. @default false */
   readonly hasOwnClients?: boolean;
+}
+
+/** The directors that relay packets of routed VIPs to each other. */
+export interface Ring {
+  /** The interfaces on which clients and other directors arrive, without the tunnel. */
+  readonly devices: readonly string[];
+  /** The other directors. */
+  readonly members: readonly IpAddress[];
+  /** The IPVS timeout of TCP connections. */
+  readonly idleSeconds: number;
+  /** Whether some members may be unknown yet. Packets of unknown connections are dropped meanwhile. */
+  readonly isJoining: boolean;
+  readonly hasTunnel: boolean;
+  /** The families that this host does not forward. It sends copies instead, so that it need not become a router. */
+  readonly copies: readonly IpFamily[];
+}
+
+/** The VXLAN tunnel between directors in several subnets. */
+export const ringTunnel = { device: 'lvs-relay', port: 8846 } as const;
+
+export interface RingHop {
+  readonly ip: IpAddress;
+  readonly hardwareAddress: string;
+}
+
+/** The way to the next member of a `Ring`. */
+export interface RingRoute extends Pick<Ring, 'devices' | 'copies'> {
+  readonly families: readonly IpFamily[];
+  /** The interface of the directors' subnet. */
+  readonly device: string;
+  /** This director's address, if the way leads through the tunnel. */
+  readonly tunnelSource: IpAddress | undefined;
+  /** Undefined keeps the current one. */
+  readonly next: RingHop | undefined;
 }
 
 /** Values below /proc/sys/, by path with slashes: `net/ipv4/vs/conntrack` → `1`. */

@@ -47,7 +47,7 @@ export {
 export { predictTableFingerprint, type TableChange } from './proc/predict-fingerprint.ts';
 export { ipvsTableFingerprint } from './proc/proc-table.ts';
 export { countHalfOpen, readTotalConnections } from './proc/half-open.ts';
-export { readOpenConnection } from './proc/open-connections.ts';
+export { readHandshake, readOpenConnection } from './proc/open-connections.ts';
 export { encodeSyncMessage, readSyncId } from './codec/sync-codec.ts';
 export { readProcConnections, type ProcConnections } from './proc/proc-connections.ts';
 export { procServiceName } from './proc/proc-names.ts';

@@ -149,6 +149,7 @@ export interface OpenConnection {
   readonly serverPort: number;
   /** The time until it expires without packets. @default the full timeout */
   readonly timeoutSeconds?: number;
+  readonly isHandshake?: true;
 }
 
 /** The kernel's words for the two roles of a sync daemon. Both may run at once. */

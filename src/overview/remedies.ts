@@ -174,6 +174,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['GatewayUnusable', "Choose an unused address of the real servers' subnet."],
   ['GatewayNotElected SourceNatNotSynchronized', 'Set announce.l2 in the pool, or add a director.'],
   ['StrictConntrack', 'Set net.netfilter.nf_conntrack_tcp_loose=1 on every director.'],
+  ['ConnectionsNotRelayed', 'Follow the message, or set failover.relay to Off to accept the loss.'],
   ['ConnectionSync', 'Let UDP ports 8847 and 8848 pass between the directors.'],
   ['ManifestsDiffer', 'Copy the same files to all directors.'],
   ['SettingsDiffer', 'Use the same failover settings on all directors, and restart those that you edit.'],

@@ -159,7 +159,9 @@ export class Peers {
     const trusted = this.#trust.receive(bytes, sender, isOnGroup);
     if (trusted === undefined) return;
     const { message, from } = trusted;
-    const kinds: readonly MessageKind[] = isOnGroup ? ['LV'] : ['LM', 'LS', 'LC', 'LW', 'LD', 'LP', 'LN'];
+    const kinds: readonly MessageKind[] = isOnGroup
+      ? ['LV']
+      : ['LM', 'LS', 'LC', 'LW', 'LD', 'LP', 'LN', 'LR'];
     const kind = kinds.find((one) => one === message.toString('latin1', 0, 2));
     if (kind === undefined) return;
     const previous = this.#record.note(kind, from, message);

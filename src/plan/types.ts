@@ -124,6 +124,8 @@ export interface DirectorFacts {
   readonly scripts?: readonly string[] | undefined;
   /** Whether directors that share VIPs synchronize their connections. @default false */
   readonly synchronizesConnections?: boolean | undefined;
+  /** Where directors relay the connections of routed VIPs. @default Off */
+  readonly relay?: 'WithinSubnet' | 'AcrossSubnets' | 'Off' | undefined;
   /** Whether they also synchronize SNAT state, which needs the VIP as source address. @default false */
   readonly synchronizesSourceNat?: boolean | undefined;
   /** Memory that the kernel keeps free for itself, in pages; undefined if unknown. */

@@ -58,7 +58,8 @@ export const vipBindingSchema = object<VipBinding>({
   isDual: optional(flag),
 });
 
-const packetRules = object<PacketRules>({
+/** The ring is never stored, because its sets do not outlive the kernel. */
+const packetRules = object<Omit<PacketRules, 'ring'>>({
   vips: list(ip),
   claims: list(
     object<Rule<'claims'>>({
@@ -74,6 +75,7 @@ const packetRules = object<PacketRules>({
   acceptedFirst: optional(list(object<Rule<'acceptedFirst'>>(span))),
   mixed: optional(list(object<Rule<'mixed'>>(span))),
   servedHere: optional(list(object<Rule<'servedHere'>>(span))),
+  routed: optional(list(object<Rule<'routed'>>(span))),
   answers: optional(list(object<Rule<'answers'>>({ network: ip, protocol, ...ports }))),
   acceptIn: optional(list(name<Rule<'acceptIn'>>())),
   uplinks: optional(list(text)),

@@ -125,6 +125,7 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
             ttlCheck: 'Always',
             synchronizeConnections: false,
             synchronizeSourceNAT: false,
+            relay: 'AcrossSubnets',
           },
           massRemoval: { fraction: 0.3, entries: 20, confirmSeconds: 10 },
         },

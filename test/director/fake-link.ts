@@ -20,6 +20,8 @@ export const fakeLink = {
   probeNeighbours: () => undefined,
   keepLocalRoutes: () => undefined,
   keepPassingRoutes: () => undefined,
+  keepRingRoutes: () => undefined,
+  ringSets: { create: () => false, countOpen: () => 0, remove: () => {} },
   observePassing: () => undefined,
   probeDuplicates: () => undefined,
   receiveClaims: () => new Map(),

@@ -71,6 +71,17 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
         directors: fc.subarray(['02:00:5e:10:00:0a', '02:00:5e:10:00:0b']),
       }),
     ),
+    ring: fc.option(
+      fc.record({
+        devices: fc.subarray(['eth0', 'eth1']),
+        members: fc.subarray(['192.0.2.2', '192.0.3.3', '2001:db8:c::2'].map((text) => parseIpAddress(text))),
+        idleSeconds: fc.constantFrom(900, 7200),
+        isJoining: fc.boolean(),
+        hasTunnel: fc.boolean(),
+        copies: fc.subarray(['IPv4', 'IPv6'] as const),
+      }),
+      { nil: undefined },
+    ),
     tracked: fc.array(fc.tuple(arbitraryVip, arbitraryProtocol, arbitraryPorts), { maxLength: 12 }),
     answers: fc.array(
       fc.tuple(
@@ -88,6 +99,7 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
     servedHere: claims.slice(first + 10).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
     acceptedFirst: claims.slice(first).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
     direct: claims.slice(first % 7).map(({ vip, protocol, ports }) => ({ vip, protocol, ...ports })),
+    routed: claims.slice(first % 9).map(({ vip, ports }) => ({ vip, protocol: 'TCP', ...ports })),
     mixed: sourceNat
       .slice(first % 12)
       .map(([vip, protocol, ports]) => ({ vip, protocol, ...ports, port: ports.endPort })),

@@ -23,7 +23,7 @@ import { FakeIptables } from '../fakes/fake-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 import { range, rulesOnNode, vipOf } from './many-rules.ts';
 
-function withEveryTree(rules: PacketRules): PacketRules {
+function withEveryTree(rules: PacketRules, hasTunnel = false): PacketRules {
   const { claims } = rules;
   return {
     ...rules,
@@ -31,6 +31,9 @@ function withEveryTree(rules: PacketRules): PacketRules {
     sourceNat: claims,
     servedHere: claims,
     ftp: claims,
+    // Other ports, because a port has only one of the two relays.
+    routed: claims.map((claim) => ({ ...claim, port: claim.port + 1, endPort: claim.endPort + 1 })),
+    ring: { devices: ['eth0'], members: [], idleSeconds: 900, isJoining: false, hasTunnel, copies: [] },
     sourceVips: claims.map(({ vip }) => vip),
     mssClamps: claims.map((claim) => ({ ...claim, mss: 1400 })),
     acceptIn: [...rules.acceptIn, 'IPv4 OUTPUT'],
@@ -140,7 +143,7 @@ describe('the layout of chains', () => {
       const acceptIn = hostChainNames.map((name) => `${family} ${name}` as const);
       for (const count of [-4, -3, -1, vips.length, -2, 9]) {
         const some = [...onPorts(spans[0]), ...spans.slice(0, count)];
-        const rules = { ...withEveryTree({ ...one, claims: some, acceptedFirst: some }), acceptIn };
+        const rules = { ...withEveryTree({ ...one, claims: some, acceptedFirst: some }, true), acceptIn };
         layout.update(rules, true);
         const { want, have } = layout.compare(parseSavedRules(kernel.save()));
         assert.equal(kernel.restore(formatRestore(want, have)), undefined);

@@ -3,13 +3,14 @@ import { test } from 'node:test';
 import {
   ownClientMark,
   passingMarks,
+  ringMarks,
   serviceMark,
   serviceMarkCount,
   serviceMarks,
 } from '../../src/host-network/marks.ts';
 
 const ofServices = Array.from({ length: serviceMarkCount }, (_, index) => serviceMark(index + 1));
-const all = [...ofServices, ...Object.values(passingMarks), ownClientMark];
+const all = [...ofServices, ...Object.values(passingMarks), ...Object.values(ringMarks), ownClientMark];
 
 for (const [program, bits] of Object.entries({
   Cilium: 0x1f00,

@@ -19,7 +19,7 @@ export const greetingPort = 82;
 /** The servers' network has room for the header of a tunnel. */
 export const serversMtu = 1540;
 
-const forwardings: Record<Method, object> = {
+export const forwardings: Record<Method, object> = {
   NAT: { method: 'NAT', sourceNAT: false },
   SNAT: { method: 'NAT', sourceNAT: true },
   DR: { method: 'DR' },

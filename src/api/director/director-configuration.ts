@@ -183,6 +183,13 @@ export const directorConfigurationSchema = fields({
           'router (RFC 5082). Auto leaves out VRRP over IPv6, which directors before 0.3.0 send with a lower hop ' +
           'limit. Use Off if a router forwards within the subnet, as with proxy ARP.',
       ),
+    relay: choice(['WithinSubnet', 'AcrossSubnets', 'Off'])
+      .default('WithinSubnet')
+      .describe(
+        'Relays TCP packets for routed VIPs to the director that has their connection, so that it survives a change ' +
+          'of routes. AcrossSubnets uses a VXLAN tunnel, and needs UDP and TCP port 8846 between the directors. Use ' +
+          'the same value on all directors.',
+      ),
     synchronizeConnections: flag()
       .default(true)
       .describe(

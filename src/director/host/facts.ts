@@ -90,6 +90,7 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     ftpPorts: input.ftpPorts,
     vrrpPeers: input.vrrpPeers,
     synchronizesConnections: input.synchronizesConnections,
+    relay: configuration.failover?.relay,
     synchronizesSourceNat: configuration.failover?.synchronizeSourceNAT,
     unavailableSchedulers: input.unavailableSchedulers,
     reservedCidrs: configuration.reservedCIDRs,

@@ -75,7 +75,7 @@ export class Host implements HostWriter {
     this.#table = new KernelTable(options.client, options.readTableFingerprint, options.readLargeFingerprint);
     this.#tableChecks = new TableChecks(this.#table, options.configuration);
     this.traffic = new HostTraffic(options, this.#table);
-    this.resets = new ResetFilter(options.link, this.#table);
+    this.resets = new ResetFilter(options.link, this.#table, options.failover);
     this.#rules = new HostRules(options);
     this.#vips = options.failover?.vips ?? options.link;
     const probes = options.failover?.probes ?? options.link;
@@ -129,6 +129,7 @@ export class Host implements HostWriter {
       heir,
     );
     link.keepPassingRoutes(undefined);
+    link.keepRingRoutes(undefined);
     return left;
   }
 

@@ -70,7 +70,10 @@ export class MaintenanceMonitor {
     );
     // This is checked before counting, so that the count includes every connection accepted until the weights reached
     // 0. The ledger lists all services by the end of the first round.
-    const isQuiesced = last !== undefined && areQuiesced(this.#host.state.table, keys);
+    const isQuiesced =
+      last !== undefined &&
+      areQuiesced(this.#host.state.table, keys) &&
+      this.#host.failover?.owesConnections !== true;
     const isLast = this.#host.failover?.isLastWithRouted === true;
     const own = isLast ? keys : keys.filter((key) => !isServedElsewhere(key, desired));
     const routedVips = new Set(isLast ? [] : desired && listRoutedVips(desired));
@@ -82,11 +85,15 @@ export class MaintenanceMonitor {
     );
     const { active, inactive } = this.#host.traffic.countConnections(own.filter((key) => !quiet.has(key)));
     const passed = desired === undefined ? 0 : this.#host.traffic.countPassedConnections(desired.packetRules);
+    // An idle connection needs this director too, if the others relay its packets. IPVS also counts synchronized ones.
+    const relayed = routed.length === 0 ? 0 : (this.#host.failover?.routedRelay.countOwnConnections() ?? 0);
+    const idle = relayed === 0 ? 0 : Math.min(relayed, this.#host.traffic.countConnections(quiet).active);
+    if (relayed > 0) this.#routed.excuse(nowMs);
     const found = {
       ...maintenance,
       isQuiesced,
-      isStillLed,
-      connections: { active: active + passed, inactive },
+      isStillLed: isStillLed && relayed === 0,
+      connections: { active: active + passed + idle, inactive },
     };
     const progress = last !== undefined && isSame(last.progress, found) ? last.progress : found;
     this.#last = { atMs: nowMs, progress };

@@ -1,3 +1,4 @@
+import type { Failover } from '../../failover/index.ts';
 import type { Link } from '../../host-network/index.ts';
 import type { KernelTable } from './kernel-table.ts';
 
@@ -11,16 +12,23 @@ const longestRepairMs = 30_000;
 
 /**
  * Gives NFQUEUE verdicts on the host's own replies, such as TCP resets, from the ports of our services. They are dropped
- * while services are missing, and for a moment after their repair, so that the client retransmits and finds its connection.
+ * while services are missing, and for a moment after their repair or a takeover, so that the client retransmits and finds
+ * its connection.
  */
 export class ResetFilter {
   readonly #link: Pick<Link, 'issueVerdicts'>;
   readonly #table: KernelTable;
+  readonly #failover: Pick<Failover, 'awaitsConnections'> | undefined;
   #lossesSeen = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
   #dropsUntilMs = 0;
 
-  constructor(link: Pick<Link, 'issueVerdicts'>, table: KernelTable) {
+  constructor(
+    link: Pick<Link, 'issueVerdicts'>,
+    table: KernelTable,
+    failover?: Pick<Failover, 'awaitsConnections'>,
+  ) {
+    this.#failover = failover;
     this.#link = link;
     this.#table = table;
   }
@@ -33,7 +41,8 @@ export class ResetFilter {
     if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + heldAfterLossMs;
     let isMissing = false;
     this.#link.issueVerdicts((family) => {
-      if (this.#table.isServing(family)) return nowMs >= this.#dropsUntilMs;
+      if (this.#table.isServing(family))
+        return nowMs >= this.#dropsUntilMs && this.#failover?.awaitsConnections !== true;
       isMissing = true;
       return false;
     });

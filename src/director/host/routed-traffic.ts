@@ -40,6 +40,11 @@ export class RoutedTraffic {
     return { quiet, isStillLed };
   }
 
+  /** Notes that the packets so far may have come from other directors, and not from routers. */
+  excuse(nowMs: number): void {
+    for (const [service, count] of this.#counts) this.#counts.set(service, { ...count, firstMs: nowMs });
+  }
+
   forget(): void {
     this.#counts.clear();
   }

@@ -1,4 +1,12 @@
-import { Caches, ipBits, isEqualJson, isSameInputs, type Clock, type Logger } from '../../base/index.ts';
+import {
+  Caches,
+  formatErrorForPeople,
+  ipBits,
+  isEqualJson,
+  isSameInputs,
+  type Clock,
+  type Logger,
+} from '../../base/index.ts';
 import { formatVips, type Ability, type Failover } from '../../failover/index.ts';
 import { listRoutedVips, listServiceReach, type DesiredState } from '../../plan/index.ts';
 import { ClientMonitor } from '../host/client-monitor.ts';
@@ -9,6 +17,7 @@ import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import { isLinkLocal } from '../host/facts.ts';
 import type { HostState } from '../host/host-state.ts';
 import { timerSlackMs } from '../host/maintenance-monitor.ts';
+import { isDrained } from '../state/maintenance.ts';
 import type { DirectorScripts } from '../scripts/director-scripts.ts';
 import { isCutOff } from './bgp-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
@@ -70,9 +79,22 @@ export class FailoverFollower implements Follower {
     };
     // The election handles all VIPs at once, and a new weight or pod is no reason for that.
     if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))
-      this.#update({ ...fitness, hasLink: hasLinkIn(links) }, desired, nowMs);
+      this.#update(
+        { ...fitness, hasLink: hasLinkIn(links), relay: this.#describeRelay(reconciled) },
+        desired,
+        nowMs,
+      );
     this.#inputs = inputs;
-    return { failover: this.#state };
+    return { failover: this.#state, problems: describeRelayProblem(this.#failover) };
+  }
+
+  #describeRelay({ desired, progress }: Reconciled): NonNullable<Ability['relay']> {
+    const { traffic, state } = this.#options.host;
+    return {
+      uplinks: desired.ruleSources.host.uplinks ?? [],
+      isEmpty: progress !== undefined && isDrained(progress),
+      countConnections: () => traffic.countConnections([...state.table.keys()]).active,
+    };
   }
 
   /** A director that others can replace gives up its VIPs while it is in maintenance or cut off from its servers. */
@@ -145,6 +167,20 @@ export class FailoverFollower implements Follower {
       );
     }
   }
+}
+
+function describeRelayProblem({ relayProblem }: Failover): NonNullable<FollowerReport['problems']> {
+  if (relayProblem === undefined) return [];
+  const message = formatErrorForPeople(relayProblem);
+  return [
+    {
+      where: 'failover.relay',
+      object: undefined,
+      severity: 'warning',
+      reason: 'ConnectionsNotRelayed',
+      message,
+    },
+  ];
 }
 
 const routedAmong = (vips: DesiredState['vips']) => listRoutedVips({ vips });

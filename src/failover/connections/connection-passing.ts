@@ -222,7 +222,7 @@ export class ConnectionPassing {
 }
 
 /** Returns the next director in the ring. All directors use the same order, in which the first follows the last. */
-function nextDirector(others: readonly IpAddress[], own: IpAddress): IpAddress | undefined {
+export function nextDirector(others: readonly IpAddress[], own: IpAddress): IpAddress | undefined {
   const sorted = others.toSorted(compareIpAddresses);
   return sorted.find((ip) => compareIpAddresses(ip, own) > 0) ?? sorted[0];
 }

@@ -69,6 +69,10 @@ export class PeerSync {
     return this.#session !== undefined && this.#sourceNat?.isHandingOver(vip) === true;
   }
 
+  get owesConnections(): boolean {
+    return this.#session?.owesConnections === true;
+  }
+
   /** Admits only these directors to the kernel's sync daemon, once they have had time to respond. @throws LvsError */
   keepFilter(filter: SyncFilter, directors: readonly IpAddress[]): void {
     const { peers, clock } = this.#options;

@@ -4,7 +4,9 @@ import {
   hasTrait,
   passedPorts,
   rulesOfVip,
+  subtractSpans,
   syncGroup,
+  type PortSpan,
   type PacketRules,
   type SourceNatEntry,
 } from '../../host-network/index.ts';
@@ -24,6 +26,10 @@ import { TableResend } from './table-resend.ts';
 
 /** This many IPv6 connections fit the smallest MTU. */
 const perDatagram = 16;
+/** The kernel's daemon checks once a second for a buffer that is two seconds old. */
+const flushMs = 3000;
+/** The new master withholds its resets for about so long. The count keeps a SYN flood from being copied. */
+const handshakeLimits = { ms: 10_000, count: 10_000 };
 
 export interface SyncSessionOptions {
   readonly device: string;
@@ -64,6 +70,10 @@ export class SyncSession {
   #role: SyncRole = { held: new Set(), isBackup: false, rules: undefined };
   #beatMs = Number.NEGATIVE_INFINITY;
   #isResending = false;
+  #releasedMs = Number.NEGATIVE_INFINITY;
+  /** They are due at first too, because the last process may have ended before its VIPs moved. */
+  #areHandshakesDue = true;
+  #isSendingHandshakes = false;
   #socketProblem: LvsError | undefined;
   #replicaProblem: LvsError | undefined;
 
@@ -74,10 +84,21 @@ export class SyncSession {
     this.#socket = options.peers.joinGroup(options);
   }
 
+  /** Whether the new master of a VIP may still lack its youngest connections. */
+  get owesConnections(): boolean {
+    return this.#isSendingHandshakes || this.#options.clock.monotonicMs() - this.#releasedMs < flushMs;
+  }
+
   /** Call it once a second. @returns why connections are not synchronized @throws LvsError */
   reconcile(role: SyncRole): LvsError | undefined {
     const { clock, device, sourceNat } = this.#options;
+    if ([...this.#role.held].some((vip) => !role.held.has(vip))) {
+      this.#releasedMs = clock.monotonicMs();
+      this.#areHandshakesDue = true;
+    }
     this.#role = role;
+    if (this.#areHandshakesDue && role.isBackup && role.rules !== undefined && !this.#isSendingHandshakes)
+      void this.#sendHandshakes(role.rules, this.#options.readIdleSeconds());
     if (clock.monotonicMs() - this.#beatMs >= 0.9 * beatMs) {
       this.#beatMs = clock.monotonicMs();
       this.#beat();
@@ -168,6 +189,30 @@ export class SyncSession {
     this.#isResending = false;
     // conntrack lists any number of SNAT connections, and so makes up for an incomplete reading.
     this.#options.sourceNat?.repeatAll(this.#resend.problem !== undefined);
+  }
+
+  /** The kernel sends only established connections, and the packet that would establish these goes to the new master. */
+  async #sendHandshakes(rules: PacketRules, timeoutSeconds: number): Promise<void> {
+    this.#areHandshakesDue = false;
+    const isSynchronized = (span: PortSpan): boolean => {
+      const ofVip = rulesOfVip(rules, span.vip);
+      const isRelayed = subtractSpans([span], [...passedPorts(ofVip), ...ofVip.routed]).length === 0;
+      return span.protocol === 'TCP' && !isRelayed && !this.#role.held.has(span.vip);
+    };
+    if (!rules.claims.some(isSynchronized)) return;
+    this.#isSendingHandshakes = true;
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + handshakeLimits.ms;
+    let count = 0;
+    await this.#resend.readHandshakes((found) => {
+      if (found !== undefined && isSynchronized({ ...found, endPort: found.port })) {
+        // The new master may have established it meanwhile, and must not forget it early.
+        this.#sendConnections([{ ...found, timeoutSeconds }]);
+        count++;
+      }
+      return this.#socket.isOpen && count < handshakeLimits.count && clock.monotonicMs() < endMs;
+    });
+    this.#isSendingHandshakes = false;
   }
 
   #sendConnections(connections: readonly OpenConnection[]): void {

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { LvsError, type Clock } from '../../base/index.ts';
-import { readHashSize, readOpenConnection, type OpenConnection } from '../../ipvs/index.ts';
+import { readHandshake, readHashSize, readOpenConnection, type OpenConnection } from '../../ipvs/index.ts';
 
 const path = '/proc/net/ip_vs_conn';
 /**
@@ -60,6 +60,15 @@ export class TableResend {
       this.#problem = undefined;
     } catch (cause) {
       fail(`${path} could not be read, so a new director does not learn idle connections.`, { cause });
+    }
+  }
+
+  /** @param take gets each handshake, and undefined for other entries. It returns whether to go on. */
+  async readHandshakes(take: (connection: OpenConnection | undefined) => boolean): Promise<void> {
+    try {
+      for await (const line of this.#readLines()) if (!take(readHandshake(line))) return;
+    } catch {
+      // `read` reports a file that cannot be read.
     }
   }
 

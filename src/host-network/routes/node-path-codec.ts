@@ -134,6 +134,6 @@ function familyOf(ip: IpAddress): number {
   return ipFamily(ip) === 'IPv4' ? AF_INET : AF_INET6;
 }
 
-function parseHardwareAddress(text: string): Uint8Array {
+export function parseHardwareAddress(text: string): Uint8Array {
   return Uint8Array.from(text.split(':'), (part) => Number.parseInt(part, 16));
 }

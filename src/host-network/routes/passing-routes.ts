@@ -78,17 +78,22 @@ export function keepPassingRoutes(route: PassingRoute | undefined, host: Passing
   }
 }
 
-function removeEverything(host: PassingHost): void {
+/** Removes the policy rules that lead to these tables. @returns whether there were any */
+export function removeAllRules(ours: readonly number[], host: PassingHost): boolean {
+  const isOurs = ({ table }: PolicyRule): boolean => ours.includes(table);
   try {
-    const isThere = families
+    return families
       .map((family) => removeRules(family, listRules(family, host).filter(isOurs), host))
       .includes(true);
-    if (!isThere) return;
   } catch (error) {
     // A kernel without policy routing has no rules to remove.
-    if (isLvsError(error) && error.errno === errno.EOPNOTSUPP) return;
+    if (isLvsError(error) && error.errno === errno.EOPNOTSUPP) return false;
     throw error;
   }
+}
+
+function removeEverything(host: PassingHost): void {
+  if (!removeAllRules(Object.values(tables), host)) return;
   const names = new Map(host.listLinks().map((link) => [link.index, link]));
   const next = host.connection.dump(listNeighboursRequest, decodeNeighbour).flatMap(({ ip, linkIndex }) => {
     const link = names.get(linkIndex);
@@ -102,14 +107,7 @@ function removeEverything(host: PassingHost): void {
   send(host, [...routes, ...next], [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
 }
 
-/**
- * Keeps our policy rules ahead of the local table, which would take every packet on the host that has the VIP. Other
- * programs expect the local rule at priority 0, so ours have the same priority, and the order of insertion decides. A
- * rule that is needed is never removed, because the default reject rule would reset a connection if a packet arrived at
- * that moment.
- */
 function keepRules(family: IpFamily, route: PassingRoute, host: PassingHost): void {
-  const rules = listRules(family, host);
   const marks = route.hasLegacyMarks === true ? [passingMarks, legacyPassingMarks] : [passingMarks];
   const relaying = inputDevices(route).flatMap((device) =>
     marks.flatMap(({ onward, here }) => [
@@ -119,7 +117,27 @@ function keepRules(family: IpFamily, route: PassingRoute, host: PassingHost): vo
   );
   // The kernel routes the host's own packets as if they came from `lo`.
   const own = route.hasOwnClients === true ? [{ mark: ownClientMark, table: tables.here, device: 'lo' }] : [];
-  const desired = [...relaying, ...own];
+  keepFirstRules(family, { tables: Object.values(tables), desired: [...relaying, ...own] }, host);
+}
+
+interface FirstRules {
+  /** Other rules that lead to these tables are removed. */
+  readonly tables: readonly number[];
+  readonly desired: readonly Omit<PolicyRule, 'priority'>[];
+}
+
+/**
+ * Keeps our policy rules ahead of the local table, which would take every packet on the host that has the VIP. Other
+ * programs expect the local rule at priority 0, so ours have the same priority, and the order of insertion decides. A
+ * rule that is needed is never removed, because the default reject rule would reset a connection if a packet arrived at
+ * that moment.
+ */
+export function keepFirstRules(
+  family: IpFamily,
+  { tables: ours, desired }: FirstRules,
+  host: PassingHost,
+): void {
+  const rules = listRules(family, host);
   const found = desired.map(({ mark, table, device }) =>
     rules.findIndex((rule) => rule.mark === mark && rule.table === table && rule.device === device),
   );
@@ -135,7 +153,7 @@ function keepRules(family: IpFamily, route: PassingRoute, host: PassingHost): vo
     send(host, [localRuleRequest(family, 'RTM_NEWRULE'), localRuleRequest(family, 'RTM_DELRULE')]);
   removeRules(
     family,
-    rules.filter((rule, index) => isOurs(rule) && !found.includes(index)),
+    rules.filter((rule, index) => ours.includes(rule.table) && !found.includes(index)),
     host,
   );
 }
@@ -155,10 +173,6 @@ export function listRules(
   { connection }: Pick<PassingHost, 'connection'>,
 ): readonly PolicyRule[] {
   return connection.dump(listRulesRequest(family), decodeRule);
-}
-
-function isOurs({ table }: PolicyRule): boolean {
-  return table === tables.onward || table === tables.here;
 }
 
 /** @param harmless errors that mean there is nothing to do */

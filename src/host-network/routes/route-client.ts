@@ -38,6 +38,7 @@ import { RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK } from './rtnetl
 import { AddressCache } from './address-cache.ts';
 import { rtnetlinkNames } from './debug-names.ts';
 import { makeNodePaths, readNodePaths, removeNodePaths } from './node-paths.ts';
+import { keepRingRoutes } from './ring-routes.ts';
 import { keepLocalRoutes } from './local-routes.ts';
 import { keepPassingRoutes } from './passing-routes.ts';
 import { RoutingGuard } from './routing-guard.ts';
@@ -53,6 +54,7 @@ import {
   type ObservedLink,
   type ObservedRoutes,
   type PassingRoute,
+  type RingRoute,
   type SysctlProfile,
   type VipBinding,
   type VipOutcome,
@@ -316,6 +318,13 @@ export class RouteClient {
 
   removeNodePaths(): void {
     removeNodePaths(this.#nodePathHost);
+  }
+
+  keepRingRoutes(route: RingRoute | undefined): void {
+    const make = () =>
+      keepRingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
+    this.guard.keep('ring', route && make);
+    make();
   }
 
   /** Sets up policy routing for packets that this host relays to other directors. Undefined removes it. */

@@ -42,7 +42,7 @@ export interface Losses {
   readonly routing: 'None' | 'Possible' | 'Likely';
 }
 
-type Purpose = 'relay' | 'localRoutes' | 'interception' | 'nodePaths';
+type Purpose = 'relay' | 'ring' | 'localRoutes' | 'interception' | 'nodePaths';
 
 const groups = [
   RTNLGRP_LINK,

@@ -22,6 +22,7 @@ export const addressLists = [
   'openVips',
   'acceptedFirst',
   'servedHere',
+  'routed',
   'answers',
   'tracked',
   'direct',
@@ -144,6 +145,7 @@ export function normalizeAddressRules(
     // kube-proxy's firewall sees only what conntrack tracks, as it does while the last NAT server of a port drains.
     acceptedFirst: spansOf(isEvading ? clipToSpans(asked, tracked) : asked),
     servedHere: spansOf(rules.servedHere),
+    routed: spansOf(rules.routed),
     answers: accepts('FORWARD')
       ? mergePorts(rules.answers).map((ports) => ({ network: vip, ...ports }))
       : none,

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { formatCidr, type IpFamily } from '../../base/index.ts';
+import { formatMark } from '../marks.ts';
 import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
 import { fanOut } from './address-map.ts';
 import type { AddressRules, HostWideRules } from './address-rules.ts';
@@ -116,6 +117,10 @@ export function matchPorts(spans: readonly Omit<PortSpan, 'vip'>[]): string[] {
   return [...Map.groupBy(spans, ({ protocol }) => protocol)].flatMap(([protocol, group]) =>
     portLists(group).map((ports) => `-p ${protocol.toLowerCase()} -m multiport --dports ${ports}`),
   );
+}
+
+export function setMark(mark: number): string {
+  return `MARK --set-xmark ${formatMark(mark)}/0xffffffff`;
 }
 
 export function rejectTarget(family: IpFamily, isTcp: boolean): string {

@@ -6,6 +6,7 @@ import {
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
+import { isOnRing, ringTree } from './ring-rules.ts';
 
 /**
  * Sets the whole mark, because IPVS compares all 32 bits with the service's mark (ip_vs_service_find). Marked packets
@@ -32,11 +33,12 @@ export const markTree: Dispatch = {
   },
 };
 
-export function renderMarks({ enter }: FamilyRules, isRelaying: boolean): RuleTable | undefined {
+export function renderMarks({ enter, uses }: FamilyRules, isRelaying: boolean): RuleTable | undefined {
   // With relaying, PREROUTING reaches this chain through LVS-ENTER instead.
   const chains = isRelaying ? ['OUTPUT'] : ['PREROUTING', 'OUTPUT'];
   return enter(
     markTree,
     chains.map((chain) => ({ chain, rule: `-j ${markTree.root}` })),
+    uses(ringTree) ? [`${isOnRing} -j RETURN`] : [],
   );
 }

@@ -5,7 +5,7 @@ import {
   type IpAddress,
   type IpFamily,
 } from '../../base/index.ts';
-import { hostChainNames, type HostChainName, type PacketRules, type Passing } from '../types.ts';
+import { hostChainNames, type HostChainName, type PacketRules, type Passing, type Ring } from '../types.ts';
 import { listEdited, listLeaves, valueAt, withValue, type AddressMap } from './address-map.ts';
 import {
   addressLists,
@@ -74,8 +74,9 @@ export function rulesOfVip(rules: PacketRules | undefined, vip: IpAddress): Addr
 }
 
 /** Whether any address has the trait. */
-export function hasTrait(rules: PacketRules, trait: Trait): boolean {
-  return isCounted(indexRules(rules).traits, trait);
+export function hasTrait(rules: PacketRules, trait: Trait, family?: IpFamily): boolean {
+  const { traits } = indexRules(rules);
+  return family === undefined ? isCounted(traits, trait) : traits.has(`${family} ${trait}`);
 }
 
 /** Whether both sets of rules treat every packet alike. */
@@ -199,7 +200,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     hasDirect || acceptIn.some((chain) => chain.endsWith('PREROUTING'))
       ? [...new Set(rules.uplinks)].toSorted()
       : [];
-  const { passing } = rules;
+  const { passing, ring } = rules;
   const isPassing = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
   const peers = isServing ? sortAddresses(rules.peers) : [];
   const syncSources = isServing ? sortAddresses(rules.syncSources) : [];
@@ -211,6 +212,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     ...(untrackedPeers.length > 0 && { untrackedPeers }),
     ...(syncSources.length > 0 && { syncSources }),
     ...(isPassing && { passing: normalizePassing(passing) }),
+    ...(ring !== undefined && isCounted(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
     ...(acceptIn.length > 0 && { acceptIn }),
     ...(interceptions.length > 0 && { interceptions }),
     ...(hasVips && directTracking !== undefined && { directTracking }),
@@ -222,6 +224,20 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
 
 function sortAddresses(addresses: readonly IpAddress[] | undefined): readonly IpAddress[] {
   return [...new Set(addresses)].toSorted(compareIpAddresses);
+}
+
+function normalizeRing(
+  { devices, members, copies, idleSeconds, isJoining, hasTunnel }: Ring,
+  traits: Traits,
+): Ring {
+  return {
+    devices: [...new Set(devices)].toSorted(),
+    members: sortAddresses(members),
+    copies: families.filter((family) => copies.includes(family) && traits.has(`${family} routed`)),
+    idleSeconds,
+    isJoining,
+    hasTunnel,
+  };
 }
 
 function normalizePassing({ device, directors, clientDevices = [] }: Passing): Passing {

@@ -3,6 +3,7 @@ import {
   matchPorts,
   mergeTables,
   nameChain,
+  setMark,
   unlessEmpty,
   type Chains,
   type Dispatch,
@@ -142,7 +143,3 @@ export const resetLostRules: readonly string[] = [passingMarks.onward, passingMa
 
 /** Accepts relayed packets on hosts with a default-deny FORWARD chain. */
 export const acceptPassedRule = `-m mark --mark ${formatMark(passingMarks.onward)} -j ACCEPT`;
-
-function setMark(mark: number): string {
-  return `MARK --set-xmark ${formatMark(mark)}/0xffffffff`;
-}

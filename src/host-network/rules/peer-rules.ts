@@ -54,6 +54,6 @@ export function renderSyncSources(sources: readonly IpAddress[] = []): RuleTable
   };
 }
 
-function formatHost(address: IpAddress): string {
+export function formatHost(address: IpAddress): string {
   return formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
 }

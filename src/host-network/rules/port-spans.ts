@@ -43,15 +43,16 @@ export function subtractSpans(spans: readonly PortSpan[], taken: readonly PortSp
   );
 }
 
-/** Returns the ports on which connections are relayed. */
+/** Returns the ports on which connections are relayed after a VRRP failover. */
 export function passedPorts({
   sourceNat,
-  mixed,
-}: Pick<PacketRules, 'sourceNat' | 'mixed'>): readonly PortSpan[] {
+  mixed = [],
+  routed = [],
+}: Pick<PacketRules, 'sourceNat' | 'mixed' | 'routed'>): readonly PortSpan[] {
   const spans = sourceNat.filter(({ protocol }) => protocol === 'TCP');
-  if (mixed === undefined) return spans;
+  if (mixed.length + routed.length === 0) return spans;
   const byVip = Map.groupBy(
-    mixed.filter(({ protocol }) => protocol === 'TCP'),
+    [...mixed, ...routed].filter(({ protocol }) => protocol === 'TCP'),
     ({ vip }) => vip,
   );
   return spans.flatMap((span) => subtractPorts(span, byVip.get(span.vip) ?? []));

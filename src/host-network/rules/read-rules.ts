@@ -30,6 +30,7 @@ import { readPortRule } from './port-tree.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
 import { fitToHost, isSameRuleTables } from './saved-rules.ts';
 import { enterChain, classifyChain } from './passing-rules.ts';
+import { readRing, ringTree } from './ring-rules.ts';
 import { sourceNatTree } from './source-nat-rules.ts';
 import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
 import {
@@ -123,6 +124,7 @@ function readAddresses(tables: Tables): AddressRules {
     sharedVips: listVips(guarded, (rules) => rules.every((rule) => rule.endsWith(' -j RETURN'))),
     acceptedFirst: readSpans(leavesOf(proxyBypassTree), /^! -i .* -j RETURN$/),
     servedHere: readSpans(leavesOf(ownClientTree), / -j MARK /),
+    routed: readSpans(leavesOf(ringTree), /--dports /),
     answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(({ vip, ...ports }) => ({
       network: vip,
       ...ports,
@@ -160,6 +162,7 @@ function readHostWide(tables: Tables): HostWideRules {
     hasNodePaths: both.some((each) => each.get('filter')?.chains.has(strayChain) === true),
     interceptions: families.flatMap((family) => readInterceptions(tables[family].get('mangle'), family)),
     passing: readPassing(tables),
+    ring: readRing(tables),
   };
 }
 

@@ -22,6 +22,7 @@ import {
   renderPassing,
   resetLostRules,
 } from './passing-rules.ts';
+import { renderRing, ringTree } from './ring-rules.ts';
 import { markTree, renderMarks } from './mark-rules.ts';
 import { ownClientTree, ownRangeTree, renderOwnClients } from './own-client-rules.ts';
 import { renderSyncSources, renderPeers } from './peer-rules.ts';
@@ -68,6 +69,7 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-FTP    | raw    | PREROUTING         | gives FTP control connections the helper of conntrack        |
  * | LVS-MUTE   | raw    | OUTPUT             | drops the host's resets for responses to a VIP's SNAT ports  |
  * | LVS-AWAY   | raw    | PREROUTING         | hides packets from conntrack while this host lacks their VIP |
+ * | LVS-PASS   | raw    | PREROUTING         | relays connections of routed VIPs, see ring-rules.ts         |
  * | LVS-PEERS-2| raw    | PREROUTING, OUTPUT | lets messages between directors pass a full conntrack table  |
  *
  * IPVS takes packets at LOCAL_IN, priority 99 (ip_vs_core.c, ip_vs_ops4), after filter INPUT at 0. So LVS-GUARD sees
@@ -87,6 +89,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
   const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
   const intercepts = renderInterceptions(host.interceptions, family);
   const direct = renderDirectTracking(uses(guardTree) ? host.directTracking : undefined);
+  const ring = renderRing(rules);
   return {
     filter: [
       renderGuard(rules),
@@ -100,6 +103,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       renderHeldAnswers(rules),
       host.hasNodePaths === true && uses(guardTree) ? renderStrays() : undefined,
       intercepts.filter,
+      ring.filter,
     ].reduce(mergeTables),
     mangle: [
       renderMarks(rules, uses(relayTree)),
@@ -108,6 +112,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       renderOwnClients(rules),
       renderPassing(rules),
       intercepts.mangle,
+      ring.mangle,
     ].reduce(mergeTables),
     nat: [renderSourceNat(rules), renderKept(rules), direct.nat, intercepts.nat].reduce(mergeTables),
     raw: [
@@ -116,6 +121,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       renderAbsentVips(rules),
       renderDroppedResets(rules),
       renderFtpHelper(rules),
+      ring.raw,
       renderUntrackedPeers(ofFamily(host.untrackedPeers)),
     ].reduce(mergeTables),
   };
@@ -377,6 +383,7 @@ export const dispatches: readonly Dispatch[] = [
   mssTree,
   ownClientTree,
   relayTree,
+  ringTree,
   sourceNatTree,
   keptTree,
   evasionTree,

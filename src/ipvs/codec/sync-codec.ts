@@ -14,6 +14,7 @@ const protocols = {
   UDP: { number: 17, state: 0, flags: IP_VS_CONN_F_INACTIVE },
   SCTP: { number: 132, state: 8, flags: 0 },
 } as const;
+const handshake = { number: 6, state: 3, flags: IP_VS_CONN_F_INACTIVE } as const;
 
 /**
  * Encodes one datagram for the backup daemons of other directors. It names no forwarding method, because a connection
@@ -42,7 +43,7 @@ export function readSyncId(message: Uint8Array): number | undefined {
 /** struct ip_vs_sync_v4 or ip_vs_sync_v6. */
 function encodeConnection(connection: OpenConnection, mark: number): Uint8Array {
   const { client, clientPort, vip, port, rip, serverPort, timeoutSeconds = 0 } = connection;
-  const { number, state, flags } = protocols[connection.protocol];
+  const { number, state, flags } = connection.isHandshake ? handshake : protocols[connection.protocol];
   const record = Buffer.concat([Buffer.alloc(fixedBytes), ...[client, vip, rip].map((ip) => ipToBytes(ip))]);
   record.writeUInt8(ipFamily(vip) === 'IPv4' ? 0 : 1, 0);
   record.writeUInt8(number, 1);

@@ -37,6 +37,13 @@ export function readOpenConnection(line: string): OpenConnection | undefined {
   };
 }
 
+/** Like `readOpenConnection`, for a TCP connection whose client has sent only its SYN. */
+export function readHandshake(line: string): OpenConnection | undefined {
+  if (!line.includes(' SYN_RECV ')) return undefined;
+  const connection = readOpenConnection(line.replace(' SYN_RECV ', ' ESTABLISHED '));
+  return connection && { ...connection, isHandshake: true };
+}
+
 /** Parses `C0000296` or `2001:0db8:000c:0000:0000:0000:0000:1000`. */
 export function readProcAddress(text: string): IpAddress {
   return ipFromBytes(Buffer.from(text.replaceAll(':', ''), 'hex'));

@@ -8,6 +8,7 @@ import {
   type IpAddress,
 } from '../../base/index.ts';
 import {
+  ringTunnel,
   withLazyLists,
   type AddressRules,
   type HostWideRules,
@@ -75,6 +76,7 @@ export function computePacketRulesPart(
   const tracked: PortSpan[] = [];
   const direct: PortSpan[] = [];
   const servedHere: PortSpan[] = [];
+  const routed: PortSpan[] = [];
   const mssClamps: MssClamp[] = [];
   for (const draft of services) {
     claims.push(...draft.claims);
@@ -84,6 +86,9 @@ export function computePacketRulesPart(
     if ([...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
       servedHere.push(...spans);
     (usesNat(filled, draft) ? tracked : direct).push(...spans);
+    // With `mh` and direct return, every director finds the real server by itself.
+    if (filled.resource.spec.scheduler !== 'mh' || usesNat(filled, draft))
+      routed.push(...spans.filter(({ protocol }) => protocol === 'TCP'));
     const mtu = smallestTunnelMtu([draft], uplinks);
     if (mtu === undefined) continue;
     const mss = segmentSize(mtu, draft.family);
@@ -107,6 +112,7 @@ export function computePacketRulesPart(
     // kube-proxy translates these packets on their second pass, which an entry from the first would prevent.
     direct: isFilteredByProxy || isDeliveredToNodes(spec) ? [] : direct,
     servedHere: hasSourceNat ? servedHere : [],
+    routed: routed.slice(),
     hasOwnServer: servedHere.length > 0,
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
@@ -116,7 +122,7 @@ interface PacketRulesInput {
   readonly parts: ReadonlyMap<string, PacketRulesPart>;
   readonly needs: AllNeeds;
   readonly facts: DirectorFacts;
-  readonly pools: Pick<Pools, 'isManagedElsewhere' | 'isOpen'>;
+  readonly pools: Pick<Pools, 'isManagedElsewhere' | 'isOpen' | 'isRouted'>;
   readonly hasNodePaths: boolean;
 }
 
@@ -141,6 +147,7 @@ export function collectRuleSources(
     directPorts,
     pools,
     hasFailover: facts.failover !== undefined,
+    hasRelay: (facts.relay ?? 'Off') !== 'Off',
     ftpPorts: facts.ftpPorts ?? [],
   };
   return caches.keep(collectRuleSources, {
@@ -164,16 +171,24 @@ const joinParts = (a: Part | undefined, b: Part | undefined): Part => ({ ...a, .
 interface PartSettings extends Pick<PacketRulesInput, 'pools'> {
   readonly directPorts: TrackingChoice['ports'];
   readonly hasFailover: boolean;
+  readonly hasRelay: boolean;
   readonly ftpPorts: readonly number[];
 }
 
 function completePart(
   ofService: Part | undefined,
   ofAddress: Part | undefined,
-  { pools, hasFailover, ftpPorts, directPorts }: PartSettings,
+  { pools, hasFailover, hasRelay, ftpPorts, directPorts }: PartSettings,
   last: Part | undefined,
 ): Part {
-  const { vips = [], servedHere = [], direct = [], hasOwnServer, ...part } = ofService ?? ofAddress ?? {};
+  const {
+    vips = [],
+    servedHere = [],
+    routed = [],
+    direct = [],
+    hasOwnServer,
+    ...part
+  } = ofService ?? ofAddress ?? {};
   return keepIfEqual<Part>(last, {
     ...part,
     // On an address of the host itself, an unclaimed port could be its SSH server.
@@ -182,6 +197,7 @@ function completePart(
     openVips: vips.filter((vip) => pools.isOpen(vip)),
     servedHere: hasFailover ? servedHere : [],
     direct: directPorts === 'All' || (directPorts === 'Remote' && hasOwnServer !== true) ? direct : [],
+    routed: routed.filter(({ vip }) => hasRelay && pools.isRouted(vip)),
     ftp: ftpControlPorts(part.tracked ?? [], ftpPorts),
   });
 }
@@ -189,7 +205,7 @@ function completePart(
 function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRules {
   return {
     acceptIn: facts.denyingChains ?? [],
-    uplinks: clientDevices(facts),
+    uplinks: [...clientDevices(facts), ...(facts.relay === 'AcrossSubnets' ? [ringTunnel.device] : [])],
     hasNodePaths,
     peers: firewalledPeers(facts),
     untrackedPeers: untrackedPeers(facts),

@@ -7,6 +7,7 @@ import { isIntercepting } from '../../api/index.ts';
 export type ForwardingNeeds = Omit<
   SysctlNeeds,
   | 'hasRoutedHash'
+  | 'hasRoutedRelay'
   | 'filtersForwarding'
   | 'isConntrackDemanded'
   | 'isFlooded'
@@ -87,6 +88,10 @@ export function joinSysctlNeeds(
     synchronizesConnections: facts.synchronizesConnections === true,
     hasSctpPaths: needs.has('hasSctpPaths'),
     hasRoutedHash: bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip)),
+    hasRoutedRelay:
+      facts.failover !== undefined &&
+      (facts.relay ?? 'Off') !== 'Off' &&
+      bindings.some(({ device, isDual }) => device === routedVipDevice && isDual !== true),
     hasRoutedIpv4Vips: bindings.some(
       ({ vip, device }) => device === routedVipDevice && ipFamily(vip) === 'IPv4',
     ),

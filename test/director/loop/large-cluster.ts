@@ -108,7 +108,7 @@ export class LargeCluster {
       configuration: settings,
       keepalived: 'Wait',
       link,
-      syncDaemons: { listSyncDaemons: () => [] },
+      syncDaemons: { listSyncDaemons: () => [], getTimeouts: () => ({ tcp: 900 }) },
     });
     const host = (this.host = new Host({
       ...common,

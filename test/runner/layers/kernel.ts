@@ -154,7 +154,7 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) await provideLdirectord(progress);
   if (files.includes('test/long/lab/intercept-squid.test.ts')) await provideSquid(progress);
-  if (files.includes('test/long/lab/intercept-cluster.test.ts')) buildRelease('084eba8');
+  if (files.some((file) => /\/(intercept-cluster|moves-upgrade)\./.test(file))) buildRelease('084eba8');
   if (files.includes('test/kernel/image.test.ts'))
     await assembleImage('build/image', { root: labRoot, architecture: 'amd64' });
 }
