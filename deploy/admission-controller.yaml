@@ -21,7 +21,7 @@ spec:
       - apiGroups: [networking.lvs-operator.io]
         apiVersions: ['*']
         operations: [UPDATE]
-        resources: [virtualservices/status, realservers/status, addresspools/status]
+        resources: [virtualservices/status, realservers/status, addresspools/status, bgppeers/status]
   variables:
     - name: isExempt
       expression: >-

@@ -25,7 +25,7 @@ rules:
     resources: [addresspools]
     verbs: [get, list, watch]
   - apiGroups: [networking.lvs-operator.io]
-    resources: [balancingpolicies]
+    resources: [balancingpolicies, bgppeers]
     verbs: [list, watch]
   # Writes those that a Service or a Gateway owns. An admission policy limits it to these.
   - apiGroups: [networking.lvs-operator.io]
@@ -38,7 +38,7 @@ rules:
     resources: [services/status]
     verbs: [patch]
   - apiGroups: [networking.lvs-operator.io]
-    resources: [virtualservices/status, realservers/status, addresspools/status]
+    resources: [virtualservices/status, realservers/status, addresspools/status, bgppeers/status]
     verbs: [patch]
   - apiGroups: [networking.lvs-operator.io]
     resources: [realserverslices]

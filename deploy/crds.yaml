@@ -8451,8 +8451,76 @@ spec:
                 - rule: "!has(self.keepaliveSeconds) || self.keepaliveSeconds < self.holdSeconds"
                   message: must be less than holdSeconds
                   fieldPath: .keepaliveSeconds
+            status:
+              description: Observed state of the object. Only the operator writes it.
+              type: object
+              properties:
+                conditions:
+                  description: "Conditions of the object, one for each type. Established: every director that the peer selects
+                    has an established session."
+                  type: array
+                  maxItems: 32
+                  items:
+                    type: object
+                    properties:
+                      type:
+                        description: Type of the condition, such as Ready.
+                        type: string
+                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        maxLength: 316
+                      status:
+                        description: Status of the condition.
+                        type: string
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                      reason:
+                        description: Machine-readable reason in CamelCase.
+                        type: string
+                        pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                        maxLength: 1024
+                      message:
+                        description: Human-readable explanation.
+                        type: string
+                        maxLength: 32768
+                      lastTransitionTime:
+                        description: Time when the status of the condition last changed.
+                        type: string
+                        format: date-time
+                        pattern: ^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$
+                        maxLength: 64
+                      observedGeneration:
+                        description: Generation of the spec that this condition describes.
+                        type: integer
+                        minimum: 0
+                        maximum: 9007199254740991
+                        format: int64
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+                established:
+                  description: Directors with an established session, out of all that the peer selects.
+                  type: string
+                  pattern: ^\d+\/\d+$
+                  maxLength: 16
+              default:
+                conditions:
+                  - type: Ready
+                    status: Unknown
+                    reason: Pending
+                    message: The operator has not processed this object yet.
+                    lastTransitionTime: "1970-01-01T00:00:00Z"
           required:
             - spec
+      subresources:
+        status: {}
       additionalPrinterColumns:
         - name: Address
           type: string
@@ -8470,3 +8538,7 @@ spec:
           type: date
           description: Time since the object was created.
           jsonPath: .metadata.creationTimestamp
+        - name: Established
+          type: string
+          description: Directors with an established session, out of all that the peer selects.
+          jsonPath: .status.established

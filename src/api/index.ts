@@ -23,7 +23,7 @@ export {
   type TrackedScriptSpec,
 } from './director/scripts.ts';
 export type { VirtualRoutingSpec } from './director/virtual-routing.ts';
-export type { BgpPeerResource, BgpPeerSpec } from './bgp-peer/bgp-peer.ts';
+export { isLoopbackPeer, type BgpPeerResource, type BgpPeerSpec } from './bgp-peer/bgp-peer.ts';
 export { nearestWord } from './schema/nearest-word.ts';
 export { formatObjectRef, objectRefOf, parseObjectRef, type ObjectRef } from './schema/object-ref.ts';
 export {
@@ -239,3 +239,4 @@ export type { OpenApiSchema } from './schema/open-api.ts';
 export type { CelValidation } from './schema/cel.ts';
 export { parseChartValues, type ChartValues } from './ingress/chart-values.ts';
 export { validateIngress, type IngressResource } from './ingress/ingress.ts';
+export { readBgpPeerStatus, type BgpPeerStatus } from './bgp-peer/bgp-peer-status.ts';

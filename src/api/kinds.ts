@@ -4,6 +4,7 @@ import { addressPoolStatusSchema } from './address-pool/address-pool-status.ts';
 import { addressPoolSpecSchema } from './address-pool/address-pool.ts';
 import { balancingPolicyRules, balancingPolicySpecSchema } from './balancing-policy/balancing-policy.ts';
 import { bgpPeerRules, bgpPeerSpecSchema } from './bgp-peer/bgp-peer.ts';
+import { bgpPeerStatusSchema } from './bgp-peer/bgp-peer-status.ts';
 import type { CelRule } from './schema/cel.ts';
 import { directorStatusSchema } from './director/director-status.ts';
 import { directorRules, directorSpecSchema } from './director/director.ts';
@@ -173,7 +174,7 @@ export const kindDescriptions: readonly KindDescription[] = [
       'A BGPPeer is a router to which directors announce the VIPs of AddressPools with announce.routed. The status ' +
       'of each Director has the state of its sessions.',
     spec: bgpPeerSpecSchema,
-    status: undefined,
+    status: bgpPeerStatusSchema,
     rules: bgpPeerRules,
     columns: bgpPeerColumns,
     selectableFields: [],

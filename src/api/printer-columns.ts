@@ -360,4 +360,10 @@ export const bgpPeerColumns: readonly PrinterColumn[] = [
     jsonPath: '.spec.localASN',
   },
   age,
+  {
+    name: 'Established',
+    type: 'string',
+    description: 'Directors with an established session, out of all that the peer selects.',
+    jsonPath: '.status.established',
+  },
 ];

@@ -10,12 +10,16 @@ export interface BgpState {
   /** What is wrong with a peer or pool, although sessions may work. */
   readonly warnings: readonly BgpWarning[];
   readonly unannounced: readonly (UnannouncedPool & { readonly ranges: readonly IpRange[] })[];
+  /** The pools that an established session carries, as `NAME FAMILY`. */
+  readonly announced: readonly string[];
+  /** The other pools that have a session. */
+  readonly interrupted: readonly string[];
 }
 
 export interface BgpWarning {
   readonly kind: 'BGPPeer' | 'AddressPool';
   readonly name: string;
-  readonly reason: 'BGPPeerNotFound' | 'BGPPasswordUnusable' | 'BFDDown';
+  readonly reason: 'BGPPeerNotFound' | 'BGPPasswordUnusable' | 'BGPEditWaiting' | 'BFDDown';
   readonly message: string;
 }
 
@@ -60,4 +64,23 @@ export function findUnannounced(
       return { name, family, ranges, message: `AddressPool ${name} is not announced, because ${why}.` };
     }),
   );
+}
+
+export function listCarriedPools(
+  sessions: readonly Session[],
+  isUp: (session: Session) => boolean,
+): Pick<BgpState, 'announced' | 'interrupted'> {
+  const list = (some: readonly Session[]) => [
+    ...new Set(
+      some.flatMap(({ spec, pools }) => pools.map(({ name }) => `${name} ${ipFamily(spec.address)}`)),
+    ),
+  ];
+  const announced = list(sessions.filter(isUp));
+  return { announced, interrupted: list(sessions).filter((pool) => !announced.includes(pool)) };
+}
+
+/** Whether this director should announce pools, and has no session at all. */
+export function isCutOff(bgp: BgpState | undefined): boolean {
+  const { sessions = [], unannounced = [] } = bgp ?? {};
+  return unannounced.length > 0 && !sessions.some(({ state }) => state === 'Established');
 }

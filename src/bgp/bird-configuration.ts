@@ -1,7 +1,7 @@
 /** Writes the configuration of BIRD 2.0.10 or later. It names no VIP, so only peers and pools change it. */
-import { ipBits, ipFamily } from '../base/index.ts';
+import { ipBits, ipFamily, tryParseIpAddress } from '../base/index.ts';
 import { routedVipDevice } from '../host-network/pure.ts';
-import type { RoutedPool, Session } from './sessions.ts';
+import type { RoutedPool, RunningSession, Session } from './sessions.ts';
 
 /** BIRD always listens. On this port, it leaves 179 to another speaker of the host. */
 const listenPort = 9179;
@@ -16,25 +16,44 @@ protocol direct vips { ipv4; ipv6; interface "${routedVipDevice}"; }
 
 /** Binding single addresses leaves the BFD ports of the others to another speaker. */
 const bfdProtocol = 'protocol bfd liveness { strict bind yes; }\n';
+const bfdLine = /^ {2}bfd /m;
 
 /**
  * @param sessions those without an obstacle
  * @param version that of BIRD. Without it, the text suits all
  */
-export function formatBirdConfiguration(sessions: readonly Session[], version = ''): string {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  // These versions have TCP-AO too, and warn of a password without a method. Earlier ones refuse the option.
-  const namesMethod = major > 3 || (major === 3 && minor >= 1) || (major === 2 && minor >= 17);
-  const hasBfd = sessions.some(({ spec }) => spec.bfd !== undefined);
-  return [head + (hasBfd ? bfdProtocol : ''), ...sessions.map((one) => formatSession(one, namesMethod))].join(
-    '\n',
-  );
+export function formatBirdConfiguration(sessions: readonly Session[], version?: string): string {
+  const blocks = sessions.map((session) => {
+    const { protocol, spec, kept } = session;
+    // The pools of a session that keeps its settings stay current, as long as they are of its family.
+    const channel =
+      kept?.address && ipFamily(kept.address) !== ipFamily(spec.address)
+        ? kept.channel
+        : formatChannel(session);
+    return `protocol bgp ${protocol} {\n${kept?.settings ?? formatSettings(session, version)}${channel}}\n`;
+  });
+  return [head + (blocks.some((block) => bfdLine.test(block)) ? bfdProtocol : ''), ...blocks].join('\n');
 }
 
-/** Returns the protocols of the sessions in a configuration, each with its password if it has one. */
-export function readSessions(configuration: string): ReadonlyMap<string, string | undefined> {
-  const found = configuration.matchAll(/^protocol bgp (\w+) \{\n(?: {2}password "(.*)";$)?/gm);
-  return new Map(Array.from(found, ([, protocol = '', password]) => [protocol, password]));
+/** Returns the sessions in a configuration, by protocol. */
+export function readSessions(configuration: string): ReadonlyMap<string, RunningSession> {
+  const found = configuration.matchAll(/^protocol bgp (\w+) \{\n([^]*?)^( {2}ipv[46] \{\n[^]*?)^\}$/gm);
+  return new Map(
+    Array.from(found, ([, protocol = '', settings = '', channel = '']) => {
+      const addressAfter = (words: string) =>
+        tryParseIpAddress(new RegExp(`^ +${words} ([^ ;]+)`, 'm').exec(settings + channel)?.[1] ?? '');
+      const session = {
+        settings,
+        channel,
+        password: /^ {2}password "(.*)";$/m.exec(settings)?.[1],
+        address: addressAfter('neighbor'),
+        routerId: addressAfter('router id'),
+        own: addressAfter('next hop address') ?? addressAfter('local'),
+        hasBfd: bfdLine.test(settings),
+      };
+      return [protocol, session];
+    }),
+  );
 }
 
 /** The kernel takes 80 bytes, and the strings of BIRD have no escapes. */
@@ -42,13 +61,16 @@ export function isUsablePassword(password: string): boolean {
   return /^[ !#-~]{1,80}$/.test(password);
 }
 
-function formatSession(
-  { protocol, spec, routerId, source, password, pools }: Session,
-  namesMethod: boolean,
+/** Formats the part of a session whose change may restart it. */
+export function formatSettings(
+  { spec, routerId, source, password, multihop }: Session,
+  version = '',
 ): string {
-  const { address, bfd, multihop, keepaliveSeconds, connectRetrySeconds } = spec;
-  const family = ipFamily(address);
-  const lines = [
+  const { address, bfd, keepaliveSeconds, connectRetrySeconds } = spec;
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  // These versions have TCP-AO too, and warn of a password without a method. Earlier ones refuse the option.
+  const namesMethod = major > 3 || (major === 3 && minor >= 1) || (major === 2 && minor >= 17);
+  return indent([
     password !== undefined && `password "${password}";`,
     password !== undefined && namesMethod && 'authentication md5;',
     `router id ${routerId};`,
@@ -67,17 +89,26 @@ function formatSession(
     bfd !== undefined &&
       `bfd { min rx interval ${bfd.receiveMilliseconds} ms; min tx interval ${bfd.transmitMilliseconds} ms; ` +
         `multiplier ${bfd.multiplier}; };`,
+  ]);
+}
+
+function formatChannel({ spec, pools, nextHop }: Session): string {
+  const family = ipFamily(spec.address);
+  return indent([
     `${family.toLowerCase()} {`,
     '  import none;',
-    '  next hop self;',
+    nextHop === undefined ? '  next hop self;' : `  next hop address ${nextHop};`,
     '  export filter {',
     `    if net.len != ${ipBits(family)} then reject;`,
     ...pools.map((pool) => `    ${formatPool(pool)}`),
     '    reject;',
     '  };',
     '};',
-  ];
-  return `protocol bgp ${protocol} {\n${lines.flatMap((line) => (line === false ? [] : `  ${line}\n`)).join('')}}\n`;
+  ]);
+}
+
+function indent(lines: readonly (string | false)[]): string {
+  return lines.flatMap((line) => (line === false ? [] : `  ${line}\n`)).join('');
 }
 
 function formatPool({ name, ranges, communities = [], localPreference }: RoutedPool): string {

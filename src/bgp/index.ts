@@ -6,6 +6,7 @@
  * BIRD follows the addresses on `lvs0`, so a VIP that expires there is withdrawn even without a director.
  */
 export { BirdProcess, bgpFolder, readBirdVersion } from './bird-process.ts';
-export type { BgpState } from './bgp-state.ts';
+export { isCutOff, type BgpState } from './bgp-state.ts';
+export type { TurnPeers } from './edit-turns.ts';
 export { selectPeers, standaloneLabels } from './sessions.ts';
 export { BgpSpeaker, type PasswordReader } from './speaker.ts';

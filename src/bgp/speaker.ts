@@ -10,13 +10,27 @@ import {
   formatTime,
   isEqualJson,
   type Clock,
+  type IpAddress,
   type Logger,
   type Timers,
 } from '../base/index.ts';
-import { findUnannounced, warnOfMissingPeers, type BgpState, type BgpWarning } from './bgp-state.ts';
-import { formatBirdConfiguration, isUsablePassword, readSessions } from './bird-configuration.ts';
+import { checkBfd, listBfdRouters } from './bfd.ts';
+import {
+  findUnannounced,
+  listCarriedPools,
+  warnOfMissingPeers,
+  type BgpState,
+  type BgpWarning,
+} from './bgp-state.ts';
+import {
+  formatBirdConfiguration,
+  formatSettings,
+  isUsablePassword,
+  readSessions,
+} from './bird-configuration.ts';
 import type { BirdProcess } from './bird-process.ts';
-import { parseBfdNeighbours, parsePrefixes, parseProtocols, type ProtocolReport } from './bird-replies.ts';
+import { parsePrefixes, parseProtocols, type ProtocolReport } from './bird-replies.ts';
+import { EditTurns, type TurnPeers } from './edit-turns.ts';
 import {
   computeSessions,
   listRoutedPools,
@@ -31,7 +45,9 @@ export type PasswordReader = (
   reference: NonNullable<BgpPeerSpec['passwordSecretRef']>,
 ) => Promise<string | { readonly problem: string }>;
 
-export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf'> {
+type Running = Pick<SessionsInput, 'running' | 'established'>;
+
+export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf' | keyof Running> {
   readonly addressPools: readonly AddressPoolResource[];
   /** While it is false, a missing peer may only be unread. */
   readonly isComplete: boolean;
@@ -40,6 +56,9 @@ export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf'
 export interface SpeakerOptions {
   readonly bird: Pick<BirdProcess, 'configuration' | 'version' | 'ensure' | 'stop' | 'ask'>;
   readonly readPassword: PasswordReader;
+  readonly host?: { keepBfdPorts(routers: readonly IpAddress[]): void } | undefined;
+  /** The other directors. Without them, an edit applies at once. */
+  readonly peers?: TurnPeers | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -58,12 +77,17 @@ const passwordRefreshMs = 60_000;
 const passwordRetryMs = 15_000;
 /** A BIRD that has just been started needs a moment to open its socket. */
 const patienceMs = 3000;
-/** BFD starts after BGP, with a packet a second. */
-const bfdPatienceMs = 15_000;
+/** An edit that waits for longer is reported. */
+const turnPatienceMs = 60_000;
 
 /** Keeps BIRD configured, and reads the state of its sessions. It runs beside the reconcile loop, which never waits for it. */
 export class BgpSpeaker {
   readonly #options: SpeakerOptions;
+  readonly #turns: EditTurns | undefined;
+  /** The protocols that were established when BIRD last replied. */
+  #established: readonly string[] | undefined;
+  /** Those of them that BFD may still end. */
+  #unsteady: readonly string[] = [];
   #state: BgpState | undefined;
   /** By the reference to the Secret, as JSON. */
   #passwords = new Map<string, PasswordReading>();
@@ -76,6 +100,7 @@ export class BgpSpeaker {
 
   constructor(options: SpeakerOptions) {
     this.#options = options;
+    this.#turns = options.peers && new EditTurns(options.peers, options.clock);
   }
 
   /** Undefined if neither a BGPPeer nor a pool asks for BGP. */
@@ -118,9 +143,20 @@ export class BgpSpeaker {
     const pools = listRoutedPools(input.addressPools);
     const names = input.peers.map(({ metadata }) => metadata.name);
     const warnings = warnOfMissingPeers(pools, names);
+    // A new process must know which sessions it could end.
+    if (this.#established === undefined && bird.configuration !== undefined)
+      await this.#observe().catch(() => {});
     const running = readSessions(bird.configuration ?? '');
-    const passwordOf = (peer: BgpPeerResource) => this.#choosePassword(peer, running, warnings);
-    const sessions = computeSessions({ ...input, pools, passwordOf });
+    const now = {
+      running,
+      established: (this.#established ?? []).filter((protocol) => running.has(protocol)),
+    };
+    const passwordOf = (peer: BgpPeerResource) => this.#choosePassword(peer, now, warnings);
+    const sessions = this.#awaitTurns(
+      computeSessions({ ...input, ...now, pools, passwordOf }),
+      now,
+      warnings,
+    );
     let reports: ReadonlyMap<string, ProtocolReport> = new Map();
     let problem: string | undefined;
     try {
@@ -128,6 +164,7 @@ export class BgpSpeaker {
       await this.#configure(sessions, input).catch(
         (error: unknown) => (problem = formatErrorForPeople(error)),
       );
+      this.#options.host?.keepBfdPorts(listBfdRouters(bird.configuration));
       if (bird.configuration !== undefined) reports = await this.#observe();
     } catch (error) {
       problem ??= formatErrorForPeople(error);
@@ -135,19 +172,56 @@ export class BgpSpeaker {
     const nowMs = clock.monotonicMs();
     this.#failingSinceMs = problem === undefined ? undefined : (this.#failingSinceMs ?? nowMs);
     if (nowMs - (this.#failingSinceMs ?? nowMs) < patienceMs) problem = undefined;
+    else if (reports.size === 0) this.#established = [];
     const statuses = sessions.map((session) => this.#describe(session, reports.get(session.protocol)));
-    warnings.push(...(await this.#checkBfd(sessions, statuses)));
+    const bfd = await checkBfd(sessions, statuses, this.#options);
+    warnings.push(...bfd.warnings);
+    this.#unsteady = bfd.unsteady;
     const hasPeers = names.length > 0;
-    const unannounced = findUnannounced(
-      pools,
-      hasPeers,
-      sessions.map((session) => ({
-        ...session,
-        isEstablished: reports.get(session.protocol)?.state === 'Established',
-      })),
-    );
+    const seen = sessions.map((session) => ({
+      ...session,
+      isEstablished: reports.get(session.protocol)?.state === 'Established',
+    }));
+    const ofPools = {
+      unannounced: findUnannounced(pools, hasPeers, seen),
+      ...listCarriedPools(sessions, (one) => this.#isSteady(one)),
+    };
     const isInUse = hasPeers || warnings.length > 0;
-    this.#publish(isInUse ? { sessions: statuses, problem, warnings, unannounced } : undefined);
+    this.#publish(isInUse ? { sessions: statuses, problem, warnings, ...ofPools } : undefined);
+  }
+
+  #isSteady({ protocol }: Session): boolean {
+    return this.#established?.includes(protocol) === true && !this.#unsteady.includes(protocol);
+  }
+
+  /** An established session keeps its settings until it is this director's turn, even if the new ones cannot work. */
+  #awaitTurns(
+    sessions: readonly Session[],
+    { running, established }: Running,
+    warnings: BgpWarning[],
+  ): readonly Session[] {
+    const { bird, clock } = this.#options;
+    const list = (matches: (session: Session) => boolean) =>
+      sessions.filter(matches).map(({ protocol }) => protocol);
+    const isUp = ({ protocol }: Session) => established.includes(protocol);
+    const isEdited = (session: Session) =>
+      session.obstacle !== undefined ||
+      formatSettings(session, bird.version) !== running.get(session.protocol)?.settings;
+    const waiting = this.#turns?.take({
+      up: list((session) => this.#isSteady(session)),
+      down: list((session) => !this.#isSteady(session)),
+      edited: list((session) => isUp(session) && session.kept === undefined && isEdited(session)),
+    });
+    return sessions.map((session) => {
+      const sinceMs = waiting?.get(session.protocol);
+      if (sinceMs === undefined) return session;
+      const message =
+        'The session keeps its previous settings until those of the other directors work. If one stays down, ' +
+        'correct the BGPPeer or the router. A reset of this session on the router applies the edit at once.';
+      if (clock.monotonicMs() - sinceMs >= turnPatienceMs)
+        warnings.push({ kind: 'BGPPeer', name: session.peer, reason: 'BGPEditWaiting', message });
+      return { ...session, obstacle: undefined, kept: running.get(session.protocol) };
+    });
   }
 
   async #configure(sessions: readonly Session[], { isComplete }: SpeakerInput): Promise<void> {
@@ -166,6 +240,9 @@ export class BgpSpeaker {
   async #observe(): Promise<ReadonlyMap<string, ProtocolReport>> {
     const { bird } = this.#options;
     const reports = parseProtocols(await bird.ask('show protocols all'));
+    this.#established = [...reports].flatMap(([protocol, { state }]) =>
+      state === 'Established' ? protocol : [],
+    );
     const before = this.#prefixes;
     this.#prefixes = new Map();
     for (const [protocol, { state, revision }] of reports) {
@@ -182,7 +259,7 @@ export class BgpSpeaker {
   }
 
   #describe(
-    { peer, protocol, spec, obstacle }: Session,
+    { peer, protocol, spec, obstacle, kept }: Session,
     report: ProtocolReport | undefined,
   ): BgpSessionStatus {
     const isEstablished = report?.state === 'Established';
@@ -192,39 +269,13 @@ export class BgpSpeaker {
     const error = isEstablished ? undefined : (obstacle ?? report?.lastError);
     return {
       peer,
-      address: spec.address,
+      address: kept?.address ?? spec.address,
       state: isEstablished ? 'Established' : report === undefined ? 'Idle' : 'Connecting',
       since: isSame ? last.since : formatTime(this.#options.clock.wallMs()),
       ...(error !== undefined && { error: error.slice(0, 1024) }),
       announced: isEstablished ? report.exported : 0,
       prefixes: isEstablished ? (this.#prefixes.get(protocol)?.list ?? []) : [],
     };
-  }
-
-  /** A BGP session works without its BFD session, so nothing else would show that failover has become slow. */
-  async #checkBfd(
-    sessions: readonly Session[],
-    statuses: readonly BgpSessionStatus[],
-  ): Promise<BgpWarning[]> {
-    const { bird, clock } = this.#options;
-    const due = statuses.filter(
-      ({ state, since }, index) =>
-        sessions[index]?.spec.bfd !== undefined &&
-        state === 'Established' &&
-        clock.wallMs() - Date.parse(since) >= bfdPatienceMs,
-    );
-    if (due.length === 0) return [];
-    const up = await bird.ask('show bfd sessions').then(parseBfdNeighbours, () => undefined);
-    return due
-      .filter(({ address }) => up?.includes(address) === false)
-      .map(({ peer, address }) => ({
-        kind: 'BGPPeer',
-        name: peer,
-        reason: 'BFDDown',
-        message:
-          `BFD with ${address} is not up, so the router notices a dead director only after the hold time. Enable ` +
-          'BFD on the router, and admit its packets.',
-      }));
   }
 
   async #readPasswords(peers: readonly BgpPeerResource[]): Promise<void> {
@@ -245,17 +296,23 @@ export class BgpSpeaker {
   /** A Secret that cannot be read ends no session, even after a restart: BIRD's configuration has the last password. */
   #choosePassword(
     { metadata: { name }, spec }: BgpPeerResource,
-    running: ReturnType<typeof readSessions>,
+    { running, established }: Running,
     warnings: BgpWarning[],
   ): ReturnType<SessionsInput['passwordOf']> {
     const { password, problem } = this.#passwords.get(JSON.stringify(spec.passwordSecretRef)) ?? {};
     if (password !== undefined) return password;
-    const last = running.get(protocolOf(name));
+    const last = running.get(protocolOf(name))?.password;
     const message = `passwordSecretRef: ${problem ?? 'the Secret is not read yet'}.`;
-    if (last === undefined) return { problem: message };
-    const reason = 'BGPPasswordUnusable';
-    warnings.push({ kind: 'BGPPeer', name, reason, message: `${message} The previous password is used.` });
-    return last;
+    const effect =
+      last === undefined ? 'The session continues without a password.' : 'The previous password is used.';
+    if (last !== undefined || established.includes(protocolOf(name)))
+      warnings.push({
+        kind: 'BGPPeer',
+        name,
+        reason: 'BGPPasswordUnusable',
+        message: `${message} ${effect}`,
+      });
+    return last ?? { problem: message };
   }
 
   #publish(state: BgpState | undefined): void {

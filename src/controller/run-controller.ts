@@ -12,7 +12,7 @@ import type { NodeSelector } from './directors/director-labels.ts';
 import { GrantedServices } from './endpoints/granted-services.ts';
 import { LeaderSession, type LeaderSessionOptions } from './leader-session.ts';
 import { Resync } from './resync.ts';
-import { gatewaySession, nodeSession, serviceSession } from './work-sessions.ts';
+import { bgpPeerSession, gatewaySession, nodeSession, serviceSession } from './work-sessions.ts';
 import type { WorkSession } from './work-session.ts';
 import type { WeightsExplanation } from '../weight-pools/index.ts';
 
@@ -118,9 +118,7 @@ export async function runController(options: ControllerOptions): Promise<Control
     signal.addEventListener('abort', end, { once: true });
     // The previous session may still be stopping. Its writes fail, but two sessions must not decide concurrently.
     void ended
-      .then(() =>
-        Promise.all([led.session.start(), led.services.start(), led.gateways.start(), led.nodes?.start()]),
-      )
+      .then(() => Promise.all(led.all.map((session) => session.start())))
       .catch((error: unknown) => {
         logger.error('the controller could not start as the leader', {
           reason: formatErrorForPeople(error),
@@ -129,16 +127,9 @@ export async function runController(options: ControllerOptions): Promise<Control
   };
   const end = (): void => {
     if (current === undefined) return;
-    const { session, services, gateways, nodes, recorder } = current;
+    const { all, recorder } = current;
     current = undefined;
-    ended = Promise.all([
-      ended,
-      session.stop(),
-      services.stop(),
-      gateways.stop(),
-      nodes?.stop(),
-      recorder.stop(),
-    ]);
+    ended = Promise.all([ended, ...all.map((session) => session.stop()), recorder.stop()]);
   };
   const election = new LeaderElection({
     client,
@@ -213,7 +204,7 @@ function openSession(
   readonly session: LeaderSession;
   readonly services: WorkSession;
   readonly gateways: WorkSession;
-  readonly nodes: WorkSession | undefined;
+  readonly all: readonly (LeaderSession | WorkSession)[];
   readonly recorder: EventRecorder;
 } {
   const { clock, serverClock, timers, random } = connection;
@@ -255,7 +246,9 @@ function openSession(
     quotas,
   });
   const nodes = directorNodes && nodeSession({ ...common, fieldManager, selector: directorNodes });
-  return { session, services, gateways, nodes, recorder };
+  const peers = bgpPeerSession({ ...common, fieldManager });
+  const all = [session, services, gateways, peers, nodes].filter((one) => one !== undefined);
+  return { session, services, gateways, all, recorder };
 }
 
 /** Returns only the Lease timings that were set, so that the election's defaults apply to the rest. */

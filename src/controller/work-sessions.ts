@@ -1,6 +1,7 @@
 import { labelDirector, type DirectorLabelsOptions } from './directors/director-labels.ts';
 import { GatewayReconciler, type GatewayReconcilerOptions } from './gateways/gateway-reconciler.ts';
 import { ServiceReconciler, type ServiceReconcilerOptions } from './services/service-reconciler.ts';
+import { writeBgpPeerStatus, type BgpPeerStatusOptions } from './status/bgp-peer-status.ts';
 import { WorkSession, type WorkSessionOptions } from './work-session.ts';
 
 /** Creates the session that reconciles Services of type LoadBalancer. */
@@ -11,6 +12,17 @@ export function serviceSession(
     name: 'services',
     subjects: [options.kinds.services],
     createReconciler: (kinds) => new ServiceReconciler({ ...options, kinds }),
+  });
+}
+
+/** Creates the session that writes the statuses of BGPPeers. */
+export function bgpPeerSession(options: WorkSessionOptions & BgpPeerStatusOptions): WorkSession {
+  return new WorkSession(options, {
+    name: 'bgppeers',
+    subjects: [options.kinds.bgpPeers],
+    createReconciler: (kinds) => ({
+      reconcile: (name, signal) => writeBgpPeerStatus({ ...options, kinds }, name, signal),
+    }),
   });
 }
 

@@ -4,6 +4,7 @@ import { Announcer, type StartTimer } from './announcement/announcer.ts';
 import { AnswerQueue } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import { RingSets } from './netfilter/ring-sets.ts';
+import { BfdPorts } from './netfilter/bfd-ports.ts';
 import { NatBypass } from './netfilter/nat-bypass.ts';
 import { NativeFirewalls } from './netfilter/native-firewalls.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
@@ -97,6 +98,10 @@ export interface Link {
   /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
   listUnresolved(): readonly IpAddress[];
   observeRoutes(): ObservedRoutes;
+  /** Whether the kernel would send a packet to this address. */
+  hasRoute(ip: IpAddress): boolean;
+  /** Gives BFD packets to these routers the source ports of RFC 5881. It is cheap while nothing changes. */
+  keepBfdPorts(routers: readonly IpAddress[]): void;
   /**
    * Returns the rules in our chains, or undefined if no set of rules would render these chains. Cheap while nothing
    * changes.
@@ -183,14 +188,12 @@ export function openLink(options: LinkOptions = {}): Link {
   const intercepts = new InterceptRoutes(libc, routes.guard);
   let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
   const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
-  const announcer = new Announcer({
-    libc,
-    ...(options.startTimer === undefined ? {} : { startTimer: options.startTimer }),
-  });
+  const announcer = new Announcer({ libc, ...(options.startTimer && { startTimer: options.startTimer }) });
   const claims = new ClaimListener(libc);
   const sysctls = new SysctlFolder(options.sysctlRoot);
   const conntrack = new ConntrackTable(socket);
   const ringSets = new RingSets(socket);
+  const bfdPorts = new BfdPorts(nftables);
   let isFirstPoll = true;
 
   const announceVips = (bindings: readonly VipBinding[], mayMove = false) => {
@@ -223,6 +226,8 @@ export function openLink(options: LinkOptions = {}): Link {
     },
     observeNeighbours: () => routes.listAllNeighbours(),
     listUnresolved: () => routes.listUnresolved(),
+    keepBfdPorts: (routers) => bfdPorts.keep(routers),
+    hasRoute: (ip) => routes.hasRoute(ip),
     observeRoutes: () => routes.listRoutes(),
     get denyingChains() {
       return netfilter.denyingChains;

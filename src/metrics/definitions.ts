@@ -125,7 +125,7 @@ export const clusterMetrics = {
 export const directorMetrics = {
   lvs_director_ready: {
     type: 'gauge',
-    help: '1 after the first successful full reconcile. Matches /readyz.',
+    help: '1 after the first successful full reconcile.',
   },
   lvs_director_passes_total: {
     type: 'counter',

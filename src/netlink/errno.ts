@@ -30,6 +30,7 @@ export const errno = {
   ENETDOWN: 100,
   ENETUNREACH: 101,
   ENOBUFS: 105,
+  EHOSTUNREACH: 113,
 } as const;
 
 const names: ReadonlyMap<number, string> = new Map(

@@ -66,6 +66,7 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['NotResponding', 'Check whether the process hangs or lacks CPU time.'],
   ['StatusStale', 'Check whether the process runs or hangs, and whether its disk is full or read-only.'],
   ['WriteFailed', 'Check whether the disk of the state directory is full or read-only.'],
+  ['NetworkUnavailable', "Check the network plug-in on the director's node."],
   ['NoLink NoUplink MostServersFail', "Check the director's links and routes."],
   [
     'NoBGPSession SessionDown',

@@ -8,6 +8,7 @@
 export { beatMs, silentBeats, type MessageKind } from './heard-record.ts';
 export { parseKeys, readKeyFile, type KeyReading } from './key-file.ts';
 export { Peers } from './peers.ts';
+export { ReportExchange } from './report-exchange.ts';
 export { peersFolder } from './proven-peers.ts';
 export { decodeMessage, encodeMessage, isSameSession } from './sync-messages.ts';
 export { SyncSocket } from './sync-socket.ts';

@@ -8,7 +8,7 @@ import { Trust, type Members } from './trust.ts';
 import { findOwnAddress, UnicastSocket } from './unicast-socket.ts';
 
 export interface PeersOptions {
-  /** All directors, this one included. Undefined in a cluster, where only those of the sync group exchange messages. */
+  /** All directors, this one included. Undefined in a cluster, where `followCluster` names them. */
   readonly directors: readonly IpAddress[] | undefined;
   /** Called in each beat, so that a new key needs no restart. */
   readonly readKeys: () => KeyReading;
@@ -34,6 +34,7 @@ export class Peers {
   readonly #record = new HeardRecord();
   readonly #trust: Trust;
   #group: Members | undefined;
+  #ofCluster: readonly IpAddress[] = [];
   #others: readonly IpAddress[] = [];
   #unicast: UnicastSocket | undefined;
   #keys: KeyReading;
@@ -53,6 +54,16 @@ export class Peers {
 
   get problems(): readonly PeerProblem[] {
     return this.#problems;
+  }
+
+  /** This director's address once it is known, and the number of directors, this one included. */
+  get members(): { readonly own: IpAddress | undefined; readonly count: number } {
+    return { own: this.#unicast?.own.ip, count: (this.#options.directors ?? this.#ofCluster).length };
+  }
+
+  /** Sets all directors of a cluster, this one included. It takes effect in the next beat. */
+  followCluster(directors: readonly IpAddress[]): void {
+    this.#ofCluster = directors.length > 1 ? directors : [];
   }
 
   /** @param onChange called when `problems` has changed */
@@ -136,7 +147,7 @@ export class Peers {
   /** Follows the members, and opens the unicast socket. The host's address may come late. */
   #connect(): void {
     const group = this.#group;
-    const candidates = this.#options.directors ?? (group === undefined ? [] : [group.own]);
+    const candidates = this.#options.directors ?? (group === undefined ? this.#ofCluster : [group.own]);
     const open = this.#unicast?.isClosed === false ? this.#unicast : undefined;
     const isCurrent = open !== undefined && candidates.includes(open.own.ip);
     if (!isCurrent) {
@@ -147,8 +158,11 @@ export class Peers {
     const own = isCurrent ? open.own : findOwnAddress(candidates);
     const ip = own?.ip ?? group?.own;
     if (ip === undefined) return;
-    this.#others = [...new Set([...candidates, ...(group?.others ?? [])])].filter((other) => other !== ip);
-    this.#trust.follow({ own: ip, others: this.#others, syncSources: group?.syncSources ?? [] });
+    const outsiders = this.#ofCluster.filter((other) => group?.others.includes(other) !== true);
+    this.#others = [...new Set([...candidates, ...outsiders, ...(group?.others ?? [])])].filter(
+      (other) => other !== ip,
+    );
+    this.#trust.follow({ own: ip, others: this.#others, outsiders, syncSources: group?.syncSources ?? [] });
     if (own !== undefined)
       this.#unicast ??= new UnicastSocket(own, this.#withFullTtl, (bytes, from) =>
         this.#receive(bytes, from, false),
@@ -161,7 +175,7 @@ export class Peers {
     const { message, from } = trusted;
     const kinds: readonly MessageKind[] = isOnGroup
       ? ['LV']
-      : ['LM', 'LS', 'LC', 'LW', 'LD', 'LP', 'LN', 'LR'];
+      : ['LM', 'LS', 'LC', 'LW', 'LD', 'LP', 'LN', 'LR', 'LF', 'LB'];
     const kind = kinds.find((one) => one === message.toString('latin1', 0, 2));
     if (kind === undefined) return;
     const previous = this.#record.note(kind, from, message);

@@ -9,6 +9,8 @@ import { isEmptyMessage } from './sync-messages.ts';
 export interface Members {
   readonly own: IpAddress;
   readonly others: readonly IpAddress[];
+  /** Those of the others that are not in the sync group. @default none */
+  readonly outsiders?: readonly IpAddress[];
   /** The IPv4 addresses from which this director may send to the sync group. */
   readonly syncSources: readonly IpAddress[];
 }
@@ -34,6 +36,7 @@ export class Trust {
   #keys: readonly string[] = [];
   #members: Members | undefined;
   #peers: readonly Peer[] = [];
+  #inGroup: readonly Peer[] = [];
   /** Whether an unknown director or session has already caused challenges in this beat. */
   #hasChallengedAgain = false;
 
@@ -62,6 +65,7 @@ export class Trust {
     const known = this.#peers;
     this.#members = members;
     this.#peers = members.others.map((ip) => known.find((peer) => peer.ip === ip) ?? new Peer(ip));
+    this.#inGroup = this.#peers.filter(({ ip }) => members.outsiders?.includes(ip) !== true);
     this.#proven.keepOnly(members.others);
   }
 
@@ -87,14 +91,14 @@ export class Trust {
   /** Returns the forms of a message that the sync group needs. Call it just before they leave. */
   wrapForGroup(message: Buffer): readonly Buffer[] {
     return [
-      ...(this.#peers.some((peer) => this.#needsEnvelope(peer)) ? [this.#seal(message)] : []),
-      ...(this.#keys.length === 0 || this.#peers.some((peer) => this.#needsPlain(peer)) ? [message] : []),
+      ...(this.#inGroup.some((peer) => this.#needsEnvelope(peer)) ? [this.#seal(message)] : []),
+      ...(this.#keys.length === 0 || this.#inGroup.some((peer) => this.#needsPlain(peer)) ? [message] : []),
     ];
   }
 
   /** @returns undefined for a greeting, and for what does not come from a director */
   receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): Trusted | undefined {
-    const peer = this.#peers.find(
+    const peer = (isOnGroup ? this.#inGroup : this.#peers).find(
       ({ ip, response }) => ip === sender || (isOnGroup && response?.syncSources.includes(sender) === true),
     );
     if (isEnvelope(bytes)) return peer && this.#receiveEnvelope(bytes, peer);
@@ -103,7 +107,7 @@ export class Trust {
     const mayBeDirector = ({ ip, response }: Peer): boolean =>
       response === undefined && !this.#proven.has(ip);
     const isIpv6 = this.#members !== undefined && ipFamily(this.#members.own) === 'IPv6';
-    return isOnGroup && isIpv6 && this.#peers.some(mayBeDirector)
+    return isOnGroup && isIpv6 && this.#inGroup.some(mayBeDirector)
       ? { message: bytes, from: sender }
       : undefined;
   }

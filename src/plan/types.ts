@@ -198,6 +198,8 @@ export interface NodeFacts {
   readonly addresses: readonly IpAddress[];
   /** The path to the node's pods, if the node is a director. */
   readonly path?: NodePath | undefined;
+  /** Whether the node has the condition NetworkUnavailable. @default false */
+  readonly isNetworkUnavailable?: boolean | undefined;
 }
 
 export interface PeerFacts {

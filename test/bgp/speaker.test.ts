@@ -67,9 +67,10 @@ class Host {
   }
 
   /** Starts a director process. @returns a function that runs one check */
-  start() {
+  start(peers?: object) {
     const speaker = new BgpSpeaker({
       bird: this,
+      peers,
       readPassword: () => Promise.resolve(this.password),
       clock: { monotonicMs: () => this.nowMs, wallMs: () => this.nowMs },
       timers: { after: () => quiet },
@@ -156,6 +157,52 @@ describe('the sessions of a director', () => {
     assert.equal(state?.warnings[0]?.reason, 'BGPPasswordUnusable');
   });
 
+  it('continue while the Secret of a first password is missing, but do not start again without it', async () => {
+    const host = Object.assign(new Host(), {
+      up: ['router'],
+      password: { problem: 'there is no Secret bgp' },
+    });
+    await host.start()([pool(), bgpPeer()]);
+    const [before, check] = [host.configuration, host.start()];
+    assert.equal((await check([pool(), bgpPeer(secret)]))?.warnings[0]?.reason, 'BGPPasswordUnusable');
+    assert.equal(host.configuration, before);
+    host.up = [];
+    for (const _ of ['notices', 'acts']) await check([pool(), bgpPeer(secret)]);
+    assert.equal(host.configuration, undefined);
+  });
+
+  it('keep their addresses when the host gets more, also in a new process', async () => {
+    const host = Object.assign(new Host(), { up: ['six'] });
+    const objects = [bgpPeer({ sourceAddress: '192.0.2.0/24' }), bgpPeer({ address: '2001:db8::1' }, 'six')];
+    const addresses = [own('192.0.2.9', 24, 'eth0'), own('2001:db8::9', 64, 'eth1')];
+    await host.start()(objects, { addresses });
+    const before = host.configuration;
+    addresses.unshift(
+      own('192.0.2.5', 24, 'eth0'),
+      own('2001:db8::5', 64, 'eth1'),
+      own('10.0.0.1', 8, 'eth1'),
+    );
+    await host.start()(objects, { addresses });
+    assert.equal(host.configuration, before);
+  });
+
+  it('follow their pools while an edit waits for its turn', async () => {
+    const host = Object.assign(new Host(), { up: ['router'] });
+    const check = host.start({ members: { count: 2 }, heard: () => new Map(), send: quiet });
+    await check([pool(), bgpPeer({ bfd: {} })]);
+    const edited = [pool({ communities: ['1:2'] }), bgpPeer({ holdSeconds: 9 })];
+    await check(edited);
+    assert.match(host.configuration ?? '', /protocol bfd[^]*hold time 90;[^]*\(1, 2\)/);
+    host.nowMs = 15_000;
+    await check(edited);
+    assert.match(host.configuration ?? '', /hold time 9;/);
+  });
+
+  it('do not connect an address of the host to itself', async () => {
+    const state = await new Host().start()([bgpPeer({ address: '192.0.2.1' })]);
+    assert.match(state?.sessions[0]?.error ?? '', /is an address of this host/);
+  });
+
   it('name the method of a password only to a BIRD that knows the option', async () => {
     for (const version of [undefined, '2.0.12', '2.17.1', '3.0.2', '3.1.8']) {
       const host = Object.assign(new Host(), { version });
@@ -187,6 +234,17 @@ describe('the sessions of a director', () => {
     assert.deepEqual(await reasons(), ['BFDDown']);
     host.bfdState = 'Up';
     assert.deepEqual(await reasons(), []);
+  });
+
+  it('count once BFD is up, or once an earlier BFD session has expired at the router', async () => {
+    for (const change of [{ bfdState: 'Up' }, { nowMs: 3900 }]) {
+      const host = Object.assign(new Host(), { up: ['router'], bfdState: 'Down' });
+      const check = host.start();
+      const count = async () => (await check([pool(), bgpPeer({ bfd: {} })]))?.announced.length;
+      assert.equal(await count(), 0);
+      Object.assign(host, change);
+      assert.equal(await count(), 1);
+    }
   });
 
   it('report a BIRD that does not start', async () => {

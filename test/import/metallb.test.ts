@@ -277,7 +277,7 @@ data:
             address: '192.0.2.254',
             asn: 2,
             localASN: 1,
-            passwordSecretRef: { namespace: 'metallb-system', name: 'bgp-peer1' },
+            passwordSecretRef: { namespace: 'lvs-directors', name: 'bgp-peer1' },
             nodeSelector: { matchLabels: { a: 'b' } },
           },
         ],
@@ -323,6 +323,18 @@ data:
       losses(stderr).join('\n'),
       /^.*Secret net\/key.*\n.*"routerID".*\n.*"echoMode".*\n.*"vrf".*$/,
     );
+  });
+
+  it("leaves no Secret in MetalLB's namespace, and points out a peer on the same host", async () => {
+    const { documents, stderr } = await run(
+      peer('passwordSecret: { name: key }').replace('192.0.2.254', '127.0.0.1'),
+    );
+    assert.deepEqual(documents[0].spec.passwordSecretRef, { namespace: 'lvs-directors', name: 'key' });
+    assert.match(
+      losses(stderr).join('\n'),
+      /Copy the Secret metallb-system\/key to the namespace lvs-directors/,
+    );
+    assert.match(losses(stderr).join('\n'), /each director's own host/);
   });
 
   it('says that BFD makes an iBGP session single-hop', async () => {

@@ -145,6 +145,46 @@ suite('directors with BGPPeers', () => {
     assert.deepEqual(await session(), { drops, bfd: 'Up' });
   });
 
+  test('keep their sessions when the uplink gets lower addresses', async () => {
+    const [{ uplink }, second] = [network.directors[1], directors[1]];
+    const earlier = await router.session(uplink.ip6);
+    await second.host.ip(['addr add 192.0.2.0/24 dev eth0', 'addr add 2001:db8:c::/64 dev eth0 nodad']);
+    // A new community shows that BIRD has a configuration from after that.
+    const announce = { routed: { communities: ['64512:7'] } };
+    second.write('pool.yaml', objectText('AddressPool', 'lab', { ...clusterPool, announce }));
+    const hasCommunity = async (vip: string) =>
+      (await router.paths(vip)).some(({ community }) => community?.string === '64512:7');
+    await until(
+      'both sessions carry it',
+      async () => (await hasCommunity(vip4)) && hasCommunity(vip6),
+      rarely,
+    );
+    assert.deepEqual(await router.session(uplink.ip6), earlier);
+  });
+
+  test('announce to a routing daemon on their own host', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'bird-'));
+    const session =
+      'local as 64520; neighbor 127.0.0.1 as 64512; multihop; passive; ipv4 { import all; export none; };';
+    writeFileSync(
+      join(folder, 'conf'),
+      `router id 198.51.100.1; protocol device {} protocol bgp { ${session} }`,
+    );
+    first.host.spawn(['bird', '-f', '-c', join(folder, 'conf'), '-s', join(folder, 'control')]);
+    first.write(
+      'node.yaml',
+      objectText('BGPPeer', 'node', { address: '127.0.0.1', asn: 64520, localASN: 64512 }),
+    );
+    const show = ['birdc', '-s', join(folder, 'control'), `show route ${vip4}/32 all`];
+    const nextHop = `BGP.next_hop: ${network.director.uplink.ip4}\n`;
+    await until(
+      'it has the route',
+      async () => (await first.host.run(show)).stdout.includes(nextHop),
+      rarely,
+    );
+    first.remove('node.yaml');
+  });
+
   test('end BIRD with the last peer', async () => {
     first.remove('peers.yaml');
     await router.untilLed(vip4, network.directors.slice(1));

@@ -1,9 +1,13 @@
+import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LabDirector } from './director-process.ts';
 
-/** Starts BIRD beside a director of a cluster, with the command and the file of the chart's container. */
-export function startBirdContainer(director: LabDirector): void {
+/**
+ * Starts BIRD beside a director of a cluster, with the command and the file of the chart's container.
+ * @returns a function that ends it as a kubelet does
+ */
+export function startBirdContainer(director: LabDirector): () => Promise<unknown> {
   const template = readFileSync('charts/lvs-operator/templates/director.yaml', 'utf8');
   const settings = join(director.stateDirectory, '..', 'settings');
   const find = (pattern: RegExp): string =>
@@ -18,4 +22,8 @@ export function startBirdContainer(director: LabDirector): void {
   child.on('exit', (code) => {
     if (code !== null && code !== 0) throw new Error(`BIRD has exited: ${log}`);
   });
+  return () => {
+    child.kill();
+    return once(child, 'exit');
+  };
 }

@@ -13,4 +13,4 @@ scenario('Helm installs two directors and switches', (cluster) => installShop(cl
 scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
 scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
-scenario('BGP with ECMP survives a restart, a drain and a power cut', announceByBgp);
+scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);

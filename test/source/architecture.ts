@@ -28,7 +28,7 @@ const ranks: Readonly<Record<string, number>> = {
   plan: 3,
   restart: 3,
   ui: 3,
-  bgp: 3,
+  bgp: 4,
   failover: 4,
   import: 4,
   'weight-pools': 4,

@@ -16,6 +16,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   // test/long/helm-histories.test.ts and the lives of the chart cover these two.
   'pools and peers': [],
   'Argo CD': [],
+  'waits for BGP': [],
   'Failing clients': [],
   'Make your backups': [],
   'namespace of your context': [],

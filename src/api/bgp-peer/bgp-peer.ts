@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { ipFamily, isInCidr, parseCidr } from '../../base/index.ts';
+import { ipFamily, isInCidr, parseCidr, type IpAddress } from '../../base/index.ts';
 import { cidr, fields, integer, ipAddress, label, objectName, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { labelSelector, selectorCel, selectorPromise, selectorViolations } from '../schema/label-selector.ts';
@@ -72,6 +72,13 @@ export interface BgpPeerResource {
   readonly metadata: Metadata;
   readonly spec: BgpPeerSpec;
   readonly status?: Readonly<Record<string, unknown>>;
+}
+
+const loopback = ['127.0.0.0/8', '::1/128'].map(parseCidr);
+
+/** A peer with such an address is a routing daemon on the host of each director. */
+export function isLoopbackPeer(address: IpAddress): boolean {
+  return loopback.some((network) => isInCidr(address, network));
 }
 
 const unusable = ['0.0.0.0/32', '224.0.0.0/4', '255.255.255.255/32', '::/128', 'fe80::/10', 'ff00::/8'].map(

@@ -13,7 +13,14 @@ export interface ClusterFacts {
   readonly peers: readonly PeerFacts[];
   /** Where to reach each node, by its name. */
   readonly nodes: Readonly<
-    Record<string, { readonly addresses: readonly IpAddress[]; readonly path?: NodePathRecord }>
+    Record<
+      string,
+      {
+        readonly addresses: readonly IpAddress[];
+        readonly path?: NodePathRecord;
+        readonly isNetworkUnavailable?: boolean;
+      }
+    >
   >;
   readonly podCidrs: readonly Cidr[];
   readonly serviceCidrs: readonly Cidr[];
@@ -44,9 +51,16 @@ export function computeClusterFacts(input: ClusterFactsInput): ClusterFacts {
     nodes: Object.fromEntries(
       nodes
         .toSorted((a, b) => compareText(a.name, b.name))
-        .map(({ name, internalAddresses }) => {
+        .map(({ name, internalAddresses, isNetworkUnavailable }) => {
           const path = paths.get(name);
-          return [name, { addresses: internalAddresses, ...(path && { path }) }];
+          return [
+            name,
+            {
+              addresses: internalAddresses,
+              ...(path && { path }),
+              ...(isNetworkUnavailable && { isNetworkUnavailable }),
+            },
+          ];
         }),
     ),
     podCidrs: sortedNetworks(nodes.flatMap(({ podCidrs }) => podCidrs)),

@@ -13,6 +13,8 @@ export interface NodeRecord {
   readonly internalAddresses: readonly IpAddress[];
   readonly podCidrs: readonly Cidr[];
   readonly isReady: boolean;
+  /** Set while the network plug-in reports that the node has no pod network. */
+  readonly isNetworkUnavailable?: true;
   /** Whether the node is cordoned. */
   readonly isUnschedulable: boolean;
   /** Whether a user has drained the node, so that its real servers get no new connections. */
@@ -39,16 +41,19 @@ export function parseNode(object: KubeObject): NodeRecord {
     const { type, address } = fieldsOf(entry);
     return type === 'InternalIP' ? [textOf(address) ?? ''] : [];
   });
+  const has = (wanted: string): boolean =>
+    listOf(conditions).some((condition) => {
+      const { type, status: holds } = fieldsOf(condition);
+      return type === wanted && holds === 'True';
+    });
   return {
     name: metadata.name,
     uid: metadata.uid ?? '',
     addresses: readAddresses(listOf(addresses).map((entry) => textOf(fieldsOf(entry).address) ?? '')),
     internalAddresses: readAddresses(internal),
     podCidrs: readNetworks(podNetworks.length > 0 ? podNetworks : [textOf(podCIDR) ?? '']),
-    isReady: listOf(conditions).some((condition) => {
-      const { type, status: holds } = fieldsOf(condition);
-      return type === 'Ready' && holds === 'True';
-    }),
+    isReady: has('Ready'),
+    ...(has('NetworkUnavailable') && { isNetworkUnavailable: true }),
     isUnschedulable: unschedulable === true,
     isDraining: Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation),
     labels: textMapOf(metadata.labels),

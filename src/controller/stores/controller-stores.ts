@@ -5,6 +5,7 @@ import {
   apiServerSlices,
   backendTlsPolicyType,
   balancingPolicyType,
+  bgpPeerType,
   certificateReports,
   configMapType,
   directorPods,
@@ -171,6 +172,7 @@ export function watchControllerKinds(
       parse: parseApiServerSlice,
     }),
     balancingPolicies: watchKind({ ...basics(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
+    bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: parserOf('BGPPeer') }),
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
       ...optional(gatewayType),

@@ -38,15 +38,21 @@ export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<
   const readiness = (): readonly HealthCheck[] => [
     { name: 'first-pass', problem: isReady() ? undefined : 'the first full reconcile has not finished yet' },
     checkMaintenance(director()),
+    ...ifFailing('fitness', director()?.verdict?.unfit?.message),
   ];
   return openProcessEndpoint({
     ...options,
     guard,
     liveness: () => [checkPasses(options)],
-    readiness,
+    // A router that probes a service has a static route, and needs no session.
+    readiness: () => [...readiness(), ...ifFailing('bgp', director()?.verdict?.unrouted)],
     readinessOf: (object) => [...readiness(), checkRealServers(director(), object)],
     pages: [['/v1/counters', countersPage(nodeName, () => director()?.readCounters())]],
   });
+}
+
+function ifFailing(name: string, problem: string | undefined): readonly HealthCheck[] {
+  return problem === undefined ? [] : [{ name, problem }];
 }
 
 /** Fails `/readyz` during maintenance, so that a router that probes it sends new clients to other directors. */

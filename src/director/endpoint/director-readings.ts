@@ -1,4 +1,5 @@
 import type { Problem } from '../../base/index.ts';
+import type { Verdict } from '../fitness/verdict.ts';
 import type { HealthNumbers } from '../health/director-health.ts';
 import type { HostCounters, KernelFacts } from '../host/host-state.ts';
 import type { DirectorCondition } from '../status/director-status.ts';
@@ -16,6 +17,8 @@ export interface DirectorReadings {
   readonly hasReconciledFully: boolean;
   /** The current maintenance, or undefined if the director accepts new clients. */
   readonly maintenance: Maintenance | undefined;
+  /** Undefined before the first reconcile. */
+  readonly verdict: Verdict | undefined;
   snapshot(): DirectorSnapshot;
   /** Returns the current figures of probes, check states and the prober. */
   readHealth(): HealthNumbers;

@@ -40,6 +40,10 @@ export class HostTraffic {
     return this.#options.link.observeNeighbours();
   }
 
+  hasRoute(ip: IpAddress): boolean {
+    return this.#options.link.hasRoute(ip);
+  }
+
   listUnresolved(): readonly IpAddress[] {
     return this.#options.link.listUnresolved();
   }

@@ -291,6 +291,11 @@ export class Host implements HostWriter {
     if (!this.#nodePaths.keep(paths, this.#links)) this.#version++;
   }
 
+  keepBfdPorts(routers: readonly IpAddress[]): void {
+    const { link, configuration } = this.#options;
+    if (configuration.netfilter !== 'Off') link.keepBfdPorts(routers);
+  }
+
   writeSysctls(profile: SysctlProfile): readonly OperationOutcome[] {
     return this.#sysctls.write(profile);
   }

@@ -128,7 +128,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       onWeights: () => agent.wake(),
       onBasisChange: () => statusReporter.refresh(),
     });
-    const bgp = new BgpFollower(options, () => agent.wake());
+    const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake());
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
     const { evidence, follower } = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     const agent: DirectorAgent = new DirectorAgent({
@@ -138,7 +138,9 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       tableStore: openTableStore(options, backendOf(configuration)),
       health,
       weights,
-      // The election needs the state of BGP, and hooks need that of the election.
+      peers,
+      bgp,
+      // Hooks need the state of the election.
       followers: [bgp, failover, scripts && runHooks(scripts), follower].filter((one) => one !== undefined),
       statusReporter,
     });
@@ -158,6 +160,9 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       get maintenance() {
         return agent.maintenance;
       },
+      get verdict() {
+        return agent.verdict;
+      },
       snapshot: () => ({
         ...statusReporter.current,
         host: host.counters,
@@ -166,16 +171,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       }),
       readHealth: () => health.numbers(),
       readTraffic: () => traffic.read(),
-      readCounters: async () => {
-        reports.turn(listReportTargets(agent.desired));
-        const numbers = health.numbers();
-        return {
-          traffic: await traffic.read(),
-          reports: reports.reports,
-          syncGroup: host.failover?.syncGroup,
-          recordOf: (entry) => numbers.recordOf(entry),
-        };
-      },
+      readCounters: () => readCounters({ agent, host, health, traffic, reports }),
       start: async () => {
         stopFiltering = watchHost(options, host, agent);
         await agent.start();
@@ -210,6 +206,24 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     host.close();
     throw error;
   }
+}
+
+async function readCounters(parts: {
+  readonly agent: DirectorAgent;
+  readonly host: Host;
+  readonly health: DirectorHealth;
+  readonly traffic: TrafficReader;
+  readonly reports: ReportPoller;
+}): ReturnType<DirectorReadings['readCounters']> {
+  const { agent, host, health, traffic, reports } = parts;
+  reports.turn(listReportTargets(agent.desired));
+  const numbers = health.numbers();
+  return {
+    traffic: await traffic.read(),
+    reports: reports.reports,
+    syncGroup: host.failover?.syncGroup,
+    recordOf: (entry) => numbers.recordOf(entry),
+  };
 }
 
 /** Handles what cannot wait for the drift check. @returns a function that stops it */

@@ -52,6 +52,7 @@ export class DirectorAgent {
   #lastReconcileMs: number | undefined;
   #reconcileFailure: string | undefined;
   #hasReconciledFully = false;
+  #verdict: PlannedReconcile['verdict'] | undefined;
   /** The wall clock minus the monotonic clock at the last reconcile. */
   #clockOffsetMs: number | undefined;
 
@@ -93,6 +94,11 @@ export class DirectorAgent {
   /** Whether a reconcile of the complete desired state has succeeded. */
   get hasReconciledFully(): boolean {
     return this.#hasReconciledFully;
+  }
+
+  /** The verdict that the last reconcile has applied. */
+  get verdict(): PlannedReconcile['verdict'] | undefined {
+    return this.#verdict;
   }
 
   /** The current maintenance, if any. */
@@ -172,11 +178,11 @@ export class DirectorAgent {
     this.#record(planned);
     const written = await this.#writer.write(planned);
     if (written.result.failures.length === 0) this.#planner.noteApplied(planned);
-    const hasReadAll = this.#hasReconciledFully || planned.view.isComplete;
-    const reconciled = { ...planned, ...check, host: host.state, hasReadAll };
+    const reconciled = { ...planned, ...check, host: host.state };
     const report = notifyFollowers(followers, reconciled);
     this.#publisher.publish(reconciled, { ...written, ...report, ledger: this.#ledger.current });
-    this.#hasReconciledFully = hasReadAll;
+    this.#hasReconciledFully ||= planned.view.isComplete;
+    this.#verdict = planned.verdict;
     return planned.plan.isFollowedUp && written.result.applied.length > 0;
   }
 

@@ -16,11 +16,13 @@ import {
   standaloneLabels,
   type BgpState,
   type PasswordReader,
+  type TurnPeers,
 } from '../../bgp/index.ts';
 import { isOwnAddress } from '../../host-network/index.ts';
 import type { DesiredState } from '../../plan/index.ts';
 import { entryOf } from '../health/referenced-object.ts';
 import type { ReferenceStore } from '../health/reference-store.ts';
+import type { Host } from '../host/host.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { DesiredView } from '../source/desired-source.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
@@ -32,6 +34,8 @@ export interface BgpFollowerOptions {
   readonly nodeName?: string | undefined;
   /** Has the passwords of BGPPeers. */
   readonly secrets: ReferenceStore;
+  readonly host?: Pick<Host, 'keepBfdPorts'> | undefined;
+  readonly peers?: TurnPeers | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -53,6 +57,10 @@ export class BgpFollower implements Follower {
     this.#options = options;
     const bird = new BirdProcess(stateDirectory, clock, configuration.bird);
     this.#speaker = new BgpSpeaker({ ...options, bird, readPassword: readPasswordsFrom(secrets), onChange });
+  }
+
+  get state(): BgpState | undefined {
+    return this.#speaker.state;
   }
 
   follow({ view, declared, host }: Reconciled): FollowerReport {
@@ -86,12 +94,6 @@ export class BgpFollower implements Follower {
     const [own] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];
     return peers.find(({ ip }) => ip === own)?.labels ?? {};
   }
-}
-
-/** Whether this director should announce pools, and has no session at all. */
-export function isCutOff(bgp: BgpState | undefined): boolean {
-  const { sessions = [], unannounced = [] } = bgp ?? {};
-  return unannounced.length > 0 && !sessions.some(({ state }) => state === 'Established');
 }
 
 function listOwnAddresses(

@@ -19,7 +19,6 @@ import type { HostState } from '../host/host-state.ts';
 import { timerSlackMs } from '../host/maintenance-monitor.ts';
 import { isDrained } from '../state/maintenance.ts';
 import type { DirectorScripts } from '../scripts/director-scripts.ts';
-import { isCutOff } from './bgp-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
 export interface FailoverFollowerOptions {
@@ -63,10 +62,10 @@ export class FailoverFollower implements Follower {
     return this.#updatedMs + (isElecting ? electingUpdateMs : updateMs);
   }
 
-  follow(reconciled: Reconciled, { bgp }: FollowerReport): FollowerReport {
+  follow(reconciled: Reconciled): FollowerReport {
     const { view, desired, host, isDriftCheck } = reconciled;
     const nowMs = this.#options.clock.monotonicMs();
-    const fitness = this.#assess(reconciled, bgp);
+    const fitness = this.#assess(reconciled);
     const { links, addresses, packetRules } = host;
     const inputs = {
       ...fitness,
@@ -97,26 +96,21 @@ export class FailoverFollower implements Follower {
     };
   }
 
-  /** A director that others can replace gives up its VIPs while it is in maintenance or cut off from its servers. */
-  #assess(
-    reconciled: Reconciled,
-    bgp: FollowerReport['bgp'],
-  ): Omit<Ability, 'hasClients' | 'hasConnections' | 'hasLink'> {
-    const { view, declared, desired, host, maintenance, health, hasHealthyServers, hasReadAll } = reconciled;
+  #assess(reconciled: Reconciled): Omit<Ability, 'hasClients' | 'hasConnections' | 'hasLink'> {
+    const { view, declared, desired, host, maintenance, health, verdict, unrouted } = reconciled;
     const caches = this.#caches;
     const rules = {
       hasOwnObjects: view.cluster === undefined,
       deadLinkTo: caches.memo(followDeadLinks, host.addresses, { links: host.links }),
     };
-    // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
-    const isCurrent = hasReadAll || this.#failover.isOwner;
     return {
-      canServe: isCurrent && maintenance === undefined && health.memory.isolation === undefined,
-      // The director that never withdraws must be one whose routes reach a router.
-      hasHealthyServers: hasHealthyServers && !isCutOff(bgp),
+      canServe: verdict.canServe,
+      hasHealthyServers: verdict.mayKeepRouted,
       routedVips: caches.memo(routedAmong, desired.vips, {}),
       isDrained: maintenance !== undefined,
-      services: this.#failover.isInUse ? listServiceReach(declared, health.memory, rules, caches) : [],
+      services: this.#failover.isInUse
+        ? listServiceReach(declared, health.memory, rules, caches, unrouted)
+        : [],
       failingScripts: this.#options.scripts?.failing,
       weighingScripts: this.#options.scripts?.weighing,
     };

@@ -7,8 +7,6 @@ import type { PlannedReconcile } from './reconcile-planner.ts';
 export interface Reconciled extends PlannedReconcile {
   readonly host: HostState;
   readonly isDriftCheck: boolean;
-  /** Whether this process has had a complete view, in this reconcile or an earlier one. */
-  readonly hasReadAll: boolean;
 }
 
 /** What a follower adds to the status. Its states must keep their identity while they do not change. */

@@ -1,7 +1,6 @@
 import { Caches } from '../../base/index.ts';
 import {
   computeChanges,
-  findLostVips,
   formatEntry,
   hasRoutedVips,
   quiesceDirector,
@@ -12,6 +11,8 @@ import {
   type DrainRecord,
   type PeerFacts,
 } from '../../plan/index.ts';
+import { FitnessMonitor, type FitnessOptions } from '../fitness/fitness-monitor.ts';
+import type { Verdict } from '../fitness/verdict.ts';
 import { noHealth, type DirectorHealth, type HealthState } from '../health/director-health.ts';
 import { MaintenanceMonitor, tableForHealth } from '../host/maintenance-monitor.ts';
 import { UplinkMonitor } from '../host/uplink-monitor.ts';
@@ -47,7 +48,8 @@ class DrainCounts {
   }
 }
 
-export interface ReconcilePlannerOptions extends DeclaredStateOptions {
+export interface ReconcilePlannerOptions
+  extends DeclaredStateOptions, Pick<FitnessOptions, 'logger' | 'nodeName' | 'peers' | 'bgp'> {
   readonly source: Pick<DesiredSource, 'current' | 'ownDirector'>;
   /** Without it, every real server counts as up. */
   readonly health?: DirectorHealth | undefined;
@@ -72,8 +74,9 @@ export interface PlannedReconcile {
   /** The desired state of the kernel, with health checks and maintenance applied. */
   readonly desired: DesiredState;
   readonly health: HealthState;
-  /** Whether each routed VIP has a healthy real server, as far as this director can tell. */
-  readonly hasHealthyServers: boolean;
+  readonly verdict: Verdict;
+  /** The services without a route to any server. */
+  readonly unrouted: ReadonlyMap<string, true>;
   /** The current maintenance, if any. */
   readonly maintenance: Maintenance | undefined;
   readonly progress: MaintenanceProgress | undefined;
@@ -94,6 +97,7 @@ export class ReconcilePlanner {
   readonly #options: ReconcilePlannerOptions;
   readonly #caches: Caches;
   readonly #declared: DeclaredState;
+  readonly #fitness: FitnessMonitor;
   readonly #uplinks = new UplinkMonitor();
   readonly #drainCounts = new DrainCounts();
   readonly #maintenance: MaintenanceMonitor;
@@ -107,6 +111,7 @@ export class ReconcilePlanner {
     this.#options = options;
     this.#caches = options.caches ?? new Caches();
     this.#declared = new DeclaredState(options, this.#caches);
+    this.#fitness = new FitnessMonitor(options, this.#caches);
     this.#maintenance = new MaintenanceMonitor(options.host);
   }
 
@@ -143,12 +148,17 @@ export class ReconcilePlanner {
     const nowMs = clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
     const declared = await this.#declared.compute(view, ledger);
-    const { health, hasHealthyServers, ...evaluated } = this.#evaluate(
-      weights === undefined ? declared : await weights.apply(declared, this.#caches),
-      ledger,
-      maintenance,
-    );
-    const desired = this.#caches.keep(ReconcilePlanner, evaluated.desired);
+    const weighed = weights === undefined ? declared : await weights.apply(declared, this.#caches);
+    const { health, desired: effective } = this.#applyHealth(weighed, ledger, maintenance);
+    const isDrained = maintenance !== undefined;
+    const verdict = this.#fitness.judge({
+      view,
+      declared: weighed,
+      effective,
+      health: health.memory,
+      isDrained,
+    });
+    const desired = this.#caches.keep(ReconcilePlanner, this.#withdraw(effective, verdict, maintenance));
     const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
     // With thousands of servers the steps before and after this line take tens of milliseconds each.
@@ -169,7 +179,17 @@ export class ReconcilePlanner {
       this.#caches,
     );
     this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
-    return { view, declared, desired, health, hasHealthyServers, maintenance, progress, plan };
+    return {
+      view,
+      declared,
+      desired,
+      health,
+      verdict,
+      unrouted: this.#fitness.unrouted,
+      maintenance,
+      progress,
+      plan,
+    };
   }
 
   /** Must be called when the kernel has accepted a plan. Later differences from it count as drift. */
@@ -191,40 +211,35 @@ export class ReconcilePlanner {
     );
   }
 
-  /** Applies health checks and maintenance to the declared state. */
-  #evaluate(
+  #withdraw(
+    effective: DesiredState,
+    { withdrawn }: Verdict,
+    maintenance: Maintenance | undefined,
+  ): DesiredState {
+    const caches = this.#caches;
+    const served = withdrawUnservedVips(effective, caches);
+    const desired = withdrawRoutedVips(served, withdrawn === 'All' ? undefined : withdrawn, caches);
+    return maintenance === undefined || this.#isHandingOver(maintenance, served)
+      ? desired
+      : quiesceDirector(desired, caches);
+  }
+
+  #applyHealth(
     declared: DesiredState,
     ledger: Ledger,
     maintenance: Maintenance | undefined,
-  ): Pick<PlannedReconcile, 'desired' | 'health' | 'hasHealthyServers'> {
+  ): Pick<PlannedReconcile, 'desired' | 'health'> {
     const { health, clock, host } = this.#options;
-    const caches = this.#caches;
-    const quiesce = (checked: DesiredState): DesiredState => {
-      const desired = withdrawUnservedVips(checked, caches);
-      if (maintenance === undefined) return desired;
-      // Without another director, withdrawing the routed VIPs would break open connections.
-      const withdrawn =
-        host.failover?.isLastWithRouted === true ? desired : withdrawRoutedVips(desired, undefined, caches);
-      return this.#isHandingOver(maintenance, desired) ? withdrawn : quiesceDirector(withdrawn, caches);
-    };
-    if (health === undefined)
-      return { desired: quiesce(declared), health: noHealth, hasHealthyServers: true };
+    if (health === undefined) return { desired: declared, health: noHealth };
     const { table, links } = host.state;
     const isMaintained = maintenance !== undefined || ledger.maintenance !== undefined;
     const evaluated = health.evaluate(
       declared,
       isMaintained ? tableForHealth(table, declared, ledger) : table,
       this.#uplinks.areAllDown(links, this.#declared.uplinks),
-      caches,
+      this.#caches,
     );
     this.#healthWakeAtMs = evaluated.wakeInMs === undefined ? undefined : clock.wallMs() + evaluated.wakeInMs;
-    const lost = findLostVips(declared, evaluated.desired, caches);
-    const isIsolated = evaluated.health.memory.isolation !== undefined;
-    // The routed master never withdraws VIPs for bad health, because no other director may be healthier.
-    const served =
-      host.failover?.hasOtherRoutedMaster === true
-        ? withdrawRoutedVips(evaluated.desired, isIsolated ? undefined : lost, caches)
-        : evaluated.desired;
-    return { desired: quiesce(served), health: evaluated.health, hasHealthyServers: lost.size === 0 };
+    return evaluated;
   }
 }

@@ -55,6 +55,7 @@ export class ResultPublisher {
       desired,
       health,
       progress,
+      unfit: reconciled.verdict.unfit?.reason,
       version: host.version,
       table: host.table,
     };
@@ -82,7 +83,7 @@ export class ResultPublisher {
   }
 
   #describe(
-    { view, desired, health, progress }: Reconciled,
+    { view, desired, health, progress, verdict }: Reconciled,
     { problems = [], ...outcome }: Outcome,
   ): ReconcileResult {
     const { host, source } = this.#options;
@@ -116,6 +117,7 @@ export class ResultPublisher {
         ...problems,
       ],
       maintenance: progress,
+      unfit: verdict.unfit,
       locate: (object, path) => source.locate(object, path),
     };
   }

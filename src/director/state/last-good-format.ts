@@ -22,7 +22,7 @@ export interface StoredLastGood {
   readonly cluster?: StoredFacts | undefined;
 }
 
-const { anything, ip, list, map, object, optional, text, textThat } = stored;
+const { anything, flag, ip, list, map, object, optional, text, textThat } = stored;
 const network = textThat('a network', isNetwork);
 
 export const lastGoodFormat: StoredFormat<StoredLastGood> = {
@@ -42,6 +42,7 @@ export const lastGoodFormat: StoredFormat<StoredLastGood> = {
             object<NonNullable<ClusterFacts['nodes']>[string]>({
               addresses: list(ip),
               path: optional(object({ addresses: list(ip), hardwareAddress: text })),
+              isNetworkUnavailable: optional(flag),
             }),
           ),
         ),

@@ -86,6 +86,8 @@ function describeReady(pass: ReconcileResult, answersForObjects: boolean): Condi
     );
   const cut = findCutAddresses(pass);
   if (cut.size > 0) return no(noLink, describeCutAddresses(cut));
+  // Isolation has a condition of its own.
+  if (pass.unfit?.reason === 'NetworkUnavailable') return no(pass.unfit.reason, pass.unfit.message);
   if (failover?.problem !== undefined && !failover.isOwner)
     return no('NoElection', formatErrorForPeople(failover.problem));
   const hasRejected =

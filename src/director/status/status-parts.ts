@@ -1,5 +1,5 @@
 import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '../../api/index.ts';
-import { formatErrorForPeople, formatTime, summing, type LvsError } from '../../base/index.ts';
+import { formatErrorForPeople, formatTime, summing, type LvsError, type Problem } from '../../base/index.ts';
 import type { BgpState } from '../../bgp/index.ts';
 import {
   describeHealth,
@@ -26,6 +26,8 @@ import { listCap, type Attributed, type DrainStatus, type FailingStatus } from '
 
 /** The result of a reconcile, from which statuses and metrics are derived. */
 export interface ReconcileResult {
+  /** Why the director leaves its clients to the others. */
+  readonly unfit?: Problem | undefined;
   readonly view: DesiredView;
   /** The object versions that are fully programmed in the kernel; see `ProgrammedVersions`. */
   readonly programmed: ObservedVersions;

@@ -55,7 +55,7 @@ const NFT_NAT_DNAT = 1;
 const RTN_LOCAL = 2;
 const IFNAMSIZ = 16;
 /** `keyType` lets nft print the set. `offset` is that of the destination address in the IP header. */
-const families = {
+export const families = {
   IPv4: { protocol: 2, keyType: 7, offset: 16, length: 4 },
   IPv6: { protocol: 10, keyType: 8, offset: 24, length: 16 },
 } as const;
@@ -201,7 +201,7 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly 
 }
 
 /** The first attribute of every message is the table. */
-function request(
+export function request(
   family: IpFamily,
   name: keyof typeof messages,
   rest: Readonly<Record<number, Value>> = {},
@@ -235,19 +235,19 @@ function writeAttributes(writer: MessageWriter, attributes: readonly Attribute[]
 }
 
 /** Attributes of the types 1, 2, 3 and so on. */
-function numbered(...values: readonly Value[]): readonly Attribute[] {
+export function numbered(...values: readonly Value[]): readonly Attribute[] {
   return values.map((value, index) => [index + 1, value]);
 }
 
-function expression(name: string, ...values: readonly Value[]): Attribute {
+export function expression(name: string, ...values: readonly Value[]): Attribute {
   return [1, numbered(name, numbered(...values))];
 }
 
-function data(bytes: Uint8Array): readonly Attribute[] {
+export function data(bytes: Uint8Array): readonly Attribute[] {
   return numbered(bytes);
 }
 
-function compare(operator: number, bytes: Uint8Array): Attribute {
+export function compare(operator: number, bytes: Uint8Array): Attribute {
   return expression('cmp', NFT_REG_1, operator, data(bytes));
 }
 

@@ -19,6 +19,7 @@ import {
   NUD_INCOMPLETE,
   NUD_NOARP,
   NUD_PROBE,
+  RTA_DST,
   RTA_GATEWAY,
   RTA_MULTIPATH,
   RTA_OIF,
@@ -102,6 +103,20 @@ export const listRoutesRequest: RouteRequest = {
   type: RTM_GETROUTE,
   encode: (writer) => writer.zeros(RTMSG_LENGTH),
 };
+
+/** Asks which route a packet of this host would take, as `ip route get` does. */
+export function findRouteRequest(ip: IpAddress): RouteRequest {
+  const bytes = ipToBytes(ip);
+  return {
+    ...listRoutesRequest,
+    subject: `the route to ${ip}`,
+    encode: (writer) => {
+      writer.raw(Uint8Array.of(ipFamily(ip) === 'IPv4' ? AF_INET : AF_INET6, 8 * bytes.length, 0, 0));
+      writer.zeros(RTMSG_LENGTH - 4);
+      writer.attributeBytes(RTA_DST, bytes);
+    },
+  };
+}
 
 /** @returns undefined for a neighbour that has not replied */
 export function decodeNeighbour(message: MessageReader): Neighbour | undefined {

@@ -1,5 +1,5 @@
 import { release } from 'node:os';
-import { ipBits, type IpAddress, type IpFamily, type LvsError } from '../../base/index.ts';
+import { ipBits, isLvsError, type IpAddress, type IpFamily, type LvsError } from '../../base/index.ts';
 import {
   NETLINK_ROUTE,
   NetlinkConnection,
@@ -28,6 +28,7 @@ import {
   decodeRoute,
   decodeUnresolved,
   deleteNeighbourRequest,
+  findRouteRequest,
   listNeighboursRequest,
   listRoutesRequest,
   probeNeighbourRequest,
@@ -306,6 +307,19 @@ export class RouteClient {
         devices: links.filter(({ index }) => linkIndexes.includes(index)).map(({ name }) => name),
       })),
     };
+  }
+
+  hasRoute(ip: IpAddress): boolean {
+    try {
+      this.#connection.request(findRouteRequest(ip));
+      return true;
+    } catch (error) {
+      if (!isLvsError(error)) throw error;
+      // These mean no route, and one of the types unreachable, prohibit and blackhole.
+      return [errno.ENETUNREACH, errno.EHOSTUNREACH, errno.EACCES, errno.EINVAL].every(
+        (code) => code !== error.errno,
+      );
+    }
   }
 
   listNodePaths(): NodePaths | undefined {

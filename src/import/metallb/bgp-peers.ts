@@ -1,5 +1,6 @@
 /** Converts MetalLB's peers, with their BFD profiles, into BGPPeers. */
-import { apiVersion } from '../../api/index.ts';
+import { apiVersion, isLoopbackPeer } from '../../api/index.ts';
+import { tryParseIpAddress } from '../../base/index.ts';
 import type { ImportedObject, ImportResult } from '../importer.ts';
 import { changed, dropped, quote, type Note } from '../notes.ts';
 import { BgpFields } from './bgp-fields.ts';
@@ -8,6 +9,8 @@ import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
 
 /** The namespace of MetalLB's manifests, for objects that name none. */
 const usualNamespace = 'metallb-system';
+/** The chart's default. MetalLB's own namespace is deleted with it. */
+const directorNamespace = 'lvs-directors';
 
 const peerAdvice = {
   routerID: 'Each director uses its own IPv4 address.',
@@ -56,6 +59,12 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
       'With BFD, this iBGP router must be in a subnet of the directors. Otherwise, set multihop.';
     notes.push(changed(fields.get('bfdProfile').at, message));
   }
+  const address = typeof spec.address === 'string' ? tryParseIpAddress(spec.address) : undefined;
+  if (address !== undefined && isLoopbackPeer(address)) {
+    const message =
+      "This peer runs on each director's own host. It must accept the host's address as the next hop.";
+    notes.push(changed(fields.get('peerAddress').at, message));
+  }
   // MetalLB ignores disableMP.
   notes.push(...fields.noteRest(peerAdvice, { disableMP: true }));
   return { manifest: { apiVersion, kind: 'BGPPeer', metadata: { name }, spec }, at, notes };
@@ -67,10 +76,16 @@ function convertPassword(peer: NamedSpec, fields: BgpFields, notes: Note[]): obj
   const isInSecret = secret.get('name').isSet;
   if (!isInSecret && !password.isSet) return undefined;
   const written = secret.get('namespace');
-  const namespace = written.isSet ? written.text() : (peer.namespace ?? usualNamespace);
+  const ofMetal = peer.namespace ?? usualNamespace;
+  const origin = written.isSet ? written.text() : ofMetal;
+  const namespace = [ofMetal, usualNamespace].includes(origin) ? directorNamespace : origin;
   const name = isInSecret ? secret.get('name').text() : `bgp-${peer.name}`;
+  const ofSecret =
+    namespace === origin
+      ? `Keep the Secret ${origin}/${name}`
+      : `Copy the Secret ${origin}/${name} to the namespace ${namespace}`;
   const step = isInSecret
-    ? `Keep the Secret ${namespace}/${name}`
+    ? ofSecret
     : `The password is not copied. Put it into the key "password" of a Secret ${namespace}/${name}`;
   notes.push(
     changed((isInSecret ? secret : password).at, `${step}, and let directors read it (docs/guides/bgp.md).`),

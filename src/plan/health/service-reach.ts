@@ -1,4 +1,4 @@
-import { Caches, keepIfEqual, type IpAddress } from '../../base/index.ts';
+import { Caches, emptyMap, keepIfEqual, type IpAddress } from '../../base/index.ts';
 import { longestTurnMs } from '../../health/pure.ts';
 import { entranceOf, vipsByMark, type Entrance } from '../addresses/mark-allocation.ts';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
@@ -29,15 +29,17 @@ type OwnReach = Omit<Reach, 'name' | 'vips'> & { readonly entrance: Entrance };
 /**
  * Tells for each virtual service whether this director has a working real server, for the election.
  * @param declared the desired state as the objects describe it
+ * @param unrouted the services without a route to any server
  */
 export function listServiceReach(
   declared: DesiredState,
   health: HealthMemory,
   rules: ReachRules,
   caches = new Caches(),
+  unrouted: ReadonlyMap<string, true> = emptyMap,
 ): readonly Reach[] {
   const services = caches.join(reachOf, [declared.services, health.services], rules);
-  return caches.memo(withVips, services, { marks: declared.allocations.marks });
+  return caches.memo(withVips, services, { marks: declared.allocations.marks, unrouted });
 }
 
 function reachOf(
@@ -63,13 +65,51 @@ function reachOf(
 
 function withVips(
   services: ReadonlyMap<string, OwnReach>,
-  { marks }: Pick<Allocations, 'marks'>,
+  { marks, unrouted }: Pick<Allocations, 'marks'> & { readonly unrouted: ReadonlyMap<string, true> },
 ): readonly Reach[] {
   const vipsOfMark = vipsByMark(marks);
   const list: Reach[] = [];
   services.forEach(({ entrance, isLost, hasFallback, intervalMs, detectionMs }, name) => {
     const vips = typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance];
-    list.push({ name, vips, isLost, hasFallback, intervalMs, detectionMs });
+    list.push({ name, vips, isLost: isLost || unrouted.has(name), hasFallback, intervalMs, detectionMs });
   });
   return list;
+}
+
+/** Returns the longest interval of the health checks behind each VIP that has any. */
+export function listCheckIntervals({ services, allocations }: DesiredState): ReadonlyMap<IpAddress, number> {
+  const vipsOfMark = vipsByMark(allocations.marks);
+  const intervals = new Map<IpAddress, number>();
+  for (const service of services.values()) {
+    const [check, entrance] = [checkOf(service), entranceOf(service)];
+    if (check === undefined) continue;
+    for (const vip of typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance])
+      intervals.set(vip, Math.max(intervals.get(vip) ?? 0, longestTurnMs(check.probe)));
+  }
+  return intervals;
+}
+
+/**
+ * Returns the services that the director's isolation puts in doubt. If only one of several namespaces has health
+ * checks, its failures say nothing about the others.
+ */
+export function listIsolatedServices(
+  health: HealthMemory,
+  { services }: Pick<DesiredState, 'services'>,
+): 'All' | ReadonlyMap<string, true> {
+  if (health.isolation !== 'MostServersFail') return health.isolation === undefined ? emptyMap : 'All';
+  const witnesses = [...health.services].filter(
+    ([, { base, servers }]) =>
+      base.policy.hasBypass !== true &&
+      [...servers.values()].some(({ isUp, checkState }) => isUp && checkState !== undefined),
+  );
+  const namespaces = new Set(witnesses.map(([, { base }]) => base.owner.namespace));
+  const isGeneral =
+    namespaces.size > 1 || [...services.values()].every(({ owner }) => namespaces.has(owner.namespace));
+  return isGeneral ? 'All' : new Map(witnesses.map(([key]) => [key, true]));
+}
+
+function checkOf({ realServers }: DesiredVirtualService) {
+  for (const { check } of realServers.values()) if (check !== undefined) return check;
+  return undefined;
 }

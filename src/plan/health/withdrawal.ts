@@ -1,5 +1,5 @@
 import type { AddressPoolResource } from '../../api/index.ts';
-import { Caches, type IpAddress } from '../../base/index.ts';
+import { Caches, emptyMap, type IpAddress } from '../../base/index.ts';
 import { routedVipDevice, withdrawnVipDevice, type VipBinding } from '../../host-network/pure.ts';
 import { ipSet } from '../addresses/ip-set.ts';
 import { entranceOf, leadsTo, type Entrance } from '../addresses/mark-allocation.ts';
@@ -57,14 +57,17 @@ export function listRoutedVips({ vips }: Pick<DesiredState, 'vips'>): readonly I
  * Returns the routed VIPs for which all real servers fail on this director. Another director may still reach them.
  * @param declared the desired state as the objects describe it
  * @param effective the desired state after health checks
+ * @param unreached the services whose servers are out of reach although they count as up
  */
 export function findLostVips(
   declared: DesiredState,
   effective: DesiredState,
   caches = new Caches(),
+  unreached: ReadonlyMap<string, true> = emptyMap,
 ): ReadonlySet<IpAddress> {
   if (!hasRoutedVips(declared)) return new Set();
-  const expected = caches.join(ifExpected, [declared.services, effective.services]);
+  const checked = caches.join(ifExpected, [declared.services, effective.services]);
+  const expected = caches.join(emptyIfUnreached, [checked, unreached]);
   const [down, up] = [caches.tally(entranceIfDown, expected), caches.tally(entranceIfUp, expected)];
   return caches.memo(listLost, down, { up, vips: declared.vips, marks: declared.allocations.marks });
 }
@@ -73,6 +76,13 @@ function ifExpected(declared?: DesiredVirtualService, effective?: DesiredVirtual
   return declared !== undefined && declared.isForProbes !== true && takesClients(declared)
     ? effective
     : undefined;
+}
+
+function emptyIfUnreached(
+  service?: DesiredVirtualService,
+  isUnreached?: true,
+): DesiredVirtualService | undefined {
+  return service && isUnreached ? { ...service, realServers: emptyMap } : service;
 }
 
 const entranceIfUp = (service: DesiredVirtualService) => (takesClients(service) ? [entranceOf(service)] : []);

@@ -65,6 +65,7 @@ function start(
   const agent = new DirectorAgent({
     source,
     host,
+    bgp,
     followers: [
       { follow: () => ({ bgp: bgp.state }) },
       new FailoverFollower(failover, { host, scripts, clock, logger }),

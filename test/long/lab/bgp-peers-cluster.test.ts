@@ -7,10 +7,13 @@ import { bgpPeerType, directorType, nodeType, secretType } from '../../../src/cl
 import { FrrRouter, patientBfd, rarely, routerAsn } from '../../kernel/bgp-peer-rig.ts';
 import { configFlags, sleep } from '../../kernel/director-eyes.ts';
 import { clusterPool } from '../../kernel/director-objects.ts';
+import { askEndpoint } from '../../lab/ask-endpoint.ts';
 import { startBirdContainer } from '../../lab/bird-container.ts';
 import { LabCluster } from '../../lab/cluster.ts';
 import { LabDirector } from '../../lab/director-process.ts';
+import { LabKeepalived } from '../../lab/keepalived-container.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../../lab/network.ts';
+import { LabSockets } from '../../lab/sockets.ts';
 import { holdConnections, startRequests, startServers } from '../../lab/traffic.ts';
 import { until } from '../../support/until.ts';
 
@@ -25,6 +28,7 @@ let router: FrrRouter;
 let first: LabDirector;
 let hosts: readonly [DirectorHost, DirectorHost];
 let vip = '';
+let pods: readonly { director: LabDirector; keepalived: LabKeepalived; endBird: () => Promise<unknown> }[];
 
 const createPeer = (name: string, spec: object) =>
   cluster.objects.create(bgpPeerType, name, {
@@ -71,7 +75,12 @@ before(async () => {
     directors.push(LabDirector.ofCluster(host, { nodeName, kubeconfig: cluster.kubeconfig }, flags));
   }
   first = directors[0] ?? assert.fail();
-  for (const director of directors) startBirdContainer(director);
+  pods = directors.map((director) => ({
+    director,
+    keepalived: new LabKeepalived(director),
+    endBird: startBirdContainer(director),
+  }));
+  for (const { keepalived } of pods) keepalived.start();
   await Promise.all(directors.map((director) => director.start()));
   const neighbour = ['remote-as 64512', 'bfd', 'password secret'];
   router = await FrrRouter.start(network, {
@@ -85,6 +94,7 @@ before(async () => {
   });
 });
 after(async () => {
+  await Promise.all(pods.map(({ keepalived }) => keepalived.stop()));
   await cluster.close();
   await network.remove();
 });
@@ -114,6 +124,59 @@ async function cutPower(): Promise<number> {
   return Math.round((changedMs ?? Number.NaN) - cutMs);
 }
 
+async function isReady(host: DirectorHost): Promise<boolean> {
+  const sockets = new LabSockets();
+  const question = { path: '/readyz', address: host.uplink.ip4 };
+  return (await askEndpoint(sockets, host, question).finally(() => sockets.close())).status === 200;
+}
+
+const untilReady = (expected: readonly boolean[]) =>
+  until(
+    `readiness is ${expected.join()}`,
+    async () => (await Promise.all(hosts.map(isReady))).join() === expected.join(),
+    rarely,
+  );
+
+/** FRR ends a new session once more when the BFD session of the previous one expires. */
+const outlastBfd = () => sleep(7 * patientBfd.transmitMilliseconds);
+
+const countDrops = () =>
+  Promise.all(hosts.map(async ({ uplink }) => (await router.session(uplink.ip4)).drops));
+
+/** @returns the smallest number of paths that the router has had meanwhile */
+async function fewestPathsDuring(happening: () => Promise<unknown>): Promise<number> {
+  const done = happening().then(() => true);
+  let fewest = Infinity;
+  do fewest = Math.min(fewest, (await router.paths(vip)).length);
+  while (!(await Promise.race([done, sleep(250)])));
+  return fewest;
+}
+
+/** Makes the router refuse new sessions of a director, or accept them again. */
+const refuse = ({ uplink }: DirectorHost, verb: '-A' | '-D') =>
+  network.client.check(
+    `iptables-legacy -w ${verb} INPUT -s ${uplink.ip4} -p tcp --syn --dport 179 -j REJECT`.split(' '),
+  );
+
+async function replacePod(index: number): Promise<void> {
+  const pod = pods[index];
+  await Promise.all([pod.director.stop(), pod.keepalived.stop(), pod.endBird()]);
+  pod.keepalived.start();
+  pod.endBird = startBirdContainer(pod.director);
+  await pod.director.start();
+}
+
+const faults = {
+  'has no pod network': (index: number, isOn: boolean) => {
+    const conditions = [{ type: 'NetworkUnavailable', status: isOn ? 'True' : 'False' }];
+    return cluster.objects.patch(nodeType, `n${index + 1}`, { status: { conditions } }, 'status');
+  },
+  'has no route to the servers': (index: number, isOn: boolean) =>
+    hosts[index].ip(
+      network.realServers.map(({ rip4 }) => `route ${isOn ? 'add' : 'del'} unreachable ${rip4}`),
+    ),
+};
+
 suite('directors of a cluster with BGPPeers', () => {
   test('say why they announce nothing, until the Secret exists', async () => {
     await createPeer('router', { passwordSecretRef: { namespace: 'default', name: 'bgp' } });
@@ -139,6 +202,7 @@ suite('directors of a cluster with BGPPeers', () => {
   });
 
   test('add a multihop session from another address on the selected node, and keep the others', async () => {
+    await outlastBfd();
     const { drops } = await router.session(hosts[0].uplink.ip4);
     const nodeSelector = { matchLabels: { rack: 'n1' } };
     await createPeer('far', { address: farRouter, multihop: 2, sourceAddress: secondSource, nodeSelector });
@@ -148,6 +212,10 @@ suite('directors of a cluster with BGPPeers', () => {
     assert.doesNotMatch(first.log, /BFDDown/);
     assert.equal((await statusOf('n2')).bgp?.sessions.length, 1);
     assert.match((await statusOf('n2')).bgpEstablished ?? '', /^[01]\/1$/);
+    const passwordSecretRef = { namespace: 'default', name: 'missing' };
+    await cluster.objects.patch(bgpPeerType, 'far', { spec: { passwordSecretRef } });
+    await first.waitForLog(/The session continues without a password/);
+    assert.equal(await fewestPathsDuring(() => sleep(10_000)), 3);
     await cluster.objects.remove(bgpPeerType, 'far');
     await router.untilLearnt(
       vip,
@@ -191,18 +259,91 @@ suite('directors of a cluster with BGPPeers', () => {
     await router.untilLed(vip, hosts);
   });
 
+  for (const [what, cause] of Object.entries(faults))
+    test(`withdraw from one that ${what}, unless the other is no better`, async () => {
+      const staysReady = what.includes('servers');
+      for (const index of [0, 1]) {
+        const fewest = await fewestPathsDuring(async () => {
+          await cause(index, true);
+          await router.untilLed(vip, [hosts[1 - index]]);
+          await untilReady(hosts.map((_, at) => at !== index || staysReady));
+          await cause(index, false);
+          await router.untilLed(vip, hosts);
+        });
+        assert.equal(fewest, 1);
+      }
+      const fewest = await fewestPathsDuring(async () => {
+        for (const isOn of [true, false]) {
+          await Promise.all([cause(0, isOn), cause(1, isOn)]);
+          await sleep(15_000);
+          assert.deepEqual(await Promise.all(hosts.map(isReady)), [true, true]);
+        }
+      });
+      assert.equal(fewest, 2);
+    });
+
+  test('make a rollout wait for a router that is slow to accept them again', async () => {
+    const fewest = await fewestPathsDuring(async () => {
+      for (const [index, host] of hosts.entries()) {
+        await refuse(host, '-A');
+        const accepted = sleep(30_000).then(() => refuse(host, '-D'));
+        await replacePod(index);
+        await until('the pod is ready', () => isReady(host), rarely);
+        // This is the chart's minReadySeconds.
+        await sleep(5000);
+        assert.equal((await router.paths(vip)).length, 2);
+        await accepted;
+      }
+    });
+    assert.equal(fewest, 1);
+  });
+
+  test('are ready while the router refuses both', async () => {
+    for (const host of hosts) await refuse(host, '-A');
+    await replacePod(0);
+    await untilReady([false, true]);
+    await replacePod(1);
+    await untilReady([true, true]);
+    assert.deepEqual(await router.paths(vip), []);
+    for (const host of hosts) await refuse(host, '-D');
+    await router.untilLed(vip, hosts);
+  });
+
+  test('apply an edit in turn, and stop a wrong one at the first director', async () => {
+    await untilReady([true, true]);
+    await outlastBfd();
+    const earlier = await countDrops();
+    await hosts[1].ip(['addr add 192.0.2.0/24 dev eth0']);
+    const fewest = await fewestPathsDuring(async () => {
+      await cluster.objects.patch(bgpPeerType, 'router', { spec: { localASN: 64_999 } });
+      await until('the second one waits', () => pods[1].director.log.includes('BGPEditWaiting'), rarely);
+      assert.deepEqual(await countDrops(), [earlier[0] + 1, earlier[1]]);
+      await cluster.objects.patch(bgpPeerType, 'router', { spec: { localASN: 64512, holdSeconds: 60 } });
+      await until('it has had its turn', async () => (await countDrops())[1] > earlier[1], rarely);
+      await router.untilLed(vip, hosts);
+    });
+    assert.equal(fewest, 1);
+  });
+
   test('are avoided within a second of a power cut, but only with BFD', async (t) => {
     const restore = async (): Promise<void> => {
       await network.wires.ip([`link set ${hosts[1].name}-eth0 master clients`]);
       await router.untilLed(vip, hosts);
     };
+    await outlastBfd();
     const defaults = { receiveMilliseconds: null, transmitMilliseconds: null };
-    await cluster.objects.patch(bgpPeerType, 'router', { spec: { bfd: defaults } });
-    await until(
-      'BFD has its default timers',
-      async () => (await router.bfdInterval(hosts[1].uplink.ip4)) === 300,
-      rarely,
-    );
+    const fewest = await fewestPathsDuring(async () => {
+      await cluster.objects.patch(bgpPeerType, 'router', { spec: { bfd: defaults } });
+      await until(
+        'BFD has its default timers',
+        async () =>
+          (await Promise.all(hosts.map(({ uplink }) => router.bfdInterval(uplink.ip4)))).join() === '300,300',
+        rarely,
+      );
+      await sleep(10_000);
+      await router.untilLed(vip, hosts);
+    });
+    assert.notEqual(fewest, 0);
     let withBfd = Number.NaN;
     const [broken] = await lossesDuring(async () => void (withBfd = await cutPower()));
     await restore();

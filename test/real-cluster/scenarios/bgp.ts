@@ -81,10 +81,42 @@ export async function announceByBgp(cluster: Cluster, test: TestContext): Promis
   await assertSurvived([traffic], 0);
   assert.equal(await drops(), before, 'neither the restart nor the drain ends the session');
 
+  await rollOut(cluster, test, router);
   await cutPower(cluster, test, router, [first, second]);
   await upgradeChart(cluster, patientMs);
   await second.powerOn();
   await untilBothServe(cluster, router);
+}
+
+/** Replaces both pods under traffic. The router refuses the first new one, and the rollout has to wait for it. */
+async function rollOut(cluster: Cluster, test: TestContext, router: Router): Promise<void> {
+  const untilPeerHas = (count: string) =>
+    cluster.run(`kubectl wait lvspeer/router --for=jsonpath={.status.established}=${count} ${timeoutFlag}`);
+  const findPods = () => Promise.all(cluster.nodes.map((node) => findDirectorPod(cluster, node)));
+  await untilPeerHas('2/2');
+  const old = (await findPods()).map((pod) => pod?.name);
+  const traffic = startTrafficTo(cluster, test, { url, connections: 12 });
+  await traffic.flows();
+  const refusal = `OUTPUT -d ${clientAddress} -p tcp --syn --dport 179 -j REJECT`;
+  for (const node of cluster.nodes) await node.run(`iptables-legacy -w -I ${refusal}`);
+  await cluster.run(`kubectl rollout restart ${directorSet}`);
+  await untilPasses('a new pod lacks only its session', async () => {
+    const index = (await findPods()).findIndex((pod) => !old.includes(pod?.name));
+    const page = await cluster.run(`curl -sk -m 5 https://${cluster.nodes[index].address}:9441/readyz`);
+    return page.includes('no established session') && page.includes('[+]first-pass');
+  });
+  await untilPeerHas('1/2');
+  await traffic.flows(100);
+  const pods = await findPods();
+  assert.deepEqual(
+    pods.map((pod) => `${old.includes(pod?.name) ? 'old' : 'new'} ${pod?.isReady}`).toSorted(),
+    ['new false', 'old true'],
+  );
+  for (const node of cluster.nodes) await node.run(`iptables-legacy -w -D ${refusal}`);
+  await cluster.waitForRollout(directorSet);
+  await router.untilLed(vip, cluster.nodes);
+  await untilPeerHas('2/2');
+  await assertSurvived([traffic], 0);
 }
 
 /** Each director schedules new connections, and all pods see the client's address. */

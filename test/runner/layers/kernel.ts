@@ -145,7 +145,7 @@ function partsOf(names: readonly string[]): Part[] {
 async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.some((file) => /\/switch-(http|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
     await provideImagePrograms(progress);
-  if (files.includes('test/long/lab/debian-package.test.ts')) {
+  if (files.some((file) => /lab\/(debian-package|bgp-peers-shutdown)\.test/.test(file))) {
     provideSystemdRoot(progress);
     await buildPackages(progress);
   }
@@ -213,7 +213,7 @@ export const haproxy: Layer = {
   },
 };
 
-const slowInQemu = 'test/distribution/{kube-proxy,native-firewalls}.test.ts';
+const slowInQemu = 'test/distribution/{bgp-peers-bfd,kube-proxy,native-firewalls}.test.ts';
 
 /** What is too long for CI. */
 export const long: Layer = {

@@ -43,7 +43,7 @@ class EchoAttempt implements Attempt {
     const error = this.#environment.echoSockets.send(this.#target.ip, this.#echo);
     if (error === 0) return;
     const isNoRoute = error === errno.ENETUNREACH || error === errno.ENETDOWN;
-    const isUnreachable = error === hostUnreachable;
+    const isUnreachable = error === errno.EHOSTUNREACH;
     this.#finish(
       isNoRoute ? failed('NoRoute') : isUnreachable ? failed('HostUnreachable') : outcomeOfErrno(error),
     );
@@ -60,6 +60,3 @@ class EchoAttempt implements Attempt {
     for (const cancel of this.#cancels) cancel();
   }
 }
-
-/** EHOSTUNREACH, which `errno` lacks, since no netlink request returns it. */
-const hostUnreachable = 113;

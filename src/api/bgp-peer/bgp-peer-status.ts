@@ -1,0 +1,20 @@
+import { lenientFields, text } from '../schema/fields.ts';
+import { commonStatus, readStatus, type StatusOf } from '../schema/status-fields.ts';
+import type { BgpPeerResource } from './bgp-peer.ts';
+
+/** With `Ready` or `observedGeneration`, kstatus would wait forever for a spare router, or after a rollback. */
+export const bgpPeerStatusSchema = lenientFields({
+  conditions: commonStatus({
+    Established: 'every director that the peer selects has an established session',
+  }).conditions,
+  established: text('two numbers, such as 1/2', /^\d+\/\d+$/, 16)
+    .optional()
+    .describe('Directors with an established session, out of all that the peer selects.'),
+});
+
+export type BgpPeerStatus = StatusOf<typeof bgpPeerStatusSchema>;
+
+/** Reads the status and omits malformed or missing fields. Never throws. */
+export function readBgpPeerStatus({ status }: Pick<BgpPeerResource, 'status'>): BgpPeerStatus {
+  return readStatus(bgpPeerStatusSchema, status);
+}

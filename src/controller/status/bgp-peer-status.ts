@@ -1,0 +1,84 @@
+import {
+  matchesLabels,
+  readBgpPeerStatus,
+  type BgpPeerResource,
+  type BgpPeerStatus,
+  type DirectorResource,
+  type UndatedCondition,
+} from '../../api/index.ts';
+import { compareText, formatCount, formatTime, isEqualJson, type Clock } from '../../base/index.ts';
+import { bgpPeerType, isDirectorNode, type NodeRecord } from '../../cluster/index.ts';
+import { isKubeError, type KubeClient, type WorkResult } from '../../kube/index.ts';
+import { mergeConditions } from '../conditions.ts';
+import { statusOfDirector } from '../directors/live-directors.ts';
+import type { TrackedKinds } from '../stores/tracked-kinds.ts';
+
+export interface BgpPeerStatusOptions {
+  /** A fenced client: writes fail when this process does not lead. */
+  readonly client: KubeClient;
+  readonly fieldManager: string;
+  readonly clock: Clock;
+}
+
+const namedDirectors = 8;
+
+/** Sums up in a BGPPeer what the directors report about their sessions with it. */
+export async function writeBgpPeerStatus(
+  { kinds, client, fieldManager, clock }: BgpPeerStatusOptions & { readonly kinds: TrackedKinds },
+  name: string,
+  signal: AbortSignal,
+): Promise<WorkResult> {
+  const peer = kinds.bgpPeers.store.get(name);
+  if (peer === undefined) return { kind: 'done' };
+  const directors = [...kinds.nodes.store.values()]
+    .filter((node) => isDirectorNode(node) && matchesLabels(peer.spec.nodeSelector ?? {}, node.labels))
+    .toSorted((a, b) => compareText(a.name, b.name));
+  const faults = directors.flatMap((node) => {
+    const fault = findFault(name, node, kinds.directors.store.get(node.name));
+    return fault === undefined ? [] : `${node.name}: ${fault.replace(/\.$/, '')}.`;
+  });
+  const status = describe(peer, directors.length, faults, formatTime(clock.wallMs()));
+  if (isEqualJson(status, readBgpPeerStatus(peer))) return { kind: 'done' };
+  try {
+    await client.mergePatch(
+      bgpPeerType,
+      { name },
+      { status },
+      { subresource: 'status', fieldManager, signal },
+    );
+  } catch (error) {
+    // The CRD of 0.3.0 has no status.
+    if (!isKubeError(error, 'LVS_KUBE_NOT_FOUND')) throw error;
+  }
+  return { kind: 'done' };
+}
+
+function findFault(
+  peer: string,
+  node: NodeRecord,
+  director: DirectorResource | undefined,
+): string | undefined {
+  if (!node.isReady) return 'the node is not ready';
+  const { bgp, conditions = [] } = director === undefined ? {} : statusOfDirector(director);
+  const session = bgp?.sessions.find((one) => one.peer === peer);
+  const isAbsent = conditions.some(({ type, status }) => type === 'BGPEstablished' && status === 'Unknown');
+  if (session === undefined || isAbsent) return 'the director does not report';
+  return session.state === 'Established' ? undefined : (session.error ?? 'no reply yet');
+}
+
+function describe(peer: BgpPeerResource, all: number, faults: readonly string[], now: string): BgpPeerStatus {
+  const up = all - faults.length;
+  const message = [`${up} of ${formatCount(all, 'session')} up.`, ...faults.slice(0, namedDirectors)].join(
+    ' ',
+  );
+  const state: Omit<UndatedCondition, 'type'> =
+    all === 0
+      ? { status: 'False', reason: 'NoDirector', message: 'This peer selects no director.' }
+      : up === all
+        ? { status: 'True', reason: 'Established', message }
+        : { status: 'False', reason: 'SessionDown', message };
+  return {
+    conditions: mergeConditions(readBgpPeerStatus(peer).conditions, [{ type: 'Established', ...state }], now),
+    established: `${up}/${all}`,
+  };
+}

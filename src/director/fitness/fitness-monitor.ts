@@ -1,0 +1,162 @@
+import type { DirectorConfiguration } from '../../api/index.ts';
+import { emptyMap, type Caches, type Clock, type IpAddress, type Logger } from '../../base/index.ts';
+import { isCutOff, type BgpState } from '../../bgp/index.ts';
+import { formatVips } from '../../failover/index.ts';
+import { isOwnAddress, routedVipDevice } from '../../host-network/index.ts';
+import { ReportExchange, type Peers } from '../../peers/index.ts';
+import {
+  findLostVips,
+  hasRoutedVips,
+  listCheckIntervals,
+  listIsolatedServices,
+  type DesiredState,
+  type HealthMemory,
+} from '../../plan/index.ts';
+import type { Host } from '../host/host.ts';
+import type { DesiredView } from '../source/desired-source.ts';
+import { routeCheckMs, ServerRoutes } from './server-routes.ts';
+import { judgeFitness, type Fitness, type FitnessFacts, type HostFault, type Verdict } from './verdict.ts';
+
+export interface FitnessOptions {
+  readonly host: Host;
+  readonly configuration: DirectorConfiguration;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Undefined without a cluster. */
+  readonly nodeName?: string | undefined;
+  /** Undefined in a process that does not serve. */
+  readonly peers?: Pick<Peers, 'heard' | 'send' | 'followCluster'> | undefined;
+  readonly bgp?: { readonly state: BgpState | undefined } | undefined;
+}
+
+interface Situation {
+  readonly view: DesiredView;
+  readonly declared: DesiredState;
+  /** The desired state after health checks. */
+  readonly effective: DesiredState;
+  readonly health: HealthMemory;
+  readonly isDrained: boolean;
+}
+
+/** A new process has heard the others and the result of the election after this long. */
+const startMs = 20_000;
+
+/** Collects the facts for `judgeFitness`, and exchanges them with the other directors. */
+export class FitnessMonitor {
+  readonly #options: FitnessOptions;
+  readonly #caches: Caches;
+  readonly #routes: ServerRoutes;
+  readonly #exchange: ReportExchange<'roles' | Exclude<keyof Fitness, `is${string}`>> | undefined;
+  #startedMs: number | undefined;
+  #hasReadAll = false;
+  #verdict: Verdict | undefined;
+  #logged = '';
+  /** The services without a route to any server, at the last verdict. */
+  unrouted: ReadonlyMap<string, true> = emptyMap;
+
+  constructor(options: FitnessOptions, caches: Caches) {
+    const { host, peers, clock } = options;
+    this.#options = options;
+    this.#caches = caches;
+    this.#routes = new ServerRoutes((ip) => host.traffic.hasRoute(ip));
+    this.#exchange = peers && new ReportExchange(peers, 'LF', clock);
+  }
+
+  judge(situation: Situation): Verdict {
+    const { view, declared, effective, health, isDrained } = situation;
+    const { host, configuration, clock, peers, bgp } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const isStarting = nowMs - (this.#startedMs ??= nowMs) < startMs;
+    const ofCluster = view.cluster?.facts.peers?.map(({ ip }) => ip);
+    if (ofCluster !== undefined) peers?.followCluster(ofCluster);
+    const directors =
+      declared.vips.length === 0 ? [] : (ofCluster ?? configuration.failover?.directors ?? []);
+    const hasOthers = directors.length > 1;
+    this.unrouted = hasOthers ? this.#routes.check(effective, nowMs) : emptyMap;
+    const own = this.#describeSelf(situation);
+    const others = hasOthers ? this.#exchangeReports(own) : [];
+    const hasBgp = bgp !== undefined && (view.resources.bgpPeers?.length ?? 0) > 0;
+    const facts: FitnessFacts = {
+      own,
+      others,
+      hasSilent: others.length < directors.length - 1,
+      hasOtherMaster: host.failover?.hasOtherRoutedMaster === true,
+      isDrained,
+      isIsolated: health.isolation !== undefined,
+      isCutOff: isCutOff(bgp?.state),
+      isJoining: isStarting && own.faults.length > 0 && hasRoutedVips(declared) && !this.#isAnnouncing(),
+      isBgpUnread: isStarting && hasOthers && hasBgp && bgp.state === undefined,
+      skewMsOf: (vip) => this.#skewMsOf(vip, situation),
+      nowMs,
+    };
+    this.#verdict = judgeFitness(facts, this.#verdict);
+    if (!isDrained) this.#log(this.#verdict);
+    return this.#verdict;
+  }
+
+  #describeSelf({ view, declared, effective, health, isDrained }: Situation): FitnessFacts['own'] {
+    const { host, nodeName = '', bgp } = this.#options;
+    const { isOwner = false, isLastWithRouted = false } = host.failover ?? {};
+    const caches = this.#caches;
+    const isRouted = hasRoutedVips(declared);
+    const isolated = caches.memo(listIsolatedServices, health, { services: declared.services });
+    const faults: HostFault[] = [];
+    if (view.cluster?.facts.nodes?.[nodeName]?.isNetworkUnavailable === true)
+      faults.push('NetworkUnavailable');
+    if (isolated === 'All') faults.push('Isolated');
+    const unreached = caches.join(either, [this.unrouted, isolated === 'All' ? emptyMap : isolated]);
+    this.#hasReadAll ||= view.isComplete;
+    return {
+      // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
+      isServing: (this.#hasReadAll || isOwner) && !isDrained,
+      isMaster: isRouted ? isLastWithRouted : isOwner,
+      faults,
+      lostVips: [...findLostVips(declared, effective, caches, unreached)],
+      announced: bgp?.state?.announced ?? [],
+      interrupted: isRouted ? (bgp?.state?.interrupted ?? []) : [],
+    };
+  }
+
+  #exchangeReports({ isServing, isMaster, ...lists }: Fitness): readonly Fitness[] {
+    this.#exchange?.tell({
+      ...lists,
+      roles: [...(isServing ? ['Serving'] : []), ...(isMaster ? ['Master'] : [])],
+    });
+    return [...(this.#exchange?.read().values() ?? [])].map(
+      ({ roles = [], faults = [], lostVips = [], announced = [], interrupted = [] }) => ({
+        isServing: roles.includes('Serving'),
+        isMaster: roles.includes('Master'),
+        faults,
+        lostVips,
+        announced,
+        interrupted,
+      }),
+    );
+  }
+
+  #isAnnouncing(): boolean {
+    const { addresses } = this.#options.host.state;
+    return addresses.some((address) => address.device === routedVipDevice && isOwnAddress(address, false));
+  }
+
+  #skewMsOf(vip: IpAddress | undefined, { declared, health }: Situation): number {
+    if (vip === undefined && health.isolation === undefined) return 0;
+    const intervals = this.#caches.memo(listCheckIntervals, declared, {});
+    // Isolation begins when half of the services fail.
+    if (vip === undefined) return [...intervals.values()].toSorted((a, b) => a - b)[intervals.size >> 1] ?? 0;
+    return Math.max(intervals.get(vip) ?? 0, this.unrouted.size === 0 ? 0 : routeCheckMs(declared));
+  }
+
+  #log({ withdrawn, unfit }: Verdict): void {
+    const { logger } = this.#options;
+    const vips = withdrawn === 'All' ? [] : [...withdrawn];
+    const reason =
+      unfit?.message ?? (vips.length === 0 ? '' : `It reaches no real server of ${formatVips(vips)}.`);
+    if (reason === this.#logged) return;
+    this.#logged = reason;
+    if (reason === '') logger.info('this director is as fit as the others again');
+    else logger.warn('another director is fitter, and gets the clients', { reason });
+  }
+}
+
+const either = (a?: true, b?: true) => a ?? b;
