@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { after, before, suite, test } from 'node:test';
 import { parseIpAddress } from '../../src/base/index.ts';
 import { emptyPacketRules, normalizePacketRules } from '../../src/host-network/index.ts';
+import { RingSets } from '../../src/host-network/netfilter/ring-sets.ts';
+import { inNetns, loadLibc } from '../../src/netlink/index.ts';
 import { openLinkOn } from '../kernel/link-hosts.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { manifestFolder, type ServiceManifest } from '../lab/manifests.ts';
@@ -275,6 +277,33 @@ suite('packet rules in the kernel that people run', () => {
     assert.deepEqual(reader.observePacketRules(), rules);
     writer.applyPacketRules(emptyPacketRules);
     assert.equal(await host.check(['iptables', '-S', 'INPUT']), `-P INPUT ACCEPT\n${foreign}`);
+    for (const link of [writer, reader]) link.close();
+  });
+
+  test('the rules of the ring are read back as they were written', () => {
+    const [host, libc] = [network.realServers[0], loadLibc()];
+    const vips = vipsOf(9).map((text) => parseIpAddress(text));
+    const members = [parseIpAddress('192.0.2.2')];
+    const rules = normalizePacketRules({
+      ...emptyPacketRules,
+      routed: vips.map((vip) => ({ vip, protocol: 'TCP', port, endPort: port })),
+      ring: {
+        devices: ['eth0'],
+        members,
+        idleSeconds: 900,
+        isJoining: false,
+        hasTunnel: true,
+        copies: ['IPv6'],
+      },
+    });
+    const createSets = () =>
+      inNetns(libc, host.netnsPath, () => new RingSets({ libc }).create(['IPv4', 'IPv6']));
+    assert.deepEqual([createSets(), createSets()], [true, false]);
+    const [writer, reader] = [0, 1].map(() => openLinkOn(host));
+    writer.applyPacketRules(rules);
+    assert.deepEqual(reader.observePacketRules(), rules);
+    writer.removeEverything();
+    assert.equal(createSets(), true, 'a clean-up removes the sets');
     for (const link of [writer, reader]) link.close();
   });
 

@@ -14,7 +14,7 @@ import { parseRow } from './table.ts';
 const rarely = { intervalMs: 2000, timeoutMs: 60_000 };
 const familyOf = (ip: string): number => Number(ip.includes(':'));
 /** The router can keep the connections of these addresses in their handshake. */
-const slowClients = clients.banned;
+const slowClients = ['198.18.0.12', '2001:db8:a::12'];
 
 export class Moves {
   readonly site: Site;
@@ -31,6 +31,7 @@ export class Moves {
     const row = parseRow(rowText);
     const { site } = await Scenario.layOut(row, directors);
     await addRouter(site);
+    await site.client.ip(slowClients.map((ip) => `addr add ${ip} dev eth0`));
     await startServers(site, row, []);
     const announce = row.announcement === 'BGP' ? { routed: {} } : { l2 };
     await site.apply('pool', [addressPoolObject('lab', { ...clusterPool, announce })]);

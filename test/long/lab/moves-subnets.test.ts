@@ -60,14 +60,14 @@ for (const row of ['SNAT DR TUN firewall=ufw kubeProxy sysctls=hardened', 'DR'])
       assert.doesNotMatch((await first.status()).stdout, /AcrossSubnets/);
     });
 
-    it('carry full-size packets, and leave the path MTU alone', async () => {
+    it('carry full-size packets, and leave the path MTU of IPv4 alone', async () => {
       await moves.leadTo(third);
       const vips = moves.services.flatMap((service) => (service.method === 'TUN' ? [] : service.vips));
       const streams = await moves.open(1, vips);
       await leadAway();
       for (const stream of streams) stream.send('x'.repeat(50_000));
       assert.equal(await countLost(streams), 0);
-      for (const vip of vips)
+      for (const vip of vips.filter((ip) => !ip.includes(':')))
         assert.doesNotMatch(await site.client.check(['ip', 'route', 'get', vip]), /mtu/);
     });
 
