@@ -141,6 +141,29 @@ history('revision 2 of 0.3.0, which has forgotten a pool that still serves', asy
   await cluster.expect({ a: 3, forgotten: 9 });
 });
 
+history('a BGPPeer with a status, which 0.3.0 does not know', async (cluster) => {
+  const untilCountIs = (expected: string | undefined) =>
+    until(
+      `the status has ${expected}`,
+      async () =>
+        valueAt(await cluster.client.get(bgpPeerType, { name: 'router' }), '.status.established') ===
+        expected,
+      { timeoutMs: 90_000, seen: () => cluster.log },
+    );
+  await cluster.helm('install', withHook, values({ a: 1 }));
+  await cluster.helm('upgrade', withHook, values({ a: 1 }));
+  await cluster.upgrade({ a: 1 });
+  await untilCountIs('0/0');
+  await cluster.expect({ a: 1 });
+  // Today's controller goes on with the role and the CRD of 0.3.0.
+  await cluster.helm('rollback', '2');
+  await untilCountIs(undefined);
+  await cluster.helm('upgrade', withHook, values({ a: 2 }), '--set=bgpPeers.router.holdSeconds=30');
+  await cluster.expect({ a: 2 });
+  await cluster.upgrade({ a: 2 });
+  await untilCountIs('0/0');
+});
+
 history('a release with a mistake, a copied pool and a second installation', async (cluster) => {
   await cluster.helm('install', today, values({ a: 1, bad: 999 }));
   await cluster.replaceController(productFile);
