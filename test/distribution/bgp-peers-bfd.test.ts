@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { FrrRouter, patientBfd, rarely, routerAsn } from '../kernel/bgp-peer-rig.ts';
-import { file, objectText } from '../kernel/director-objects.ts';
+import { clusterPool, file, objectText } from '../kernel/director-objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { until } from '../support/until.ts';
@@ -37,6 +37,6 @@ it('BFD comes up in both families although every ephemeral port is too low', asy
   assert.equal(await countTables(), 2);
   await host.check(['nft', 'flush', 'ruleset']);
   await until('the tables are back', async () => (await countTables()) === 2, rarely);
-  director.remove('peers.yaml');
+  director.write('peers.yaml', objectText('AddressPool', 'lab', clusterPool));
   await until('they are gone with the peers', async () => (await countTables()) === 0, rarely);
 });
