@@ -192,9 +192,12 @@ async function measureChanges(
     const cost = await costOf(running, async () => {
       for (const change of changes) {
         const beforeMs = controller.cpuMs();
-        ms.push(await timeOf(change));
+        const changeMs = await timeOf(change);
+        ms.push(changeMs);
         await sleep(pauseMs);
-        controllerMs.push(controller.cpuMs() - beforeMs);
+        // The resync goes on while a change waits for the director.
+        const resyncMs = (idle.controllerMs * (changeMs + pauseMs)) / idle.ms;
+        controllerMs.push(Math.max(0, controller.cpuMs() - beforeMs - resyncMs));
       }
     });
     // The director writes its state files later, for several changes at once, so only its mean is true.

@@ -70,7 +70,7 @@ export async function writeFileAtomicallyAsync(
   const temporary = `${path}.soon`;
   const file = await open(temporary, 'w', 0o600);
   try {
-    await file.writeFile(content);
+    await file.writeFile(typeof content === 'string' ? content : encodeInTurn(content));
     await file.sync();
     if (isSuperseded?.() === true) return;
     renameSync(temporary, path);
@@ -84,6 +84,16 @@ export async function writeFileAtomicallyAsync(
     await directory.sync();
   } finally {
     await directory.close();
+  }
+}
+
+/** Each part is valid until the next is taken. New buffers would cost page faults, and memory until a collection. */
+function* encodeInTurn(texts: Iterable<string>): Generator<Uint8Array> {
+  let buffer = Buffer.alloc(0);
+  for (const text of texts) {
+    // A code unit has at most three bytes, and untouched pages take no memory.
+    if (buffer.length < 3 * text.length) buffer = Buffer.allocUnsafe(4 * text.length);
+    yield buffer.subarray(0, buffer.write(text));
   }
 }
 

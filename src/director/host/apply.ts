@@ -62,11 +62,11 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   const applied: Change[] = [];
   const failures: ChangeFailure[] = [];
   const recordOutcome = (change: Change, outcome: OperationOutcome): void => {
-    const key = formatChangeKey(change);
     if (outcome === 'done') {
-      gate.recordSuccess(key);
+      if (!gate.isEmpty) gate.recordSuccess(formatChangeKey(change));
       applied.push(change);
     } else {
+      const key = formatChangeKey(change);
       const isNew = gate.recordFailure(key, describeRequest(change), nowMs);
       failures.push({
         change,
@@ -135,6 +135,7 @@ function selectOpen(
   nowMs: number,
   blocked: Set<string>,
 ): readonly Change[] {
+  if (gate.isEmpty) return changes;
   const closedServices = new Set<string>();
   const isOpen = (change: Change): boolean =>
     gate.isOpen(formatChangeKey(change), () => describeRequest(change), nowMs);

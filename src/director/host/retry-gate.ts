@@ -6,6 +6,10 @@
 export class RetryGate {
   readonly #entries = new Map<string, { request: string; failures: number; retryAtMs: number }>();
 
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
   /** @param request returns a text that describes the change; called only after a failure of this entry */
   isOpen(key: string, request: () => string, nowMs: number): boolean {
     const entry = this.#entries.get(key);

@@ -95,8 +95,9 @@ export class LegacyTables {
   /** Returns undefined if the table no longer has this size, which the next poll detects anyway. */
   *#hashRules(family: IpFamily, table: TableName, size: number): Hashing {
     const needed = IPT_GET_ENTRIES_LENGTH + size;
+    // Every new Service enlarges the table. Pages of the reserve take no memory until then.
     const buffer =
-      this.#buffer !== undefined && this.#buffer.length >= needed ? this.#buffer : Buffer.alloc(needed);
+      this.#buffer !== undefined && this.#buffer.length >= needed ? this.#buffer : Buffer.alloc(2 * needed);
     this.#buffer = undefined;
     // The buffer is zeroed, because the kernel leaves gaps in what it copies, and their contents are hashed too.
     for (let start = 0; start < needed; start += bytesPerStep) {

@@ -8,6 +8,8 @@ import { formatRealServerKey, formatVirtualServiceKey } from '../../ipvs/pure.ts
  * sysctl, or the iptables rules as a whole) therefore back off exponentially. All other entries are repaired at once.
  */
 export interface RepairLog {
+  /** Until then, a reconcile need not visit the entries, which are the whole table after a flush. */
+  readonly firstExpiryMs: number;
   /** By entry: see `entryOfChange`. */
   readonly entries: ReadonlyMap<string, RepairHistory>;
 }
@@ -21,7 +23,7 @@ interface RepairHistory {
   readonly notBeforeMs: number;
 }
 
-export const noRepairs: RepairLog = { entries: new Map() };
+export const noRepairs: RepairLog = { entries: new Map(), firstExpiryMs: Infinity };
 
 /** An entry with this many repairs within the window is contested. */
 const repairsOfConflict = 3;
@@ -36,14 +38,17 @@ const quietMs = 2 * longestBackoffMs;
  * @param repaired the repaired entries, without duplicates
  */
 export function recordRepairs(state: RepairLog, repaired: readonly string[], nowMs: number): RepairLog {
-  if (repaired.length === 0 && state.entries.size === 0) return state;
+  if (repaired.length === 0 && nowMs < state.firstExpiryMs) return state;
+  let firstExpiryMs = repaired.length === 0 ? Infinity : nowMs + quietMs;
   const entries = new Map<string, RepairHistory>();
   for (const [key, history] of state.entries) {
     const last = history.repairsMs.at(-1);
-    if (last !== undefined && nowMs - last < quietMs) entries.set(key, history);
+    if (last === undefined || nowMs - last >= quietMs) continue;
+    entries.set(key, history);
+    firstExpiryMs = Math.min(firstExpiryMs, last + quietMs);
   }
   for (const key of repaired) entries.set(key, afterRepair(entries.get(key), nowMs));
-  return { entries };
+  return { entries, firstExpiryMs };
 }
 
 function afterRepair(history: RepairHistory | undefined, nowMs: number): RepairHistory {

@@ -163,3 +163,9 @@ describe('a conflicting writer', () => {
     });
   }
 });
+
+it('reconciles after a repair leave its record alone until that expires', () => {
+  const state = recordRepairs(noRepairs, ['a', 'b'], 0);
+  assert.equal(recordRepairs(state, [], 1000), state);
+  assert.deepEqual(recordRepairs(state, [], 3_600_000), noRepairs);
+});
