@@ -110,7 +110,6 @@ export { forgetIdleLegacyMarks, vipsByMark } from './addresses/mark-allocation.t
 export {
   describeConflictingWriter,
   entryOfChange,
-  contestedEntries,
   isRepair,
   likelyWriter,
   noRepairs,

@@ -2,7 +2,6 @@ import { readFileSync, readdirSync } from 'node:fs';
 import {
   describeConflictingWriter,
   entryOfChange,
-  contestedEntries,
   isRepair,
   noRepairs,
   recordRepairs,
@@ -38,22 +37,21 @@ export class ConflictingWriterMonitor {
     const repaired = [...new Set(applied.filter(isRepair).map(entryOfChange))];
     logRestored(this.#logger, repaired);
     this.#state = recordRepairs(this.#state, repaired, nowMs);
-    const contested = contestedEntries(this.#all);
+    const contested = this.#contested;
     // The warning is logged once per entry, not once per repair.
     if (contested.some((entry) => !this.#logged.has(entry)))
       this.#logger.warn('another program changes entries of this director', { detail: this.describe() });
     this.#logged = new Set(contested);
   }
 
-  get #all(): RepairLog {
-    const { entries } = this.#host.repairLog;
-    return entries.size === 0 ? this.#state : { entries: new Map([...this.#state.entries, ...entries]) };
+  get #contested(): readonly string[] {
+    return [...new Set([...this.#state.contested, ...this.#host.repairLog.contested])].toSorted();
   }
 
   /** The message of the condition; undefined while no entry is contested. */
   describe(): string | undefined {
-    if (contestedEntries(this.#all).length === 0) return undefined;
-    return describeConflictingWriter(this.#all, {
+    if (this.#contested.length === 0) return undefined;
+    return describeConflictingWriter(this.#contested, {
       interfaces: this.#host.state.links.map((link) => link.name),
       processes: listProcessNames(),
     });

@@ -12,6 +12,8 @@ export interface RepairLog {
   readonly firstExpiryMs: number;
   /** By entry: see `entryOfChange`. */
   readonly entries: ReadonlyMap<string, RepairHistory>;
+  /** The entries that another program keeps changing, sorted. */
+  readonly contested: readonly string[];
 }
 
 interface RepairHistory {
@@ -23,7 +25,7 @@ interface RepairHistory {
   readonly notBeforeMs: number;
 }
 
-export const noRepairs: RepairLog = { entries: new Map(), firstExpiryMs: Infinity };
+export const noRepairs: RepairLog = { entries: new Map(), contested: [], firstExpiryMs: Infinity };
 
 /** An entry with this many repairs within the window is contested. */
 const repairsOfConflict = 3;
@@ -48,7 +50,8 @@ export function recordRepairs(state: RepairLog, repaired: readonly string[], now
     firstExpiryMs = Math.min(firstExpiryMs, last + quietMs);
   }
   for (const key of repaired) entries.set(key, afterRepair(entries.get(key), nowMs));
-  return { entries, firstExpiryMs };
+  const contested = [...entries].flatMap(([key, { backoffMs }]) => (backoffMs > 0 ? [key] : [])).toSorted();
+  return { entries, contested, firstExpiryMs };
 }
 
 function afterRepair(history: RepairHistory | undefined, nowMs: number): RepairHistory {
@@ -60,14 +63,6 @@ function afterRepair(history: RepairHistory | undefined, nowMs: number): RepairH
     return { repairsMs, backoffMs: 0, notBeforeMs: nowMs };
   const backoffMs = before === 0 ? firstBackoffMs : Math.min(before * 2, longestBackoffMs);
   return { repairsMs, backoffMs, notBeforeMs: nowMs + backoffMs };
-}
-
-/** Entries that another program keeps changing, sorted. */
-export function contestedEntries(state: RepairLog): readonly string[] {
-  return [...state.entries]
-    .filter(([, { backoffMs }]) => backoffMs > 0)
-    .map(([key]) => key)
-    .toSorted();
 }
 
 /** Whether the repair of an entry has to wait. */
@@ -89,7 +84,7 @@ export function withholdRepairs(
   readonly withheld: readonly string[];
   readonly wakeAtMs: number | undefined;
 } {
-  if (contestedEntries(state).length === 0) return { changes, withheld: [], wakeAtMs: undefined };
+  if (state.contested.length === 0) return { changes, withheld: [], wakeAtMs: undefined };
   const withheld: string[] = [];
   let wakeAtMs: number | undefined;
   const rest = changes.filter((change) => {
@@ -178,8 +173,10 @@ export function likelyWriter({ interfaces, processes }: WriterHints): string | u
 }
 
 /** The message of the condition; undefined while no entry is contested. */
-export function describeConflictingWriter(state: RepairLog, hints: WriterHints): string | undefined {
-  const contested = contestedEntries(state);
+export function describeConflictingWriter(
+  contested: readonly string[],
+  hints: WriterHints,
+): string | undefined {
   const [first] = contested;
   if (first === undefined) return undefined;
   const named = contested.slice(0, entriesNamed).join(', ');

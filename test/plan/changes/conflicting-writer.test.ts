@@ -5,7 +5,6 @@ import { emptyPacketRules } from '../../../src/host-network/pure.ts';
 import {
   describeConflictingWriter,
   entryOfChange,
-  contestedEntries,
   isRepair,
   likelyWriter,
   noRepairs,
@@ -45,12 +44,12 @@ function change(reason: ChangeReason): Change {
 
 describe('a conflicting writer', () => {
   it('the third repair within a minute makes an entry contested', () => {
-    assert.deepEqual(contestedEntries(repairs(0, 30)), []);
-    assert.deepEqual(contestedEntries(repairs(0, 30, 59)), [entry]);
+    assert.deepEqual(repairs(0, 30).contested, []);
+    assert.deepEqual(repairs(0, 30, 59).contested, [entry]);
   });
 
   it('repairs that are a minute apart never make an entry contested', () => {
-    assert.deepEqual(contestedEntries(repairs(0, 60, 120, 180, 240)), []);
+    assert.deepEqual(repairs(0, 60, 120, 180, 240).contested, []);
   });
 
   it('repairs wait 1, 2, 4 … 60 seconds', () => {
@@ -107,16 +106,19 @@ describe('a conflicting writer', () => {
       const director = servingDirector();
       let state = noRepairs;
       for (let nowMs = 0; nowMs < 3000; nowMs += 1000) {
-        assert.deepEqual(contestedEntries(state), []);
+        assert.deepEqual(state.contested, []);
         interfere(director.host);
         const { changes } = withholdRepairs(director.pass().changes, state, nowMs);
         assert.deepEqual(changes.map(entryOfChange), [name]);
         state = recordRepairs(state, changes.filter(isRepair).map(entryOfChange), nowMs);
       }
-      assert.deepEqual(contestedEntries(state), [name]);
+      assert.deepEqual(state.contested, [name]);
       interfere(director.host);
       assert.deepEqual(withholdRepairs(director.plan().changes, state, 2500).changes, []);
-      assert.match(describeConflictingWriter(state, { interfaces: [], processes: [] }) ?? '', advice);
+      assert.match(
+        describeConflictingWriter(state.contested, { interfaces: [], processes: [] }) ?? '',
+        advice,
+      );
     });
   }
 
@@ -144,7 +146,7 @@ describe('a conflicting writer', () => {
   it('forgets an entry that was left alone for two minutes', () => {
     const state = recordRepairs(repairs(0, 1, 2), [], 2000 + 120_000);
     assert.equal(state.entries.size, 0);
-    assert.equal(describeConflictingWriter(state, { interfaces: [], processes: [] }), undefined);
+    assert.equal(describeConflictingWriter(state.contested, { interfaces: [], processes: [] }), undefined);
   });
 
   const owners: readonly (readonly [string, readonly string[], readonly string[], RegExp | undefined])[] = [
@@ -158,7 +160,7 @@ describe('a conflicting writer', () => {
       const suspect = likelyWriter({ interfaces, processes });
       if (expected === undefined) assert.equal(suspect, undefined);
       else assert.match(suspect ?? '', expected);
-      const sentence = describeConflictingWriter(repairs(0, 1, 2), { interfaces, processes });
+      const sentence = describeConflictingWriter(repairs(0, 1, 2).contested, { interfaces, processes });
       assert.match(sentence ?? '', /^TCP 192\.0\.2\.10:80 is changed repeatedly, probably by .*\.$/);
     });
   }
