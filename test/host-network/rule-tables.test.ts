@@ -184,6 +184,7 @@ test('rule tables: connections that another director knows are passed on', () =>
   assert.deepEqual(print(new Map([...tables].filter(([name]) => name === 'mangle'))), [
     '*mangle',
     '-A PREROUTING -j LVS-ENTER',
+    '-A FORWARD -m mark --mark 0x60000002 -j LVS-STRAY',
     '-A LVS-PASS -d 192.0.2.1/32 -g LVS-PASS-1',
     '-A LVS-PASS-1 -p tcp -m multiport --dports 80 -g LVS-JUDGE',
     '-A LVS-ENTER -i eth0 -p tcp -j LVS-PASS',
@@ -197,6 +198,7 @@ test('rule tables: connections that another director knows are passed on', () =>
     '-A LVS-JUDGE -j CONNMARK --set-xmark 0x60000001/0xffffffff',
     '-A LVS-JUDGE -j MARK --set-xmark 0x60000001/0xffffffff',
     '-A LVS-JUDGE -j ACCEPT',
+    '-A LVS-STRAY -j DROP',
   ]);
   assert.ok(
     print(tables).includes('-A LVS-GUARD -p tcp -m mark --mark 0x60000003 -j REJECT --reject-with tcp-reset'),
@@ -228,6 +230,7 @@ test('rule tables: a packet that is passed on gets no mark of a service, and one
       '-A OUTPUT -j LVS-MARK',
       '-A PREROUTING -j LVS-ENTER',
       '-A INPUT -m mark --mark 0x60000002 -j LVS-MARK',
+      '-A FORWARD -m mark --mark 0x60000002 -j LVS-STRAY',
       '-A LVS-ENTER -i eth0 -p tcp -j LVS-PASS',
       '-A LVS-ENTER -j LVS-MARK',
     ],
@@ -400,4 +403,18 @@ test('guard: a thousand VIPs cost a packet a few dozen rules, and an established
   assert.deepEqual(other, { verdict: 'passed', rulesWalked: 4 });
   const established = walkGuard(table, { ...packet, destination: ip('198.51.100.9'), isOpening: false });
   assert.deepEqual(established, { verdict: 'passed', rulesWalked: 1 });
+});
+
+test('rule tables: the relay rules of version 0.3.0 are read, although they lack a chain', () => {
+  const passing = { device: 'eth0', directors: ['02:00:5e:10:00:0a'] };
+  const vip = ip('192.0.2.1');
+  const sourceNat = [{ vip, protocol: 'TCP', port: 80, endPort: 80 }] as const;
+  const tables = renderRuleTables({ ...emptyPacketRules, vips: [vip], sourceNat, passing }, 'IPv4');
+  const chains = new Map(tables.get('mangle').chains);
+  const jumps = tables.get('mangle').jumps.filter(({ chain }) => chain !== 'FORWARD');
+  const read = () =>
+    readRuleTables({ IPv4: new Map(tables).set('mangle', { chains, jumps }), IPv6: new Map() });
+  assert.equal(read(), undefined, 'a missing jump alone is damage');
+  chains.delete('LVS-STRAY');
+  assert.deepEqual(read()?.passing.directors, passing.directors);
 });

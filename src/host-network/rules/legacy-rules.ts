@@ -1,6 +1,6 @@
 import { formatMark, legacyMarks, legacyPassingMarks, passingMarks, serviceMarks } from '../marks.ts';
 import type { RuleTables } from './chain-parts.ts';
-import { isNotPassedOn } from './passing-rules.ts';
+import { isNotPassedOn, unroutedChain } from './passing-rules.ts';
 
 /** The order matters, because the first pattern contains a mark that a later one replaces. */
 const replacements: readonly (readonly [string, string])[] = [
@@ -31,4 +31,16 @@ export function translateLegacyRules(tables: RuleTables): RuleTables {
       },
     ]),
   );
+}
+
+/** Version 0.3.0 relays without `unroutedChain`. Its rules must stay known, so the chain is optional when reading. */
+export function omitLaterChain(rendered: RuleTables, observed: RuleTables): RuleTables {
+  const mangle = rendered.get('mangle');
+  if (!mangle?.chains.has(unroutedChain) || observed.get('mangle')?.chains.has(unroutedChain))
+    return rendered;
+  return new Map(rendered).set('mangle', {
+    ...mangle,
+    chains: new Map([...mangle.chains].filter(([name]) => name !== unroutedChain)),
+    jumps: mangle.jumps.filter(({ rule }) => !rule.endsWith(unroutedChain)),
+  });
 }

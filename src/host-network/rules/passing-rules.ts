@@ -35,6 +35,7 @@ export const isNotPassedOn = `-m connmark ! --mark ${formatMark(passingMarks.onw
 
 export const classifyChain = 'LVS-JUDGE';
 export const enterChain = 'LVS-ENTER';
+export const unroutedChain = 'LVS-STRAY';
 
 export const relayTree: Dispatch = {
   table: 'mangle',
@@ -54,15 +55,19 @@ export function renderPassing({ host: { passing }, enter, uses }: FamilyRules): 
   const dispatch = enter(relayTree, [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }]);
   if (passing === undefined || dispatch === undefined) return undefined;
   const toMarks = uses(markTree) ? [`-j ${markTree.root}`] : [];
+  const isForHere = `-m mark --mark ${formatMark(passingMarks.here)}`;
   return mergeTables(dispatch, {
     chains: new Map([
       [enterChain, [...inputDevices(passing).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...toMarks]],
       ...renderClassifyChains(passing.directors),
+      [unroutedChain, ['-j DROP']],
     ]),
-    jumps: toMarks.map((rule) => ({
-      chain: 'INPUT',
-      rule: `-m mark --mark ${formatMark(passingMarks.here)} ${rule}`,
-    })),
+    jumps: [
+      ...toMarks.map((rule) => ({ chain: 'INPUT', rule: `${isForHere} ${rule}` })),
+      // A network manager has removed the route of this mark. If the packet left by the uplink, MASQUERADE would
+      // delete its connection (nf_nat_oif_changed).
+      { chain: 'FORWARD', rule: `${isForHere} -j ${unroutedChain}` },
+    ],
   });
 }
 

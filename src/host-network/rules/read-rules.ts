@@ -12,7 +12,7 @@ import { directChain, readDirectTracking } from './direct-rules.ts';
 import { readDispatched } from './dispatch-tree.ts';
 import { evasionTree } from './evasion-rules.ts';
 import { ftpTree } from './ftp-rules.ts';
-import { translateLegacyRules } from './legacy-rules.ts';
+import { omitLaterChain, translateLegacyRules } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
 import { normalizePacketRules, withHostWide } from './packet-rules.ts';
 import {
@@ -76,7 +76,7 @@ export function readRuleTables(
     const isProven = families.every((family) => {
       const there = withTrackedAdverts(observed[family]);
       const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
-      const rendered = fitToHost(render(rules, family, hasQueue), there);
+      const rendered = omitLaterChain(fitToHost(render(rules, family, hasQueue), there), there);
       return isSameRuleTables(rendered, there) || isEarlierLayout(there, rendered);
     });
     return isProven ? rules : undefined;

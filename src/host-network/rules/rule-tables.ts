@@ -58,6 +58,7 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-ENTER  | mangle | PREROUTING         | jumps to LVS-PASS first, and then to LVS-MARK                |
  * | LVS-ENTER-0| several| several            | takes routed packets for networks, see intercept-rules.ts    |
  * | LVS-PASS   | mangle | LVS-ENTER          | relays connections that another director knows               |
+ * | LVS-STRAY  | mangle | FORWARD            | drops packets of known connections that have lost their route|
  * | LVS-OWN    | mangle | OUTPUT             | routes a backup's own clients to its own real server         |
  * | LVS-MSS    | mangle | FORWARD            | lowers the MSS that a tunnelled server's SYN-ACK offers      |
  * | LVS-SNAT   | nat    | POSTROUTING        | gives NAT traffic an address of the director (`sourceNAT`)   |
