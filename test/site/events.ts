@@ -17,7 +17,6 @@ export interface Step {
 export type SiteEvent = (scenario: Scenario, directors: readonly SiteDirector[]) => readonly Step[];
 
 const all = () => true;
-const plannedMove: Step['keeps'] = (method, row) => method !== 'SNAT' || row.announcement !== 'BGP';
 const lostNetwork: Step['keeps'] = (method) => method !== 'SNAT';
 const lostHost: Step['keeps'] = (method, row) => method !== 'SNAT' && row.announcement !== 'single';
 
@@ -43,11 +42,11 @@ export const events: Record<Row['event'], SiteEvent> = {
     { name: 'the removal', run: () => scenario.removeService('other'), keeps: all },
   ],
   drain: (scenario, [master]) => [
-    { name: 'the drain', run: () => scenario.setState(master, 'drained'), keeps: plannedMove },
-    { name: 'the undrain', run: () => scenario.setState(master, 'serving'), keeps: plannedMove },
+    { name: 'the drain', run: () => scenario.setState(master, 'drained'), keeps: all },
+    { name: 'the undrain', run: () => scenario.setState(master, 'serving'), keeps: all },
   ],
   'firewall-reload': onEach(all, ({ host }, { row }) => loadFirewall(host, row)),
-  flush: onEach(lostNetwork, async ({ host }, { row }) => {
+  flush: onEach(all, async ({ host }, { row }) => {
     const flush = ['route flush table all proto 76', `addr flush dev ${uplinkOf(row)} scope global`];
     await host.ip([...flush, ...configureUplink(host, row)]);
   }),
@@ -66,7 +65,7 @@ export const events: Record<Row['event'], SiteEvent> = {
     };
     return [
       { name: 'the shutdown', run: shutDown, keeps: lostHost },
-      { name: 'the boot', run: () => scenario.setState(master, 'serving'), keeps: plannedMove },
+      { name: 'the boot', run: () => scenario.setState(master, 'serving'), keeps: all },
     ];
   },
 };

@@ -118,7 +118,8 @@ async function checkSite(scenario: Scenario): Promise<string[]> {
   const { row } = scenario;
   const endMs = performance.now() + scenario.recoveryMs;
   const isWell = async () =>
-    checkStatus(scenario).length === 0 && (await checkClient(scenario, 'admitted')).length === 0;
+    checkStatus(scenario).length === 0 &&
+    (await checkClient(scenario, 'admitted')).length + checkStatus(scenario).length === 0;
   do await scenario.followAdvice().then(() => sleep(3000));
   while (performance.now() < endMs && !(await isWell()));
   const found = await Promise.all([
