@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runInLab, type LabHost, type RunResult } from './host.ts';
-import { packageFolder, systemdRoot } from './systemd-root.ts';
+import { bareRoot, packageFolder } from './systemd-root.ts';
 
 /** Boots systemd as the first process of new namespaces, on a writable copy of the root. `$1` is an empty folder. */
 const boot = `
@@ -44,7 +44,7 @@ export class SystemdHost {
     this.#pid = pid;
   }
 
-  static async boot(host: LabHost): Promise<SystemdHost> {
+  static async boot(host: LabHost, systemdRoot = bareRoot.folder): Promise<SystemdHost> {
     assert.ok(existsSync(systemdRoot), `Only root can bootstrap ${systemdRoot}. Run this test as root once.`);
     const folder = mkdtempSync('/tmp/systemd-');
     const cgroup = `/sys/fs/cgroup/${path.basename(folder)}`;

@@ -1,3 +1,4 @@
+import { findLaterSuite } from '../lab/distribution/later-kernel.ts';
 import { bootDistribution } from '../lab/distribution/machine.ts';
 import { bootLab, describeLabResult } from '../lab/kernel.ts';
 import { commandInNamespaces } from '../lab/namespaces.ts';
@@ -44,7 +45,9 @@ export async function runInOwnLab(
     const argv = [process.execPath, ...nodeTestArguments(program, bundles, options.namePattern)];
     const env = { ...settingsOfTests(), ...options.env };
     if (place === 'namespaces') return await runCommand(run, commandInNamespaces({ argv, env }), options);
-    const boot = place === 'lab' ? bootInOwnTime : bootDistribution;
+    const suite = findLaterSuite(run.files[0] ?? '');
+    const boot: typeof bootLab =
+      place === 'lab' ? bootInOwnTime : (what, how) => bootDistribution(what, { ...how, suite });
     const result = await boot(
       { argv, env },
       {

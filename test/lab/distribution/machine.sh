@@ -1,7 +1,7 @@
 #!/bin/sh
-# machine.sh LAB_DIR KERNEL COMMAND_LINE: a virtual machine that sees the host's files and can write LAB_DIR. The kernel's log
-# goes to standard output; file descriptors 3 and 4 are its terminals hvc0 and hvc1.
-lab=$1 kernel=$2 command_line=$3
+# machine.sh LAB_DIR KERNEL COMMAND_LINE MEMORY PROCESSOR_FLAGS: a virtual machine that sees the host's files and can
+# write LAB_DIR. The kernel's log goes to standard output; file descriptors 3 and 4 are its terminals hvc0 and hvc1.
+lab=$1 kernel=$2 command_line=$3 memory=$4 processor=$5
 
 # virtiofsd of Debian 12 wants to write its process id there.
 [ -w /run ] || mount -t tmpfs run /run
@@ -23,8 +23,8 @@ serve lab "$lab"
 
 # The memory is shared, because the file servers read and write it.
 exec qemu-system-x86_64 \
-  -accel tcg,thread=multi -cpu max -smp 2 \
-  -m 1G -object memory-backend-memfd,id=memory,size=1G,share=on -machine memory-backend=memory \
+  $processor \
+  -m "$memory" -object memory-backend-memfd,id=memory,size="$memory",share=on -machine memory-backend=memory \
   -nodefaults -no-user-config -no-reboot -display none -serial stdio \
   -kernel "$kernel" -initrd "$lab/initramfs" -append "$command_line" \
   -chardev socket,id=root,path="$lab/root.socket" -device vhost-user-fs-pci,chardev=root,tag=root \

@@ -5,25 +5,36 @@ import { runKernel, type BootOptions, type LabResult } from '../kernel-process.t
 import { makeLabFolder, type LabProgram } from '../lab-folder.ts';
 import { provideDistributionKernel } from './distribution-kernel.ts';
 import { makeInitramfs } from './initramfs.ts';
+import { provideLaterKernel, type LaterSuite } from './later-kernel.ts';
+
+/** With random addresses, the emulator would translate a program anew at each start. */
+const fastInEmulator = ['norandmaps', 'mitigations=off', 'init_on_alloc=0', 'cryptomgr.notests'];
+const onHostClock = '-accel tcg,thread=multi -cpu max -smp 2';
+/** Each instruction takes a nanosecond, so that neither the emulator nor a busy host makes VRRP adverts late. */
+const onOwnClock = '-accel tcg -cpu Nehalem -icount shift=0 -rtc clock=vm';
 
 /**
  * `bootLab` with the kernel that people run: Debian's own, in QEMU, which computes every instruction itself and so needs no
  * rights and no processor that can do it. (/dev/kvm is not asked: it is there on machines where this kernel hangs with it.)
  * Everything is ten to thirty times slower than on the host, Node.js most of all.
  *
+ * @param options.suite boots that later kernel instead, with one processor and a clock that counts instructions
  * @throws LabUnavailable when this machine has not what it takes
  */
 export async function bootDistribution(
   program: LabProgram,
-  options: Omit<BootOptions, 'interactive'> = {},
+  { suite, ...options }: Omit<BootOptions, 'interactive'> & { readonly suite?: LaterSuite | undefined } = {},
 ): Promise<LabResult> {
-  const kernel = await provideDistributionKernel(console.error);
+  const kernel = await (suite
+    ? provideLaterKernel(suite, console.error)
+    : provideDistributionKernel(console.error));
   const labDir = makeLabFolder(program, `${kernel.root}/lib/modules`, false);
   try {
     writeFileSync(path.join(labDir, 'initramfs'), makeInitramfs(labDir, kernel));
     const commandLine = [
       'console=ttyS0',
       'quiet',
+      ...(suite ? fastInEmulator : []),
       // At once; QEMU ends instead of booting again.
       'panic=-1',
       'LAB_KERNEL=machine',
@@ -31,7 +42,8 @@ export async function bootDistribution(
       '-- /init',
     ];
     const starter = fileURLToPath(new URL('machine.sh', import.meta.url));
-    const argv = [...asRoot(), 'sh', starter, labDir, kernel.image, commandLine.join(' ')];
+    const hardware = suite ? ['3G', onOwnClock] : ['1G', onHostClock];
+    const argv = [...asRoot(), 'sh', starter, labDir, kernel.image, commandLine.join(' '), ...hardware];
     return await runKernel(labDir, { argv, env: {}, explainEarlyDeath }, options);
   } finally {
     rmSync(labDir, { recursive: true, force: true, maxRetries: 5 });

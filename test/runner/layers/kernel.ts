@@ -2,6 +2,7 @@
 import { dirname } from 'node:path';
 import { assembleImage } from '../../../tools/assemble-image.ts';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
+import { findLaterSuite, provideLaterKernel } from '../../lab/distribution/later-kernel.ts';
 import { findImageProgram, provideImagePrograms } from '../../lab/image-programs.ts';
 import {
   provideExampleServers,
@@ -10,7 +11,13 @@ import {
   provideSquid,
 } from '../../lab/example-servers.ts';
 import { labRoot } from '../../lab/root.ts';
-import { buildPackages, provideSystemdRoot } from '../../lab/systemd-root.ts';
+import {
+  bareRoot,
+  buildPackages,
+  installPackage,
+  managedRoot,
+  provideSystemdRoot,
+} from '../../lab/systemd-root.ts';
 import { distribution } from './distribution.ts';
 import type { Layer, Part, Place, Preparation } from './layer.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
@@ -145,10 +152,13 @@ function partsOf(names: readonly string[]): Part[] {
 async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.some((file) => /\/switch-(http|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
     await provideImagePrograms(progress);
-  if (files.some((file) => /lab\/(debian-package|bgp-peers-shutdown)\.test/.test(file))) {
-    provideSystemdRoot(progress);
-    await buildPackages(progress);
-  }
+  const roots = [
+    ...(files.some((file) => /lab\/(debian-package|bgp-peers-shutdown)\.test/.test(file)) ? [bareRoot] : []),
+    ...(files.some((file) => file.startsWith('test/long/machine/package.')) ? [managedRoot] : []),
+  ];
+  for (const root of roots) provideSystemdRoot(root, progress);
+  if (roots.length > 0) await buildPackages(progress, roots.includes(bareRoot) ? 2 : 1);
+  if (roots.includes(managedRoot)) installPackage();
   if (files.some((file) => /^test\/long\/lab\/.*examples?\.test/.test(file)))
     await provideExampleServers(progress);
   if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
@@ -230,11 +240,13 @@ export const long: Layer = {
       ],
       place: 'own process',
     },
-    { files: [slowInQemu], place: 'virtual machine' },
+    { files: [slowInQemu, 'test/long/machine/*.test.ts'], place: 'virtual machine' },
   ],
   prepare: async (preparation) => {
-    if (preparation.files.some((file) => file.startsWith('test/distribution/')))
+    const suites = new Set(preparation.files.flatMap((file) => findLaterSuite(file) ?? []));
+    if (suites.size > 0 || preparation.files.some((file) => file.startsWith('test/distribution/')))
       await distribution.prepare?.(preparation);
+    for (const suite of suites) await provideLaterKernel(suite, preparation.progress);
     await prepare(preparation);
     const has = (start: string): boolean => preparation.files.some((file) => file.startsWith(start));
     return {
