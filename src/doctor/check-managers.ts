@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs';
 import { basename } from 'node:path';
-import { nodePathDevices, routedVipDevice, type ObservedLink } from '../host-network/index.ts';
+import { nodePathDevices, ringTunnel, routedVipDevice, type ObservedLink } from '../host-network/index.ts';
 import { readText } from '../runtime/index.ts';
 import { ok, warning, type Outcome } from './finding.ts';
 
@@ -14,7 +14,7 @@ export interface ManagedHost {
   readonly root: string;
 }
 
-const ownDevices: readonly string[] = [routedVipDevice, ...Object.values(nodePathDevices)];
+const ownDevices: readonly string[] = [routedVipDevice, ringTunnel.device, ...Object.values(nodePathDevices)];
 /** A file hides those of the same name in earlier folders. */
 const systemdFolders = ['/usr/lib', '/usr/local/lib', '/run', '/etc'].map((folder) => `${folder}/systemd`);
 const foreignSettings = ['ManageForeignRoutes', 'ManageForeignRoutingPolicyRules'];

@@ -102,6 +102,7 @@ export function findVrrpInterface(
       `None of the addresses of the directors (${directors.join(', ')}) is on this host.`,
       {
         hint:
+          'Check that the interface has its address. ' +
           'Without a cluster, list the address of each director in failover.directors, the same on all of them. In a ' +
           'cluster, they are the internal addresses of the nodes with the director label.',
       },

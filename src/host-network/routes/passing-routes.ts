@@ -34,7 +34,7 @@ const nextDirector: Readonly<Record<IpFamily, IpAddress>> = {
 const legacyNextDirector = '169.254.76.87' as IpAddress;
 
 /** The interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is added later. */
-const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
+export const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
 
 const families = ['IPv4', 'IPv6'] as const;
 

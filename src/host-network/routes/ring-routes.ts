@@ -6,7 +6,7 @@ import { ringGateways } from '../rules/ring-rules.ts';
 import { ringTunnel, type ObservedLink, type RingRoute } from '../types.ts';
 import { deleteNeighbourRequest, formatHardwareAddress } from './neighbour-codec.ts';
 import { addLinkAddressRequest, setNeighbourRequest, setRouteRequest } from './node-path-codec.ts';
-import { keepFirstRules, removeAllRules, send, type PassingHost } from './passing-routes.ts';
+import { keepFirstRules, linkErrors, removeAllRules, send, type PassingHost } from './passing-routes.ts';
 import { deleteRouteRequest, replaceRouteRequest } from './policy-codec.ts';
 import { addVxlanRequest, deleteHostRouteRequest, setRemoteRequest, withLockedMtu } from './ring-codec.ts';
 import { deleteLinkRequest, setLinkUpRequest, type RouteRequest } from './rtnetlink-codec.ts';
@@ -44,13 +44,17 @@ export function keepRingRoutes(route: RingRoute | undefined, host: PassingHost):
   if (tunnel !== undefined && next !== undefined) send(host, [setRemoteRequest(next, tunnel)]);
   for (const family of route.families) {
     const gateway = gatewayOf(family);
-    if (link !== undefined && next !== undefined)
-      send(host, [
-        setNeighbourRequest(gateway, next.hardwareAddress, link),
-        // TEE looks its gateway up without the mark.
-        ...(copies.includes(family) ? [fit(setRouteRequest(gateway, link))] : []),
-        fit(replaceRouteRequest(family, { table, link, gateway })),
-      ]);
+    if (link?.isUp === true && next !== undefined)
+      send(
+        host,
+        [
+          setNeighbourRequest(gateway, next.hardwareAddress, link),
+          // TEE looks its gateway up without the mark.
+          ...(copies.includes(family) ? [fit(setRouteRequest(gateway, link))] : []),
+          fit(replaceRouteRequest(family, { table, link, gateway })),
+        ],
+        linkErrors,
+      );
     const desired = inputs.map((device) => ({ mark: ringMarks.onward, table, device }));
     keepFirstRules(family, { tables: [table], desired }, host);
   }
@@ -69,7 +73,7 @@ function keepTunnel(source: IpAddress | undefined, host: PassingHost): ObservedL
   if (link === undefined) return undefined;
   if (!link.isUp) send(host, [setReversePathFilterRequest(link, looseFilter), setLinkUpRequest(link)]);
   send(host, [addLinkAddressRequest(tunnelAddress, link)]);
-  return link;
+  return { ...link, isUp: true };
 }
 
 function removeRoutes(host: PassingHost): void {

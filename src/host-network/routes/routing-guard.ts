@@ -21,6 +21,7 @@ import {
   RTA_TABLE,
   RTMSG_LENGTH,
   RTM_DELADDR,
+  RTM_DELLINK,
   RTM_DELNEIGH,
   RTM_DELROUTE,
   RTM_DELRULE,
@@ -84,7 +85,7 @@ export class RoutingGuard {
       const { type } = event;
       const address = type === RTM_DELADDR ? decodeAddressEvent(event) : undefined;
       if (address !== undefined) addresses.push(address.ip);
-      routing.isPossible ||= type === RTM_DELADDR || type === RTM_NEWLINK;
+      routing.isPossible ||= [RTM_DELADDR, RTM_NEWLINK, RTM_DELLINK].includes(type);
       routing.isLikely ||=
         type === RTM_DELRULE ||
         (type === RTM_DELROUTE && nameRoute(event) !== undefined) ||
