@@ -11,14 +11,16 @@ export interface Step {
   readonly name: string;
   readonly run: () => Promise<unknown>;
   readonly keeps: (method: Method, row: Row) => boolean;
+  /** It fails without notice. With BGP, the connections that only it knows may break. */
+  readonly lost?: SiteDirector | undefined;
 }
 
 /** @param directors the master comes first */
 export type SiteEvent = (scenario: Scenario, directors: readonly SiteDirector[]) => readonly Step[];
 
 const all = () => true;
-const lostNetwork: Step['keeps'] = (method) => method !== 'SNAT';
-const lostHost: Step['keeps'] = (method, row) => method !== 'SNAT' && row.announcement !== 'single';
+const lostNetwork: Step['keeps'] = (method, row) => method !== 'SNAT' || row.announcement === 'BGP';
+const lostHost: Step['keeps'] = (method, row) => lostNetwork(method, row) && row.announcement !== 'single';
 
 /** The master comes last, so that a damaged backup may have to take over. */
 function onEach(
@@ -30,6 +32,7 @@ function onEach(
       name: `the event on the ${director === directors[0] ? 'master' : 'backup'} ${director.host.name}`,
       run: () => act(director, scenario),
       keeps,
+      lost: keeps === lostNetwork ? director : undefined,
     }));
 }
 
@@ -64,7 +67,7 @@ export const events: Record<Row['event'], SiteEvent> = {
       await scenario.setState(master, 'off');
     };
     return [
-      { name: 'the shutdown', run: shutDown, keeps: lostHost },
+      { name: 'the shutdown', run: shutDown, keeps: lostHost, lost: master },
       { name: 'the boot', run: () => scenario.setState(master, 'serving'), keeps: all },
     ];
   },
@@ -76,5 +79,5 @@ export const failover: SiteEvent = (scenario, [master, ...backups]) => {
     await scenario.setState(master, 'off');
     if (backups.length === 0) await scenario.setState(master, 'serving');
   };
-  return [{ name: `the power cut of ${master.host.name}`, run, keeps: lostHost }];
+  return [{ name: `the power cut of ${master.host.name}`, run, keeps: lostHost, lost: master }];
 };

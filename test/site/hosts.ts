@@ -58,6 +58,8 @@ function statefulRules(row: Row, family: number): string[] {
   ];
 }
 
+const zoneOf = (row: Row) => [uplinkOf(row), 'lvs-relay'];
+
 /** The rules by table. */
 const firewalls: Record<Row['firewall'], (row: Row, family: number) => Record<string, readonly string[]>> = {
   none: () => ({}),
@@ -68,7 +70,7 @@ const firewalls: Record<Row['firewall'], (row: Row, family: number) => Record<st
       ...statefulRules(row, family),
       // As docs/guides/firewalls.md admits the other directors, and what they relay.
       `-A INPUT -s ${['192.0.2.0/28', '2001:db8:c::/124'][family]} -j ACCEPT`,
-      `-A FORWARD -i ${uplinkOf(row)} -o ${uplinkOf(row)} -j ACCEPT`,
+      ...zoneOf(row).flatMap((from) => zoneOf(row).map((to) => `-A FORWARD -i ${from} -o ${to} -j ACCEPT`)),
     ],
   }),
 };

@@ -12,8 +12,8 @@ import { clients } from './router.ts';
 import { Scenario } from './scenario.ts';
 import { greetingPort, protocolsOf, type Service } from './services.ts';
 import type { Site, SiteDirector } from './site.ts';
-import { countLost } from './streams.ts';
-import { formatRow, type Row } from './table.ts';
+import { countLost, type Stream } from './streams.ts';
+import { formatRow, type Method, type Row } from './table.ts';
 
 type Client = keyof typeof clients;
 
@@ -47,7 +47,7 @@ function findFault(
   if (answers.some(({ seen }) => (seen === from) === (method === 'SNAT')))
     return 'has the wrong source address';
   // With ECMP, only a hash makes all directors choose alike.
-  const isSticky = row.persistence && (row.announcement !== 'BGP' || method !== 'SNAT');
+  const isSticky = row.persistence && (row.announcement !== 'BGP' || row.scheduler === 'mh');
   return isSticky && new Set(answers.map(({ server }) => server)).size > 1 ? 'changes its server' : undefined;
 }
 
@@ -130,9 +130,24 @@ async function checkSite(scenario: Scenario): Promise<string[]> {
   return [...found.flat(), ...checkStatus(scenario)];
 }
 
+/** Opens six connections that do not depend on the director that will be lost. */
+async function openStreams(
+  { site, row }: Scenario,
+  { method, vip, lost }: { method: Method; vip: string; lost: Step['lost'] },
+): Promise<Stream[]> {
+  const open = (count: number) => site.open(vip, count, () => ({ from: addressOf('admitted', vip) }));
+  const isHashed = row.scheduler === 'mh' && method !== 'SNAT';
+  if (lost === undefined || row.announcement !== 'BGP' || isHashed) return open(6);
+  const all = await open(48);
+  const kept = (await site.listUnknown(lost, all)).slice(0, 6);
+  assert.equal(kept.length, 6, `the other director accepts connections to ${vip}`);
+  for (const stream of all) if (!kept.includes(stream)) stream.socket.destroy();
+  return kept;
+}
+
 /** Runs a step under open connections, of which half are busy and half are idle. */
-async function checkStep(scenario: Scenario, { run, keeps }: Step): Promise<string[]> {
-  const { site, row } = scenario;
+async function checkStep(scenario: Scenario, { run, keeps, lost }: Step): Promise<string[]> {
+  const { row } = scenario;
   const isServing = scenario.directorsThatAre('serving').length > 0;
   const groups = await Promise.all(
     scenario.services
@@ -141,7 +156,7 @@ async function checkStep(scenario: Scenario, { run, keeps }: Step): Promise<stri
         vips.map(async (vip) => ({
           method,
           vip,
-          streams: await site.open(vip, 6, () => ({ from: addressOf('admitted', vip) })),
+          streams: await openStreams(scenario, { method, vip, lost }),
         })),
       ),
   );

@@ -49,7 +49,7 @@ export class Scenario {
     await site.apply('pool', [addressPoolObject('lab', { ...clusterPool, announce })]);
     for (const service of servicesOf(row)) await this.addService(service);
     if (row.event === 'service-removed') await this.addService(otherServiceOf(row));
-    await site.start(undefined, { ...(!row.NAT && { gatewayAddresses: [] }), ...failover });
+    await site.start(undefined, { relay: row.relay, ...(!row.NAT && { gatewayAddresses: [] }), ...failover });
   }
 
   /** Changes a setting that the product leaves to the administrator, but only where the status asks for that. */

@@ -56,7 +56,6 @@ export function otherServiceOf(row: Row): Service {
 
 export function objectsOf({ network }: Site, row: Row, { name, method, vips }: Service): SiteObject[] {
   const numbers = row.portRange ? { port: 80, endPort: greetingPort } : { port: greetingPort };
-  const isHashed = row.announcement === 'BGP' && method !== 'SNAT';
   const servers =
     method === 'Local'
       ? { podSelector: { matchLabels: { app: 'web' } } }
@@ -69,10 +68,10 @@ export function objectsOf({ network }: Site, row: Row, { name, method, vips }: S
         ...protocolsOf(row).map((protocol) => ({ name: protocol.toLowerCase(), protocol, ...numbers })),
       ],
       forwarding: forwardings[method],
-      scheduler: isHashed ? 'mh' : 'rr',
+      scheduler: row.scheduler,
       healthCheck: { tcp: {}, port: greetingPort, intervalSeconds: 5 },
       drain: { timeoutSeconds: 1 },
-      ...(isHashed && !row.persistence && { schedulerFlags: ['mh-port'] }),
+      ...(row.scheduler === 'mh' && !row.persistence && { schedulerFlags: ['mh-port'] }),
       ...(row.persistence && { persistence: {} }),
       ...(row.portRange && { portGrouping: 'Together' }),
       ...(row.sourceRanges && { sourceRanges: inFamilies(row, sourceRanges) }),

@@ -186,13 +186,18 @@ export class Site {
     return streams;
   }
 
+  /** The connections that IPVS on this director does not know. */
+  async listUnknown({ host }: SiteDirector, streams: readonly Stream[]): Promise<Stream[]> {
+    const table = await host.check(['cat', '/proc/net/ip_vs_conn']);
+    const ports = new Set(table.split('\n').map((line) => Number.parseInt(line.split(' ')[2] ?? '', 16)));
+    return streams.filter(({ socket }) => !ports.has(socket.localPort ?? 0));
+  }
+
   /** Waits until IPVS on this director knows every one of these connections. */
-  async untilKnown({ host }: SiteDirector, streams: readonly Stream[]): Promise<void> {
+  async untilKnown(director: SiteDirector, streams: readonly Stream[]): Promise<void> {
     await until('the director knows the connections', async () => {
       await sleep(2000);
-      const table = await host.check(['cat', '/proc/net/ip_vs_conn']);
-      const ports = new Set(table.split('\n').map((line) => Number.parseInt(line.split(' ')[2] ?? '', 16)));
-      return streams.every(({ socket }) => ports.has(socket.localPort ?? 0));
+      return (await this.listUnknown(director, streams)).length === 0;
     });
   }
 }

@@ -7,6 +7,7 @@ const offOrOn = [false, true] as const;
 /** The first value of each dimension is its default. */
 export const table = {
   announcement: ['VRRP', 'BGP', 'single'],
+  relay: ['WithinSubnet', 'AcrossSubnets'],
   event: [
     'restart',
     'service-added',
@@ -24,6 +25,7 @@ export const table = {
   DR: offOrOn,
   TUN: offOrOn,
   Local: offOrOn,
+  scheduler: ['rr', 'mh'],
   protocols: ['TCP+UDP', 'TCP'],
   families: ['IPv4+IPv6', 'IPv4', 'IPv6'],
   persistence: offOrOn,
