@@ -2,6 +2,7 @@ import { cleanupCommand } from './commands/command-cleanup.ts';
 import { completionCommand } from './commands/command-completion.ts';
 import { connectionsCommand } from './commands/command-connections.ts';
 import { controllerCommand } from './commands/command-controller.ts';
+import { createIpsetsCommand } from './commands/command-create-ipsets.ts';
 import { directorCommand } from './commands/command-director.ts';
 import { doctorCommand } from './commands/command-doctor.ts';
 import { drainCommand, undrainCommand } from './commands/command-drain.ts';
@@ -48,6 +49,7 @@ export const commandGroups: Readonly<Record<string, readonly Command[]>> = {
     controllerCommand,
     switchCommand,
     nodeTunnelCommand,
+    createIpsetsCommand,
   ],
 };
 

@@ -20,6 +20,8 @@ export type { SysctlOutcome } from './sysctl.ts';
 export { SysctlFolder } from './sysctl.ts';
 export * from './pure.ts';
 export { tunnelHardwareAddress } from './routes/ring-routes.ts';
+export { RingSets } from './netfilter/ring-sets.ts';
+export { makeJoiningRing, ringStates, type RingState } from './rules/ring-rules.ts';
 export { findAdoptable } from './adoption.ts';
 export { nodePathAddress } from './routes/node-paths.ts';
 export { nodePathDevices } from './types.ts';

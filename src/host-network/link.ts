@@ -155,7 +155,7 @@ export interface Link {
   /** Like `keepPassingRoutes`, for `PacketRules.ring`. */
   keepRingRoutes(route: RingRoute | undefined): void;
   /** The sets that the rules of `PacketRules.ring` need. */
-  readonly ringSets: Pick<RingSets, 'create' | 'countOpen' | 'remove'>;
+  readonly ringSets: Pick<RingSets, 'create' | 'count' | 'remove'>;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
   /** Current values; a sysctl that does not exist is absent. */

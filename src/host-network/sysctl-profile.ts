@@ -25,7 +25,7 @@ export interface SysctlNeeds {
   readonly synchronizesConnections: boolean;
   /** Routers spread clients over directors that choose real servers by the same hash. */
   readonly hasRoutedHash: boolean;
-  /** Whether directors relay packets of routed VIPs to each other. @default false */
+  /** Whether all directors relay packets of routed VIPs to each other. @default false */
   readonly hasRoutedRelay?: boolean;
   /** Whether most connections are half-open, as in a SYN flood. */
   readonly isFlooded: boolean;

@@ -216,6 +216,8 @@ export interface Ring {
   readonly members: readonly IpAddress[];
   /** The IPVS timeout of TCP connections. */
   readonly idleSeconds: number;
+  /** That of connections that the client has closed. */
+  readonly finSeconds: number;
   /** Whether some members may be unknown yet. Packets of unknown connections are dropped meanwhile. */
   readonly isJoining: boolean;
   readonly hasTunnel: boolean;

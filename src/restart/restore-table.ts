@@ -4,11 +4,16 @@ import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient } from '../ipvs/index
 import {
   computeUplinks,
   findUplink,
+  hasTrait,
   isOwnAddress,
+  makeJoiningRing,
   openLink,
   routedVipDevice,
+  withHostWide,
   type Link,
   type ObservedAddress,
+  type PacketRules,
+  type Ring,
   type VipBinding,
 } from '../host-network/index.ts';
 import { loadLibc, type Libc } from '../netlink/index.ts';
@@ -120,7 +125,7 @@ function programTable(
         link.close();
         return { outcome: 'Unusable', reason: `${taken.ip} is an address of ${taken.device} by now` };
       }
-      const finish = programHost(saved, programServices, { link, clock });
+      const finish = programHost(saved, programServices, { link, clock, client });
       return {
         outcome: 'Restored',
         ...counts,
@@ -166,7 +171,11 @@ function findAddressOfHost(
 function programHost(
   { sysctls, packetRules, vips, asksNetwork }: TableToRestore,
   programServices: () => void,
-  { link, clock }: Pick<RestoreOptions, 'clock'> & { readonly link: Link },
+  {
+    link,
+    clock,
+    client,
+  }: Pick<RestoreOptions, 'clock'> & { readonly link: Link; readonly client: IpvsClient },
 ): () => Promise<readonly VipBinding[]> {
   const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
   // VIPs in a network that is not up yet are left to the first reconcile.
@@ -174,10 +183,27 @@ function programHost(
   const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
   link.applySysctls(sysctls);
   programServices();
-  if (packetRules !== undefined) link.applyPacketRules(packetRules);
+  if (packetRules !== undefined)
+    applyRules(packetRules, () => makeJoiningRing(uplinks, client.getTimeouts()), link);
   const unasked = vips.filter(({ device }) => device === routedVipDevice);
   const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
     link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
   const bound = bind(asksNetwork ? unasked : [...unasked, ...local]);
   return async () => [...bound, ...bind(await question.awaitFree())];
+}
+
+/** Without the ring, this host would reset the connections that routers move here as soon as it has its VIPs. */
+function applyRules(rules: PacketRules, makeRing: () => Ring, link: Link): void {
+  const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
+  try {
+    if (families.length > 0) {
+      link.ringSets.create(families);
+      link.applyPacketRules(withHostWide(rules, { ring: makeRing() }));
+      return;
+    }
+  } catch (error) {
+    // The kernel lacks a module of the relay, which the director reports.
+    if (!isLvsError(error)) throw error;
+  }
+  link.applyPacketRules(rules);
 }

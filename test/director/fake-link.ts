@@ -21,7 +21,7 @@ export const fakeLink = {
   keepLocalRoutes: () => undefined,
   keepPassingRoutes: () => undefined,
   keepRingRoutes: () => undefined,
-  ringSets: { create: () => false, countOpen: () => 0, remove: () => {} },
+  ringSets: { create: () => false, count: () => 0, remove: () => {} },
   observePassing: () => undefined,
   probeDuplicates: () => undefined,
   receiveClaims: () => new Map(),

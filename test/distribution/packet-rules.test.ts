@@ -291,6 +291,7 @@ suite('packet rules in the kernel that people run', () => {
         devices: ['eth0'],
         members,
         idleSeconds: 900,
+        finSeconds: 120,
         isJoining: false,
         hasTunnel: true,
         copies: ['IPv6'],

@@ -21,6 +21,9 @@ class FakeDirector {
   running = [first, third];
   speaking = [first, third];
   connections = 0;
+  recorded = 0;
+  sysctls: Record<string, string> = {};
+  defaultDevices = ['eth0'];
   firewalls: string[] = [];
   isEmpty = false;
   lacksModules = false;
@@ -41,6 +44,7 @@ class FakeDirector {
       for (const from of this.speaking) this.#hear?.(Buffer.from('LR\u0001\u0001'), from, undefined);
       this.problem = relay.reconcile(place, [first, own, third], {
         uplinks: [],
+        defaultDevices: this.defaultDevices,
         isEmpty: this.isEmpty,
         countConnections: () => this.connections,
       });
@@ -53,7 +57,7 @@ class FakeDirector {
     const options: RoutedRelayOptions = {
       configuration: { relay: 'WithinSubnet' },
       clock: { monotonicMs: () => this.#nowMs },
-      syncDaemons: { getTimeouts: () => ({ tcp: 900, tcpFin: 120, udp: 300 }) },
+      syncDaemons: { getTimeouts: () => ({ tcp: 1200, tcpFin: 120, udp: 300 }) },
       peers: { listen: (_, hear) => (this.#hear = hear), send: (bytes) => (this.isMember = bytes[3] !== 0) },
       link: {
         answeredVips: (asked) =>
@@ -63,8 +67,15 @@ class FakeDirector {
         probeNeighbours: () => {},
         keepRingRoutes: (route) => (this.route = route),
         listFirewalls: () => this.firewalls,
-        observeSysctls: () => new Map(),
-        ringSets: { create: () => this.rules.ring === undefined, countOpen: () => 0, remove: () => {} },
+        observeLinks: () => [],
+        observeAddresses: () => [],
+        observeSysctls: (paths) =>
+          new Map(Object.entries(this.sysctls).filter(([path]) => [...paths].includes(path))),
+        ringSets: {
+          create: () => this.rules.ring === undefined,
+          count: (state) => (state === 'stray' ? this.recorded : 0),
+          remove: () => {},
+        },
       },
     };
     const writePacketRules = (rules: typeof this.rules): Promise<void> => {
@@ -113,9 +124,31 @@ describe('the ring of directors', () => {
     assert.deepEqual([ring?.isJoining, ring?.members], [false, []]);
   });
 
+  it('joins when it has recorded those, or after 15 minutes, and warns until then', async () => {
+    const [busy, idle] = [directorWith({ connections: 2 }), directorWith({ connections: 2 })];
+    assert.deepEqual([(await busy.run(30))?.members, (await idle.run(899))?.members], [[], []]);
+    assert.match(busy.problem?.message ?? '', /older than the relay/);
+    busy.recorded = 2;
+    for (const director of [busy, idle])
+      assert.deepEqual([(await director.run(11))?.members, director.problem], [[first, third], undefined]);
+  });
+
+  it('names a sysctl that defeats it', async () => {
+    const hintOf = async (sysctls: Record<string, string>, device = 'eth0') => {
+      const director = directorWith({ sysctls, defaultDevices: [device] });
+      await director.run(2);
+      return director.problem?.hint ?? '';
+    };
+    const [strict, noRouter] = [{ 'net/ipv4/conf/all/rp_filter': '1' }, { 'net/ipv4/ip_forward': '0' }];
+    assert.equal(await hintOf({ ...strict, ...noRouter }), '');
+    assert.match(await hintOf(strict, 'eth1'), /eth0.rp_filter to 2/);
+    assert.equal(await hintOf({ ...strict, 'net/ipv4/conf/eth0/rp_filter': '2' }, 'eth1'), '');
+    assert.match(await hintOf({ ...noRouter, 'net/ipv4/vs/sloppy_tcp': '1' }), /ip_forward to 1/);
+  });
+
   it('does not send those into a firewall that may drop them', async () => {
     const director = directorWith({ connections: 1, firewalls: ['inet firewalld'] });
-    assert.deepEqual([(await director.run(899))?.members, director.isMember], [[], false]);
+    assert.deepEqual([(await director.run(1199))?.members, director.isMember], [[], false]);
     assert.deepEqual([(await director.run(3))?.members, director.isMember], [[first, third], true]);
   });
 

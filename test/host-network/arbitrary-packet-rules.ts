@@ -76,6 +76,7 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
         devices: fc.subarray(['eth0', 'eth1']),
         members: fc.subarray(['192.0.2.2', '192.0.3.3', '2001:db8:c::2'].map((text) => parseIpAddress(text))),
         idleSeconds: fc.constantFrom(900, 7200),
+        finSeconds: fc.constantFrom(10, 120),
         isJoining: fc.boolean(),
         hasTunnel: fc.boolean(),
         copies: fc.subarray(['IPv4', 'IPv6'] as const),

@@ -33,7 +33,15 @@ function withEveryTree(rules: PacketRules, hasTunnel = false): PacketRules {
     ftp: claims,
     // Other ports, because a port has only one of the two relays.
     routed: claims.map((claim) => ({ ...claim, port: claim.port + 1, endPort: claim.endPort + 1 })),
-    ring: { devices: ['eth0'], members: [], idleSeconds: 900, isJoining: false, hasTunnel, copies: [] },
+    ring: {
+      devices: ['eth0'],
+      members: [],
+      idleSeconds: 900,
+      finSeconds: 120,
+      isJoining: false,
+      hasTunnel,
+      copies: [],
+    },
     sourceVips: claims.map(({ vip }) => vip),
     mssClamps: claims.map((claim) => ({ ...claim, mss: 1400 })),
     acceptIn: [...rules.acceptIn, 'IPv4 OUTPUT'],

@@ -123,7 +123,7 @@ export class Moves {
       const isComplete = async (): Promise<boolean> => {
         const rules = await director.host.check(['iptables-legacy-save']);
         return (
-          rules.includes(`--ttl-set ${16 + directors.length}\n`) && !rules.includes('LVS-ENTER-1 -j DROP')
+          rules.includes(`--ttl-set ${16 + 2 * directors.length}\n`) && !rules.includes('LVS-ENTER-1 -j DROP')
         );
       };
       await until('the ring is complete', isComplete, rarely).catch((cause: unknown) => {

@@ -1,5 +1,5 @@
 import type { IpAddress } from '../../base/index.ts';
-import type { IpvsTable } from '../../ipvs/index.ts';
+import type { IpvsTable, ProcConnections } from '../../ipvs/index.ts';
 import {
   formatEntry,
   isServedAnywhere,
@@ -85,19 +85,33 @@ export class MaintenanceMonitor {
     );
     const { active, inactive } = this.#host.traffic.countConnections(own.filter((key) => !quiet.has(key)));
     const passed = desired === undefined ? 0 : this.#host.traffic.countPassedConnections(desired.packetRules);
-    // An idle connection needs this director too, if the others relay its packets. IPVS also counts synchronized ones.
-    const relayed = routed.length === 0 ? 0 : (this.#host.failover?.routedRelay.countOwnConnections() ?? 0);
-    const idle = relayed === 0 ? 0 : Math.min(relayed, this.#host.traffic.countConnections(quiet).active);
-    if (relayed > 0) this.#routed.excuse(nowMs);
+    const idle = routed.length === 0 ? undefined : this.#countRelayed(quiet);
+    if (idle !== undefined) this.#routed.excuse(nowMs);
     const found = {
       ...maintenance,
       isQuiesced,
-      isStillLed: isStillLed && relayed === 0,
-      connections: { active: active + passed + idle, inactive },
+      isStillLed: isStillLed && idle === undefined,
+      connections: {
+        active: active + passed + (idle?.active ?? 0),
+        inactive: inactive + (idle?.inactive ?? 0),
+      },
     };
     const progress = last !== undefined && isSame(last.progress, found) ? last.progress : found;
     this.#last = { atMs: nowMs, progress };
     return progress;
+  }
+
+  /**
+   * Idle and half-closed connections need this director too, if the others relay their packets.
+   * @returns those of the services, or undefined if no connection at all is relayed to it
+   */
+  #countRelayed(services: ReadonlySet<string>): ProcConnections | undefined {
+    const relay = this.#host.failover?.routedRelay;
+    const [open = 0, closed = 0] = [relay?.countOwnConnections('open'), relay?.countOwnConnections('closed')];
+    if (open + closed === 0) return undefined;
+    // IPVS also counts synchronized connections.
+    const { active, inactive } = this.#host.traffic.countConnections(services);
+    return { active: Math.min(open, active), inactive: Math.min(closed, inactive) };
   }
 
   /**

@@ -8,10 +8,10 @@ import {
   type Logger,
 } from '../../base/index.ts';
 import { formatVips, type Ability, type Failover } from '../../failover/index.ts';
-import { listRoutedVips, listServiceReach, type DesiredState } from '../../plan/index.ts';
+import { isServedAnywhere, listRoutedVips, listServiceReach, type DesiredState } from '../../plan/index.ts';
 import { ClientMonitor } from '../host/client-monitor.ts';
 import type { Host } from '../host/host.ts';
-import { SharedConnections, type SharingState } from '../host/shared-connections.ts';
+import { hasOnlyVips, SharedConnections, type SharingState } from '../host/shared-connections.ts';
 import { findDeadLinkIn, hasLinkIn } from '../host/uplink-monitor.ts';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import { isLinkLocal } from '../host/facts.ts';
@@ -91,8 +91,9 @@ export class FailoverFollower implements Follower {
     const { traffic, state } = this.#options.host;
     return {
       uplinks: desired.ruleSources.host.uplinks ?? [],
+      defaultDevices: state.uplinkHistory.defaultDevices.IPv4,
       isEmpty: progress !== undefined && isDrained(progress),
-      countConnections: () => traffic.countConnections([...state.table.keys()]).active,
+      countConnections: () => traffic.countConnections(listRelayed(desired)).active,
     };
   }
 
@@ -161,6 +162,15 @@ export class FailoverFollower implements Follower {
       );
     }
   }
+}
+
+function listRelayed(desired: DesiredState): readonly string[] {
+  const vips = new Set(desired.packetRules.routed?.map(({ vip }) => vip));
+  return [...desired.services].flatMap(([name, service]) =>
+    hasOnlyVips(service.key, desired, (vip) => vips.has(vip)) && !isServedAnywhere(service, desired)
+      ? name
+      : [],
+  );
 }
 
 function describeRelayProblem({ relayProblem }: Failover): NonNullable<FollowerReport['problems']> {

@@ -7,9 +7,12 @@ import {
   type IpFamily,
 } from '../../base/index.ts';
 import {
+  computeUplinks,
   hasTrait,
   isContention,
   isSamePacketRules,
+  makeJoiningRing,
+  ringStates,
   ringTunnel,
   withHostWide,
   WriteQueue,
@@ -17,18 +20,29 @@ import {
   type PacketRules,
   type Ring,
   type RingRoute,
+  type RingState,
 } from '../../host-network/index.ts';
 import { attempt } from '../attempt.ts';
 import type { FailoverConfiguration, VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 import { nextDirector } from './connection-passing.ts';
 import type { SyncDaemons } from './connection-sync.ts';
+import {
+  describeRecording,
+  describeRejection,
+  findSysctlProblem,
+  forwardingPaths,
+  suggestTunnel,
+} from './relay-problems.ts';
 import { RingMembers, type RingMembersOptions } from './ring-members.ts';
 import type { RulesLink } from './sync-filter.ts';
 
 export interface RoutedRelayOptions extends RingMembersOptions {
   readonly configuration: Pick<FailoverConfiguration, 'relay'>;
   readonly link: RingMembersOptions['link'] &
-    Pick<Link, 'keepRingRoutes' | 'listFirewalls' | 'observeSysctls' | 'ringSets'>;
+    Pick<
+      Link,
+      'keepRingRoutes' | 'listFirewalls' | 'observeAddresses' | 'observeLinks' | 'observeSysctls' | 'ringSets'
+    >;
   readonly syncDaemons: Pick<SyncDaemons, 'getTimeouts'>;
 }
 
@@ -36,8 +50,11 @@ export interface RoutedRelayOptions extends RingMembersOptions {
 export interface RelayFacts {
   /** The interfaces on which clients arrive. */
   readonly uplinks: readonly string[];
+  /** The interfaces of the IPv4 default route. */
+  readonly defaultDevices: readonly string[];
   /** Whether a drain is complete, so that the host may be switched off at any moment. */
   readonly isEmpty: boolean;
+  /** Counts the open connections that IPVS has for relayed ports. */
   readonly countConnections: () => number;
 }
 
@@ -45,7 +62,9 @@ export interface RelayFacts {
 const joiningMs = 6000;
 /** How long the relay stays off after the kernel has rejected it. */
 const retryMs = 60_000;
-const forwardingPaths = { IPv4: 'net/ipv4/ip_forward', IPv6: 'net/ipv6/conf/all/forwarding' } as const;
+/** How long an upgraded director waits for a packet of each old connection, and how often it counts them. */
+const recordingSeconds = 900;
+const recountMs = 10_000;
 
 /**
  * Keeps the ring in which directors relay packets of routed VIPs (see `host-network/rules/ring-rules.ts`). Its members
@@ -63,7 +82,9 @@ export class RoutedRelay implements RulesLink {
   #route: RingRoute | undefined;
   /** Whether others may take this director for a member although it has no relayed port. */
   #hasLeft = false;
+  #hasBegun = false;
   #soloUntilMs = Number.NEGATIVE_INFINITY;
+  #recountAtMs = 0;
   #joinedAtMs = Number.NEGATIVE_INFINITY;
   #rejection: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
@@ -74,14 +95,12 @@ export class RoutedRelay implements RulesLink {
     this.#members = new RingMembers(this.#hasTunnel, options);
   }
 
-  /** Counts the open connections for which other directors relay packets to this one. */
-  countOwnConnections(): number {
+  /** Counts the connections for which other directors relay packets to this one. */
+  countOwnConnections(state: 'open' | 'closed'): number {
     const whole = this.#last?.whole;
     if (whole?.ring === undefined || whole.ring.members.length === 0) return 0;
-    const counts = attempt(() =>
-      listFamilies(whole).map((one) => this.#options.link.ringSets.countOpen(one)),
-    );
-    return counts instanceof LvsError ? Number.POSITIVE_INFINITY : counts.reduce((a, b) => a + b, 0);
+    const count = attempt(() => this.#count([state], listFamilies(whole)));
+    return count instanceof LvsError ? Number.POSITIVE_INFINITY : count;
   }
 
   /** Reads all other rules. Equal rules keep their identity, by which the director detects changes. */
@@ -92,6 +111,7 @@ export class RoutedRelay implements RulesLink {
     const { ring } = whole;
     if (this.#ring === undefined && ring?.hasTunnel === this.#hasTunnel)
       for (const ip of ring.members) this.#members.add(ip);
+    this.#hasBegun ||= this.#ring === undefined && ring?.isJoining === false;
     this.#ring ??= ring;
     this.#last = { whole, others: ring === undefined ? whole : withHostWide(whole, { ring: undefined }) };
     return this.#last.others;
@@ -118,22 +138,44 @@ export class RoutedRelay implements RulesLink {
     if (this.#options.clock.monotonicMs() >= (this.#rejection?.untilMs ?? 0)) this.#rejection = undefined;
     if (this.#rejection !== undefined || facts.isEmpty || this.#isSolo) this.#members.announce(false);
     else if (last.whole.ring !== undefined) this.#members.announce(true);
-    if (place === undefined || this.#rejection !== undefined) return this.#rejection?.error;
+    if (place === undefined) this.#limitJoining();
+    const problem = this.#rejection?.error ?? (place && this.#join(last.others, place, directors, facts));
+    if (!isSamePacketRules(last.whole, this.#addRing(last.others)))
+      this.#writes.repair(() => this.#write(last.others));
+    return problem;
+  }
+
+  /** A director that never learns its place must not drop unknown packets for ever. */
+  #limitJoining(): void {
+    if (this.#ring?.isJoining !== true) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!Number.isFinite(this.#joinedAtMs)) this.#joinedAtMs = nowMs + joiningMs;
+    if (nowMs >= this.#joinedAtMs) this.#ring = { ...this.#ring, isJoining: false };
+  }
+
+  #join(
+    rules: PacketRules,
+    place: VrrpInterface,
+    directors: readonly IpAddress[],
+    facts: RelayFacts,
+  ): LvsError | undefined {
     const distant = directors.filter(
       (ip) => ip !== place.ip && !place.others.includes(ip) && ipFamily(ip) === ipFamily(place.ip),
     );
     const candidates = this.#hasTunnel ? [...place.others, ...distant] : place.others;
-    const failure = attempt(() => this.#follow(last.others, { ...place, others: candidates }, facts));
-    if (failure !== undefined) return this.#ring === undefined ? this.#reject(failure) : failure;
-    if (!isSamePacketRules(last.whole, this.#addRing(last.others)))
-      this.#writes.repair(() => this.#write(last.others));
-    return this.#hasTunnel || distant.length === 0 ? undefined : suggestTunnel(distant);
+    const failure = attempt(() => this.#follow(rules, { ...place, others: candidates }, facts));
+    if (failure !== undefined) return this.#hasBegun ? failure : this.#reject(failure);
+    if (!this.#hasTunnel && distant.length > 0) return suggestTunnel(distant);
+    if (candidates.length === 0) return undefined;
+    if (this.#isSolo) return describeRecording();
+    return this.#route && findSysctlProblem(this.#route, facts.defaultDevices, this.#options.link);
   }
 
   #follow(rules: PacketRules, place: VrrpInterface, facts: RelayFacts): undefined {
     const { link, clock, syncDaemons } = this.#options;
     const families = listFamilies(rules);
-    if (this.#ring === undefined) this.#begin(families, place, facts);
+    if (!this.#hasBegun) this.#begin(families, facts);
+    else if (this.#isSolo) this.#recount(families, facts);
     const found = this.#members.survey(this.#isSolo ? [] : place.others, place);
     if (place.others.every((ip) => this.#members.knows(ip))) this.#joinedAtMs = Number.NEGATIVE_INFINITY;
     const members = [...found].flatMap(([ip, hardwareAddress]) =>
@@ -160,28 +202,45 @@ export class RoutedRelay implements RulesLink {
       link.keepRingRoutes(route);
       this.#route = route;
     }
+    const { tcp, tcpFin } = syncDaemons.getTimeouts();
     this.#ring = {
       devices,
       members,
       copies,
-      idleSeconds: syncDaemons.getTimeouts().tcp,
+      idleSeconds: tcp,
+      finSeconds: tcpFin,
       isJoining: !isGuarded || clock.monotonicMs() < this.#joinedAtMs,
       hasTunnel: this.#hasTunnel,
     };
+    this.#hasBegun = true;
   }
 
   /**
-   * Connections that are older than the sets, as after an upgrade, must not wait. They are recorded after one lap. If
-   * the host might drop them on it, the director stays by itself until each has sent a packet or expired.
+   * Connections that are older than the sets, as after an upgrade, are recorded when a packet returns from the ring. It
+   * may not return while members join, or past a firewall. So the director first stays by itself to record them.
    */
-  #begin(families: readonly IpFamily[], { device }: VrrpInterface, facts: RelayFacts): void {
+  #begin(families: readonly IpFamily[], facts: RelayFacts): void {
     const { link, clock, syncDaemons } = this.#options;
-    const hasUnrecorded = link.ringSets.create(families) && facts.countConnections() > 0;
-    const filters = link.observeSysctls(['all', device].map((name) => `net/ipv4/conf/${name}/rp_filter`));
-    const isStrict = Math.max(...[...filters.values()].map(Number)) === 1 && facts.uplinks.length > 1;
-    if (!hasUnrecorded) this.#joinedAtMs = clock.monotonicMs() + joiningMs;
-    else if (isStrict || link.listFirewalls().length > 0)
-      this.#soloUntilMs = clock.monotonicMs() + 1000 * syncDaemons.getTimeouts().tcp;
+    link.ringSets.create(families);
+    const { tcp } = syncDaemons.getTimeouts();
+    const seconds = link.listFirewalls().length > 0 ? tcp : Math.min(tcp, recordingSeconds);
+    if (facts.countConnections() > 0 && this.#count(ringStates, families) === 0)
+      this.#soloUntilMs = clock.monotonicMs() + 1000 * seconds;
+    else this.#joinedAtMs = clock.monotonicMs() + joiningMs;
+  }
+
+  #recount(families: readonly IpFamily[], facts: RelayFacts): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#recountAtMs) return;
+    this.#recountAtMs = nowMs + recountMs;
+    if (facts.countConnections() <= this.#count(['open', 'stray'], families)) this.#soloUntilMs = nowMs;
+  }
+
+  #count(states: readonly RingState[], families: readonly IpFamily[]): number {
+    const { ringSets } = this.#options.link;
+    return states
+      .flatMap((state) => families.map((family) => ringSets.count(state, family)))
+      .reduce((a, b) => a + b, 0);
   }
 
   get #isSolo(): boolean {
@@ -195,6 +254,7 @@ export class RoutedRelay implements RulesLink {
     this.#removeRoutes();
     this.#options.link.ringSets.remove();
     this.#ring = undefined;
+    this.#hasBegun = false;
   }
 
   #removeRoutes(): void {
@@ -203,6 +263,12 @@ export class RoutedRelay implements RulesLink {
   }
 
   async #write(others: PacketRules): Promise<void> {
+    const { link, syncDaemons } = this.#options;
+    if (this.#ring === undefined && hasTrait(others, 'routed') && this.#last?.whole.vips.length === 0)
+      this.#ring = makeJoiningRing(
+        computeUplinks(link.observeLinks(), link.observeAddresses()),
+        syncDaemons.getTimeouts(),
+      );
     const whole = this.#addRing(others);
     // The tunnel must not outlive its filter.
     if (this.#last?.whole.ring !== undefined && whole.ring === undefined) this.#removeRoutes();
@@ -238,14 +304,7 @@ export class RoutedRelay implements RulesLink {
   }
 
   #reject(cause: LvsError): LvsError {
-    const error = new LvsError(
-      'LVS_SYNC_FAILED',
-      `Connections to routed VIPs are not relayed: ${cause.message}`,
-      {
-        cause,
-        hint: 'Install the kernel modules ip_set_hash_ipmark, xt_set, xt_HMARK, xt_hl, xt_HL and xt_TEE, or set failover.relay to Off.',
-      },
-    );
+    const error = describeRejection(cause);
     this.#rejection = { error, untilMs: this.#options.clock.monotonicMs() + retryMs };
     return error;
   }
@@ -258,14 +317,4 @@ export class RoutedRelay implements RulesLink {
 
 function listFamilies(rules: PacketRules): readonly IpFamily[] {
   return (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
-}
-
-function suggestTunnel([first]: readonly IpAddress[]): LvsError {
-  return new LvsError(
-    'LVS_SYNC_FAILED',
-    `The director ${first} is in another subnet, so connections break when routers move them there.`,
-    {
-      hint: `Set failover.relay to AcrossSubnets, and let UDP and TCP port ${ringTunnel.port} pass between the directors.`,
-    },
-  );
 }

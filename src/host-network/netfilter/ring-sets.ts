@@ -37,6 +37,7 @@ const buckets: Readonly<Record<RingState, number>> = {
   open: 2 ** 18,
   new: 2 ** 16,
   closing: 2 ** 16,
+  closed: 2 ** 18,
   stray: 2 ** 16,
 };
 /** At its limit, a set would search for expired entries with every packet (mtype_add). */
@@ -61,9 +62,9 @@ export class RingSets {
     return errors.includes(undefined);
   }
 
-  /** Counts the connections that this host has accepted, and that no client has closed. @throws LvsError */
-  countOpen(family: IpFamily): number {
-    const header = request('LIST', nameRingSet('open', family), (writer) =>
+  /** Counts the connections in a set. @throws LvsError */
+  count(state: RingState, family: IpFamily): number {
+    const header = request('LIST', nameRingSet(state, family), (writer) =>
       writer.attributeU32be(IPSET_ATTR.FLAGS | NLA_F_NET_BYTEORDER, IPSET_FLAG_LIST_HEADER),
     );
     return this.#use((connection) => connection.dump(header, decodeCount))[0] ?? 0;

@@ -227,7 +227,7 @@ function sortAddresses(addresses: readonly IpAddress[] | undefined): readonly Ip
 }
 
 function normalizeRing(
-  { devices, members, copies, idleSeconds, isJoining, hasTunnel }: Ring,
+  { devices, members, copies, idleSeconds, finSeconds, isJoining, hasTunnel }: Ring,
   traits: Traits,
 ): Ring {
   return {
@@ -235,6 +235,7 @@ function normalizeRing(
     members: sortAddresses(members),
     copies: families.filter((family) => copies.includes(family) && traits.has(`${family} routed`)),
     idleSeconds,
+    finSeconds,
     isJoining,
     hasTunnel,
   };

@@ -24,10 +24,13 @@ import { formatHost } from './peer-rules.ts';
  *
  * The record is in ipsets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections. It comes
  * before conntrack, so a packet leaves no state on its way. A SYN is never relayed, so it always meets the source ranges.
+ *
+ * After a client's FIN, the server may respond much later, or the client may reuse its port through another director.
+ * No rule can tell which, so the set `closed` counts only in a second lap.
  */
 
 /** Each state has its own set, so that a flood of SYNs or of stray packets leaves room for open connections. */
-export const ringStates = ['open', 'new', 'closing', 'stray'] as const;
+export const ringStates = ['open', 'new', 'closing', 'closed', 'stray'] as const;
 export type RingState = (typeof ringStates)[number];
 
 export function nameRingSet(state: RingState, family: IpFamily): string {
@@ -36,9 +39,9 @@ export function nameRingSet(state: RingState, family: IpFamily): string {
 
 /** As in IPVS. */
 const handshakeSeconds = 60;
-/** It is short, because the client may reuse its port for a connection through another director. */
+/** A closed connection counts in the first lap until it has been silent for this long. */
 const closingSeconds = 10;
-/** The first director lowers the TTL so that one lap ends at this value. No rule raises it, so no packet can loop. */
+/** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
 const lastTtl = 16;
 
 // Earlier releases take these names for their own chains, so a rollback removes them.
@@ -57,6 +60,8 @@ export const ringGateways = { IPv4: '169.254.76.89', IPv6: 'fd4c:5600::59' } as 
 
 export const isOnRing = `-m mark --mark ${formatMark(ringMarks.onward)}`;
 
+const isFin = '-p tcp -m tcp --tcp-flags FIN,RST FIN';
+
 /** Routers choose the director for "fragmentation needed" without regard to the connection that it is about. */
 const icmpErrors: Readonly<Record<IpFamily, readonly string[]>> = {
   IPv4: ['-p icmp -m icmp --icmp-type 3'],
@@ -72,6 +77,22 @@ export const ringTree: Dispatch = {
       ? undefined
       : [...matchPorts(routed), ...icmpErrors[family]].map((match) => `${match} -g ${chains.classify}`),
 };
+
+/** The ring of a host that is about to get its VIPs. Routers may move connections to it before it knows any member. */
+export function makeJoiningRing(
+  uplinks: readonly { readonly name: string }[],
+  { tcp, tcpFin }: Readonly<Record<'tcp' | 'tcpFin', number>>,
+): Ring {
+  return {
+    devices: uplinks.map(({ name }) => name),
+    members: [],
+    copies: [],
+    idleSeconds: tcp,
+    finSeconds: tcpFin,
+    isJoining: true,
+    hasTunnel: false,
+  };
+}
 
 export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTable | undefined>> {
   const { family, host, enter, uses } = rules;
@@ -98,7 +119,7 @@ export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTa
   };
 }
 
-function renderClassifying({ members, idleSeconds, isJoining }: Ring, family: IpFamily): Chains {
+function renderClassifying({ members, idleSeconds, finSeconds, isJoining }: Ring, family: IpFamily): Chains {
   const key = (state: RingState): string => `${nameRingSet(state, family)} dst,dst`;
   const isIn = (state: RingState): string => `-m set --match-set ${key(state)}`;
   const add = (state: RingState, seconds: number): string =>
@@ -107,12 +128,15 @@ function renderClassifying({ members, idleSeconds, isJoining }: Ring, family: Ip
   const isSyn = '-p tcp -m tcp --tcp-flags SYN,ACK SYN';
   const isPlain = '-p tcp -m tcp --tcp-flags FIN,SYN,RST NONE';
   const isEnd = '-p tcp -m tcp ! --tcp-flags FIN,RST NONE';
+  const isRelaying = !isJoining && members.length > 0;
+  const isSecondLap = isRelaying ? `${matchTtl(family, 'lt', lastTtl + members.length + 2)} ` : '';
   const hasLapped = matchTtl(family, 'lt', lastTtl + 1);
   const unmark = `-j ${setMark(0)}`;
   // IPVS may know a connection that is older than the sets. Otherwise the host resets it.
   const adopt = (match: string) => [
     `${isPlain} ${match}${add('stray', idleSeconds)}`,
-    `${match}-g ${chains.known}`,
+    `${match}${unmark}`,
+    `${match}-j RETURN`,
   ];
   // An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it in FORWARD.
   const relay = [...adopt(`${hasLapped} `), '-p tcp -j CT --notrack', `-j ${setMark(ringMarks.onward)}`];
@@ -121,14 +145,17 @@ function renderClassifying({ members, idleSeconds, isJoining }: Ring, family: Ip
     `${isPlain} ${isIn('open')} -g ${chains.open}`,
     `${isSyn} ${add('new', handshakeSeconds)}`,
     `${isSyn} -g ${chains.known}`,
-    ...ringStates.map((state) => `${isIn(state)} -g ${chains.known}`),
-    ...(isJoining ? ['-j DROP'] : members.length === 0 ? adopt('') : relay),
+    ...ringStates.map((state) => `${state === 'closed' ? isSecondLap : ''}${isIn(state)} -g ${chains.known}`),
+    ...(isRelaying ? relay : isJoining ? ['-j DROP'] : adopt('')),
   ];
   const known = [
     `${isPlain} ${isIn('new')} ${add('open', idleSeconds)}`,
     `${isPlain} ${remove('new')}`,
     `${isPlain} ${isIn('stray')} ${add('stray', idleSeconds)}`,
     `${isPlain} ${isIn('closing')} ${add('closing', closingSeconds)}`,
+    `${isPlain} ${isIn('closed')} ${add('closing', closingSeconds)}`,
+    `${isPlain} ${isIn('closed')} ${add('closed', finSeconds)}`,
+    `${isFin} ${add('closed', finSeconds)}`,
     `${isEnd} ${add('closing', closingSeconds)}`,
     ...(['open', 'new', 'stray'] as const).map((state) => `${isEnd} ${remove(state)}`),
     unmark,
@@ -156,7 +183,7 @@ function matchTtl(family: IpFamily, relation: 'lt' | 'gt', ttl: number): string 
 
 /** It ends the table, because foreign rules could set another mark. */
 function renderSending({ members, copies }: Ring, family: IpFamily): RuleTable {
-  const ttl = lastTtl + members.length + 1;
+  const ttl = lastTtl + 2 * (members.length + 1);
   const rules = [
     `${matchTtl(family, 'gt', ttl)} -j ${family === 'IPv4' ? 'TTL --ttl-set' : 'HL --hl-set'} ${ttl}`,
     ...(copies.includes(family) ? [`-j TEE --gateway ${ringGateways[family]}`, '-j DROP'] : ['-j ACCEPT']),
@@ -209,6 +236,9 @@ export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring |
   const rulesOf = (table: TableName, chain: string, among = both): readonly string[] =>
     among.flatMap((each) => each.get(table)?.chains.get(chain) ?? []);
   const idle = / --timeout (\d+)$/.exec(rulesOf('raw', chains.open)[0] ?? '')?.[1];
+  const fin = / --timeout (\d+)$/.exec(
+    rulesOf('raw', chains.known).find((rule) => rule.includes(isFin)) ?? '',
+  )?.[1];
   if (idle === undefined) return undefined;
   return {
     devices: both
@@ -218,6 +248,7 @@ export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring |
       (rule) => tryParseIpAddress(/^-s ([^/]+)/.exec(rule)?.[1] ?? '') ?? [],
     ),
     idleSeconds: Number(idle),
+    finSeconds: Number(fin ?? idle),
     isJoining: rulesOf('raw', chains.classify).includes('-j DROP'),
     hasTunnel: rulesOf('raw', chains.unwrap).length > 0,
     copies: (['IPv4', 'IPv6'] as const).filter((family) =>

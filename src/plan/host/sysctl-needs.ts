@@ -1,4 +1,4 @@
-import { ipFamily, type IpAddress } from '../../base/index.ts';
+import { ipFamily, isInCidr, type IpAddress } from '../../base/index.ts';
 import { routedVipDevice, type SysctlNeeds, type VipBinding } from '../../host-network/pure.ts';
 import type { DirectorFacts, VirtualServiceDraft } from '../types.ts';
 import { isIntercepting } from '../../api/index.ts';
@@ -89,14 +89,19 @@ export function joinSysctlNeeds(
     hasSctpPaths: needs.has('hasSctpPaths'),
     hasRoutedHash: bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip)),
     hasRoutedRelay:
-      facts.failover !== undefined &&
-      (facts.relay ?? 'Off') !== 'Off' &&
+      isRelayComplete(facts) &&
       bindings.some(({ device, isDual }) => device === routedVipDevice && isDual !== true),
     hasRoutedIpv4Vips: bindings.some(
       ({ vip, device }) => device === routedVipDevice && ipFamily(vip) === 'IPv4',
     ),
     uplinks: facts.uplinks.map(({ name }) => name),
   };
+}
+
+function isRelayComplete({ failover, relay, uplinks }: DirectorFacts): boolean {
+  const isOnLink = (ip: IpAddress) => uplinks.some(({ subnets }) => subnets.some((one) => isInCidr(ip, one)));
+  if (failover === undefined) return false;
+  return relay === 'AcrossSubnets' || (relay === 'WithinSubnet' && failover.directors.every(isOnLink));
 }
 
 /** Whether the firewall admits some service's packets only if conntrack keeps the connections of IPVS. */

@@ -50,6 +50,8 @@ for (const row of ['SNAT DR TUN firewall=ufw kubeProxy sysctls=hardened', 'DR'])
       await leadAway();
       assert.equal(await countLost(streams), streams.length);
       assert.match((await first.status()).stdout, /AcrossSubnets/);
+      const scheduling = await first.host.check(['cat', '/proc/sys/net/ipv4/vs/schedule_icmp']);
+      assert.equal(scheduling.trim(), '1', 'IPVS still schedules the ICMP errors that are not relayed');
     });
 
     it('keep connections of every age with AcrossSubnets', async () => {

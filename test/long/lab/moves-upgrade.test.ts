@@ -1,26 +1,39 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sleep } from '../../kernel/director-eyes.ts';
 import { productFile } from '../../lab/director-process.ts';
 import { Moves } from '../../site/moves.ts';
 import { countLost } from '../../site/streams.ts';
 import { locateRelease } from '../../upgrade/releases.ts';
 
-test('directors of 0.3.0 keep their routed connections through an upgrade, and then relay them', async (t) => {
+test('directors of 0.3.0 keep their routed connections through an upgrade and a rollback', async (t) => {
   const moves = await Moves.layOut('announcement=BGP SNAT DR', 2);
   const { site } = moves;
   t.after(() => site.remove());
   const [first, second] = site.directors;
-  for (const director of site.directors) director.program = locateRelease('084eba8').program;
+  const { program } = locateRelease('084eba8');
+  for (const director of site.directors) director.program = program;
   await site.start(undefined, { gatewayAddresses: [] });
-  await moves.leadTo(first);
-  const [busy, idle] = [await moves.open(2), await moves.open(2)];
+  await moves.leadTo(second);
+  const [busy, idle] = [await moves.open(2), await moves.open(8)];
   for (const director of site.directors) {
     director.program = productFile;
     await site.restart(director);
     assert.equal(await countLost(busy), 0);
   }
-  await moves.untilRing();
+  // One wakes up at each moment in which the directors may disagree about the ring.
+  for (const stream of idle) await sleep(150).then(() => stream.send());
   assert.equal(await countLost(idle), 0);
-  await moves.leadTo(second);
+  await moves.untilRing();
+  await moves.leadTo(first);
   assert.equal(await countLost([...busy, ...idle]), 0);
+
+  await moves.leadTo(second);
+  for (const director of site.directors) {
+    director.program = program;
+    await site.restart(director);
+    assert.equal(await countLost([...busy, ...idle, ...(await moves.open(1))]), 0);
+    const rules = await director.host.check(['sh', '-c', 'iptables-legacy-save; ip6tables-legacy-save']);
+    assert.doesNotMatch(rules, /lvs-open|0x60000008|LVS-PEERS-3/);
+  }
 });

@@ -153,7 +153,9 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.some((file) => /\/switch-(http|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
     await provideImagePrograms(progress);
   const roots = [
-    ...(files.some((file) => /lab\/(debian-package|bgp-peers-shutdown)\.test/.test(file)) ? [bareRoot] : []),
+    ...(files.some((file) => /lab\/(debian-package|bgp-peers-shutdown|saved-firewall)\.test/.test(file))
+      ? [bareRoot]
+      : []),
     ...(files.some((file) => file.startsWith('test/long/machine/package.')) ? [managedRoot] : []),
   ];
   for (const root of roots) provideSystemdRoot(root, progress);

@@ -1,0 +1,19 @@
+import { RingSets } from '../../host-network/index.ts';
+import { loadLibc } from '../../netlink/index.ts';
+import type { Command } from '../command.ts';
+
+export const createIpsetsCommand: Command = {
+  name: 'create-ipsets',
+  summary: 'Create the ipsets that saved iptables rules of a director need.',
+  usage: 'create-ipsets [FLAGS]',
+  examples: ['create-ipsets'],
+  description: `
+The iptables rules of a director with routed VIPs name ipsets, which a reboot removes. Without them, iptables-restore
+rejects a file that has these rules, so run this command first. Existing sets keep their contents.`,
+  flags: [],
+  takesArguments: false,
+  run: () => {
+    new RingSets({ libc: loadLibc() }).create(['IPv4', 'IPv6']);
+    return Promise.resolve(0);
+  },
+};
