@@ -72,13 +72,13 @@ export class BgpRig {
   /** With the first real server only. */
   readonly singleVip: string;
 
-  private constructor(network: LabNetwork, cluster: LabCluster) {
+  private constructor(network: LabNetwork, cluster: LabCluster, relay: string) {
     this.network = network;
     this.cluster = cluster;
     this.vip = network.routedVip4(0);
     this.controlVip = network.routedVip4(1);
     this.singleVip = network.routedVip4(2);
-    const flags = configFlags({ keepalived: 'Wait' });
+    const flags = configFlags({ keepalived: 'Wait', failover: { relay } });
     this.nodes = network.directors.map((host, index) => {
       const name = `n${index + 1}`;
       const director = LabDirector.ofCluster(host, { nodeName: name, kubeconfig: cluster.kubeconfig }, flags);
@@ -87,9 +87,15 @@ export class BgpRig {
   }
 
   /** @param options.hasElection whether keepalived runs beside each director */
-  static async start({ hasElection }: { readonly hasElection: boolean }): Promise<BgpRig> {
+  static async start({
+    hasElection,
+    relay = 'WithinSubnet',
+  }: {
+    readonly hasElection: boolean;
+    readonly relay?: string;
+  }): Promise<BgpRig> {
     const network = await layOutNetwork({ realServers: 3, directors: 2 });
-    const rig = new BgpRig(network, await LabCluster.start(network.directors));
+    const rig = new BgpRig(network, await LabCluster.start(network.directors), relay);
     await rig.#serve();
     for (const { name, host, keepalived } of rig.nodes) {
       await rig.cluster.objects.createNode(name, { 'networking.lvs-operator.io/director': '' });

@@ -7,11 +7,11 @@ import { BgpRig } from './bgp-rig.ts';
 import { holdConnections } from '../lab/traffic.ts';
 import { sleep } from './director-eyes.ts';
 
-/** What clients notice when routers lead them to other directors. */
+/** What clients notice when routers lead them to other directors, without the relay. */
 
 let rig: BgpRig;
 before(async () => {
-  rig = await BgpRig.start({ hasElection: false });
+  rig = await BgpRig.start({ hasElection: false, relay: 'Off' });
 });
 after(() => rig.remove());
 

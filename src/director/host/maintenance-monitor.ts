@@ -90,7 +90,13 @@ export class MaintenanceMonitor {
     const found = {
       ...maintenance,
       isQuiesced,
-      isStillLed: isStillLed && idle === undefined,
+      isStillLed:
+        idle === undefined
+          ? isStillLed
+          : this.#routed.hasNewClients(
+              this.#host.failover?.routedRelay.countOwnConnections('new') ?? 0,
+              nowMs,
+            ),
       connections: {
         active: active + passed + (idle?.active ?? 0),
         inactive: inactive + (idle?.inactive ?? 0),

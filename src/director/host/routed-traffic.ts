@@ -15,6 +15,7 @@ export class RoutedTraffic {
     string,
     { readonly packets: bigint; readonly sinceMs: number; readonly firstMs: number }
   >();
+  #handshakes: { readonly count: number; readonly firstMs: number; readonly grownMs: number } | undefined;
 
   /**
    * Must be called once a second.
@@ -45,7 +46,19 @@ export class RoutedTraffic {
     for (const [service, count] of this.#counts) this.#counts.set(service, { ...count, firstMs: nowMs });
   }
 
+  /**
+   * Whether new clients still arrive. Those come from routers, because no director relays a SYN.
+   * @param count the handshakes that the relay has recorded, which a drained director leaves incomplete
+   */
+  hasNewClients(count: number, nowMs: number): boolean {
+    const last = this.#handshakes ?? { count, firstMs: nowMs, grownMs: nowMs };
+    const grownMs = count > last.count ? nowMs : last.grownMs;
+    this.#handshakes = { ...last, count, grownMs };
+    return count > 0 && grownMs - last.firstMs >= quietMs;
+  }
+
   forget(): void {
+    this.#handshakes = undefined;
     this.#counts.clear();
   }
 }

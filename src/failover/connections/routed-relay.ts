@@ -96,7 +96,7 @@ export class RoutedRelay implements RulesLink {
   }
 
   /** Counts the connections for which other directors relay packets to this one. */
-  countOwnConnections(state: 'open' | 'closed'): number {
+  countOwnConnections(state: RingState): number {
     const whole = this.#last?.whole;
     if (whole?.ring === undefined || whole.ring.members.length === 0) return 0;
     const count = attempt(() => this.#count([state], listFamilies(whole)));

@@ -31,3 +31,9 @@ describe('routers', () => {
     assert.deepEqual(lookAt(seconds(12, (second) => second)), { isQuiet: false, isStillLed: true });
   });
 });
+
+it('new clients show that routers still lead here, once they have had time to converge', () => {
+  const traffic = new RoutedTraffic();
+  const found = [0, 2, 2, 3, 3, 0].map((count, step) => traffic.hasNewClients(count, 5000 * step));
+  assert.deepEqual(found, [false, false, false, true, true, false]);
+});

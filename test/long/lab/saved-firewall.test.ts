@@ -12,7 +12,8 @@ Wants=network-pre.target
 Before=network-pre.target
 [Service]
 Type=oneshot
-ExecStart=iptables-legacy-restore --wait /etc/iptables.rules
+RemainAfterExit=yes
+ExecStart=iptables-legacy-restore --wait 60 /etc/iptables.rules
 `;
 
 test('a firewall that was saved with the rules of the relay loads at the next boot', async (t) => {
@@ -40,12 +41,14 @@ test('a firewall that was saved with the rules of the relay loads at the next bo
   const save = () => debian.check('iptables-legacy-save | tee /etc/iptables.rules');
   await until('the rules name a set', async () => (await save()).includes('lvs-open4'), { intervalMs: 2000 });
   await debian.check('systemctl stop lvs-operator-director; lvs-operator cleanup; iptables-legacy -F');
-  assert.notEqual((await debian.run('systemctl start netfilter-persistent')).code, 0, 'the control');
+  const control = await debian.run('iptables-legacy-restore /etc/iptables.rules');
+  assert.match(control.stderr, /lvs-open4 doesn't exist/);
 
   await debian.check('iptables-legacy -F; systemctl start boot.target');
   assert.equal(
     await debian.check('systemctl show --value --property=Result netfilter-persistent'),
     'success',
+    await debian.check('journalctl --no-pager --lines=30'),
   );
   assert.ok((await save()).includes(ban));
 });
