@@ -57,6 +57,20 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     ground: 'security fix',
     why: 'Source ranges had no effect on UDP ports 32768 to 60999.',
   },
+  {
+    setUp: 'a ban of new connections beside Docker',
+    releases: [v020, v030],
+    was: { banned: true },
+    ground: 'security fix',
+    why: 'Packets for DR servers were untracked, so the ban did not match.',
+  },
+  {
+    setUp: 'NAT behind a stateful nftables firewall',
+    releases: [v030],
+    was: { seenAs: 'nobody' },
+    ground: 'corrected result',
+    why: 'The firewall dropped the responses as invalid.',
+  },
   ...['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'].map((setUp) => ({
     setUp,
     releases: [v030],

@@ -9,6 +9,8 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'firewall bans': ['bans', 'a Service with source ranges'],
   'UDP ports 32768 to 60999': ['source ranges on a high UDP port'],
+  'state `NEW`': ['a ban of new connections beside Docker'],
+  'stateful nftables firewall': ['NAT behind a stateful nftables firewall'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
   'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
   'order of ingress-nginx': ['Ingresses of ingress-nginx'],
@@ -17,6 +19,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'pools and peers': [],
   'Argo CD': [],
   'waits for BGP': [],
+  // test/long/lab/moves-upgrade.test.ts compares the connections that are lost.
+  'connections of routed VIPs': [],
   'Failing clients': [],
   'Make your backups': [],
   'namespace of your context': [],

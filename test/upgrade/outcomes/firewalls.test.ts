@@ -78,6 +78,34 @@ compareOutcomes('source ranges on a high UDP port', {
 });
 
 const state = '-m conntrack --ctstate';
+
+compareOutcomes('a ban of new connections beside Docker', {
+  right: { admitted: true, banned: false },
+  setUp: async (program, context) => {
+    const { network, isServed } = await layOutHosts(context);
+    const from = '192.0.2.202';
+    await network.client.ip([`addr add ${from}/24 dev eth0`]);
+    await network.realServers[0].prepareForDirectReturn([vips.plain]);
+    for (const rule of [
+      '-t nat -A PREROUTING -m addrtype --dst-type LOCAL -p tcp --dport 80 -j DNAT --to 198.51.100.12',
+      `-A INPUT -s ${from} ${state} NEW -j DROP`,
+    ])
+      await iptables(network.director, rule);
+    const manifests = file(
+      labPool,
+      virtualService('web', vips.plain, { forwarding: { method: 'DR' } }),
+      realServer('web', '198.51.100.11'),
+    );
+    return {
+      processes: await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests })),
+      observe: async () => ({
+        admitted: await isServed(vips.plain),
+        banned: await isServed(vips.plain, { from }),
+      }),
+    };
+  },
+});
+
 const oneMaster = { masters: 1, hasSync: true };
 
 for (const [name, right, rules] of [

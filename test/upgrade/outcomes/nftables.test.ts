@@ -23,3 +23,28 @@ compareOutcomes("a container's published port", {
     };
   },
 });
+
+compareOutcomes('NAT behind a stateful nftables firewall', {
+  releases: ['084eba8'],
+  right: { seenAs: '192.0.2.202' },
+  setUp: async (program, context) => {
+    const { network, sockets } = await layOutHosts(context);
+    const { director, client, realServers } = network;
+    const from = '192.0.2.202';
+    await client.ip([`addr add ${from}/24 dev eth0`]);
+    const input = `table inet filter {
+      chain forward { type filter hook forward priority 0; policy drop; ct state established,related accept; }
+      chain out { type nat hook postrouting priority 100; oifname eth0 masquerade; }; }`;
+    await director.check(['nft', '-f', '-'], { input });
+    const text = file(
+      labPool,
+      virtualService('web', network.vip4(0)),
+      realServer('web', realServers[0].rip4),
+    );
+    const ask = () => sockets.ask(client, network.vip4(0), 80, { from, timeoutMs: 15_000 });
+    return {
+      processes: await startAll(program, new LabDirector(director, { 'all.yaml': text })),
+      observe: async () => ({ seenAs: (await ask()).seen ?? 'nobody' }),
+    };
+  },
+});
