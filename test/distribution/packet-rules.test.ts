@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { after, before, suite, test } from 'node:test';
 import { parseIpAddress } from '../../src/base/index.ts';
 import { emptyPacketRules, normalizePacketRules } from '../../src/host-network/index.ts';
+import { NativeFirewalls } from '../../src/host-network/netfilter/native-firewalls.ts';
+import { NftablesClient } from '../../src/host-network/netfilter/nftables-client.ts';
 import { RingSets } from '../../src/host-network/netfilter/ring-sets.ts';
 import { inNetns, loadLibc } from '../../src/netlink/index.ts';
 import { openLinkOn } from '../kernel/link-hosts.ts';
@@ -322,6 +324,30 @@ suite('packet rules in the kernel that people run', () => {
     assert.equal(await host.check(['iptables-legacy', '-S']), legacyRules);
     assert.deepEqual(await director.table(), []);
     assert.doesNotMatch(await host.check(['nft', 'list', 'tables']), /lvs-operator/);
+  });
+
+  test('the rules of an nftables firewall tell what it needs from conntrack', async () => {
+    const { client: host } = network;
+    const libc = loadLibc();
+    for (const [policy, rules, expected] of [
+      ['drop', 'tcp dport 80 accept', []],
+      ['accept', 'ct state established accept', []],
+      ['accept', 'ct state invalid drop', ['NativeDropsInvalid']],
+      ['accept', 'ct state established,related accept; reject', ['NativeDropsInvalid']],
+      ['accept', 'ct state vmap { established : accept, invalid : drop }', ['NativeDropsInvalid']],
+      ['drop', 'tcp dport 80 ct state { new, untracked } accept', ['NativeDropsInvalid']],
+      ['accept', 'ip saddr 203.0.113.9 ct state new drop', ['TestsNew']],
+      ['drop', 'tcp dport 80 ct state new accept', ['TestsNew', 'NativeDropsInvalid', 'AdmitsOnlyNew']],
+    ]) {
+      const chain = `type filter hook forward priority 0; policy ${policy}; ${rules};`;
+      await host.check(['nft', `flush ruleset; table inet site { chain forward { ${chain} }; }`]);
+      inNetns(libc, host.netnsPath, () => {
+        const nftables = new NftablesClient({ libc });
+        assert.deepEqual(new NativeFirewalls(nftables).listStateRules(), expected, rules);
+        nftables.close();
+      });
+    }
+    await host.check(['nft', 'flush ruleset']);
   });
 
   test('a director that finds legacy rules of others, and none of its own, writes legacy ones', async () => {
