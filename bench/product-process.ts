@@ -57,6 +57,16 @@ export class ProductProcess {
     return nanoseconds.reduce((sum, ns) => sum + ns, 0) / 1e6;
   }
 
+  /** Milliseconds of CPU of the programs that it has run to their end, such as iptables-restore. */
+  childrenCpuMs(): number {
+    const stat = readFileSync(`/proc/${this.#child.pid}/stat`, 'utf8');
+    const [cutime, cstime] = stat
+      .slice(stat.lastIndexOf(') ') + 2)
+      .split(' ')
+      .slice(13);
+    return (Number(cutime) + Number(cstime)) * 10;
+  }
+
   /** Resident memory in MB (10^6 bytes): now, and the most that it ever was. */
   memory(): { residentMb: number; peakMb: number } {
     const status = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8');

@@ -102,7 +102,11 @@ for await (const line of createInterface(questions)) {
       await sleep(Math.max(3, waitedMs / 20));
     }
   } else rulesBefore = countRules();
-  const usage: Usage = { cpuMs: running.cpuMs(), ...running.memory() };
+  const usage: Usage = {
+    cpuMs: running.cpuMs(),
+    childrenCpuMs: running.childrenCpuMs(),
+    ...running.memory(),
+  };
   questions.write(`${JSON.stringify(usage)}\n`);
 }
 process.exit(0);

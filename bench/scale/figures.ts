@@ -11,6 +11,7 @@ const figures = {
   serviceMs: { title: 'a new Service, until the kernel has it', unit: 'ms', growth: 2 },
   serviceControllerMs: { title: 'a new Service: controller CPU', unit: 'ms', growth: 2 },
   serviceDirectorMs: { title: 'a new Service: director CPU', unit: 'ms', growth: 2 },
+  serviceIptablesMs: { title: 'a new Service: CPU of iptables', unit: 'ms', growth: 10 },
   startMs: { title: 'start until the kernel has all Services', unit: 'ms', growth: 10 },
   directorStartMs: { title: 'director: start until it reports the whole table', unit: 'ms', growth: 10 },
   controllerStartMs: { title: 'controller: start until a change is in the kernel', unit: 'ms', growth: 10 },

@@ -37,6 +37,7 @@ export interface Question {
 
 export interface Usage {
   readonly cpuMs: number;
+  readonly childrenCpuMs: number;
   readonly residentMb: number;
   readonly peakMb: number;
 }

@@ -202,7 +202,7 @@ async function measureChanges(
     });
     // The director writes its state files later, for several changes at once, so only its mean is true.
     const directorMs = (cost.directorMs - (idle.directorMs * cost.ms) / idle.ms) / ms.length;
-    return { ms, controllerMs, directorMs: [directorMs] };
+    return { ms, controllerMs, directorMs: [directorMs], iptablesMs: [cost.iptablesMs / ms.length] };
   };
   const pod = await measure(
     withinBudget(changedWorkloads(size)).flatMap((workload) =>
@@ -226,6 +226,7 @@ async function measureChanges(
     serviceMs: service.ms,
     serviceControllerMs: service.controllerMs,
     serviceDirectorMs: service.directorMs,
+    serviceIptablesMs: service.iptablesMs,
   });
 }
 
@@ -239,9 +240,15 @@ async function setReady({ cluster, director }: Running, workload: Workload, isRe
 }
 
 async function costOf({ controller, director }: Running, work: () => Promise<unknown>) {
-  const before = { director: (await director.ask()).cpuMs, controller: controller.cpuMs() };
+  const before = { director: await director.ask(), controller: controller.cpuMs() };
   const ms = await timeOf(work);
   controller.checkAlive();
   const controllerMs = controller.cpuMs() - before.controller;
-  return { ms, controllerMs, directorMs: (await director.ask()).cpuMs - before.director };
+  const { cpuMs, childrenCpuMs } = await director.ask();
+  return {
+    ms,
+    controllerMs,
+    directorMs: cpuMs - before.director.cpuMs,
+    iptablesMs: childrenCpuMs - before.director.childrenCpuMs,
+  };
 }
