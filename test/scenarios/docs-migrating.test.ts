@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { hasOwnerFlag } from '../../src/ipvs/index.ts';
 import { blocksOf, commandsOf } from '../docs/pages.ts';
+import { assertShown, isTranscript, listExchanges } from '../docs/transcript.ts';
 import { Eyes, sleep } from '../kernel/director-eyes.ts';
 import { AddressWatch } from '../kernel/director-pair.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
@@ -14,24 +15,30 @@ const [natVip, drVip, gateway] = ['192.0.2.10', '2001:db8:c::10', '198.51.100.25
 const addresses = [natVip, drVip, gateway];
 let network: LabNetwork;
 
-function stepsOf(heading: string): { readonly label: string; readonly lines: readonly string[] }[] {
+function stepsOf(heading: string) {
   const blocks = blocksOf('docs/guides/migrate-from-keepalived.md').filter(
     (block) => block.heading === heading,
   );
   assert.ok(blocks.length > 0, heading);
-  return blocks.map((block) => ({ label: block.label ?? '', lines: commandsOf(block) }));
+  return blocks.map((block) => ({
+    label: block.label ?? '',
+    lines: isTranscript(block) ? [] : commandsOf(block),
+    exchanges: listExchanges(block.text),
+  }));
 }
 
 async function follow(
   steps: ReturnType<typeof stepsOf>,
   hosts: Record<string, readonly TypingHost[]>,
 ): Promise<void> {
-  for (const { label, lines } of steps) {
-    for (const host of hosts[label] ?? assert.fail(`no host is "${label}"`))
+  for (const { label, lines, exchanges } of steps) {
+    for (const host of hosts[label] ?? assert.fail(`no host is "${label}"`)) {
+      for (const exchange of exchanges) assertShown(exchange, await host.type(exchange.command));
       for (const line of lines) {
         if (line.endsWith(' status')) await sleep(6000);
         await host.type(line);
       }
+    }
     // A reader changes terminals, and the programs have time to do harm.
     await sleep(8000);
   }
@@ -217,8 +224,8 @@ describe('a table of ipvsadm', () => {
     await until('the table is adopted', () => listOwners().every(Boolean));
     const ends = [await startTraffic([natVip], 'connections'), await startTraffic([natVip], 'requests')];
     await sleep(5000);
-    const steps = stepsOf('Go back to ipvsadm').map(({ label, lines }) => ({
-      label,
+    const steps = stepsOf('Go back to ipvsadm').map(({ lines, ...step }) => ({
+      ...step,
       lines: lines.map((line) => line.replace(' --keep-serving', '')),
     }));
     await follow(steps, { 'on the director': [director] });
