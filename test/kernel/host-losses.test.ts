@@ -200,6 +200,7 @@ test('local routes and the paths to local pods are restored, until they are no l
   const [host, hardwareAddress] = [network.client, '02:4c:56:00:00:01'];
   const link = inNetns(loadLibc(), host.netnsPath, () => openLink());
   t.after(() => link.close());
+  const restore = () => inNetns(loadLibc(), host.netnsPath, () => link.guard.restore());
   const paths = new NodePathReconciler(link, new RecordingLogger());
   paths.keep(
     {
@@ -210,9 +211,9 @@ test('local routes and the paths to local pods are restored, until they are no l
     [],
   );
   link.keepLocalRoutes([parseIpAddress('203.0.113.1')]);
-  assert.deepEqual(link.guard.restore(), []);
+  assert.deepEqual(restore(), []);
   await host.ip(['route flush table all proto 76', 'link del lvs-out']);
-  assert.deepEqual(link.guard.restore().toSorted(), [
+  assert.deepEqual(restore().toSorted(), [
     'neighbour 203.0.113.77',
     'route to 203.0.113.1 in table 255',
     'route to 203.0.113.77 in table 254',
@@ -220,5 +221,5 @@ test('local routes and the paths to local pods are restored, until they are no l
   paths.keep(undefined, []);
   link.keepLocalRoutes([]);
   await host.ip(['link del lvs-out']);
-  assert.deepEqual(link.guard.restore(), []);
+  assert.deepEqual(restore(), []);
 });

@@ -34,7 +34,7 @@ import {
   RTN_UNICAST,
   RT_TABLE_MAIN,
 } from './rtnetlink-uapi.ts';
-import type { ObservedLink } from '../types.ts';
+import { vipAddressProtocol, type ObservedLink } from '../types.ts';
 
 /**
  * The kernel's own address resolution, as rtnetlink messages. The kernel sends ARP requests or neighbour solicitations,
@@ -102,6 +102,15 @@ export const listRoutesRequest: RouteRequest = {
   subject: 'all routes',
   type: RTM_GETROUTE,
   encode: (writer) => writer.zeros(RTMSG_LENGTH),
+};
+
+export const listOwnRoutesRequest: RouteRequest = {
+  ...listRoutesRequest,
+  encode: (writer) => {
+    writer.zeros(5);
+    writer.u8(vipAddressProtocol);
+    writer.zeros(RTMSG_LENGTH - 6);
+  },
 };
 
 /** Asks which route a packet of this host would take, as `ip route get` does. */

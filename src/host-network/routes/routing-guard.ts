@@ -3,13 +3,13 @@ import {
   AF_INET,
   AF_INET6,
   NETLINK_ROUTE,
+  NetlinkConnection,
   NetlinkMonitor,
   type Libc,
   type MessageReader,
-  type NetlinkConnection,
 } from '../../netlink/index.ts';
 import { vipAddressProtocol } from '../types.ts';
-import { listNeighboursRequest, listRoutesRequest } from './neighbour-codec.ts';
+import { listNeighboursRequest, listOwnRoutesRequest } from './neighbour-codec.ts';
 import { decodeRule, listRulesRequest } from './policy-codec.ts';
 import { decodeAddressEvent } from './rtnetlink-codec.ts';
 import {
@@ -119,7 +119,17 @@ export class RoutingGuard {
     const neighbours = connection.dump(listNeighboursRequest, (entry) =>
       entry.u16(8) === NUD_PERMANENT ? nameNeighbour(entry) : undefined,
     );
-    return [...rules, ...connection.dump(listRoutesRequest, nameRoute), ...neighbours];
+    return [...rules, ...this.#listOwnRoutes(), ...neighbours];
+  }
+
+  /** Each pod that starts leads here, and a router has many routes. Only a strict socket lets the kernel filter them. */
+  #listOwnRoutes(): readonly string[] {
+    const strict = NetlinkConnection.open({ libc: this.#libc, protocol: NETLINK_ROUTE, isStrict: true });
+    try {
+      return strict.dump(listOwnRoutesRequest, nameRoute);
+    } finally {
+      strict.close();
+    }
   }
 }
 
