@@ -175,7 +175,9 @@ export class LabSockets {
     options: AskOptions = {},
   ): Promise<{ ask(port: number): Promise<Answer>; close(): void }> {
     const fd = this.#open(host, 'UDP', vip);
-    this.#bind(host, fd, options.from ?? anyAddress(vip), options.fromPort ?? 0);
+    const { from: source = anyAddress(vip), fromPort = 0 } = options;
+    // With SO_REUSEADDR, the kernel may choose the port of another client, which then loses its responses.
+    this.#bind(host, fd, source, fromPort, fromPort !== 0);
     const socket = await this.#datagramSocket(fd, vip);
     const ask = async (port: number): Promise<Answer> => {
       const text = await new Promise<string>((resolve) => {
@@ -208,7 +210,7 @@ export class LabSockets {
   /** Whether the answer to a datagram is an ICMP error. Only a connected socket hears of it. */
   async isRefused(host: LabHost, vip: string, port: number): Promise<boolean> {
     const fd = this.#open(host, 'UDP', vip);
-    this.#bind(host, fd, anyAddress(vip), 0);
+    this.#bind(host, fd, anyAddress(vip), 0, false);
     const socket = await this.#datagramSocket(fd, vip);
     const isRefused = await new Promise<boolean>((resolve) => {
       const timer = setTimeout(resolve, 2000, false);
@@ -255,8 +257,8 @@ export class LabSockets {
     return fd;
   }
 
-  #bind(host: LabHost, fd: number, address: string, port: number): void {
-    this.#set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+  #bind(host: LabHost, fd: number, address: string, port: number, isShared = true): void {
+    if (isShared) this.#set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     if (address === '::') this.#set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     const bytes = encodeSocketAddress(address, port);
     if (this.#libc.bind(fd, bytes, bytes.length) < 0) {
