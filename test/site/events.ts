@@ -19,6 +19,9 @@ export interface Step {
 export type SiteEvent = (scenario: Scenario, directors: readonly SiteDirector[]) => readonly Step[];
 
 const all = () => true;
+/** Without any rule that needs conntrack, the kernel stops translating. See docs/guides/firewalls.md. */
+const lostRules: Step['keeps'] = (method, row) =>
+  method !== 'SNAT' || row.firewall !== 'none' || row.kubeProxy;
 const lostNetwork: Step['keeps'] = (method, row) => method !== 'SNAT' || row.announcement === 'BGP';
 const lostHost: Step['keeps'] = (method, row) => lostNetwork(method, row) && row.announcement !== 'single';
 
@@ -48,7 +51,7 @@ export const events: Record<Row['event'], SiteEvent> = {
     { name: 'the drain', run: () => scenario.setState(master, 'drained'), keeps: all },
     { name: 'the undrain', run: () => scenario.setState(master, 'serving'), keeps: all },
   ],
-  'firewall-reload': onEach(all, ({ host }, { row }) => loadFirewall(host, row)),
+  'firewall-reload': onEach(lostRules, ({ host }, { row }) => loadFirewall(host, row)),
   flush: onEach(all, async ({ host }, { row }) => {
     const flush = ['route flush table all proto 76', `addr flush dev ${uplinkOf(row)} scope global`];
     await host.ip([...flush, ...configureUplink(host, row)]);
