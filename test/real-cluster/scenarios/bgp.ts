@@ -32,6 +32,21 @@ spec:
   ports: [{ port: 80 }]
 `;
 
+/** Its connections have SNAT and `wlc`, so they survive a move only by the relay. */
+const relayedVip = '203.0.113.2';
+const relayedService = `
+apiVersion: v1
+kind: Service
+metadata:
+  name: shop-relayed
+  annotations: { networking.lvs-operator.io/addresses: ${relayedVip} }
+spec:
+  type: LoadBalancer
+  loadBalancerClass: networking.lvs-operator.io/lvs
+  selector: { app: shop }
+  ports: [{ port: 80 }]
+`;
+
 /** The chart creates the pool, the peer, the sidecar and the right to read the Secret. */
 async function upgradeChart(cluster: Cluster, bfdMs: number): Promise<void> {
   const router = {
@@ -94,6 +109,16 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
     cluster.run(`kubectl wait lvspeer/router --for=jsonpath={.status.established}=${count} ${timeoutFlag}`);
   const findPods = () => Promise.all(cluster.nodes.map((node) => findDirectorPod(cluster, node)));
   await untilPeerHas('2/2');
+  await cluster.apply(relayedService);
+  await router.untilLed(relayedVip, cluster.nodes);
+  for (const node of cluster.nodes)
+    await untilPasses(`${node.name} serves and relays`, async () =>
+      /Masq +[1-9][^]*--ttl-set 20/.test(
+        await node.run(`ipvsadm -Ln -t ${relayedVip}:80; iptables-legacy-save -t mangle`),
+      ),
+    );
+  const relayed = startTrafficTo(cluster, test, { url: `http://${relayedVip}/`, connections: 12 });
+  await relayed.flows();
   const old = (await findPods()).map((pod) => pod?.name);
   const traffic = startTrafficTo(cluster, test, { url, connections: 12 });
   await traffic.flows();
@@ -116,7 +141,7 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
   await cluster.waitForRollout(directorSet);
   await router.untilLed(vip, cluster.nodes);
   await untilPeerHas('2/2');
-  await assertSurvived([traffic], 0);
+  await assertSurvived([traffic, relayed], 0);
 }
 
 /** Each director schedules new connections, and all pods see the client's address. */
