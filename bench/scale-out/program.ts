@@ -39,7 +39,7 @@ await measure('rollout', rollOut);
 const costs = await timePackets();
 await measure('loss', lose, directors.slice(0, -1));
 console.log(`\nµs for a packet from the router to the server: ${costs}`);
-process.exit(0);
+process.exit();
 
 async function startRouter(): Promise<void> {
   await router.ip(['route add blackhole default']);
@@ -132,10 +132,16 @@ async function timePackets(): Promise<string> {
   const senders = await Promise.all(timed.map(startSender));
   const times = timed.map((): number[] => []);
   for (let batch = 0; batch < batches; batch++)
-    for (const [index, send] of senders.entries()) times[index].push(await send());
+    for (const [index, send] of senders.entries()) {
+      // ksoftirqd may have taken over the last batch, and its backlog must not overflow.
+      await sleep(50);
+      times[index].push(await send());
+    }
   const received = Number(/\[(\d+):.* -j DROP/.exec(await server.check(['iptables-legacy-save', '-c']))?.[1]);
-  if (!(received >= 250 * batches * timed.length))
-    throw new Error(`the server received only ${received} packets`);
+  if (!(received >= 250 * batches * timed.length)) {
+    process.exitCode = 1;
+    return `unknown, because the server received only ${received} packets`;
+  }
   return timed
     .map(({ title }, index) => `${title} ${(summarize(times[index]).median / 1000).toFixed(2)}`)
     .join(', ');
@@ -145,7 +151,16 @@ async function timePackets(): Promise<string> {
 async function startSender({ vip, hops }: (typeof timed)[number]): Promise<() => Promise<number>> {
   const lead = ({ host }: SiteDirector) =>
     router.ip([`route replace ${vip} via ${host.uplink.ip4} metric 1`]);
-  const { stdin, stdout } = router.spawn([process.execPath, senderProgram, router.ip4, vip]);
+  // The lab's preloaded library would make the sender's clock coarse.
+  const { stdin, stdout } = router.spawn([
+    'env',
+    '-u',
+    'LD_PRELOAD',
+    process.execPath,
+    senderProgram,
+    router.ip4,
+    vip,
+  ]);
   if (stdin === null || stdout === null) throw new Error('the sender has no pipes');
   const lines = createInterface({ input: stdout })[Symbol.asyncIterator]();
   const send = async (packets: string): Promise<number> => {
