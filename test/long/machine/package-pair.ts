@@ -104,10 +104,10 @@ export class PackagePair {
     });
   }
 
+  /** The network namespaces end with the machine. Linux 7.3 has panicked in a teardown that deleted them. */
   async remove(): Promise<void> {
     this.services.close();
     for (const host of this.hosts) await host.kill();
-    await this.network.remove();
   }
 
   async #describe(): Promise<string> {
