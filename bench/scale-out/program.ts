@@ -129,11 +129,13 @@ async function timePackets(): Promise<string> {
     size,
     timed.map(({ vip }) => vip),
   );
+  // Eight directors fill the lab's CPU. Without real-time priorities they interrupt batches, and the backlog overflows.
+  await router.check(['sh', '-c', 'chrt -p 2 $(grep -lx ksoftirqd/0 /proc/[0-9]*/comm | cut -d/ -f3)']);
   const senders = await Promise.all(timed.map(startSender));
   const times = timed.map((): number[] => []);
   for (let batch = 0; batch < batches; batch++)
     for (const [index, send] of senders.entries()) {
-      // ksoftirqd may have taken over the last batch, and its backlog must not overflow.
+      // The directors need the CPU too.
       await sleep(50);
       times[index].push(await send());
     }
@@ -153,6 +155,8 @@ async function startSender({ vip, hops }: (typeof timed)[number]): Promise<() =>
     router.ip([`route replace ${vip} via ${host.uplink.ip4} metric 1`]);
   // The lab's preloaded library would make the sender's clock coarse.
   const { stdin, stdout } = router.spawn([
+    'chrt',
+    '1',
     'env',
     '-u',
     'LD_PRELOAD',
