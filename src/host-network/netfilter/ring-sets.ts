@@ -10,7 +10,7 @@ import {
   type NetlinkConnectionOptions,
   type NetlinkRequest,
 } from '../../netlink/index.ts';
-import { nameRingSet, ringStates, type RingState } from '../rules/ring-rules.ts';
+import { nameRingSet, ringSets, type RingSet } from '../rules/ring-rules.ts';
 import { ipFamilies } from './iptables-commands.ts';
 
 // include/uapi/linux/netfilter/nfnetlink.h and ipset/ip_set.h
@@ -33,12 +33,13 @@ const IPSET_ATTR = {
 const IPSET_DATA = { TIMEOUT: 6, HASHSIZE: 18, MAXELEM: 19, ELEMENTS: 24 } as const;
 
 /** A rule cannot grow a set, and a bucket holds 12 entries. That bounds the memory. */
-const buckets: Readonly<Record<RingState, number>> = {
+const buckets: Readonly<Record<RingSet, number>> = {
   open: 2 ** 18,
   new: 2 ** 16,
   closing: 2 ** 16,
   closed: 2 ** 18,
   stray: 2 ** 16,
+  moved: 2 ** 12,
 };
 /** At its limit, a set would search for expired entries with every packet (mtype_add). */
 const unreachableLimit = 2 ** 30;
@@ -55,7 +56,7 @@ export class RingSets {
 
   /** Idempotent. @returns whether a set was missing @throws LvsError */
   create(families: readonly IpFamily[]): boolean {
-    const requests = families.flatMap((family) => ringStates.map((state) => createRequest(state, family)));
+    const requests = families.flatMap((family) => ringSets.map((set) => createRequest(set, family)));
     const errors = this.#use((connection) => connection.batch(requests));
     const refusal = errors.find((error) => error !== undefined && error.errno !== errno.EEXIST);
     if (refusal !== undefined) throw refusal;
@@ -63,8 +64,8 @@ export class RingSets {
   }
 
   /** Counts the connections in a set. @throws LvsError */
-  count(state: RingState, family: IpFamily): number {
-    const header = request('LIST', nameRingSet(state, family), (writer) =>
+  count(set: RingSet, family: IpFamily): number {
+    const header = request('LIST', nameRingSet(set, family), (writer) =>
       writer.attributeU32be(IPSET_ATTR.FLAGS | NLA_F_NET_BYTEORDER, IPSET_FLAG_LIST_HEADER),
     );
     return this.#use((connection) => connection.dump(header, decodeCount))[0] ?? 0;
@@ -72,7 +73,7 @@ export class RingSets {
 
   /** Removes the sets that no rule uses. */
   remove(): void {
-    const names = ipFamilies.flatMap((family) => ringStates.map((state) => nameRingSet(state, family)));
+    const names = ipFamilies.flatMap((family) => ringSets.map((set) => nameRingSet(set, family)));
     try {
       this.#use((connection) => connection.batch(names.map((name) => request('DESTROY', name))));
     } catch (error) {
@@ -91,14 +92,14 @@ export class RingSets {
   }
 }
 
-function createRequest(state: RingState, family: IpFamily): NetlinkRequest {
-  const create = request('CREATE', nameRingSet(state, family), (writer) => {
+function createRequest(set: RingSet, family: IpFamily): NetlinkRequest {
+  const create = request('CREATE', nameRingSet(set, family), (writer) => {
     writer.attributeString(IPSET_ATTR.TYPENAME, 'hash:ip,mark');
     writer.attributeU8(IPSET_ATTR.REVISION, 0);
     writer.attributeU8(IPSET_ATTR.FAMILY, family === 'IPv4' ? AF_INET : AF_INET6);
     const data = writer.beginNested(IPSET_ATTR.DATA);
     writer.attributeU32be(IPSET_DATA.TIMEOUT | NLA_F_NET_BYTEORDER, defaultSeconds);
-    writer.attributeU32be(IPSET_DATA.HASHSIZE | NLA_F_NET_BYTEORDER, buckets[state]);
+    writer.attributeU32be(IPSET_DATA.HASHSIZE | NLA_F_NET_BYTEORDER, buckets[set]);
     writer.attributeU32be(IPSET_DATA.MAXELEM | NLA_F_NET_BYTEORDER, unreachableLimit);
     writer.endNested(data);
   });

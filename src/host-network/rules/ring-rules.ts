@@ -26,15 +26,19 @@ import { formatHost } from './peer-rules.ts';
  * before conntrack, so a packet leaves no state on its way. A SYN is never relayed, so it always meets the source ranges.
  *
  * After a client's FIN, the server may respond much later, or the client may reuse its port through another director.
- * No rule can tell which, so the set `closed` counts only in a second lap.
+ * No rule can tell which, so the set `closed` counts only in a second lap. A firewall may drop relayed packets, so that
+ * applies only to the VIPs in the set `moved`, for which the ring has lately delivered one.
  */
 
 /** Each state has its own set, so that a flood of SYNs or of stray packets leaves room for open connections. */
 export const ringStates = ['open', 'new', 'closing', 'closed', 'stray'] as const;
 export type RingState = (typeof ringStates)[number];
 
-export function nameRingSet(state: RingState, family: IpFamily): string {
-  return `lvs-${state}${family.slice(-1)}`;
+export const ringSets = [...ringStates, 'moved'] as const;
+export type RingSet = (typeof ringSets)[number];
+
+export function nameRingSet(set: RingSet, family: IpFamily): string {
+  return `lvs-${set}${family.slice(-1)}`;
 }
 
 /** As in IPVS. */
@@ -43,6 +47,7 @@ const handshakeSeconds = 60;
 const closingSeconds = 10;
 /** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
 const lastTtl = 16;
+const firstTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
 
 // Earlier releases take these names for their own chains, so a rollback removes them.
 const chains = {
@@ -120,9 +125,9 @@ export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTa
 }
 
 function renderClassifying({ members, idleSeconds, finSeconds, isJoining }: Ring, family: IpFamily): Chains {
-  const key = (state: RingState): string => `${nameRingSet(state, family)} dst,dst`;
-  const isIn = (state: RingState): string => `-m set --match-set ${key(state)}`;
-  const add = (state: RingState, seconds: number): string =>
+  const key = (state: RingSet): string => `${nameRingSet(state, family)} dst,dst`;
+  const isIn = (state: RingSet): string => `-m set --match-set ${key(state)}`;
+  const add = (state: RingSet, seconds: number): string =>
     `-j SET --add-set ${key(state)} --exist --timeout ${seconds}`;
   const remove = (state: RingState): string => `-j SET --del-set ${key(state)}`;
   const isSyn = '-p tcp -m tcp --tcp-flags SYN,ACK SYN';
@@ -140,13 +145,20 @@ function renderClassifying({ members, idleSeconds, finSeconds, isJoining }: Ring
   ];
   // An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it in FORWARD.
   const relay = [...adopt(`${hasLapped} `), '-p tcp -j CT --notrack', `-j ${setMark(ringMarks.onward)}`];
+  // The entries of `moved` have the mark 0.
+  const noteMove = `${matchTtl(family, 'lt', firstTtl(members))} ${add('moved', idleSeconds)}`;
+  const keepUnmoved = [
+    `${isIn('closed')} ${unmark}`,
+    `-m mark --mark 0x0 -m set ! --match-set ${key('moved')} ${hashConnection(family)}`,
+    `${isIn('closed')} -g ${chains.known}`,
+  ];
   const classify = [
     hashConnection(family),
     `${isPlain} ${isIn('open')} -g ${chains.open}`,
     `${isSyn} ${add('new', handshakeSeconds)}`,
     `${isSyn} -g ${chains.known}`,
     ...ringStates.map((state) => `${state === 'closed' ? isSecondLap : ''}${isIn(state)} -g ${chains.known}`),
-    ...(isRelaying ? relay : isJoining ? ['-j DROP'] : adopt('')),
+    ...(isRelaying ? [...keepUnmoved, ...relay] : isJoining ? ['-j DROP'] : adopt('')),
   ];
   const known = [
     `${isPlain} ${isIn('new')} ${add('open', idleSeconds)}`,
@@ -162,7 +174,7 @@ function renderClassifying({ members, idleSeconds, finSeconds, isJoining }: Ring
   ];
   return new Map([
     [chains.classify, classify],
-    [chains.open, [add('open', idleSeconds), unmark]],
+    [chains.open, [add('open', idleSeconds), unmark, noteMove]],
     [chains.known, known],
   ]);
 }
@@ -183,7 +195,7 @@ function matchTtl(family: IpFamily, relation: 'lt' | 'gt', ttl: number): string 
 
 /** It ends the table, because foreign rules could set another mark. */
 function renderSending({ members, copies }: Ring, family: IpFamily): RuleTable {
-  const ttl = lastTtl + 2 * (members.length + 1);
+  const ttl = firstTtl(members);
   const rules = [
     `${matchTtl(family, 'gt', ttl)} -j ${family === 'IPv4' ? 'TTL --ttl-set' : 'HL --hl-set'} ${ttl}`,
     ...(copies.includes(family) ? [`-j TEE --gateway ${ringGateways[family]}`, '-j DROP'] : ['-j ACCEPT']),

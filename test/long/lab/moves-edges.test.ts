@@ -59,6 +59,24 @@ describe('the relay keeps', () => {
     assert.equal(await countLostAtStart(() => site.startOne(second, failover)), 0);
   });
 
+  it('own half-closed connections where a firewall drops relayed packets', async () => {
+    const firewall = (action: string) =>
+      first.host.check(
+        `iptables-legacy -w -t raw ${action} PREROUTING -p tcp -m ttl --ttl-eq 19 -j DROP`.split(' '),
+      );
+    const others = await openOn(first);
+    await firewall('-I');
+    const streams = await openOn(second);
+    await halfClose(streams);
+    await sleep(15_000);
+    site.echo.respond();
+    assert.equal(await countUnanswered(streams), 0);
+    assert.notEqual(await countLost(others), 0, 'negative control');
+    await firewall('-D');
+    for (const { socket } of streams) socket.destroy();
+    for (const { socket } of others) socket.resetAndDestroy();
+  });
+
   it('half-closed connections whose response takes long', async () => {
     const streams = [...(await openOn(first)), ...(await openOn(second))];
     await halfClose(streams);
