@@ -82,6 +82,8 @@ before(async () => {
   }));
   for (const { keepalived } of pods) keepalived.start();
   await Promise.all(directors.map((director) => director.start()));
+  for (const name of ['n1', 'n2'])
+    await until(`${name} has its Director`, () => statusOf(name).catch(() => false), rarely);
   const neighbour = ['remote-as 64512', 'bfd', 'password secret'];
   router = await FrrRouter.start(network, {
     ...Object.fromEntries(hosts.map(({ uplink }) => [uplink.ip4, neighbour])),
