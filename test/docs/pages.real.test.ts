@@ -20,7 +20,7 @@ const elsewhere =
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
-  /^(?:README\.md: lvs-operator|docs\/tutorials\/cluster\.md: .*|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
+  /^(?:README\.md: lvs-operator|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -46,9 +46,10 @@ function sectionOf(page: string, heading: string) {
 }
 
 async function follow(page: string, ...headings: readonly string[]): Promise<void> {
-  for (const heading of headings.length > 0 ? headings : blocksOf(page).map((block) => block.heading))
-    followed.add(`${page}: ${heading}`);
-  await reader.follow(page, ...headings);
+  const all = headings.length > 0 ? headings : blocksOf(page).map((block) => block.heading);
+  const here = all.filter((heading) => !onRealCluster.test(`${page}: ${heading}`));
+  for (const heading of here) followed.add(`${page}: ${heading}`);
+  await reader.follow(page, ...here);
 }
 
 /** Waits until a field of an object has a value. */

@@ -152,7 +152,10 @@ test('the service changes to DR', async () => {
   await assertBothServe();
 });
 
-test('a second VLAN is served, and clients behind its router only with the routes of the guide', async () => {
+test('a second VLAN is served, and clients behind its router only with the routes of the guide', async (t) => {
+  const watch = new AddressWatch(network);
+  t.after(() => watch.close());
+  hosts['on the master'] = [await watch.untilOwned(vip)];
   const page = 'docs/guides/two-vlans.md';
   const { client, directors } = network;
   // The client is also the router of the VLAN, with a host behind it. The directors' default route leads elsewhere.

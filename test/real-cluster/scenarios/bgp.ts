@@ -4,10 +4,12 @@ import type { TestContext } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterNode } from '../cluster-node.ts';
 import { timeoutFlag, type Cluster } from '../cluster.ts';
+import { readCodeBlock } from '../manual.ts';
 import { listPodNames, listPods } from '../pods.ts';
 import { nodeAsn, Router, routerAsn } from '../router.ts';
 import { clientAddress } from '../topology.ts';
 import { sample } from '../traffic.ts';
+import { expectTranscript } from '../transcript.ts';
 import { untilPasses } from '../until.ts';
 import { assertSurvived } from './failover.ts';
 import { directorSet, findDirectorPod, shopPods, startTrafficTo } from './shop.ts';
@@ -108,7 +110,8 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
   const untilPeerHas = (count: string) =>
     cluster.run(`kubectl wait lvspeer/router --for=jsonpath={.status.established}=${count} ${timeoutFlag}`);
   const findPods = () => Promise.all(cluster.nodes.map((node) => findDirectorPod(cluster, node)));
-  await untilPeerHas('2/2');
+  const transcript = readCodeBlock('docs/guides/bgp.md', '$ kubectl get lvspeer');
+  await expectTranscript(cluster, transcript.replace('192.0.2.254', clientAddress));
   await cluster.apply(relayedService);
   await router.untilLed(relayedVip, cluster.nodes);
   for (const node of cluster.nodes)

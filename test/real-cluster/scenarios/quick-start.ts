@@ -56,7 +56,13 @@ export async function followTutorial(cluster: Cluster): Promise<void> {
   );
   let master: string | undefined;
   // The first block only shows the file that the second applies.
-  for (const block of blocksOf('docs/tutorials/cluster.md').slice(1)) {
+  const blocks = blocksOf('docs/tutorials/cluster.md').slice(1);
+  const election = readCodeBlock('docs/guides/failover.md', '$ kubectl get lvsdir');
+  assert.ok(
+    blocks.some(({ text }) => text.trim() === election.trim()),
+    'the guide to failover shows the same output',
+  );
+  for (const block of blocks) {
     if (block.heading === 'Fail over') master ??= await findMaster(cluster);
     let text = block.text.replaceAll('ADDRESS', address).replaceAll('NODE', master ?? '');
     // On the page, node1 has won the election.
