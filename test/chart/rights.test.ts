@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import {
+  bgpPeerType,
   configMapType,
   connectCluster,
   directorType,
@@ -27,6 +28,7 @@ import { askForOwnNode } from '../../src/director/source/own-node.ts';
 import { PeerSecret } from '../../src/director/source/peer-secret.ts';
 import { AccessReview, directorAudience } from '../../src/http-server/access-review.ts';
 import { systemTimers } from '../../src/kube/index.ts';
+import { bgpPeer } from '../api/objects.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import { ask } from '../apiserver/client.ts';
 import { serviceAccountToken, withToken } from '../apiserver/service-account.ts';
@@ -159,6 +161,12 @@ onRealServer(
       await rig.director('a');
       await rig.waitFor('web', 'Ready', 'True Ready');
       await until('events are written', async () => (await rig.events('web')).includes('Programmed'));
+      const peer = { name: server.clusterName('router') };
+      await rig.client.create(bgpPeerType, bgpPeer({}, peer.name));
+      await until(
+        'a BGPPeer has its status',
+        async () => 'status' in (await rig.client.get(bgpPeerType, peer)),
+      );
       await rig.virtualService('short');
       await rig.waitFor('short', 'AddressAssigned', 'True Assigned');
       await rig.remove(virtualServiceType, 'short');

@@ -3,12 +3,16 @@ import { openApiSchema, type OpenApiOptions, type OpenApiSchema } from './open-a
 
 /**
  * Returns the status schema of a kind. Ready defaults to Unknown, so that tools that wait for an object (Argo CD, Flux,
- * Helm) do not consider a new one ready.
+ * Helm) do not consider a new one ready. A kind without `observedGeneration` never gets Ready, so it has no default.
  */
 export function statusOpenApi(status: z.ZodObject, options: OpenApiOptions): OpenApiSchema {
-  return {
+  const schema: OpenApiSchema = {
     description: 'Observed state of the object. Only the operator writes it.',
     ...openApiSchema(status, options),
+  };
+  if (!('observedGeneration' in status.shape)) return schema;
+  return {
+    ...schema,
     default: {
       conditions: [
         {

@@ -286,13 +286,6 @@ spec:
                   type: string
                   pattern: ^\d+\/\d+$
                   maxLength: 16
-              default:
-                conditions:
-                  - type: Ready
-                    status: Unknown
-                    reason: Pending
-                    message: The operator has not processed this object yet.
-                    lastTransitionTime: "1970-01-01T00:00:00Z"
           required:
             - spec
       subresources:
