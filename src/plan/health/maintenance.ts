@@ -2,6 +2,7 @@ import { Caches } from '../../base/index.ts';
 import type { IpvsTable, ObservedRealServer, ObservedVirtualService } from '../../ipvs/pure.ts';
 import { routedVipDevice } from '../../host-network/pure.ts';
 import { formatEntry } from '../format-entry.ts';
+import { isScheduledAlike } from '../services/scheduled-alike.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
 
 /**
@@ -23,7 +24,7 @@ export function isServedAnywhere(
 ): boolean {
   return (
     key.kind === 'address' &&
-    config.scheduler === 'mh' &&
+    isScheduledAlike({ key, config }) &&
     vips.some(({ vip, device }) => vip === key.vip && device === routedVipDevice) &&
     [...realServers.values()].every((server) => server.config.forwarding !== 'NAT')
   );

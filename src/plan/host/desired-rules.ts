@@ -21,6 +21,7 @@ import {
 import type { RealServerConfig } from '../../ipvs/pure.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
+import { isScheduledAlike } from '../services/scheduled-alike.ts';
 import type { AllNeeds } from './sysctl-needs.ts';
 import { chooseTracking, type TrackingChoice } from './tracking.ts';
 import { segmentSize, tunnelMtu } from './tunnel-mtu.ts';
@@ -86,8 +87,8 @@ export function computePacketRulesPart(
     if ([...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
       servedHere.push(...spans);
     (usesNat(filled, draft) ? tracked : direct).push(...spans);
-    // With `mh` and direct return, every director finds the real server by itself.
-    if (filled.resource.spec.scheduler !== 'mh' || usesNat(filled, draft))
+    // A port needs no relay if every director finds the real server by itself, and the responses bypass it.
+    if (!isScheduledAlike(draft.service) || usesNat(filled, draft))
       routed.push(...spans.filter(({ protocol }) => protocol === 'TCP'));
     const mtu = smallestTunnelMtu([draft], uplinks);
     if (mtu === undefined) continue;

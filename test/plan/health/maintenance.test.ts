@@ -157,6 +157,14 @@ describe('a director in maintenance', () => {
     assert.equal(isServed('192.0.2.10', direct), false, 'no router leads there');
     assert.equal(isServed('203.0.113.10', { ...direct, scheduler: 'rr' }), false, 'another server');
     assert.equal(isServed('203.0.113.10', { scheduler: 'mh' }), false, 'answers come back to this one');
+    const sticky = { ...direct, persistence: { timeoutSeconds: 60 } };
+    assert.equal(isServed('203.0.113.10', sticky), true);
+    assert.equal(isServed('203.0.113.10', { ...direct, schedulerFlags: ['mh-port'] }), true);
+    for (const more of [
+      { schedulerFlags: ['mh-port'] },
+      { persistence: { timeoutSeconds: 60, ipv4PrefixLength: 24 } },
+    ])
+      assert.equal(isServed('203.0.113.10', { ...sticky, ...more }), false, 'the first connection decides');
   });
 
   it('makes the same goal of the same goal, and of the same service', () => {
