@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import type { DirectorConfiguration, DirectorMaintenance } from '../api/index.ts';
 import { LvsError, type IpAddress } from '../base/index.ts';
+import { isCutOff } from '../bgp/index.ts';
 import { DrainedServers, openManifestFolder } from '../manifests/index.ts';
 import { acquireDirectorLock } from '../restart/index.ts';
 import { Metrics } from '../metrics/index.ts';
@@ -37,7 +38,7 @@ export interface RunningDirector {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
     setMaintenance(maintenance: DirectorMaintenance | undefined): void;
     conditions(): readonly DirectorCondition[];
-    /** Whether another director says that it can take over. */
+    /** Whether the VIPs can move, and another director says that it can take them. */
     hasSuccessor(): boolean;
     /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
     explainWeights(key: string): WeightsExplanation | undefined;
@@ -132,7 +133,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
           opened.wake();
         },
         conditions: () => opened.snapshot().conditions,
-        hasSuccessor: () => peers?.hasSuccessor === true,
+        hasSuccessor: () => peers?.hasSuccessor === true && hasMovableVips(opened),
         explainWeights: (key) => opened.explainWeights(key),
       },
       stop: async () => {
@@ -188,6 +189,18 @@ function openWatches(
   };
 }
 
+function hasMovableVips(director: ActiveDirector): boolean {
+  return director.hasRoutedVips || director.snapshot().conditions.some(({ type }) => type === 'Owner');
+}
+
+function canTakeOver(director: ActiveDirector): boolean {
+  const { conditions, lastReconcile } = director.snapshot();
+  return (
+    !isCutOff(lastReconcile?.bgp) &&
+    !conditions.some(({ type, reason }) => type === 'Drained' || reason === 'NoElection')
+  );
+}
+
 function watchPeers(
   { version, timers, configuration: { failover } }: RunDirectorOptions,
   source: ManifestSource,
@@ -201,11 +214,7 @@ function watchPeers(
     settings: failover,
     read: () => source.written,
     // A drain counts before a reconcile applies it, so that the next drain on another director knows of it.
-    canTakeOver: () =>
-      source.ownDirector?.maintenance?.drain !== true &&
-      !director
-        .snapshot()
-        .conditions.some(({ type, reason }) => type === 'Drained' || reason === 'NoElection'),
+    canTakeOver: () => source.ownDirector?.maintenance?.drain !== true && canTakeOver(director),
     onChange: (problems) => {
       source.setPeerProblems(problems);
       director.wake();

@@ -50,12 +50,12 @@ export class Moves {
   }
 
   /** Adds a routed service with DR and `mh`, which makes IPVS take any packet for a new connection. @returns its VIP */
-  async addHashed(): Promise<string> {
+  async addHashed(more: object = {}): Promise<string> {
     const vips = ['203.0.113.99'];
     for (const server of this.site.network.realServers) await server.prepareForDirectReturn(vips);
     await this.#apply(
       { name: 'hashed', method: 'DR', vips },
-      { scheduler: 'mh', schedulerFlags: ['mh-port'] },
+      { scheduler: 'mh', schedulerFlags: ['mh-port'], ...more },
     );
     return vips[0];
   }

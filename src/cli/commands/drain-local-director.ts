@@ -33,14 +33,13 @@ class DrainFailure extends Error {
 export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
   const { maintenance, waitSignal, io } = drain;
   try {
-    const { conditions, hasSuccessor } = await request(drain);
+    const { hasSuccessor } = await request(drain);
     io.out(
       maintenance === null
         ? 'This director takes new connections again.\n'
         : 'This director drains: it takes no new connections.\n',
     );
-    const owner = conditions.get('Owner');
-    if (maintenance !== null && (owner === undefined || !hasSuccessor)) io.err(noSuccessorWarning);
+    if (maintenance !== null && !hasSuccessor) io.err(noSuccessorWarning);
     if (waitSignal !== undefined) await awaitLastConnection(drain, waitSignal);
     return 0;
   } catch (error) {

@@ -7,6 +7,7 @@ import { openPacketRing } from '../../capture/index.ts';
 import { loadLibc, type Libc } from '../../netlink/index.ts';
 import type { ConnectionQuery, StatsQuery } from '../../overview/index.ts';
 import { Peers, readKeyFile, type KeyReading } from '../../peers/index.ts';
+import { hasRoutedVips } from '../../plan/index.ts';
 import { TransitionLog } from '../../runtime/index.ts';
 import type { WeightsExplanation } from '../../weight-pools/index.ts';
 import { DirectorAgent } from './agent.ts';
@@ -90,6 +91,8 @@ const answersWaitMs = 100;
 /** The running part of a director, which reconciles this host's kernel with a source. */
 export interface ActiveDirector extends DirectorReadings {
   readonly peers: Peers;
+  /** Withdrawn ones count too. */
+  readonly hasRoutedVips: boolean;
   /** Runs the first reconcile, then keeps reconciling. @throws LvsError when the host cannot be used at all. */
   start(): Promise<void>;
   /** Requests a reconcile as soon as possible. */
@@ -156,6 +159,9 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       },
       get hasReconciledFully() {
         return agent.hasReconciledFully;
+      },
+      get hasRoutedVips() {
+        return agent.desired !== undefined && hasRoutedVips(agent.desired);
       },
       get maintenance() {
         return agent.maintenance;
