@@ -179,7 +179,10 @@ const table: readonly (readonly [reasons: string, remedy: string])[] = [
   ['ConnectionSync', 'Let UDP ports 8847 and 8848 pass between the directors.'],
   ['ManifestsDiffer', 'Copy the same files to all directors.'],
   ['SettingsDiffer', 'Use the same failover settings on all directors, and restart those that you edit.'],
-  ['PeerSilent', 'Check that its director runs, and that UDP port 8847 passes between the directors.'],
+  [
+    'PeerSilent',
+    'Check that its director runs and lists this one, and that UDP port 8847 passes between them.',
+  ],
   ['DrainsDiffer', 'Run the same "lvs-operator drain server" or "undrain server" on all directors.'],
   ['PeerSocket', 'Free UDP port 8847 on this director, and let it pass to the others.'],
   ['PeerKeyUnusable', 'Repair the key file or the Secret that the message names.'],
