@@ -29,6 +29,8 @@ interface Directory extends Pick<WholeStatus, 'ownerOf'> {
 
 const waitMs = 100;
 const chunkBytes = 64 * 1024;
+/** Both ports of a persistence entry whose client has moved. It stays in the table, unused (ip_vs_check_template). */
+const invalidatedPort = 0xffff;
 
 /** A plain read returns one page, and would wait for the event loop after each. */
 async function* readTable(): AsyncIterable<string> {
@@ -143,6 +145,7 @@ function prepareSearch(
   const clients = query.client === undefined ? undefined : parseCidr(query.client);
   return ({ protocol, mark = 0, client, clientPort, vip, port, rip, serverPort, state, expiresSeconds }) => {
     const isSticky = clientPort === 0;
+    if (isSticky && port === invalidatedPort && serverPort === invalidatedPort) return undefined;
     const isOfClient = clients === undefined || isInCidr(client, clients);
     if (!isOfClient && !isSticky) return undefined;
     const server = formatAddressAndPort(rip, serverPort);

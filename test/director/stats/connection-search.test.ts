@@ -42,6 +42,21 @@ describe('a search for connections', () => {
     );
   });
 
+  it('leaves out the sticky entries that the kernel has invalidated', async () => {
+    const { connections } = await search([
+      [
+        'IP  C00002C8 0000 40000001 0000 C00002D4 0000 ASSURED         594\n',
+        'IP  C00002C8 0000 40000001 FFFF C00002D5 FFFF ASSURED         333\n',
+        'TCP C00002C8 0000 C000020A FFFF C00002D5 FFFF ASSURED         333\n',
+        'TCP C00002C8 1000 C000020A FFFF C00002D3 FFFF ESTABLISHED     333\n',
+      ].join(''),
+    ]);
+    assert.deepEqual(
+      connections.map(({ state, server }) => `${state} ${server}`),
+      ['STICKY 192.0.2.212:0', 'ESTABLISHED 192.0.2.211:65535'],
+    );
+  });
+
   it('ends after its time, and says so', async () => {
     const { matched, gaps } = await search(Array.from({ length: 9 }, () => lineOf('CLOSE')));
     assert.equal(matched, 3);
