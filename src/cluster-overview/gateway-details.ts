@@ -15,6 +15,7 @@ import {
 import { readBackendPods } from './backend-pods.ts';
 import { describeRouteAlone, gatewaysOf } from './describe-routes.ts';
 import { listRoutes } from './list-routes.ts';
+import { resolveNamedPorts } from './named-ports.ts';
 import type { LiveFiguresOptions } from './live-figures.ts';
 import type { ClusterObjects } from './read-cluster.ts';
 import { readRealServer, type RouteRecord } from './records.ts';
@@ -46,14 +47,13 @@ export class GatewayDetails {
     if (record !== undefined) return this.#addRoute(overview, record);
     const service = findService(overview, focus);
     if (service?.routes === undefined) return overview;
-    const [pods, { switches, gaps }] = await Promise.all([
-      readBackendPods(
-        this.#watches,
-        service.routes.flatMap(({ object }) => records.get(formatObjectRef(object)) ?? []),
-      ),
+    const routes = service.routes.flatMap(({ object }) => records.get(formatObjectRef(object)) ?? []);
+    const [pods, aliases, { switches, gaps }] = await Promise.all([
+      readBackendPods(this.#watches, routes),
+      resolveNamedPorts(this.#watches, routes),
       this.#askSwitches([service.object]),
     ]);
-    const detailed = withResponses({ ...service, routes: service.routes.map(pods.addTo) }, switches);
+    const detailed = withResponses({ ...service, routes: service.routes.map(pods.addTo) }, switches, aliases);
     return {
       ...overview,
       services: overview.services.map((one) => (one === service ? detailed : one)),
@@ -67,8 +67,9 @@ export class GatewayDetails {
 
   async #addRoute(overview: Overview, record: RouteRecord): Promise<Overview> {
     const hasResponses = ['HTTPRoute', 'GRPCRoute', 'Ingress'].includes(record.kind);
-    const [pods, { switches, gaps }] = await Promise.all([
+    const [pods, aliases, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, [record]),
+      resolveNamedPorts(this.#watches, [record]),
       this.#askSwitches(hasResponses ? gatewaysOf(record) : []),
     ]);
     const namespaces = [...new Set(gatewaysOf(record).map(({ namespace }) => namespace))];
@@ -78,7 +79,7 @@ export class GatewayDetails {
     const route = describeRouteAlone(record, { overview, gateways });
     return {
       ...overview,
-      routes: [withBackendResponses(pods.addTo(route), switches)],
+      routes: [withBackendResponses(pods.addTo(route), switches, aliases)],
       gaps: [...overview.gaps, ...gateways.flatMap((listing) => gapsOf(listing)), ...pods.gaps, ...gaps],
     };
   }

@@ -65,16 +65,18 @@ export function readRoute(object: KubeObject) {
 
 /** Names each backend once, and finds the Services among them. */
 export function listBackends(refs: readonly BackendRef[]) {
-  const backends = refs.map((ref) => {
-    const port = ref.port ?? ref.portName;
-    return [`${ref.kind} ${objectKey(ref)}${port === undefined ? '' : `:${port}`}`, ref] as const;
-  });
+  const backends = refs.map((ref) => [formatBackend(ref), ref] as const);
   return {
     backends: [...new Map(backends).keys()],
     services: new Map<string, BackendRef>(
       backends.filter(([, { group, kind }]) => group === '' && kind === 'Service'),
     ),
   };
+}
+
+export function formatBackend(ref: BackendRef): string {
+  const port = ref.port ?? ref.portName;
+  return `${ref.kind} ${objectKey(ref)}${port === undefined ? '' : `:${port}`}`;
 }
 
 export function readLease({ metadata, spec }: KubeObject) {

@@ -23,20 +23,35 @@ function sumResponses(parts: readonly (Responses | undefined)[]): Responses | un
 /** The listeners of one service, for each L7 switch. */
 type SwitchResponses = readonly (readonly ListenerResponses[])[];
 
-export function withResponses(service: ServiceOverview, switches: SwitchResponses): ServiceOverview {
+/** The names under which L7 switches count backends, where they differ from those in the routes. */
+type Aliases = ReadonlyMap<string, string>;
+
+export function withResponses(
+  service: ServiceOverview,
+  switches: SwitchResponses,
+  aliases?: Aliases,
+): ServiceOverview {
   return {
     ...service,
     responses: sumResponses(switches.flat().map(({ responses }) => responses)),
-    routes: service.routes?.map((route) => withBackendResponses(route, switches)),
+    routes: service.routes?.map((route) => withBackendResponses(route, switches, aliases)),
   };
 }
 
-export function withBackendResponses(route: RouteOverview, switches: SwitchResponses): RouteOverview {
+export function withBackendResponses(
+  route: RouteOverview,
+  switches: SwitchResponses,
+  aliases?: Aliases,
+): RouteOverview {
   const backends = route.backendDetails ?? route.backends.map((name) => ({ name }));
   const backendDetails = backends.map((backend) => ({
     ...backend,
     responses: sumResponses(
-      switches.map((listeners) => listeners.map((one) => one.backendResponses?.[backend.name]).find(Boolean)),
+      switches.map((listeners) =>
+        listeners
+          .map((one) => one.backendResponses?.[aliases?.get(backend.name) ?? backend.name])
+          .find(Boolean),
+      ),
     ),
   }));
   return { ...route, backendDetails };

@@ -126,7 +126,7 @@ onRealServer(
       assert.match((await run('inspect httproute/shpo')).stderr, /Did you mean httproute\/shop\?/);
     });
 
-    it('asks the L7 switches for their share of 5xx responses', async (context) => {
+    it('asks the L7 switches for their share of 5xx responses, also of a named port', async (context) => {
       const commands: string[] = [];
       const kubelet = await startKubelet((exec) => {
         const responses = { total: 200, serverErrors: 50, seconds: 60 };
@@ -157,6 +157,17 @@ onRealServer(
       assert.match((await run('inspect httproute/shop', 120)).stdout, /\/web:8080 +2\/2 +200 +1%/);
       const command = `lvs-operator stats --state-dir=/var/lib/lvs-operator/switch --detail=director -- ${namespace}/httproute`;
       assert.deepEqual([...new Set(commands)], [`${switchPod.name} ${command}`]);
+
+      const ingressClassName = environment.clusterName('named');
+      const backend = { service: { name: 'web', port: { name: 'main' } } };
+      await rig.make(ingressClassType, ingressClassName, classSpec(namespace, 'drinks'));
+      await rig.make(ingressType, 'named', {
+        ingressClassName,
+        rules: [ruleFor('tea.example.org', { ...pathTo('/named', 'web'), backend })],
+      });
+      for (const subject of ['ingress/named', 'gateway/drinks'])
+        assert.match((await run(`inspect ${subject}`, 120)).stdout, /\/web:main +2\/2 +200 +1%/);
+      await rig.client.delete(ingressType, { namespace, name: 'named' });
     });
 
     it('shows an Ingress like a route, and forgets a problem that has ended', async () => {
