@@ -100,7 +100,7 @@ function sequelOf(reason: string): string {
     case 'SorryServer':
       return 'that is below the quorum, and the sorry server takes over';
     case 'NoneUp':
-      return 'no real server responds there';
+      return 'none passes its health check there';
     default:
       return 'they serve all clients';
   }

@@ -16,6 +16,7 @@ import {
   type RealServerStatusEndpoint,
   type VirtualServiceResource,
 } from '../../api/index.ts';
+import { formatCount } from '../../base/index.ts';
 import type { RealServerSummary, Rejection } from '../../plan/index.ts';
 import type { RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
@@ -229,13 +230,13 @@ function healthConditions(input: RealServerStatusInput): readonly ConditionDraft
       { holds: true, reason: 'Passing', message: 'All endpoints pass their checks on every director.' },
     ];
   const message =
-    `Up to ${health.failing} endpoints fail their checks on ${describeDirectors(health.troubled)}; ` +
+    `The check fails for up to ${formatCount(health.failing, 'endpoint')} on ${describeDirectors(health.troubled)}; ` +
     'see status.endpoints.';
   return [{ holds: false, reason: 'Failing', message }];
 }
 
 function readyCondition(
-  { realServer, virtualService, resolution }: RealServerStatusInput,
+  { realServer, virtualService, resolution, health }: RealServerStatusInput,
   {
     accepted,
     resolved,
@@ -262,7 +263,11 @@ function readyCondition(
       message: 'The directors refuse the clients that are sent here.',
     };
   if (found.serving.length > 0) {
-    return { holds: true, reason: 'Serving', message: 'Endpoints take new connections.' };
+    const message =
+      health === undefined
+        ? 'Endpoints take new connections.'
+        : 'The directors have its endpoints, but health checks fail; see the condition Healthy.';
+    return { holds: true, reason: 'Serving', message };
   }
   // Nothing waits for a canary without replicas. A user who waits for the first servers of a service still can.
   const isIdle = resolution.absence?.hasNoPods === true && found.refused.length === 0;

@@ -204,7 +204,12 @@ function describeAbsent([first, ...others]: readonly AbsentDirector[]): string {
   );
 }
 
-function realServersAvailable({ endpoints, warnings, health }: VirtualServiceDecision): DesiredCondition {
+function realServersAvailable({
+  assignment,
+  endpoints,
+  warnings,
+  health,
+}: VirtualServiceDecision): DesiredCondition {
   const type = 'RealServersAvailable';
   const { realServers, serving } = endpoints;
   if (serving > 0 && health !== undefined) {
@@ -232,8 +237,10 @@ function realServersAvailable({ endpoints, warnings, health }: VirtualServiceDec
         status: 'False',
         reason: 'NoRealServers',
         message:
-          'It has no endpoints. Create a RealServer with a virtualServiceRef to it, or check the status of its ' +
-          'RealServers.',
+          assignment === undefined
+            ? 'Its real servers are not used until it has an address.'
+            : 'It has no endpoints. Create a RealServer with a virtualServiceRef to it, or check the status of its ' +
+              'RealServers.',
       }
     : {
         type,

@@ -114,6 +114,17 @@ describe('health, as the directors of a cluster see it', () => {
     assert.deepEqual([available(undefined)?.status, available(undefined)?.reason], ['True', 'Serving']);
   });
 
+  it('does not call a server silent, which may respond with a wrong status', () => {
+    assert.match(available('shop/dns')?.message ?? '', /; none passes its health check there\.$/);
+  });
+
+  it('asks for no RealServer while the address is missing', () => {
+    const endpoints = { realServers: 0, serving: 0, draining: 0 };
+    assert.partialDeepStrictEqual(virtualServiceConditions({ ...decision(undefined), endpoints }), [
+      { reason: 'NoRealServers', message: 'Its real servers are not used until it has an address.' },
+    ]);
+  });
+
   it('is one event for each turn of a service', () => {
     const condition = (status: 'True' | 'False', reason: string) => [
       { type: 'RealServersAvailable', status, reason, message: 'x', lastTransitionTime: now },

@@ -60,6 +60,26 @@ const draining = resolved('10.0.0.2', { phase: 'Draining', reason: 'PodNotReady'
 const noPods = { reason: 'NoMatchingPods', message: 'No pod has these labels.' };
 
 describe('the status of a RealServer', () => {
+  it('does not say that a failing endpoint takes connections', () => {
+    const { conditions } = statusOf({
+      endpoints: [resolved('10.0.0.1')],
+      virtualService: virtualService({ healthCheck: { tcp: {} } }),
+      health: { failing: 1, troubled: ['a'], checks: [] },
+      directors: 1,
+    });
+    assert.partialDeepStrictEqual(conditions, [
+      {
+        type: 'Ready',
+        status: 'True',
+        message: 'The directors have its endpoints, but health checks fail; see the condition Healthy.',
+      },
+      {
+        type: 'Healthy',
+        message: 'The check fails for up to 1 endpoint on director a; see status.endpoints.',
+      },
+    ]);
+  });
+
   const scenarios: readonly (Given & {
     readonly name: string;
     /** Ready, Accepted, ResolvedEndpoints, and the share. */
