@@ -27,7 +27,7 @@ describe('the pages about health checks', () => {
   });
 
   it('shows checks that are valid, with the defaults that it says', () => {
-    const { spec } = exampleBelow('In a cluster');
+    const { spec } = exampleBelow('For a Service or Gateway');
     const { http, ...rest } = healthCheckSchema.parse(spec.healthCheck);
     assert.ok(http);
     const defaults = healthCheckSchema.parse({ tcp: {} });
@@ -37,7 +37,7 @@ describe('the pages about health checks', () => {
 
   it('gives a standalone host the same check as a cluster', () => {
     const checkBelow = (heading: string) => healthCheckSchema.parse(exampleBelow(heading).spec.healthCheck);
-    assert.deepEqual(checkBelow('On a standalone host'), checkBelow('In a cluster'));
+    assert.deepEqual(checkBelow('For a VirtualService'), checkBelow('For a Service or Gateway'));
   });
 
   it('gives the sorry server a check that a status of 503 passes', () => {

@@ -16,11 +16,11 @@ import { isTranscript } from './transcript.ts';
 
 /** Blocks that other tests cover: snippets, health, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
 const elsewhere =
-  /^docs\/(?:guides\/ingress\.md|upgrade\.md|reference\/scripts\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:On a standalone host|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
+  /^docs\/(?:guides\/ingress\.md: Use your own Gateway$|upgrade\.md|reference\/scripts\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:For a VirtualService|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
-  /^(?:README\.md: lvs-operator|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
+  /^(?:README\.md: lvs-operator|docs\/guides\/install\.md: Check the result|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -78,8 +78,8 @@ function blockWith(page: string, text: string) {
 }
 
 /** A standalone director would accept the manifests of this section too. */
-async function expectValidStandalone(page: string): Promise<void> {
-  const [block] = sectionOf(page, 'On a standalone host');
+async function expectValidStandalone(page: string, heading: string): Promise<void> {
+  const [block] = sectionOf(page, heading);
   writeFileSync(path.join(reader.folder, 'standalone.yaml'), block?.text ?? assert.fail(page));
   await reader.run('lvs-operator validate standalone.yaml');
 }
@@ -91,19 +91,28 @@ function followsTaskGuides(): void {
     await expectField('service/downloads', '.status.loadBalancer.ingress[0].ipMode', 'VIP');
   });
 
+  it('balances servers outside the cluster', async () => {
+    await follow('docs/guides/external-servers.md');
+  });
+
   it('makes sessions sticky', async () => {
     await follow('docs/guides/sticky-sessions.md');
     for (const name of ['portal', 'webmail'])
       await expectField(`lvsvs/${name}`, '.spec.persistence.timeoutSeconds', '600');
     await expectField('lvsvs/webmail', '.status.realServersReady', '2/2');
-    await expectValidStandalone('docs/guides/sticky-sessions.md');
+    await expectValidStandalone('docs/guides/sticky-sessions.md', 'For a VirtualService');
   });
 
   it('serves both IP families', async () => {
     await follow('docs/guides/dual-stack.md');
     await expectField('service/blog', '.status.loadBalancer.ingress[*].ip', '192.0.2.160 2001:db8:0:2::160');
     await expectField('lvsvs/news', '.status.conditions[?(@.type=="Ready")].status', 'True');
-    await expectValidStandalone('docs/guides/dual-stack.md');
+    await expectValidStandalone('docs/guides/dual-stack.md', 'On a standalone host');
+  });
+
+  it('serves an Ingress', async () => {
+    await reader.run('kubectl create namespace shop');
+    await follow('docs/guides/ingress.md', 'Enable Ingress', 'Create an Ingress', 'Check the result');
   });
 
   it('sets up Prometheus and Grafana', async () => {
@@ -213,7 +222,7 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
   it('adds a health check and weights to the Service', async () => {
     await follow(
       'docs/guides/health-checks.md',
-      'In a cluster',
+      'For a Service or Gateway',
       'Check the result',
       'Check HTTPS with a private CA',
     );

@@ -202,7 +202,7 @@ export class Reader {
         ? `helm upgrade lvs-operator charts/lvs-operator -n lvs-system --reset-then-reuse-values --values ${file}`
         : `kubectl apply --validate=strict -f ${file}`,
     );
-    if (block.text.includes('withoutClass')) await this.#runController();
+    if (/withoutClass|^ingress:/m.test(block.text)) await this.#runController();
   }
 
   /** With the account and the flags of the installed chart. */
@@ -219,6 +219,7 @@ export class Reader {
       time: hostTime,
       servesWithoutClass: valueAt(values, '.services.withoutClass') === true,
       hasSwitches: valueAt(values, '.switch.enabled') === true,
+      hasIngresses: valueAt(values, '.ingress.enabled') === true,
     });
   }
 

@@ -43,6 +43,7 @@ function normalize(output: string): string[] {
         .replaceAll(/ +/g, ' ')
         .replace(/\b(?:\d+[smh])+\b/, 'AGE')
         .replace(/ LoadBalancer \S+ (\S+ \d+):\d+/, ' LoadBalancer $1')
+        .replace(/ 192\.0\.2\.\d+ (?=80, 443 )/, ' VIP ')
         .replace(/ (?:Master|Backup) (.*) \S+$/, ' ROLE $1')
         .replace(/@if\d+|^Not yet proven .*/, '')
         .replace(/^192\.0\.2\.\d+$/, 'VIP')

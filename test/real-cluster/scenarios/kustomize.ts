@@ -1,10 +1,11 @@
-/** "With kubectl" of docs/guides/install.md. */
+/** "With kustomize" and "Check the result" of docs/guides/install.md. */
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Cluster } from '../cluster.ts';
 import { readCodeBlock, readCommands } from '../manual.ts';
 import { repository } from '../run-program.ts';
 import { imageRepository } from '../topology.ts';
+import { expectTranscript } from '../transcript.ts';
 import { deployShop } from './shop.ts';
 import { assertNodesAreClean } from './uninstall.ts';
 
@@ -25,6 +26,7 @@ export async function installByKustomize(cluster: Cluster): Promise<void> {
     kubectl label node node1 networking.lvs-operator.io/director=`);
   for (const command of readCommands('docs/guides/install.md', 'kubectl apply --server-side -k'))
     await cluster.run(command, { cwd });
+  await expectTranscript(cluster, readCodeBlock('docs/guides/install.md', '$ kubectl get lvsdir'));
   await deployShop(cluster, ['cluster', 'local', 'checked']);
 
   await cluster.run('lvs-operator withdraw && kubectl delete -k .', { cwd });
