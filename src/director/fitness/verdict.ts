@@ -88,7 +88,9 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
 
   // The routed master withdraws nothing, so that outdated reports cannot leave a VIP without a route.
   const mayLeave = facts.hasOtherMaster || (facts.isJoining && !own.isMaster);
-  const leaves = (facts.isDrained && !own.isMaster) || (fault !== undefined && hasFitterHeir && mayLeave);
+  const leaves =
+    (facts.isDrained && !own.isMaster && !hasLastRoute(facts)) ||
+    (fault !== undefined && hasFitterHeir && mayLeave);
   const lacking = own.interrupted.find((pool) => heirs.some(({ announced }) => announced.includes(pool)));
   // Without any report, only the priorities of VRRP compare the directors.
   const isDeaf = hasSilent && others.length === 0;
@@ -109,6 +111,16 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
       : lacking && 'another director announces a pool for which this one has no established session',
     behindSinceMs,
   };
+}
+
+/** Whether the routed master and all serving directors have lost their sessions, so that open connections need its own. */
+function hasLastRoute({ own, others }: FitnessFacts): boolean {
+  const staying = others.filter(({ isServing, isMaster }) => isServing || isMaster);
+  return (
+    own.announced.length > 0 &&
+    staying.some(({ isMaster }) => isMaster) &&
+    staying.every(({ announced, interrupted }) => announced.length === 0 && interrupted.length > 0)
+  );
 }
 
 /** A silent director that has won the election counts as flawless, because it would not have won with more faults. */

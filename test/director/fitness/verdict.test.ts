@@ -56,6 +56,18 @@ describe('a director', () => {
     'without a session': ['yields routed, unready', noSession, [master]],
     'without a session, beside a master of 0.3.0': ['yields routed, unready', noSession, [], silent],
     'without a session, beside a dead one': ['', { ...noSession, ...master }, [], silent],
+    'that drains with the only session': [
+      'yields',
+      { isServing: false },
+      [{ ...master, ...noSession }],
+      { isDrained: true },
+    ],
+    'that drains beside one with a session': [
+      'withdraws all, yields',
+      { isServing: false },
+      [{ ...master, ...noSession }, {}],
+      { isDrained: true },
+    ],
     'that has yet to ask BIRD': ['unready', {}, [master], { isBgpUnread: true }],
   };
   for (const [which, [expected, ...facts]] of Object.entries(cases))
