@@ -50,7 +50,8 @@ onRealServer(
     }
 
     for (const { kind, status } of kindDescriptions) {
-      if (status === undefined) continue;
+      // A BGPPeer has no condition Ready; see test/chart/kstatus.test.ts.
+      if (status === undefined || kind === 'BGPPeer') continue;
       it(`begins the status of a ${kind} with Ready=Unknown, which our reader understands`, async () => {
         const object = {
           VirtualService: virtualService(),
