@@ -192,12 +192,9 @@ async function measureChanges(
     const cost = await costOf(running, async () => {
       for (const change of changes) {
         const beforeMs = controller.cpuMs();
-        const changeMs = await timeOf(change);
-        ms.push(changeMs);
+        ms.push(await timeOf(change));
         await sleep(pauseMs);
-        // The resync goes on while a change waits for the director.
-        const resyncMs = (idle.controllerMs * (changeMs + pauseMs)) / idle.ms;
-        controllerMs.push(Math.max(0, controller.cpuMs() - beforeMs - resyncMs));
+        controllerMs.push(controller.cpuMs() - beforeMs);
       }
     });
     // The director writes its state files later, for several changes at once, so only its mean is true.
