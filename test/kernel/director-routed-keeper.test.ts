@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, suite, test, type TestContext } from 'node:test';
+import { after, before, suite, test } from 'node:test';
 import type { LabDirector } from '../lab/director-process.ts';
 import { holdConnections, startRequests } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
@@ -25,7 +25,7 @@ function signal(directors: readonly LabDirector[], name: NodeJS.Signals): void {
 }
 
 /** Open connections and new requests, in both families. */
-async function unnoticed(t: TestContext, happening: () => Promise<void>): Promise<void> {
+async function unnoticed(happening: () => Promise<void>): Promise<void> {
   const { client } = site.network;
   const held = await Promise.all(
     routedVips.map((host) => holdConnections(client, { host, port: 7, connections: 5, everyMs: 2000 })),
@@ -36,10 +36,10 @@ async function unnoticed(t: TestContext, happening: () => Promise<void>): Promis
   await sleep(2000);
   await happening();
   await sleep(2000);
-  const failed = (await Promise.all(requests.map((one) => one.stop()))).map((one) => one.failed);
+  const asked = await Promise.all(requests.map((one) => one.stop()));
   const counts = await Promise.all(held.map((one) => one.stop()));
-  t.diagnostic(JSON.stringify({ failed, counts }));
-  assert.deepEqual([...failed, ...counts.map(({ broken }) => broken)], [0, 0, 0, 0]);
+  const lost = [...asked.map(({ failed }) => failed), ...counts.map(({ broken }) => broken)];
+  assert.deepEqual(lost, [0, 0, 0, 0], JSON.stringify({ asked, counts }));
   for (const { opened } of counts) assert.equal(opened, 5);
 }
 
@@ -48,9 +48,9 @@ suite('routed addresses', () => {
     ['leave a director that stands still, also the one that was to keep them', 1],
     ['stay on one when both directors stand still', 2],
   ] as const)
-    test(name, async (t) => {
+    test(name, async () => {
       const frozen = (await site.roles(keeperMark)).slice(0, count);
-      await unnoticed(t, async () => {
+      await unnoticed(async () => {
         signal(frozen, 'SIGSTOP');
         await sleep(lifetimeMs + 20_000);
         assert.equal(site.directors.filter((one) => hasRoutedVips(site, one)).length, 1);
@@ -59,7 +59,7 @@ suite('routed addresses', () => {
       });
     });
 
-  test('come to a host without a director when the one that kept them has lost its power, and are its own', async (t) => {
+  test('come to a host without a director when the one that kept them has lost its power, and are its own', async () => {
     const [keeper, other] = await site.roles(keeperMark);
     await other.kill();
     await sleep(lifetimeMs);
@@ -69,7 +69,7 @@ suite('routed addresses', () => {
     router.staticRouteTo = other;
     await site.network.unplug(keeper.host);
     await until('the other host has them', () => hasRoutedVips(site, other));
-    await unnoticed(t, async () => {
+    await unnoticed(async () => {
       await other.start();
       await site.network.plugIn(keeper.host);
       router.staticRouteTo = undefined;
@@ -92,11 +92,11 @@ suite('routed addresses', () => {
     }
   });
 
-  test('stay on both when the directors do not hear each other', async (t) => {
+  test('stay on both when the directors do not hear each other', async () => {
     const [{ host }] = await site.roles(keeperMark);
     const change = (how: string) =>
       host.check(['sh', '-c', `for c in INPUT OUTPUT; do iptables-legacy ${how} $c -p 112 -j DROP; done`]);
-    await unnoticed(t, async () => {
+    await unnoticed(async () => {
       await change('-I');
       await until('both keep them', () => site.directors.every((one) => site.holds(one, keeperMark)));
       await sleep(lifetimeMs);
@@ -108,9 +108,9 @@ suite('routed addresses', () => {
     });
   });
 
-  test('leave a director that has ended with keepalived, also the one that was to keep them', async (t) => {
+  test('leave a director that has ended with keepalived, also the one that was to keep them', async () => {
     const [keeper, other] = await site.roles(keeperMark);
-    await unnoticed(t, async () => {
+    await unnoticed(async () => {
       for (const pid of keepalivedPids(keeper)) process.kill(pid, 'SIGTERM');
       await keeper.stop();
       await sleep(lifetimeMs);
