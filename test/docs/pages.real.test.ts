@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, it } from 'node:test';
+import { apiVersion } from '../../src/api/index.ts';
 import { version } from '../../src/cli/version.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import { gatewayDefinitions } from '../apiserver/gateway-definitions.ts';
@@ -12,11 +13,15 @@ import { makeCertificate } from '../kube/certificates.ts';
 import { until } from '../support/until.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
-import { isTranscript } from './transcript.ts';
+import { findExchanges, isTranscript } from './transcript.ts';
 
 /** Blocks that other tests cover: snippets, health, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
 const elsewhere =
   /^docs\/(?:guides\/ingress\.md: Use your own Gateway$|upgrade\.md|reference\/scripts\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:For a VirtualService|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
+
+/** Lab tests compare the output of these. */
+const inLab =
+  /^docs\/guides\/(?:(?:api-server-vip|many-connections|transparent-cache)\.md|access-control\.md: Limit a TCP|uninstall\.md: From a standalone)/;
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
@@ -113,6 +118,25 @@ function followsTaskGuides(): void {
   it('serves an Ingress', async () => {
     await reader.run('kubectl create namespace shop');
     await follow('docs/guides/ingress.md', 'Enable Ingress', 'Create an Ingress', 'Check the result');
+  });
+
+  it('says how an Ingress of ingress-nginx would differ', async () => {
+    await reader.run('kubectl -n shop annotate ingress shop nginx.ingress.kubernetes.io/limit-rps=10');
+    await follow('docs/guides/migrate-from-ingress-nginx.md');
+  });
+
+  it('changes a VIP', async () => {
+    for (const [kind, name, spec] of [
+      ['AddressPool', 'old', { addresses: ['192.0.2.240'], namespaces: ['default'] }],
+      ['AddressPool', 'new', { addresses: ['192.0.2.250'], namespaces: ['default'] }],
+      ['VirtualService', 'mail', { addresses: [{ pool: 'old' }], ports: [{ port: 25 }] }],
+    ])
+      await reader.run(
+        `kubectl create -f - <<<'${JSON.stringify({ apiVersion, kind, metadata: { name }, spec })}'`,
+      );
+    await expectField('lvsvs/mail', '.status.addresses[*].ip', '192.0.2.240');
+    await follow('docs/guides/change-a-vip.md');
+    await expectField('lvsvs/mail', '.status.addresses[*].ip', '192.0.2.250');
   });
 
   it('sets up Prometheus and Grafana', async () => {
@@ -248,7 +272,7 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
 
   it('guards routes', async () => {
     await addBackends(8080, 'wiki', 'authelia');
-    await follow('docs/guides/access-control.md');
+    await follow('docs/guides/access-control.md', 'Login at the proxy', 'Allow only some client addresses');
     await expectAttached('httproute/wiki');
     await expectAttached('httproute/wiki-admin');
   });
@@ -266,7 +290,9 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
   });
 
   it('shows what troubleshooting looks at', async () => {
+    await reader.run('kubectl create service loadbalancer forum --tcp=80');
     await follow('docs/guides/troubleshooting.md');
+    await reader.run('kubectl delete service forum');
   });
 
   it('moves a Service of another load balancer, with its address', async () => {
@@ -287,12 +313,17 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
     await reader.run(`kubectl label node ${reader.node} networking.lvs-operator.io/director-`);
     await reader.run(`kubectl delete lvsdir ${reader.node} --ignore-not-found`);
     await follow(page, 'Add or remove a director', 'Change the log level');
-    await follow('docs/guides/change-a-vip.md');
+  });
+
+  it('restores a backup', async () => {
+    const blocks = sectionOf('docs/guides/backup.md', 'Backup and recovery');
     // test/controller/addresses restores a backup into an empty cluster. Here everything exists, and stays as it is.
-    for (const line of sectionOf('docs/guides/backup.md', 'Backup and recovery').flatMap(commandsOf)) {
+    for (const line of blocks.filter(isShell).flatMap(commandsOf)) {
       if (line.startsWith('kubectl create')) await assert.rejects(reader.type(line), /AlreadyExists/);
       else await reader.type(line);
     }
+    for (const exchange of findExchanges('docs/guides/backup.md', 'Backup and recovery'))
+      await reader.expect(exchange);
   });
 
   followsTaskGuides();
@@ -321,7 +352,8 @@ it('leaves no block of the manual untried', () => {
   );
   assert.deepEqual(
     sections.filter(
-      (section) => !followed.has(section) && !elsewhere.test(section) && !onRealCluster.test(section),
+      (section) =>
+        !followed.has(section) && ![elsewhere, inLab, onRealCluster].some((others) => others.test(section)),
     ),
     [],
   );

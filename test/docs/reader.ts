@@ -86,7 +86,7 @@ export class Reader {
     for (const block of blocks) {
       if (block.language === 'yaml') await this.#apply(block);
       else if (isShell(block)) for (const line of commandsOf(block)) await this.type(line);
-      else if (isTranscript(block)) for (const one of listExchanges(block.text)) await this.#expect(one);
+      else if (isTranscript(block)) for (const one of listExchanges(block.text)) await this.expect(one);
     }
   }
 
@@ -183,9 +183,11 @@ export class Reader {
     });
   }
 
-  async #expect(exchange: Exchange): Promise<void> {
+  /** Repeats a command until it prints what the page shows. A page may show a fault, so the exit status does not count. */
+  async expect(exchange: Exchange): Promise<void> {
+    const command = `${this.fillIn(exchange.command)} 2>&1 || true`;
     const isShown = async () =>
-      assertShown(exchange, (await this.run(this.fillIn(exchange.command))).replaceAll(this.node, 'NODE'));
+      assertShown(exchange, (await this.run(command)).replaceAll(this.node, 'NODE'));
     await this.whileDirectorReports(() =>
       until('the output is that of the page', isShown, { retriesErrors: true }),
     );

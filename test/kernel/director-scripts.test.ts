@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
+import { expectGuideOutput } from '../lab/guide-output.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { until } from '../support/until.ts';
 import { Eyes, sleep } from './director-eyes.ts';
@@ -36,10 +37,10 @@ function configure(index: number): string {
     scripts: [
       { name: 'check', command: [`${folder}/check`, '$(LVS_RIP)'] },
       { name: 'tell', command: ['sh', '-c', tell, 'tell', '$(LVS_RIP)'] },
-      { name: 'well', command: ['test', '!', '-e', `${folder}/ill${index}`], user: 'root' },
+      { name: 'proxy-runs', command: ['test', '!', '-e', `${folder}/ill${index}`], user: 'root' },
     ],
     hooks: [{ script: 'tell', events: ['Master', 'Backup', 'Fault', 'Stop', 'ServerDown', 'QuorumDown'] }],
-    trackedScripts: [{ script: 'well', intervalSeconds: 3 }],
+    trackedScripts: [{ script: 'proxy-runs', intervalSeconds: 3 }],
   };
   write(`director${index}.yaml`, JSON.stringify(configuration));
   return `${folder}/director${index}.yaml`;
@@ -84,6 +85,7 @@ it('a tracked script moves the VIP, and hooks follow as their user', async () =>
   write(`ill${master}`, '');
   await watch.untilOwned(vip, network.directors[backup]);
   await until('the hooks have run', () => eventsOf(master).endsWith('Fault by nobody\n'));
+  await expectGuideOutput(pair[master], 'docs/guides/scripts.md', 'Move the VIPs when a program fails');
   rmSync(`${folder}/ill${master}`);
   await until('it is a backup', () => eventsOf(master).endsWith('Backup by nobody\n'));
   assert.match(eventsOf(backup), /Backup by nobody\nMaster by nobody\n$/);

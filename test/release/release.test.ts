@@ -10,7 +10,8 @@ import { listNeededLibraries } from '../../tools/release/elf.ts';
 import { listFiles } from '../../tools/release/file-tree.ts';
 import { readBundledPackage } from '../../tools/release/licences.ts';
 import { repository } from '../../tools/release/project.ts';
-import { blocksOf, commandsOf, manualPages, readPage } from '../docs/pages.ts';
+import { blocksOf, commandsOf, isShell, manualPages, readPage } from '../docs/pages.ts';
+import { assertShown, findExchanges } from '../docs/transcript.ts';
 import { assertNpmInstallation, assertWorks, makeScratch, shell, unpackImage, version } from './inspect.ts';
 
 const scratch = makeScratch();
@@ -129,7 +130,7 @@ describe('the tarball', () => {
 describe('docs/guides/packages.md', () => {
   const commandsBelow = (heading: string): string[] =>
     blocksOf('docs/guides/packages.md')
-      .filter((block) => block.heading === heading)
+      .filter((block) => block.heading === heading && isShell(block))
       .flatMap(commandsOf);
   const folder = path.join(scratch, 'reader');
   before(() => shell('mkdir dist host; ln -s "$1" dist', folder, release));
@@ -144,6 +145,8 @@ describe('docs/guides/packages.md', () => {
       folder,
     );
     assert.equal(read(folder, settings), 'mine\n');
+    for (const exchange of findExchanges('docs/guides/packages.md', 'Tarball'))
+      assertShown(exchange, await shell(exchange.command, folder));
     assert.ok((await shell('host/usr/bin/lvs-operator --version', folder)).includes(version));
   });
 

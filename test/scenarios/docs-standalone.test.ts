@@ -104,6 +104,7 @@ async function stopDirector(host: LabHost): Promise<void> {
   const child = directorProcesses.get(host);
   assert.ok(child?.kill('SIGTERM'));
   await once(child, 'exit');
+  directorProcesses.delete(host);
 }
 
 before(async () => {
@@ -195,6 +196,19 @@ test('a floating IP and an L7 switch join, and all addresses leave a stopped mas
   } finally {
     watch.close();
   }
+});
+
+test('source ranges refuse other clients', async () => {
+  const file = join(folder, 'manifests/web.yaml');
+  const limited = '$&\n  sourceRanges: [203.0.113.0/24]';
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/^kind: VirtualService[^]*?^spec:/m, limited));
+  await follow('docs/guides/access-control.md', 'Limit a TCP or UDP service');
+});
+
+test('cleanup leaves an empty table', async () => {
+  if (directorProcesses.has(network.director)) await stopDirector(network.director);
+  await type(network.director, 'lvs-operator cleanup');
+  await follow('docs/guides/uninstall.md', 'From a standalone host');
 });
 
 test('a real server that is set up as the guide says serves by TUN', async () => {

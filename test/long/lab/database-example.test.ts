@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { hasStatus, readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { LabDirector } from '../../lab/director-process.ts';
+import { expectGuideOutput } from '../../lab/guide-output.ts';
 import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
 import { until } from '../../support/until.ts';
@@ -71,4 +72,11 @@ it('writes follow the primary through three switchovers, each within 5 s', async
     t.diagnostic(`switchover ${round}: ${Math.round(performance.now() - fromMs)} ms`);
     assert.match(await send(primary, 'GET round'), new RegExp(`\n${round}\r`));
   }
+});
+
+it('a switchover prints what the guide shows', async () => {
+  await send('198.51.100.11', 'REPLICAOF NO ONE');
+  await send('198.51.100.12', 'REPLICAOF 198.51.100.11 6379');
+  await director.waitForTable('the replica has left', (lines) => !lines.join().includes('198.51.100.12'));
+  await expectGuideOutput(director, 'docs/guides/database-primary.md', 'Check the result');
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
+import { assertShown, findExchanges } from '../../docs/transcript.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dropInFile, listDropInLines } from '../../../src/runtime/index.ts';
 import { blocksOf } from '../../docs/pages.ts';
@@ -120,6 +121,8 @@ spec:
       '',
     );
     assert.equal(readFileSync('/sys/module/ip_vs/parameters/conn_tab_bits', 'utf8'), '20\n');
+    for (const exchange of findExchanges('docs/guides/many-connections.md', 'The IPVS hash table'))
+      assertShown(exchange, await debian.check(exchange.command));
     assert.match(
       await debian.check('lvs-operator doctor'),
       /^ok +configuration +\/etc\/lvs-operator\/director/,

@@ -5,6 +5,7 @@ import { destination4, destination6, layOutCacheSite } from '../../lab/cache-sit
 import { LabDirector } from '../../lab/director-process.ts';
 import { LabSockets } from '../../lab/sockets.ts';
 import { exampleManifest, fetchPage, startSquids } from '../../lab/squid.ts';
+import { expectGuideOutput } from '../../lab/guide-output.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 
 it('examples/cache stores each page in one Squid, and survives the end of all', async (t) => {
@@ -18,6 +19,7 @@ it('examples/cache stores each page in one Squid, and survives the end of all', 
   const director = new LabDirector(site.director, { 'cache.yaml': exampleManifest() });
   await director.start();
   await untilServing(director, 6);
+  await expectGuideOutput(director, 'docs/guides/transparent-cache.md', 'Check the result');
   const fetchAll = async (): Promise<string[]> => {
     const results = [];
     for (const destination of [destination4, destination6])

@@ -9,6 +9,7 @@ import { AddressWatch } from '../../kernel/director-pair.ts';
 import { makeCertificate } from '../../kube/certificates.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import type { LabHost } from '../../lab/host.ts';
+import { expectGuideOutput } from '../../lab/guide-output.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../../lab/network.ts';
 import { until } from '../../support/until.ts';
 import { findServerProgram } from './kubernetes-programs.ts';
@@ -119,6 +120,7 @@ it('each API server gets clients once it is ready, also those on the nodes thems
     await untilBalancedOver(...network.directors.slice(0, index + 1));
     await assertServed(network.client, ...network.directors);
   }
+  await expectGuideOutput(directors[0], 'docs/guides/api-server-vip.md', 'Check the result');
 });
 
 it('a second director on a node refuses to start, whatever its state directory', async () => {
