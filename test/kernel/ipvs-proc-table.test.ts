@@ -193,7 +193,7 @@ describe('the fingerprint of /proc/net/ip_vs', () => {
     context.diagnostic(
       `11,000 lines, ${text.length >> 10} KiB: read in ${(read - start).toFixed(1)} ms, hashed in ${(hashed - read).toFixed(1)} ms`,
     );
-    assert.ok(first.startsWith('11000:'));
+    assert.match(first, /^11000:/);
     const change = {
       type: 'editRealServer',
       service: service('TCP', '10.1.7.100', 80),

@@ -1,1 +1,2 @@
-import './kernel.ts';
+/** What this kernel does with addresses and interfaces. */
+import '../../kernel/host-losses.test.ts';
