@@ -63,7 +63,9 @@ describe('with BGP', () => {
     assert.doesNotMatch(stdout + stderr, /Routers still send/);
     await site.cutPower(last);
     assert.equal(await countLost(later), 0);
-    assert.deepEqual(await moves.listBroken(() => site.boot(last).then(undrain)), []);
+    // Handshakes are held during an event, and expire after 60 s. So each step gets its own.
+    assert.deepEqual(await moves.listBroken(() => site.boot(last)), []);
+    assert.deepEqual(await moves.listBroken(undrain), []);
   });
 
   it('a lost director costs only its own connections, and none with mh', async () => {
