@@ -315,7 +315,7 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
     await follow(page, 'Add or remove a director', 'Change the log level');
   });
 
-  it('restores a backup', async () => {
+  it('makes a backup, whose restore overwrites nothing', async () => {
     const blocks = sectionOf('docs/guides/backup.md', 'Backup and recovery');
     // test/controller/addresses restores a backup into an empty cluster. Here everything exists, and stays as it is.
     for (const line of blocks.filter(isShell).flatMap(commandsOf)) {

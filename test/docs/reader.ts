@@ -183,9 +183,10 @@ export class Reader {
     });
   }
 
-  /** Repeats a command until it prints what the page shows. A page may show a fault, so the exit status does not count. */
+  /** Repeats a command until it prints what the page shows. It must succeed, unless it inspects a fault. */
   async expect(exchange: Exchange): Promise<void> {
-    const command = `${this.fillIn(exchange.command)} 2>&1 || true`;
+    const mayFail = exchange.command.startsWith('lvs-operator inspect ') && /^Warning /m.test(exchange.shown);
+    const command = `${this.fillIn(exchange.command)} 2>&1${mayFail ? ' || true' : ''}`;
     const isShown = async () =>
       assertShown(exchange, (await this.run(command)).replaceAll(this.node, 'NODE'));
     await this.whileDirectorReports(() =>

@@ -198,11 +198,14 @@ test('a floating IP and an L7 switch join, and all addresses leave a stopped mas
   }
 });
 
-test('source ranges refuse other clients', async () => {
+test('source ranges admit their clients, and refuse others', async () => {
   const file = join(folder, 'manifests/web.yaml');
-  const limited = '$&\n  sourceRanges: [203.0.113.0/24]';
+  const limited = '$&\n  sourceRanges: [192.0.2.201/32]';
   writeFileSync(file, readFileSync(file, 'utf8').replace(/^kind: VirtualService[^]*?^spec:/m, limited));
   await follow('docs/guides/access-control.md', 'Limit a TCP or UDP service');
+  await network.client.ip(['address add 192.0.2.201/24 dev eth0']);
+  for (const server of network.realServers) await server.ip(['route add 192.0.2.201 dev eth1']);
+  await type(network.client, `curl --interface 192.0.2.201 http://${vip}/`);
 });
 
 test('cleanup leaves an empty table', async () => {
