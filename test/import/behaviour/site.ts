@@ -47,6 +47,8 @@ export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), 'behaviour-'));
   readonly #sockets = new LabSockets();
   readonly #failing = new Set<LabHost>();
+  /** IPVS may give a reused client port its last server again, even at weight 0. */
+  #nextPort = 10_000;
 
   private constructor(network: LabNetwork, scenario: Scenario) {
     this.network = network;
@@ -94,7 +96,13 @@ export class Site {
 
   /** Who responds to some connections in a row. `nobody` stands for any failure. */
   async ask({ vip, port }: Service, count = 6, from: LabHost = this.network.client): Promise<string> {
-    const questions = Array.from({ length: count }, () => ({ vip, port, text: '?', timeoutMs: 1500 }));
+    const questions = Array.from({ length: count }, () => ({
+      vip,
+      port,
+      text: '?',
+      timeoutMs: 1500,
+      fromPort: this.#nextPort++,
+    }));
     const answers = await this.#sockets.askMany(from, questions);
     return [...new Set(answers.map(({ server = 'nobody' }) => server))].toSorted().join('+');
   }
