@@ -59,17 +59,14 @@ export class HostTraffic {
   /** Counts the connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
   countConnections(keys: Iterable<string>, age: Age = 'Current'): ProcConnections {
     const counted = this.readConnections(age);
-    if (counted === undefined) this.#table.refreshRealServers(keys);
     let active = 0;
     let inactive = 0;
     for (const key of keys) {
       const service = this.#table.table.get(key);
       if (service === undefined) continue;
-      const counts =
-        counted === undefined
-          ? [...service.realServers.values()].map(({ connections }) => connections)
-          : [counted.get(procServiceName(service.key)) ?? { active: 0, inactive: 0 }];
-      for (const one of counts) {
+      // The file can skip services while another network namespace has some.
+      const listed = counted?.get(procServiceName(service.key));
+      for (const one of listed === undefined ? this.#countByNetlink(key) : [listed]) {
         active += one.active;
         inactive += one.inactive;
       }
@@ -96,6 +93,13 @@ export class HostTraffic {
 
   forgetPassedConnections(): void {
     this.#passed.forget();
+  }
+
+  #countByNetlink(key: string): readonly ProcConnections[] {
+    this.#table.refreshRealServers([key]);
+    return [...(this.#table.table.get(key)?.realServers.values() ?? [])].map(
+      ({ connections }) => connections,
+    );
   }
 
   /** A mark does not tell its addresses, so all mark services are included. */
