@@ -15,7 +15,7 @@ onRealServer(
     it('gives a VirtualService a new address beside the old one, and then takes the old one away', async () => {
       const rig = new ClusterRig(environment);
       using kubectl = environment.kubectl();
-      const patches = [...changeGuide.matchAll(/kubectl patch lvsvs web --type merge -p '(.*)'/g)].map(
+      const patches = [...changeGuide.matchAll(/kubectl patch lvsvs mail --type merge -p '(.*)'/g)].map(
         ([, patch = '']) => patch.replace(/(?<="pool": ")\w+/g, (name) => environment.clusterName(name)),
       );
       assert.equal(patches.length, 2);
@@ -23,13 +23,13 @@ onRealServer(
         await rig.pool('old', { addresses: ['192.0.2.10-192.0.2.19'], default: true });
         await rig.pool('new', { addresses: ['198.51.100.10-198.51.100.19'] });
         await rig.start();
-        await rig.virtualService('web');
-        await rig.waitFor('web', 'AddressAssigned', 'True Assigned');
+        await rig.virtualService('mail');
+        await rig.waitFor('mail', 'AddressAssigned', 'True Assigned');
         for (const expected of ['192.0.2.10,198.51.100.10', '198.51.100.10']) {
-          const patch = ['patch', 'virtualservice', 'web', '-n', rig.namespace, '--type', 'merge', '-p'];
+          const patch = ['patch', 'virtualservice', 'mail', '-n', rig.namespace, '--type', 'merge', '-p'];
           const { status, stderr } = await kubectl([...patch, patches.shift() ?? '']);
           assert.equal(status, 0, stderr);
-          await time.until(`it has ${expected}`, async () => (await rig.vips('web')).join() === expected);
+          await time.until(`it has ${expected}`, async () => (await rig.vips('mail')).join() === expected);
         }
       } finally {
         await rig.close();
