@@ -12,6 +12,7 @@ import type { KernelTable } from './kernel-table.ts';
 import { PassedConnections, type MovedPort } from './passed-connections.ts';
 
 type Age = 'Current' | 'Recent';
+type Reading = ReadonlyMap<string, ProcConnections> | undefined;
 
 /** Reads the kernel's traffic counters and connection counts. They never trigger a reconcile. */
 export class HostTraffic {
@@ -52,26 +53,19 @@ export class HostTraffic {
    * Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs.
    * @param age with `Recent`, a large table has the counts of its last comparison with the kernel
    */
-  readConnections(age: Age = 'Recent'): ReadonlyMap<string, ProcConnections> | undefined {
+  readConnections(age: Age = 'Recent'): Reading {
     return this.#options.readConnections?.(age === 'Recent' && this.#table.isLarge);
   }
 
   /** Counts the connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
   countConnections(keys: Iterable<string>, age: Age = 'Current'): ProcConnections {
-    const counted = this.readConnections(age);
-    let active = 0;
-    let inactive = 0;
-    for (const key of keys) {
-      const service = this.#table.table.get(key);
-      if (service === undefined) continue;
-      // The file can skip services while another network namespace has some.
-      const listed = counted?.get(procServiceName(service.key));
-      for (const one of listed === undefined ? this.#countByNetlink(key) : [listed]) {
-        active += one.active;
-        inactive += one.inactive;
-      }
-    }
-    return { active, inactive };
+    return this.#sum(keys, age, this.readConnections(age));
+  }
+
+  /** Counts the connections of each list of services, from one recent reading. */
+  countEach(lists: readonly (readonly string[])[]): readonly ProcConnections[] {
+    const counted = lists.some((keys) => keys.length > 0) ? this.readConnections() : undefined;
+    return lists.map((keys) => this.#sum(keys, 'Recent', counted));
   }
 
   /**
@@ -95,11 +89,25 @@ export class HostTraffic {
     this.#passed.forget();
   }
 
-  #countByNetlink(key: string): readonly ProcConnections[] {
-    this.#table.refreshRealServers([key]);
-    return [...(this.#table.table.get(key)?.realServers.values() ?? [])].map(
-      ({ connections }) => connections,
-    );
+  #sum(keys: Iterable<string>, age: Age, counted: Reading): ProcConnections {
+    // An old reading also lacks new services, and asking for thousands of them would stop the process.
+    const mayAsk = age === 'Current' || !this.#table.isLarge;
+    const sum = { active: 0, inactive: 0 };
+    for (const name of keys) {
+      const key = this.#table.table.get(name)?.key;
+      if (key === undefined) continue;
+      // The file can skip services while another network namespace has some.
+      const listed = counted?.get(procServiceName(key));
+      for (const one of listed === undefined && mayAsk ? this.#countByNetlink(key) : [listed]) {
+        sum.active += one?.active ?? 0;
+        sum.inactive += one?.inactive ?? 0;
+      }
+    }
+    return sum;
+  }
+
+  #countByNetlink(key: VirtualServiceKey): readonly ProcConnections[] {
+    return [...this.#options.client.observeRealServers(key).values()].map(({ connections }) => connections);
   }
 
   /** A mark does not tell its addresses, so all mark services are included. */

@@ -239,11 +239,6 @@ export class KernelTable {
     return true;
   }
 
-  /** Updates the connection counts of these services. */
-  refreshRealServers(serviceKeys: Iterable<string>): void {
-    for (const key of new Set(serviceKeys)) this.#refresh(key);
-  }
-
   /**
    * Updates the connection counts of many services, and yields to the event loop in between. After an outage, thousands
    * of real servers may be draining. It also completes a `load`.

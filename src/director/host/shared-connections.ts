@@ -1,5 +1,5 @@
 import { isAnyDestination, type IpAddress } from '../../base/index.ts';
-import { procServiceName, type ProcConnections, type VirtualServiceKey } from '../../ipvs/index.ts';
+import type { ProcConnections, VirtualServiceKey } from '../../ipvs/index.ts';
 import { vipsByMark, type DesiredState } from '../../plan/index.ts';
 import type { Host } from './host.ts';
 import type { FailoverState } from '../../failover/index.ts';
@@ -31,9 +31,7 @@ export class SharedConnections {
       this.#countedMs = Number.NEGATIVE_INFINITY;
     } else if (nowMs - this.#countedMs >= countMs) {
       this.#countedMs = nowMs;
-      const names = [...this.#host.state.table].flatMap(([name, { key }]) =>
-        hasOnlyVips(key, desired, (vip) => vips.has(vip) || isAnyDestination(vip)) ? [name] : [],
-      );
+      const names = this.#listServices(desired, (vip) => vips.has(vip) || isAnyDestination(vip));
       const { active } = this.#host.traffic.countConnections(names, 'Recent');
       const last = this.#count ?? Number.NaN;
       if (!(Math.abs(active - last) <= newsShare * Math.max(active, last))) this.#count = active;
@@ -43,20 +41,17 @@ export class SharedConnections {
 
   /** Counts the connections to each list of VIPs, from one reading. */
   countEach(lists: readonly (readonly IpAddress[])[], desired: DesiredState): readonly ProcConnections[] {
-    const { traffic, state } = this.#host;
-    const counted = lists.some((vips) => vips.length > 0) ? traffic.readConnections() : undefined;
-    return lists.map((list) => {
+    const services = lists.map((list) => {
       const vips = new Set(list);
-      const sum = { active: 0, inactive: 0 };
-      if (vips.size === 0) return sum;
-      for (const { key } of state.table.values()) {
-        if (!hasOnlyVips(key, desired, (vip) => vips.has(vip))) continue;
-        const { active = 0, inactive = 0 } = counted?.get(procServiceName(key)) ?? {};
-        sum.active += active;
-        sum.inactive += inactive;
-      }
-      return sum;
+      return vips.size === 0 ? [] : this.#listServices(desired, (vip) => vips.has(vip));
     });
+    return this.#host.traffic.countEach(services);
+  }
+
+  #listServices(desired: DesiredState, isSuch: (vip: IpAddress) => boolean): readonly string[] {
+    return [...this.#host.state.table].flatMap(([name, { key }]) =>
+      hasOnlyVips(key, desired, isSuch) ? [name] : [],
+    );
   }
 }
 

@@ -4,13 +4,31 @@ import { HostTraffic } from '../../../src/director/host/host-traffic.ts';
 import { procServiceName } from '../../../src/ipvs/index.ts';
 import { service } from '../../contract/ipvs-entries.ts';
 
-it('counts the connections of a service that /proc/net/ip_vs has skipped', () => {
+function openTraffic({ isLarge }) {
   const [listed, skipped] = [80, 443].map((port) => service('TCP', '192.0.2.10', port));
   const table = new Map(Object.entries({ listed: { key: listed }, skipped: { key: skipped } }));
   const realServers = new Map([['server', { connections: { active: 30, inactive: 40 } }]]);
-  const traffic = new HostTraffic(
-    { readConnections: () => new Map([[procServiceName(listed), { active: 1, inactive: 2 }]]) },
-    { table, refreshRealServers: ([name]) => table.set(name, { ...table.get(name), realServers }) },
+  return new HostTraffic(
+    {
+      readConnections: () => new Map([[procServiceName(listed), { active: 1, inactive: 2 }]]),
+      client: { observeRealServers: () => realServers },
+    },
+    { table, isLarge },
   );
+}
+
+it('counts the connections of a service that /proc/net/ip_vs has skipped', () => {
+  const traffic = openTraffic({ isLarge: false });
   assert.deepEqual(traffic.countConnections(['listed', 'skipped']), { active: 31, inactive: 42 });
+  assert.deepEqual(traffic.countEach([['skipped'], [], ['listed']]), [
+    { active: 30, inactive: 40 },
+    { active: 0, inactive: 0 },
+    { active: 1, inactive: 2 },
+  ]);
+});
+
+it('asks for the missing services of a large table only when the count must be current', () => {
+  const traffic = openTraffic({ isLarge: true });
+  assert.deepEqual(traffic.countConnections(['listed', 'skipped'], 'Recent'), { active: 1, inactive: 2 });
+  assert.deepEqual(traffic.countConnections(['listed', 'skipped'], 'Current'), { active: 31, inactive: 42 });
 });
