@@ -16,6 +16,7 @@ export {
   isTracking,
   normalizePacketRules,
   editPacketRules,
+  hasSourceRanges,
   hasTrait,
   listChangedAddresses,
   rulesOfVip,

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { isLvsError, type Clock } from '../base/index.ts';
-import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient } from '../ipvs/index.ts';
+import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient, type IpvsOperation } from '../ipvs/index.ts';
 import {
   computeUplinks,
   findUplink,
+  hasSourceRanges,
   hasTrait,
   isOwnAddress,
   makeJoiningRing,
@@ -103,18 +104,24 @@ function programTable(
     if ([...there.values()].some(({ config }) => hasOwnerFlag(config))) return notNeeded;
     const saved = onDisk.parse();
     const counts = { virtualServices: 0, realServers: 0 };
-    const programServices = (): void => {
+    const programServices = (): readonly IpvsOperation[] => {
+      const restricted: IpvsOperation[] = [];
       for (const part of saved.parts) {
         // Other programs may already have services. If one of ours has the same key, the first reconcile decides.
         const missing =
           there.size === 0
             ? part
             : part.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
-        client.apply(missing);
+        const { now = [], later = [] } = Object.groupBy(missing, ({ service }) =>
+          service.kind === 'address' && hasSourceRanges(saved.packetRules, service) ? 'later' : 'now',
+        );
+        client.apply(now);
+        for (const operation of later) restricted.push(operation);
         const services = missing.filter(({ type }) => type === 'addVirtualService').length;
         counts.virtualServices += services;
         counts.realServers += missing.length - services;
       }
+      return restricted;
     };
     const { sysctlRoot, netfilterBackend, packetRules } = saved;
     const holdsAnswers = packetRules !== undefined;
@@ -166,11 +173,12 @@ function findAddressOfHost(
 
 /**
  * Programs the host in the same order as a reconcile, so that no client reaches half a service.
+ * @param programServices leaves out and returns those with source ranges, which must not exist if the rules fail
  * @returns a function that binds the on-link VIPs
  */
 function programHost(
   { sysctls, packetRules, vips, asksNetwork }: TableToRestore,
-  programServices: () => void,
+  programServices: () => readonly IpvsOperation[],
   {
     link,
     clock,
@@ -182,9 +190,10 @@ function programHost(
   const local = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
   const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
   link.applySysctls(sysctls);
-  programServices();
+  const restricted = programServices();
   if (packetRules !== undefined)
     applyRules(packetRules, () => makeJoiningRing(uplinks, client.getTimeouts()), link);
+  client.apply(restricted);
   const unasked = vips.filter(({ device }) => device === routedVipDevice);
   const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
     link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));

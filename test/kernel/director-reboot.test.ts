@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { savedTableFile } from '../../src/restart/index.ts';
 import { LabDirector } from '../lab/director-process.ts';
+import { lockIptables } from '../lab/iptables-lock.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { until } from '../support/until.ts';
@@ -36,7 +37,7 @@ before(async () => {
     'pool.yaml': labPool,
     'web.yaml': file(virtualService('web', network.vip4(0)), realServer('web', rips)),
     'routed.yaml': file(
-      virtualService('routed', network.routedVip4(0), { scheduler: 'mh' }),
+      virtualService('routed', network.routedVip4(0), { scheduler: 'mh', sourceRanges: ['192.0.2.0/24'] }),
       realServer('routed', rips),
     ),
     'six.yaml': file(virtualService('six', network.vip6(0)), realServer('six', '2001:db8:5::11')),
@@ -114,6 +115,30 @@ describe('a host that restarts', () => {
     await director.waitForLog(/reconcile applied changes/, { from: fromWithout });
     await until('everything is there again', () => hostText() === goal);
     await director.waitForLog(/director serves +pid=/, { from: director.log.lastIndexOf('director starts') });
+  });
+
+  it('serves no client outside the source ranges while iptables is locked', async () => {
+    const vip = network.vip4(1);
+    const isServed = async (at, from) =>
+      (await sockets.ask(network.client, at, 80, { from, timeoutMs: 2500 })).outcome === 'answered';
+    const [admitted, stranger] = [network.client.ip4, '192.0.2.220'];
+    await network.client.ip([`address add ${stranger}/24 dev eth0`]);
+    director.write(
+      'ranged.yaml',
+      file(virtualService('ranged', vip, { sourceRanges: [`${admitted}/32`] }), realServer('ranged', rips)),
+    );
+    await until('it is served', () => isServed(vip, admitted));
+    await reboot();
+    const unlock = await lockIptables(network.director);
+    try {
+      await director.start();
+      await until('a service without ranges is served', () => isServed(network.vip4(0), stranger));
+      assert.equal(await isServed(vip, stranger), false);
+    } finally {
+      await unlock();
+    }
+    await director.waitUntil('it is served again', () => isServed(vip, admitted));
+    assert.equal(await isServed(vip, stranger), false);
   });
 
   it('lets nobody in that was down, and removes what was deleted meanwhile', async () => {

@@ -58,6 +58,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: 'Source ranges had no effect on UDP ports 32768 to 60999.',
   },
   {
+    setUp: 'new source ranges while iptables is locked',
+    releases: [v020, v030],
+    was: { outsideRanges: true },
+    ground: 'security fix',
+    why: 'A new service served every client until its rules could be written.',
+  },
+  {
     setUp: 'a ban of new connections beside Docker',
     releases: [v020, v030],
     was: { banned: true },

@@ -9,6 +9,8 @@ import {
 } from '../../ipvs/index.ts';
 import type { PacketRules, SysctlProfile, VipBinding } from '../../host-network/index.ts';
 import type { Change, DesiredState } from '../../plan/index.ts';
+import type { HostState } from './host-state.ts';
+import { findRestrictedServers } from './restricted-servers.ts';
 import type { RetryGate } from './retry-gate.ts';
 
 /** Everything that a change can do to the host. Each method throws or returns an LvsError. */
@@ -38,8 +40,9 @@ export interface ApplyOptions {
   readonly gate: RetryGate;
   /** The current time on the retry gate's clock. */
   readonly nowMs: number;
-  /** The desired state that the changes were computed from. */
+  /** The states that the changes were computed from. */
   readonly desired: Pick<DesiredState, 'services'>;
+  readonly observed: Pick<HostState, 'table' | 'packetRules'>;
 }
 
 export interface ApplyResult {
@@ -56,9 +59,11 @@ export interface ApplyResult {
  * service fails, nothing else in it is changed. While a new real server, a higher weight or an edit of the service
  * fails or awaits a retry, no old real server is removed, so that the old ones keep serving. A real server that its
  * object drains is removed regardless.
+ *
+ * A service with source ranges gets its first real servers only after its iptables rules have been written.
  */
 export async function applyChanges(changes: readonly Change[], options: ApplyOptions): Promise<ApplyResult> {
-  const { host, gate, nowMs, desired } = options;
+  const { host, gate, nowMs, desired, observed } = options;
   const applied: Change[] = [];
   const failures: ChangeFailure[] = [];
   const recordOutcome = (change: Change, outcome: OperationOutcome): void => {
@@ -79,19 +84,23 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   };
   /** The services with a change that failed or awaits a retry. */
   const blocked = new Set<string>();
-  const open = selectOpen(changes, gate, nowMs, blocked);
+  const restricted = findRestrictedServers(changes, observed);
+  const open = selectOpen(moveBehindRules(changes, restricted), gate, nowMs, blocked);
+  let hasWrittenRules = false;
+  const isReady = (change: Change): boolean =>
+    restricted.has(change)
+      ? hasWrittenRules
+      : !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired);
   let waiting = changes.length - open.length;
   for (const run of groupRuns(open)) {
-    const ready = run.filter(
-      (change) =>
-        !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired),
-    );
+    const ready = run.filter(isReady);
     waiting += run.length - ready.length;
     const outcomes = await applyRun(ready, host);
     ready.forEach((change, index) => {
       const outcome = outcomes[index];
       if (outcome === undefined) return;
       recordOutcome(change, outcome);
+      if (change.type === 'setPacketRules') hasWrittenRules = outcome === 'done';
       if (change.type === 'ipvs' && outcome !== 'done') blocked.add(serviceOf(change));
     });
   }
@@ -127,6 +136,13 @@ export function countByReason(result: ApplyResult): Record<string, number> {
     counts[name] = (counts[name] ?? 0) + 1;
   }
   return counts;
+}
+
+function moveBehindRules(changes: readonly Change[], moved: ReadonlySet<Change>): readonly Change[] {
+  if (moved.size === 0) return changes;
+  return changes
+    .filter((change) => !moved.has(change))
+    .flatMap((change) => (change.type === 'setPacketRules' ? [change, ...moved] : change));
 }
 
 function selectOpen(

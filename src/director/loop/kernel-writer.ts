@@ -65,6 +65,7 @@ export class KernelWriter {
       gate: this.#gate,
       nowMs: clock.monotonicMs(),
       desired,
+      observed: host.state,
     });
     const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.isFollowedUp;
     this.#settled = isDone ? inputs : {};

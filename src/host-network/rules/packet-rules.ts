@@ -5,7 +5,14 @@ import {
   type IpAddress,
   type IpFamily,
 } from '../../base/index.ts';
-import { hostChainNames, type HostChainName, type PacketRules, type Passing, type Ring } from '../types.ts';
+import {
+  hostChainNames,
+  type HostChainName,
+  type PacketRules,
+  type Passing,
+  type PortSpan,
+  type Ring,
+} from '../types.ts';
 import { listEdited, listLeaves, valueAt, withValue, type AddressMap } from './address-map.ts';
 import {
   addressLists,
@@ -71,6 +78,17 @@ export function withHostWide(rules: PacketRules, fields: Omit<HostWideRules, 'ac
 
 export function rulesOfVip(rules: PacketRules | undefined, vip: IpAddress): AddressRules {
   return (rules && valueAt(indexRules(rules).byAddress, vip)) ?? noAddressRules;
+}
+
+/** Whether the rules keep any clients from a port of a VIP. */
+export function hasSourceRanges(
+  rules: PacketRules | undefined,
+  { vip, protocol, port }: Omit<PortSpan, 'endPort'>,
+): boolean {
+  const ranges = rulesOfVip(rules, vip).claims.find(
+    (claim) => claim.protocol === protocol && claim.port <= port && port <= claim.endPort,
+  )?.sourceRanges;
+  return ranges !== undefined && ranges.length > 0 && ranges.every(({ prefixLength }) => prefixLength > 0);
 }
 
 /** Whether any address has the trait. */

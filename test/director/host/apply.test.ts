@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { LvsError, type IpAddress } from '../../../src/base/index.ts';
+import { LvsError, parseCidr, type IpAddress } from '../../../src/base/index.ts';
 import { applyChanges, type HostWriter } from '../../../src/director/host/apply.ts';
 import { RetryGate } from '../../../src/director/host/retry-gate.ts';
+import { emptyPacketRules } from '../../../src/host-network/index.ts';
 import {
   serviceFlags,
   type IpvsOperation,
@@ -174,4 +175,51 @@ describe('changes of a service', () => {
     await applyChanges(changes, { host, gate: new RetryGate(), nowMs: 0, desired: goal() });
     assert.deepEqual(asked, ['addRealServer 8080', 'deleteRealServer 99']);
   });
+});
+
+describe('the real servers of a service with source ranges', () => {
+  const rulesWith = (range) => ({
+    ...emptyPacketRules,
+    vips: [service.vip],
+    claims: [{ ...service, endPort: 80, sourceRanges: [parseCidr(range)] }],
+  });
+  const restricted = rulesWith('203.0.113.0/24');
+
+  function prepare({ rules = restricted, ...inKernel } = {}) {
+    const { host, asked } = fakeHost(() => false);
+    const failing = {
+      ...host,
+      applyPacketRules: () => Promise.reject(new LvsError('LVS_NETFILTER_UNAVAILABLE', 'no')),
+    };
+    const changes = [
+      server('addRealServer', 8080),
+      server('addRealServer', 8081, 1, otherService),
+      { type: 'setPacketRules', rules },
+    ];
+    const options = {
+      gate: new RetryGate(),
+      desired: goal(8080),
+      observed: { table: new Map(), ...inKernel },
+    };
+    return async (nowMs, isFailing) => {
+      await applyChanges(changes, { ...options, nowMs, host: isFailing ? failing : host });
+      return asked.splice(0);
+    };
+  }
+
+  it('wait while the rules fail or await a retry, and then follow them', async () => {
+    const apply = prepare();
+    assert.deepEqual(await apply(0, true), ['addRealServer 8081']);
+    assert.deepEqual(await apply(500, false), ['addRealServer 8081']);
+    assert.deepEqual(await apply(1000, false), ['addRealServer 8081', 'rules', 'addRealServer 8080']);
+  });
+
+  for (const [why, state] of Object.entries({
+    'the ranges are in force': { packetRules: restricted },
+    'the service is served already': { table: goal(80).services },
+    'the ranges admit everybody': { rules: rulesWith('0.0.0.0/0') },
+  }))
+    it(`do not wait if ${why}`, async () => {
+      assert.deepEqual(await prepare(state)(0, true), ['addRealServer 8080', 'addRealServer 8081']);
+    });
 });
