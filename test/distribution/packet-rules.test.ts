@@ -76,6 +76,13 @@ async function readRules(): Promise<string> {
   return text.replaceAll(/^(?:[#:*].*|COMMIT)\n/gm, '');
 }
 
+/** In the emulator of a busy host, the first iptables-restore can exceed the director's timeout, which then retries. */
+async function startWithRules(): Promise<void> {
+  const from = director.log.length;
+  await director.start();
+  await director.waitForLog(/reconcile applied changes .*setPacketRules=1/, { from });
+}
+
 function ask(vip: string, atPort = port, from?: string): Promise<Answer> {
   return sockets.ask(network.client, vip, atPort, { timeoutMs: 60_000, ...(from !== undefined && { from }) });
 }
@@ -120,7 +127,7 @@ suite('packet rules in the kernel that people run', () => {
     });
     foreignRules = await readRules();
     director = new LabDirector(host, manifestFolder(manifests()));
-    await director.start();
+    await startWithRules();
   });
   after(async () => {
     sockets.close();

@@ -34,7 +34,7 @@ export async function bootDistribution(
     const commandLine = [
       'console=ttyS0',
       'quiet',
-      ...(suite ? fastInEmulator : []),
+      ...fastInEmulator,
       // At once; QEMU ends instead of booting again.
       'panic=-1',
       'LAB_KERNEL=machine',
