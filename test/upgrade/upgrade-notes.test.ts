@@ -9,6 +9,7 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'firewall bans': ['bans', 'a Service with source ranges'],
   'UDP ports 32768 to 60999': ['source ranges on a high UDP port'],
+  'iptables rules are written': ['new source ranges while iptables is locked'],
   'state `NEW`': ['a ban of new connections beside Docker'],
   'stateful nftables firewall': ['NAT behind a stateful nftables firewall'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
