@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import { directorType, endpointSliceType, podType } from '../../src/cluster/index.ts';
 import { parseNodeSelector } from '../../src/controller/index.ts';
 import type { ResourceType } from '../../src/kube/index.ts';
+import { buildProduct } from '../../tools/build.ts';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import type { Environment } from '../apiserver/environment.ts';
 import { valueAt } from '../apiserver/objects.ts';
@@ -23,6 +24,8 @@ import { blocksOf, commandsOf, isShell, objectsOf, type Block } from './pages.ts
 import { assertShown, isTranscript, listExchanges, type Exchange } from './transcript.ts';
 
 export const address = '192.0.2.77';
+
+const product = await buildProduct();
 
 /** These need a registry, a kubelet or a network. */
 const needsMachines = /^(?:skopeo|curl|npm) |^kubectl .*\bexec /;
@@ -53,7 +56,7 @@ export class Reader {
     mkdirSync(bin);
     for (const name of ['kubectl', 'helm'] as const)
       symlinkSync(findKubernetesProgram(name), path.join(bin, name));
-    const script = `#!/bin/sh\nexec '${process.execPath}' '${path.resolve('src/cli/main.ts')}' "$@"\n`;
+    const script = `#!/bin/sh\nexec '${process.execPath}' '${product.file}' "$@"\n`;
     writeFileSync(path.join(bin, 'lvs-operator'), script, { mode: 0o755 });
   }
 
@@ -67,6 +70,7 @@ export class Reader {
     const env = {
       PATH: `${path.join(this.folder, 'bin')}:${process.env['PATH']}`,
       HOME: this.folder,
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       KUBECONFIG: this.rig.environment.kubeconfigFile,
     };
     const options = { cwd: this.folder, env, timeout: 400_000 };

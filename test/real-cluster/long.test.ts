@@ -1,4 +1,4 @@
-/** The scenarios that are too long for CI, on a boot of their own. */
+/** Scenarios of test:long that need a boot of their own. */
 import { useCluster } from './scenario.ts';
 import { announceByBgp } from './scenarios/bgp.ts';
 import { applySourceRanges, serveBesideIpvsMode } from './scenarios/kube-proxy.ts';

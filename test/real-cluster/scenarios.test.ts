@@ -13,6 +13,8 @@ import { uninstall } from './scenarios/uninstall.ts';
 import { upgrade } from './scenarios/upgrade.ts';
 
 const scenario = useCluster();
+/** Only test:long has time for these. */
+const longScenario = process.env['LVS_TEST_LAYER'] === 'cluster' ? () => {} : scenario;
 
 scenario('the quick start of the README works as written', runQuickStart);
 scenario('Helm adds a second director and switches', (cluster) => installShop(cluster));
@@ -32,15 +34,15 @@ describe('side by side', { concurrency: true }, () => {
   scenario('an update that ends the only pod first does lose requests', recreateApplication);
 });
 
-scenario('status names six faults, and has live figures', nameFaults);
+longScenario('status names six faults, and has live figures', nameFaults);
 
 scenario('a planned move breaks no open connection', movePlanned);
 scenario('after a power cut of the owner, connections with direct return go on', cutPowerOfOwner);
 scenario('a node that reboots disturbs nothing, and can take over', reboot);
-scenario('Services of MetalLB are taken over, and no address changes', takeOverFromMetalLB);
-scenario('helm uninstall leaves nothing but the addresses with which MetalLB goes on', goBackToMetalLB);
+longScenario('Services of MetalLB are taken over, and no address changes', takeOverFromMetalLB);
+longScenario('helm uninstall leaves nothing but the addresses with which MetalLB goes on', goBackToMetalLB);
 
-scenario('helm upgrade from the previous release breaks no open connection', upgrade);
-scenario('helm uninstall leaves nothing of either version', uninstall);
+longScenario('helm upgrade from the previous release breaks no open connection', upgrade);
+scenario('helm uninstall leaves nothing', uninstall);
 
-scenario('kubectl apply -k installs deploy/, and withdraw removes it', installByKustomize);
+longScenario('kubectl apply -k installs deploy/, and withdraw removes it', installByKustomize);

@@ -7,6 +7,8 @@ import { before, suite } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { formatEvent, nameOfFile } from './events.ts';
 
+const isBundled = !import.meta.url.endsWith('.ts');
+
 /** Makes every run of a commit try the same inputs. The package is resolved here, to keep it out of the lab's bundle. */
 async function fixSeed(): Promise<void> {
   const { configureGlobal } = await import(import.meta.resolve('fast-check'));
@@ -17,6 +19,6 @@ for (const [index, file] of process.argv.slice(2).entries())
   suite(nameOfFile(index), async () => {
     // By itself, since the reporter is late: what the file prints must come behind it.
     before(() => void process.stdout.write(formatEvent(index, { kind: 'began' })));
-    if (process.env['LVS_TEST_LAYER'] === 'unit') await fixSeed();
+    if (!isBundled) await fixSeed();
     await import(pathToFileURL(path.resolve(file)).href);
   });

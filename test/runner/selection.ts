@@ -86,9 +86,9 @@ function isAlone(file: string): boolean {
   return readText(file).includes('alone in its process');
 }
 
-/** `plan` of `test/plan/changes/drain.test.ts`. */
+/** `plan` of `test/plan/changes/drain.test.ts`. In one process, the controller's tests would outlast all others. */
 function folderOf(file: string): string {
-  return file.split('/')[1] ?? '';
+  return file.startsWith('test/controller/gateways/') ? 'controller/gateways' : (file.split('/')[1] ?? '');
 }
 
 function sizeOf({ files }: TestProcess): number {

@@ -15,4 +15,4 @@ function clusterLayer(name: string, files: readonly string[]): Layer {
 
 export const cluster = clusterLayer('cluster', ['test/real-cluster/scenarios.test.ts']);
 
-export const clusterLong = clusterLayer('cluster-long', ['test/real-cluster/long.test.ts']);
+export const clusterLong = clusterLayer('cluster-long', ['test/real-cluster/{scenarios,long}.test.ts']);

@@ -22,21 +22,17 @@ import { distribution } from './distribution.ts';
 import type { Layer, Part, Place, Preparation } from './layer.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
 
-/** One or two files for each feature. Together they may take 650 CPU seconds, so that `npm test` stays under ten minutes. */
-const ofEveryFeature = [
+/** The main features. Together they may take 350 CPU seconds, so that `npm test` stays under ten minutes. */
+const ofMainFeatures = [
   'connection-sync',
-  'director-drain',
   'director-failover',
   'director-health',
   'forwarding',
-  'health',
   'ipvs',
   'operator',
-  'operator-gateway',
   'schedulers',
   'service-options',
   'switch-grpc',
-  'switch-routes',
   'switch-security',
   'switch-tls',
   'vip',
@@ -54,11 +50,13 @@ const tooLongForCi = [
   'director-crash-points',
   'director-edits',
   'director-emptied-table',
+  'director-evidence',
   'director-failover-handover',
   'director-failover-network',
   'director-failover-processes',
   'director-failover-survival',
   'director-flood',
+  'director-full-tables',
   'director-hand-edits',
   'director-kept-clients',
   'director-limits',
@@ -66,11 +64,13 @@ const tooLongForCi = [
   'director-outage-crash',
   'director-outage-guard',
   'director-outage-pool',
+  'director-preference',
   'director-reachable',
   'director-routed-keeper',
   'director-routed-removal',
   'director-source-nat-sync',
   'director-spread',
+  'director-support',
   'director-taken-over',
   'director-young-connections',
   'health-loss',
@@ -95,6 +95,7 @@ const tooLongForCi = [
   'switch-fuzz',
   'switch-large',
   'switch-listeners',
+  'switch-nginx',
   'switch-nginx-seeds',
   'switch-old-workers',
   'switch-quiet',
@@ -107,6 +108,7 @@ const tooLongForCi = [
   'switch-timeouts',
   'switch-uploads',
   'upgrade',
+  'weights-failing-server',
   'weights-open-connections',
 ];
 
@@ -174,7 +176,7 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
 /** The real-kernel tests of `npm test`. */
 export const kernel: Layer = {
   name: 'kernel',
-  parts: partsOf(ofEveryFeature),
+  parts: partsOf(ofMainFeatures),
   prepare,
 };
 
@@ -182,13 +184,22 @@ export const kernel: Layer = {
 export const scenarios: Layer = {
   name: 'scenarios',
   parts: [
-    ...partsOf(onLoopback.filter((name) => !ofEveryFeature.includes(name) && !tooLongForCi.includes(name))),
+    ...partsOf(onLoopback.filter((name) => !ofMainFeatures.includes(name) && !tooLongForCi.includes(name))),
     { files: ['test/{kernel,scenarios}/*.test.ts'], place: 'lab', isFallback: true },
     // These boot labs themselves.
     { files: ['test/lab-host/*.test.ts'], place: 'own process' },
-    // Long simulations.
+    // Long simulations, and other tests without a lab that are too slow for `npm test`.
     {
       files: [
+        'test/upgrade/surface.test.ts',
+        'test/plan/desired/entry-limits.test.ts',
+        'test/plan/changes/changes.property.test.ts',
+        'test/host-network/chain-layout.test.ts',
+        'test/director/health/failing-servers.test.ts',
+        'test/director/loop/plan-histories.test.ts',
+        'test/controller/endpoints/slice-crashes.test.ts',
+        'test/controller/histories/restart-law.test.ts',
+        'test/controller/weights/hanging-metrics.test.ts',
         'test/weight/gates.test.ts',
         'test/controller/weights/weights-real-pods.test.ts',
         'test/controller/addresses/exchanges.test.ts',
@@ -232,13 +243,23 @@ export const long: Layer = {
   name: 'long',
   parts: [
     ...partsOf(tooLongForCi),
-    { files: ['test/long/lab/*.test.ts'], place: 'lab' },
+    {
+      files: [
+        'test/long/lab/*.test.ts',
+        'test/scenarios/{docs-migrating,import-behaviour,import-ipvsadm}.test.ts',
+      ],
+      place: 'lab',
+    },
     {
       files: [
         'test/long/*.test.ts',
         'test/life/{argocd,kustomize}.test.ts',
         'test/weight/troubles.test.ts',
         'test/controller/controller-faults.test.ts',
+        // CI runs this one on the real API server.
+        'test/controller/services/services.test.ts',
+        'test/controller/weights/weights-bad-metrics.test.ts',
+        'test/switch/tenants.property.test.ts',
       ],
       place: 'own process',
     },
