@@ -22,12 +22,13 @@ import { distribution } from './distribution.ts';
 import type { Layer, Part, Place, Preparation } from './layer.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
 
-/** The main features. Together they may take 350 CPU seconds, so that `npm test` stays under ten minutes. */
+/** The main features. Together they may take 400 CPU seconds, so that `npm test` stays under ten minutes. */
 const ofMainFeatures = [
   'connection-sync',
   'director-failover',
   'director-health',
   'forwarding',
+  'health',
   'ipvs',
   'operator',
   'schedulers',
