@@ -174,7 +174,7 @@ export class DirectorAgent {
   async #round(check: HostCheck): Promise<boolean> {
     const { host, followers = [] } = this.#options;
     await this.#check(check);
-    const planned = await this.#planner.plan(this.#ledger.current, check);
+    const planned = await this.#planner.plan(this.#ledger.current, check, () => this.#readLedgerTime());
     this.#record(planned);
     const written = await this.#writer.write(planned);
     if (written.result.failures.length === 0) this.#planner.noteApplied(planned);
@@ -225,6 +225,14 @@ export class DirectorAgent {
     if (Math.abs(jumpMs) < clockJumpMs) return;
     logger.warn('the clock of this host was set', { bySeconds: Math.round(jumpMs / 1000) });
     this.#ledger.moveDrains(jumpMs);
+  }
+
+  /** The wall time, without a jump since this round began, by which the drains have not been moved yet. */
+  #readLedgerTime(): number {
+    const { clock } = this.#options;
+    const wallMs = clock.wallMs();
+    const steadyMs = Math.round(clock.monotonicMs() + (this.#clockOffsetMs ?? 0));
+    return Math.abs(wallMs - steadyMs) < clockJumpMs ? wallMs : steadyMs;
   }
 
   #noteLedger(error: unknown): void {

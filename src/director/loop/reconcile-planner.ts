@@ -131,7 +131,8 @@ export class ReconcilePlanner {
     return times.length === 0 ? undefined : Math.min(...times);
   }
 
-  async plan(ledger: Ledger, check: HostCheck): Promise<PlannedReconcile> {
+  /** @param readTime returns the wall time to compare with the times in the ledger */
+  async plan(ledger: Ledger, check: HostCheck, readTime?: () => number): Promise<PlannedReconcile> {
     const { host, source, clock, weights } = this.#options;
     const startMs = clock.monotonicMs();
     if (check.isFull) this.#declared.checkFully();
@@ -145,7 +146,7 @@ export class ReconcilePlanner {
     await host.observeInBackground(check);
     const isCountDue = check.isDriftCheck || clock.wallMs() >= this.#countAtMs;
     await host.readRealServers(this.#drainCounts.take(ledger.drains, isCountDue));
-    const nowMs = clock.wallMs();
+    const nowMs = readTime?.() ?? clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
     const declared = await this.#declared.compute(view, ledger);
     const weighed = weights === undefined ? declared : await weights.apply(declared, this.#caches);

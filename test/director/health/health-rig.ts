@@ -33,6 +33,7 @@ export class HealthRig {
   readonly transitions: TransitionLog;
   view: DesiredView;
   nowMs = 1_000_000;
+  wallOffsetMs = 0;
   /** By `SERVICE` and `SERVER` as the kernel's keys are written. */
   isDown: (service: string, server: string) => boolean = () => false;
   /** Connections that the kernel has open, by the key of the server. */
@@ -44,7 +45,7 @@ export class HealthRig {
   /** @param servers addresses of the real servers of each service. */
   constructor(servers: readonly (readonly string[])[]) {
     const configuration = { ...defaultDirectorConfiguration(), netfilter: 'Off' as const };
-    const clock = { wallMs: () => this.nowMs, monotonicMs: () => this.nowMs };
+    const clock = { wallMs: () => this.nowMs + this.wallOffsetMs, monotonicMs: () => this.nowMs };
     const write = (message: string, keys: object = {}): void =>
       void this.log.push({ message, keys: { ...keys } });
     const logger: Logger = { debug: write, info: write, warn: write, error: write, child: () => logger };
