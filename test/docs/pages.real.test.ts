@@ -21,7 +21,7 @@ const elsewhere =
 
 /** Lab tests compare the output of these. */
 const inLab =
-  /^docs\/guides\/(?:(?:api-server-vip|many-connections|transparent-cache)\.md|access-control\.md: Limit a TCP|uninstall\.md: From a standalone)/;
+  /^docs\/guides\/(?:(?:api-server-vip|firewalls|many-connections|transparent-cache)\.md|access-control\.md: Limit a TCP|uninstall\.md: From a standalone)/;
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
+import { expectGuideOutput } from '../lab/guide-output.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, sendRequests, startServers, type RequestCounts } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
@@ -128,6 +129,7 @@ describe('services answer beside', () => {
       // Where the host itself may send nothing, people have to let its health checks out.
       if (name === 'everything denied') return;
       await until('answers to health checks come in', () => readStatus(director).failing.length === 0);
+      if (name === 'ufw') await expectGuideOutput(director, 'docs/guides/firewalls.md', 'Check the result');
     });
   }
 
