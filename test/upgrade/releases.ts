@@ -10,7 +10,7 @@ const versions = [
   ['0579a42', '0.1.0'],
   ['ca8c528', '0.2.0'],
   ['084eba8', '0.3.0'],
-  ['c432087', '0.4.0'],
+  ['4448d51', '0.4.0'],
 ] as const;
 
 export type Release = (typeof versions)[number][0];
