@@ -134,11 +134,20 @@ describe('a host that restarts', () => {
       await director.start();
       await until('a service without ranges is served', () => isServed(network.vip4(0), stranger));
       assert.equal(await isServed(vip, stranger), false);
+      assert.equal(await isServed(vip, admitted), false);
+      await director.waitUntil('status names the cause', async () =>
+        (await director.status()).stdout.includes('LVS_NETFILTER_UNAVAILABLE'),
+      );
+      assert.match((await director.status()).stdout, /VirtualService default\/ranged at /);
     } finally {
       await unlock();
     }
     await director.waitUntil('it is served again', () => isServed(vip, admitted));
     assert.equal(await isServed(vip, stranger), false);
+    await director.waitUntil(
+      'the error has ended',
+      async () => !(await director.status()).stdout.includes('LVS_NETFILTER_UNAVAILABLE'),
+    );
   });
 
   it('lets nobody in that was down, and removes what was deleted meanwhile', async () => {

@@ -104,7 +104,18 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
       if (change.type === 'ipvs' && outcome !== 'done') blocked.add(serviceOf(change));
     });
   }
-  return { applied, failures, waiting };
+  return { applied, failures: [...failures, ...listClosed(restricted, failures)], waiting };
+}
+
+/** Attributes a failure of the rules to each service that it keeps closed, so that the status names it. */
+function listClosed(restricted: ReadonlySet<Change>, failures: readonly ChangeFailure[]): ChangeFailure[] {
+  const error = failures.find(({ change }) => change.type === 'setPacketRules')?.error;
+  if (error === undefined) return [];
+  return [...Map.groupBy(restricted, serviceOf).values()].flatMap(([change]) =>
+    change?.type === 'ipvs'
+      ? { change, error, key: formatChangeKey(change), owner: change.owner, isNew: false }
+      : [],
+  );
 }
 
 /** Logs each failure when it happens for the first time. */
