@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: lvs-operator
     app.kubernetes.io/instance: lvs-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   podSelector:
     matchLabels:
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: lvs-operator
     app.kubernetes.io/instance: lvs-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
 spec:
   maxUnavailable: 1
   # A controller that is not ready protects nothing.
@@ -60,7 +60,7 @@ metadata:
   labels:
     app.kubernetes.io/name: lvs-operator
     app.kubernetes.io/instance: lvs-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/component: controller
 spec:
   replicas: 2
@@ -79,7 +79,7 @@ spec:
       labels:
         app.kubernetes.io/name: lvs-operator
         app.kubernetes.io/instance: lvs-operator
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/component: controller
       annotations:
         kubectl.kubernetes.io/default-container: controller
@@ -98,7 +98,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: controller
-          image: lvs-operator:0.4.0
+          image: lvs-operator:0.5.0
           imagePullPolicy: IfNotPresent
           args:
             - controller

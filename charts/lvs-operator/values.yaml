@@ -328,4 +328,4 @@ uninstall:
   timeoutSeconds: 300
 
 # Do not set this. The chart uses it to detect defaults of an older version from "helm upgrade --reuse-values".
-defaultsVersion: 0.4.0
+defaultsVersion: 0.5.0
