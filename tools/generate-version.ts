@@ -6,9 +6,9 @@ import type { GeneratedFile } from './generated-file.ts';
 const read = (file: string): string => readFileSync(path.resolve(import.meta.dirname, '..', file), 'utf8');
 
 const inChart = /(?<=^ *(?:version|appVersion): ).+/gm;
-/** In image tags and the names of packages. */
+/** In image tags, the names of packages, and the output of `--version` and `status`. */
 const inCommands =
-  /(?<=lvs-operator(?:-chart|-npm)?[-:_]|newTag: |--version )\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
+  /(?<=lvs-operator(?:-chart|-npm)?[-:_ ]|newTag: |--version |(?:Ready|Master|Backup) +)\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g;
 
 const places: Readonly<Record<string, RegExp>> = {
   'package-lock.json': /(?<="name": "lvs-operator",\s+"version": ")[^"]+/g,
@@ -19,6 +19,7 @@ const places: Readonly<Record<string, RegExp>> = {
   'README.md': inCommands,
   'docs/guides/install.md': inCommands,
   'docs/guides/packages.md': inCommands,
+  'docs/reference/commands.md': inCommands,
   'docs/upgrade.md': /(?<=status\.version\}=)\S+/g,
   'docs/tutorials/host.md': inCommands,
 };
