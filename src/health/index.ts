@@ -34,7 +34,6 @@ export {
 } from './policy/verdict.ts';
 export { dampCheckState, newFlapHistory, type DampedState, type FlapHistory } from './policy/flap-damping.ts';
 export {
-  holdWhileIsolated,
   detectIsolation,
   type Isolation,
   type IsolationInput,

@@ -7,6 +7,7 @@
 export {
   failureReasons,
   isDeclined,
+  mayBeNetworkFault,
   voidReasons,
   type FailureReason,
   type ProbeOutcome,
@@ -29,7 +30,6 @@ export {
   type FlapHistory,
 } from './policy/flap-damping.ts';
 export {
-  holdWhileIsolated,
   detectIsolation,
   type Isolation,
   type IsolationInput,

@@ -60,7 +60,7 @@
   for: 1m
   severity: critical
   summary: 'Director {{ $labels.instance }} has probably lost its network'
-  description: 'Most real servers failed at once, or no uplink is up. The director ignores health changes until they respond again.'
+  description: 'Most real servers fell silent at once, or no uplink is up. The director keeps them in use unless it reaches others.'
 - alert: LvsBgpSessionDown
   expr: lvs_director_bgp_session_up == 0
   for: 1m

@@ -44,8 +44,7 @@ export const directorConditions = {
     aliasOf: 'ConflictingWriter',
   },
   DirectorIsolated: {
-    meaning:
-      'most real servers failed at once, so the director assumes that it lost its network and ignores health changes',
+    meaning: 'most real servers fell silent at once, so the director assumes that it has lost its network',
     health: 'False',
   },
   ChecksRunning: { meaning: 'health checks run on schedule', health: 'True' },

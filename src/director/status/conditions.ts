@@ -125,8 +125,8 @@ function describeFirewalls({ host, evidence = noEvidence }: ReconcileResult): Co
 
 const isolationMessages: Readonly<Record<Isolation, string>> = {
   MostServersFail:
-    'Most real servers failed at the same time, so this director has probably lost its network. ' +
-    'Health changes are ignored until they respond again.',
+    'Most real servers fell silent at the same time, so this director has probably lost its network. ' +
+    'They stay in use unless another server of their service passes its check.',
   NoUplink:
     'This node has no working uplink. Health changes are ignored until an uplink works and the real servers respond.',
 };

@@ -1,16 +1,15 @@
 /**
- * Detects that this director has lost its network. That is the likely cause when most servers of most services fail at
- * the same time, and removing them all would terminate connections that still work. While the director is isolated, no
- * server goes down, but servers that pass still come up. The check states take effect when the isolation ends.
+ * Detects that this director has lost its network. That is the likely cause when most servers of most services fall
+ * silent at the same time, and removing them all would terminate connections that still work.
  */
 
-/** The servers of one service, counted by the results of their last probes. */
+/** The servers of all ports of one VirtualService, counted by the results of their last probes. */
 export interface ServiceView {
   /** The namespace of the service. */
   readonly tenant: string;
-  /** The number of servers that are up. */
+  /** The number of servers that are up, or that have fallen silent during this isolation. */
   readonly serving: number;
-  /** The number of serving servers that failed their last probe, whether or not that marked them down. */
+  /** How many of them did not respond to their last probe, whether or not that marked them down. */
   readonly failing: number;
 }
 
@@ -66,12 +65,4 @@ function shareOfLost(services: readonly ServiceView[]): number {
   const losing = shares.filter((share) => share > 0).length;
   if (losing === 0 || (losing === 1 && shares.length > 1)) return 0;
   return shares.reduce((sum, share) => sum + share, 0) / shares.length;
-}
-
-/**
- * Whether a server is up. During isolation, a server that was up stays up.
- * @param was whether it was up before
- */
-export function holdWhileIsolated(checkIsUp: boolean, was: boolean, isIsolated: boolean): boolean {
-  return checkIsUp || (isIsolated && was);
 }

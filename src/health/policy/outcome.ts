@@ -1,3 +1,5 @@
+import type { ProbeSpec } from '../probe-spec.ts';
+
 /**
  * The fixed list of reasons for a failed probe. Apart from the status code, nothing else about a response leaves this
  * folder, so no text that a server sent reaches a status, an event or a log. CVE-2020-8555 was such a leak.
@@ -38,6 +40,28 @@ const declining: ReadonlySet<FailureReason | undefined> = new Set([
 /** Whether the server is alive, and has told the probe that it is not the one to serve, as a replica does. */
 export function isDeclined(reason: FailureReason | undefined): boolean {
   return declining.has(reason);
+}
+
+/** These probes have no handshake, so a timeout does not show that their request has left the host. */
+const datagramTypes: ReadonlySet<ProbeSpec['type']> = new Set(['udp', 'dns', 'icmp']);
+
+/** Whether a probe has timed out without any packet from its server. */
+export function isSilence(type: ProbeSpec['type'], reason: FailureReason | undefined): boolean {
+  return reason === 'ConnectTimeout' || (reason === 'AnswerTimeout' && datagramTypes.has(type));
+}
+
+/** The exit status of a script does not tell whether it has reached the server. */
+const unreached: ReadonlySet<FailureReason | undefined> = new Set([
+  'HostUnreachable',
+  'NoRoute',
+  'ConnectFailed',
+  'ScriptFailed',
+  'ScriptTimeout',
+] as const);
+
+/** Whether the director's own network may have caused a failure. A response or a refusal proves that it works. */
+export function mayBeNetworkFault(type: ProbeSpec['type'], reason: FailureReason | undefined): boolean {
+  return isSilence(type, reason) || unreached.has(reason);
 }
 
 /** The reasons for a void probe, which reveals nothing about its server because the cause is on this host. */

@@ -1,11 +1,9 @@
 import { isDropping, type ConntrackReading } from '../../runtime/index.ts';
-import type { ProbeOutcome } from '../policy/outcome.ts';
+import { isSilence, type ProbeOutcome } from '../policy/outcome.ts';
 import type { ProbeSpec } from '../probe-spec.ts';
 
 /** Failures within this time share one reading. */
 const readMs = 100;
-/** These probes have no handshake, so a timeout does not show that their request has left the host. */
-const datagramTypes: ReadonlySet<ProbeSpec['type']> = new Set(['udp', 'dns', 'icmp']);
 
 /**
  * Recognizes probes that a full conntrack table may have dropped on this host. Exempting probes from conntrack would
@@ -26,10 +24,10 @@ export class DropWatch {
   explains(type: ProbeSpec['type'], outcome: ProbeOutcome, startMs: number, nowMs: number): boolean {
     if (outcome.kind !== 'failed') return false;
     const { reason } = outcome;
-    const isSilence = reason === 'ConnectTimeout' || (reason === 'AnswerTimeout' && datagramTypes.has(type));
+    const isSilent = isSilence(type, reason);
     // A dropped datagram fails at once, with EPERM.
-    if (!isSilence && reason !== 'ConnectFailed') return false;
-    if (!isSilence || nowMs - this.#readAtMs >= readMs) {
+    if (!isSilent && reason !== 'ConnectFailed') return false;
+    if (!isSilent || nowMs - this.#readAtMs >= readMs) {
       const reading = this.#read();
       if (isDropping(this.#last, reading)) this.#droppedAtMs = nowMs;
       this.#last = reading ?? this.#last;

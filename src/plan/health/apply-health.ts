@@ -1,5 +1,5 @@
-import { Caches, emptyMap, listEdits, withEdits } from '../../base/index.ts';
-import { detectIsolation, isSuspect, type CheckState, type ServiceView } from '../../health/pure.ts';
+import { Caches, emptyMap, listEdits, objectKey, withEdits } from '../../base/index.ts';
+import { detectIsolation, mayBeNetworkFault, type CheckState, type ServiceView } from '../../health/pure.ts';
 import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
 import { evaluateService } from './evaluate-service.ts';
@@ -42,7 +42,7 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
     wasIsolated: memory.isolation !== undefined,
   });
   const isIsolated = isolation !== undefined;
-  const isMoved = isIsolated !== (memory.isolation !== undefined);
+  const isMoved = isolation !== memory.isolation;
   const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
   const timed = caches.map(wakeOf, memory.services);
   const keys = new Set([
@@ -55,7 +55,7 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
     const [service, before] = [desired.services.get(key), memory.services.get(key)];
     if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
     else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs }))
-      edits.set(key, evaluateService({ key, service, view, isIsolated, isolatedUntilMs, nowMs, before }));
+      edits.set(key, evaluateService({ key, service, view, isolation, isolatedUntilMs, nowMs, before }));
   }
   caches.visits.count += keys.size;
   const services = withEdits(memory.services, edits);
@@ -109,7 +109,7 @@ function isSameCheckState(a: CheckState, b: CheckState): boolean {
   );
 }
 
-/** Input for `detectIsolation`: the servers that count as up, and whether their last probe passed. */
+/** Input for `detectIsolation`: the servers that count as up, and whether their last probe got a response. */
 function countFailing(
   { desired, view, memory, changed }: HealthInput,
   caches: Caches,
@@ -132,10 +132,18 @@ function countFailing(
   const counts = withEdits(last?.counts ?? emptyMap, new Map(edits));
   slot.last = { desired, memory, counts };
   const failingHosts = caches.tally(hostsOf, counts).size;
-  return { services: failingHosts === 0 ? [] : [...counts.values()], failingHosts };
+  return { services: failingHosts === 0 ? [] : joinPorts(counts.values()), failingHosts };
+}
+
+/** The ports of a VirtualService fail together, so they are no independent evidence. */
+function joinPorts(counts: Iterable<Counts>): readonly ServiceView[] {
+  return Array.from(Map.groupBy(counts, ({ owner }) => owner).values(), (ports) =>
+    ports.reduce((a, b) => ({ ...a, serving: a.serving + b.serving, failing: a.failing + b.failing })),
+  );
 }
 
 interface Counts extends ServiceView {
+  readonly owner: string;
   /** The addresses of the failing servers. */
   readonly hosts: readonly string[];
 }
@@ -145,13 +153,14 @@ const hostsOf = ({ hosts }: Counts) => hosts;
 function viewService(service: DesiredVirtualService, { servers }: ServiceHealth, view: HealthView): Counts {
   let serving = 0;
   const hosts: string[] = [];
-  for (const [serverKey, { entry, isUp, checkState: last }] of servers) {
-    if (!isUp || last === undefined || service.policy.hasBypass) continue;
+  for (const [serverKey, { entry, isUp, isCutOff, checkState: last }] of servers) {
+    if (!(isUp || isCutOff) || last === undefined || service.policy.hasBypass) continue;
     const checkState = view.stateOf(entry);
     const server = service.realServers.get(serverKey);
-    if (checkState === undefined || server === undefined) continue;
+    if (checkState === undefined || server?.check === undefined) continue;
     serving++;
-    if (!checkState.isUp || isSuspect(checkState)) hosts.push(server.key.rip);
+    if (mayBeNetworkFault(server.check.probe.spec.type, checkState.reason)) hosts.push(server.key.rip);
   }
-  return { tenant: service.owner.namespace ?? '', serving, failing: hosts.length, hosts };
+  const { namespace = '', name } = service.owner;
+  return { tenant: namespace, owner: objectKey({ namespace, name }), serving, failing: hosts.length, hosts };
 }

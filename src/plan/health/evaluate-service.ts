@@ -1,11 +1,10 @@
 import {
   dampCheckState,
   endHold,
-  holdWhileIsolated,
   isDeclined,
   isPanicking,
   isQuorumMet,
-  longestTurnMs,
+  mayBeNetworkFault,
   newFlapHistory,
   rampWeight,
 } from '../../health/pure.ts';
@@ -13,24 +12,17 @@ import { isSameRealServerConfig } from '../../ipvs/pure.ts';
 import { formatEntry } from '../format-entry.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
-import type { HealthView, ServerHealth, ServiceHealth } from './health-types.ts';
+import type { ServerHealth, ServiceHealth } from './health-types.ts';
+import { findGrace, findReachedSince, type GraceInput } from './isolation-grace.ts';
 import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
 
-export interface ServiceHealthInput {
-  /** The result of `formatVirtualServiceKey`. */
-  readonly key: string;
-  readonly service: DesiredVirtualService;
-  readonly view: HealthView;
-  readonly isIsolated: boolean;
-  readonly isolatedUntilMs: number | undefined;
-  /** The current time, on the clock of the check states. */
-  readonly nowMs: number;
+export interface ServiceHealthInput extends GraceInput {
   readonly before: ServiceHealth | undefined;
 }
 
 /**
  * Applies the check states to one service, in this order:
- * 1. Each server gets its own check state, unless the director is isolated, or the server flaps and is not needed.
+ * 1. Each server gets its own check state, unless isolation explains its silence, or it flaps and is not needed.
  * 2. If too few servers are up, all count as up (panic threshold).
  * 3. The quorum decides between the servers and the sorry server.
  * 4. Slow start reduces the weight of servers that have just recovered.
@@ -40,7 +32,9 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const { service, before, nowMs } = input;
   const { policy } = service;
   const servers = new Map<string, ServerHealth>();
-  for (const [key, server] of service.realServers) servers.set(key, evaluateServer(key, server, input));
+  const reachedSinceMs = findReachedSince(input);
+  for (const [key, server] of service.realServers)
+    servers.set(key, evaluateServer(key, server, input, reachedSinceMs));
   releaseNeeded(servers, input);
   const members = listMembers(service, servers);
   const up = members.filter(({ isUp }) => isUp).length;
@@ -61,7 +55,8 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const effectiveServers = new Map<string, DesiredRealServer>();
   for (const [key, server] of withSharedWeights(service, isUp)) {
     const health = servers.get(key);
-    for (const atMs of [health?.heldUntilMs, health?.graceUntilMs]) if (atMs !== undefined) times.push(atMs);
+    for (const atMs of [health?.heldUntilMs, health?.graceUntilMs])
+      if (atMs !== undefined && atMs !== Infinity) times.push(atMs);
     const { effective, nextStepAtMs } = effectiveServerOf({
       server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : server,
       service,
@@ -207,8 +202,10 @@ function evaluateServer(
   serverKey: string,
   server: DesiredRealServer,
   input: ServiceHealthInput,
+  reachedSinceMs: number,
 ): ServerHealth {
-  const { key, view, isIsolated, nowMs, before } = input;
+  const { key, service, view, isolation, nowMs, before } = input;
+  const { check } = server;
   // A server counts as new when its check restarts, so a node that has pods again carries no earlier failures.
   const isNew = before?.base.realServers.get(serverKey)?.check === undefined && server.check !== undefined;
   const known = isNew ? undefined : before?.servers.get(serverKey);
@@ -216,37 +213,25 @@ function evaluateServer(
   const checkState = server.check === undefined ? undefined : view.stateOf(entry);
   const isPassing = checkState?.isUp ?? true;
   const flaps = known?.flaps ?? newFlapHistory(isPassing);
-  const graceUntilMs = isPassing || !flaps.isUp ? undefined : graceAfterIsolation(server, input);
+  const isSilent =
+    check !== undefined &&
+    checkState?.isUp === false &&
+    service.policy.hasBypass !== true &&
+    mayBeNetworkFault(check.probe.spec.type, checkState.reason);
+  const isCutOff = isSilent && isolation !== undefined && (flaps.isUp || known?.isCutOff === true);
+  const graceUntilMs =
+    isSilent && flaps.isUp
+      ? findGrace(check, Math.max(checkState.sinceMs, reachedSinceMs), input)
+      : undefined;
   const { history, isUp, heldUntilMs } = dampCheckState(
     // Without earlier failures, a server that passes is never held.
     isPassing && server.check?.isDamped === false ? newFlapHistory(flaps.isUp) : flaps,
-    holdWhileIsolated(
-      isPassing,
-      flaps.isUp,
-      input.service.policy.hasBypass !== true && (isIsolated || graceUntilMs !== undefined),
-    ),
+    isPassing || graceUntilMs !== undefined,
     nowMs,
   );
   const hasRisen = isUp && known?.isUp === false;
   const upSinceMs = hasRisen ? nowMs : (known?.upSinceMs ?? firstUpSinceMs(serverKey, server, input));
-  return { entry, checkState, flaps: history, isUp, heldUntilMs, graceUntilMs, upSinceMs };
-}
-
-/**
- * Returns until when a state from a period of isolation is ignored, or undefined if it counts. Isolation ends when
- * most other servers respond again, but this one must first pass `successThreshold` probes.
- */
-function graceAfterIsolation(
-  { check }: DesiredRealServer,
-  { isolatedUntilMs, nowMs }: ServiceHealthInput,
-): number | undefined {
-  if (check === undefined || isolatedUntilMs === undefined) return undefined;
-  // One more interval, because a probe may have been lost in transit.
-  const untilMs =
-    isolatedUntilMs +
-    (check.policy.successThreshold + 1) * longestTurnMs(check.probe) +
-    check.probe.timeoutMs;
-  return nowMs < untilMs ? untilMs : undefined;
+  return { entry, checkState, flaps: history, isUp, isCutOff, heldUntilMs, graceUntilMs, upSinceMs };
 }
 
 /**

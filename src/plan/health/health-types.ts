@@ -15,7 +15,7 @@ export interface HealthView {
 export interface HealthMemory {
   /** By `formatVirtualServiceKey`. Only services with health settings. */
   readonly services: ReadonlyMap<string, ServiceHealth>;
-  /** Why the director counts as isolated and ignores changes of check states; undefined if it is not isolated. */
+  /** Why the director counts as isolated; undefined if it is not isolated. */
   readonly isolation: Isolation | undefined;
   /** When the last isolation ended; undefined if it continues or there was none. */
   readonly isolatedUntilMs: number | undefined;
@@ -48,14 +48,13 @@ export interface ServerHealth {
   /** Undefined if the server has no check. */
   readonly checkState: CheckState | undefined;
   readonly flaps: FlapHistory;
-  /** The effective state: after flap damping, and frozen while this director is isolated. */
+  /** The effective state: after flap damping and `graceUntilMs`. */
   readonly isUp: boolean;
+  /** It has fallen silent during the present isolation, and remains evidence of that even after it has gone down. */
+  readonly isCutOff: boolean;
   /** The server passes its check, but has failed so often that it gets no clients before this time. */
   readonly heldUntilMs: number | undefined;
-  /**
-   * The server fails its check, but keeps its state until this time, because this director was isolated and has not
-   * probed it often enough since.
-   */
+  /** The server is silent, but stays up until this time, because this director is or was isolated. May be Infinity. */
   readonly graceUntilMs: number | undefined;
   /** When its slow start began. */
   readonly upSinceMs: number;

@@ -22,7 +22,8 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
     ),
   });
   const probe = (isUp: boolean, memory = noHealthMemory) => {
-    const view = { stateOf: () => ({ isUp, isProven: true, sinceMs: 0 }), weightOf: () => 1 };
+    const reason = isUp ? undefined : 'ConnectTimeout';
+    const view = { stateOf: () => ({ isUp, reason, isProven: true, sinceMs: 0 }), weightOf: () => 1 };
     return applyHealth({ desired: declared, view, memory, nowMs: 0 });
   };
   const { desired: effective, memory: health } = probe(false, probe(true).memory);

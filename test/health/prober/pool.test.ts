@@ -2,11 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { dampCheckState, newFlapHistory } from '../../../src/health/policy/flap-damping.ts';
-import {
-  holdWhileIsolated,
-  detectIsolation,
-  type ServiceView,
-} from '../../../src/health/policy/isolation.ts';
+import { detectIsolation, type ServiceView } from '../../../src/health/policy/isolation.ts';
 import {
   defaultQuorum,
   isPanicking,
@@ -133,18 +129,6 @@ describe('the isolation guard', () => {
       wasIsolated: false,
     });
     assert.equal(isolation, 'NoUplink');
-  });
-
-  it('holds those that were up, and lets others rise', () => {
-    assert.deepEqual(
-      [
-        holdWhileIsolated(false, true, true),
-        holdWhileIsolated(false, false, true),
-        holdWhileIsolated(true, false, true),
-        holdWhileIsolated(false, true, false),
-      ],
-      [true, false, true, false],
-    );
   });
 });
 

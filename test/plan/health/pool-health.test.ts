@@ -321,10 +321,10 @@ describe('an isolated director', () => {
   /** Two successes at an interval of two seconds, a probe that may be on its way already, and its timeout. */
   const graceMs = 7000;
   const names = ['a', 'b', 'c', 'd'];
-  const many = () =>
+  const many = (healthCheck: object = { tcp: {} }) =>
     new HealthWorld({
       virtualServices: names.map((name, index) =>
-        virtualService(name, { addresses: [{ ip: `192.0.2.${index + 10}` }], healthCheck: { tcp: {} } }),
+        virtualService(name, { addresses: [{ ip: `192.0.2.${index + 10}` }], healthCheck }),
       ),
       realServers: names.map((name, index) =>
         realServer(
@@ -374,6 +374,54 @@ describe('an isolated director', () => {
     web.isUplinkDown = false;
     web.evaluate();
     assert.equal(web.after(graceMs).weights('TCP 192.0.2.10:80'), '1: out, 2: out, 3: out');
+  });
+
+  for (const reason of [
+    'StatusUnexpected',
+    'ConnectionRefused',
+    'ConnectionReset',
+    'AnswerTimeout',
+    'CertificateExpired',
+  ] as const) {
+    it(`is none whose servers all fail with ${reason}`, () => {
+      const web = many().fail(reason);
+      assert.equal(web.memory.isolation, undefined);
+      assert.equal(web.weights(), '1: out, 2: out, 3: out');
+    });
+
+    it(`takes a server out that fails with ${reason}`, () => {
+      const web = many().down(2, 3, 11, 12, 13, 21, 22, 23).fail(reason, 1);
+      assert.equal(web.memory.isolation, 'MostServersFail');
+      assert.equal(web.after(graceMs).weights(), '1: out, 2: 100, 3: 100');
+    });
+  }
+
+  it('takes a timeout for silence if the check has no handshake', () => {
+    assert.equal(many({ icmp: {} }).fail('AnswerTimeout').memory.isolation, 'MostServersFail');
+  });
+
+  it('is none whose only VirtualService has two ports', () => {
+    const ports = [
+      { name: 'http', port: 80 },
+      { name: 'https', port: 443 },
+    ];
+    const web = world({ ports }, 5).up().down(1, 2, 3);
+    assert.equal(web.memory.isolation, undefined);
+    assert.equal(web.weights(), '1: out, 2: out, 3: out, 4: 100, 5: 100');
+  });
+
+  it('prefers the servers that it reaches, and stays isolated until the others respond', () => {
+    const web = many().after(60_000).down(1, 2, 11, 12, 21, 22, 31, 32, 33);
+    assert.equal(web.wakeAtMs, web.nowMs + graceMs);
+    assert.equal(web.after(graceMs).weights(), '1: out, 2: out, 3: 100');
+    assert.equal(web.after(600_000).after(600_000).memory.isolation, 'MostServersFail');
+    assert.equal(web.weights('TCP 192.0.2.13:80'), '31: 100, 32: 100, 33: 100');
+    assert.equal(web.up().memory.isolation, undefined);
+  });
+
+  it('drops no server because another one is the first to pass after a long outage', () => {
+    const web = many().down().after(600_000).up(1);
+    assert.equal(web.after(graceMs - 1).weights(), '1: 100, 2: 100, 3: 100');
   });
 
   it('is none for which half of the services are lost: they may well be', () => {

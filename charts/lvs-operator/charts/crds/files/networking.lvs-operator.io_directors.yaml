@@ -83,13 +83,13 @@ spec:
                     SysctlsApplied: the kernel settings have the values that the services need. LedgerWritten:
                     the state file is on disk. ConflictingWriter: another program modifies entries that this
                     director manages. ForeignHands: deprecated alias of ConflictingWriter. DirectorIsolated:
-                    most real servers failed at once, so the director assumes that it lost its network and
-                    ignores health changes. ChecksRunning: health checks run on schedule. ClientsServed:
-                    clients that arrive are served. Present only while the director sees that they are not, or
-                    cannot observe them. CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash
-                    table have room. Present only while one of them is short. Reconciling: the object is not
-                    ready, and may still become so by itself. Present only while true. Stalled: the object
-                    needs a correction by a user. Present only while true."
+                    most real servers fell silent at once, so the director assumes that it has lost its
+                    network. ChecksRunning: health checks run on schedule. ClientsServed: clients that arrive
+                    are served. Present only while the director sees that they are not, or cannot observe
+                    them. CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
+                    Present only while one of them is short. Reconciling: the object is not ready, and may
+                    still become so by itself. Present only while true. Stalled: the object needs a correction
+                    by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
