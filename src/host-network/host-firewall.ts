@@ -30,6 +30,27 @@ export function isTranslatedFirst(text: string, isOwn: (chain: string) => boolea
   return ours > 0 && follow(rules.slice(0, ours), readChains(text, 'nat', isOwn)).some(isTranslation);
 }
 
+/**
+ * Returns the index of the first of these rules of INPUT that can admit a packet past all later ones, or -1. The rules
+ * of Calico and the jumps of kube-router do not count, because these programs would take the first place back.
+ * @param text output of `iptables-save`
+ */
+export function findAdmittingRule(
+  rules: readonly string[],
+  text: string,
+  isOwn: (chain: string) => boolean,
+): number {
+  if (rules.length === 0) return -1;
+  const chains = readChains(text, 'filter', isOwn);
+  return rules.findIndex((rule) => {
+    if (isOfCalico(rule) || rule.includes('-j KUBE-ROUTER-')) return false;
+    const leavesToPolicy = /(?:^| )(?:-g \S+|-j RETURN)$/.test(rule);
+    return leavesToPolicy || follow(parseRule(rule), chains).some(({ target }) => target === 'ACCEPT');
+  });
+}
+
+export const isOfCalico = (rule: string): boolean => rule.includes('"cali:') || rule.includes('-j cali-');
+
 /** Matches that select packets by no more than their interface, protocol or state. */
 const broadMatches =
   /(?:! )?(?:-[iop]|--(?:ct)?state|--comment) \S+ |-m (?:tcp|udp|comment|conntrack|state) /g;

@@ -72,6 +72,38 @@ for (const [name, appended, position] of [
     assert.deepEqual(host.input, [guard, ...appended.toSpliced(position, 0, open)]);
   });
 
+const accept = '-p tcp -m tcp --dport 80 -j ACCEPT';
+const calico = '-m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j cali-INPUT';
+for (const [name, inserted, position] of [
+  ['an open port', [accept], 0],
+  ['a chain that opens a port', ['-i eth0 -j PORTS'], 0],
+  ['a return to the policy', ['-p tcp -j RETURN'], 0],
+  ['a goto, which ends at the policy', ['-p tcp -g BANS'], 0],
+  ['a ban and two open ports', [ban, accept, '-p udp -j ACCEPT'], 1],
+  ['a chain with a ban', ['-j BANS'], 1],
+  ['a comment that looks like a target', ['-m comment --comment "a -j ACCEPT" -j LOG'], 1],
+  ['Calico and an open port', [calico, accept], 1],
+  ['kube-router', ['-j KUBE-ROUTER-INPUT'], 1],
+] as const)
+  test(`the guard is behind ${position} inserted rules of ${name}`, () => {
+    const host = new Host();
+    host.apply(plain);
+    host.chain('filter', 'BANS').push(ban, '-j RETURN');
+    for (const chain of ['PORTS', 'cali-INPUT', 'KUBE-ROUTER-INPUT'])
+      host.chain('filter', chain).push(accept);
+    host.chain('filter', 'INPUT').unshift(...inserted);
+    host.apply(plain);
+    assert.deepEqual(host.input, [...inserted.toSpliced(position, 0, guard), open]);
+  });
+
+test('stray packets are still dropped before a guard that has moved', () => {
+  const [host, rules] = [new Host(), { ...plain, hasNodePaths: true }];
+  host.apply(rules);
+  host.chain('filter', 'INPUT').unshift(accept);
+  host.apply(rules);
+  assert.deepEqual(host.input, ['-i lvs-in -j LVS-STRAY', guard, accept, open]);
+});
+
 test("kube-proxy's jump moves only while a Service needs that, and its chain still gets all other packets", () => {
   const host = new Host();
   host.chain('filter', 'INPUT').push(ban);
@@ -96,6 +128,7 @@ test("after any history, a Service's clients pass every ban and not kube-proxy's
   const events = {
     kubeProxy: (host: Host) => host.syncProxy(),
     insertedBan: (host: Host) => host.chain('filter', 'INPUT').unshift(ban),
+    insertedAccept: (host: Host) => host.chain('filter', 'INPUT').unshift(accept),
     appendedBan: (host: Host) => host.chain('filter', 'INPUT').push(ban),
     flush: (host: Host) => host.chain('filter', 'INPUT').splice(0),
     withRanges: (host: Host) => host.apply(ofService),
@@ -106,6 +139,7 @@ test("after any history, a Service's clients pass every ban and not kube-proxy's
       const host = new Host();
       for (const event of [...history, 'withRanges']) events[event](host);
       const { input } = host;
+      assert.ok(!input.slice(0, input.indexOf(guard)).includes(accept));
       assert.ok(input.lastIndexOf(ban) < input.indexOf(open));
       assert.ok(!input.slice(0, input.indexOf(open)).includes(proxy));
       assert.equal(

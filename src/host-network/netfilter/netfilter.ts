@@ -13,7 +13,7 @@ import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
 import { ChainLayout } from '../rules/chain-layout.ts';
 import type { RuleTables } from '../rules/chain-parts.ts';
-import { forgiveOpenJump, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
+import { forgiveInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, PacketRules, StateRule } from '../types.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -61,7 +61,7 @@ export class Netfilter {
   #rendered: PacketRules | undefined;
   /** The rules in the kernel, as of this many reads. */
   #seen: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
-  /** Whether the kernel has these rules, but perhaps in an earlier layout or before a new ban. */
+  /** Whether the kernel has these rules, but perhaps in an earlier layout or on the wrong side of a foreign rule. */
   #isOutdated = false;
   readonly #writes = new WriteQueue();
   #isWriting = false;
@@ -224,13 +224,13 @@ export class Netfilter {
   }
 
   /**
-   * A director that serves follows a new ban at once, and replaces the layout of an earlier release. That is no repair:
-   * none of our rules has changed, and repairs back off and raise an alert.
+   * A director that serves follows a new ban or ACCEPT at once, and replaces the layout of an earlier release. That is
+   * no repair: none of our rules has changed, and repairs back off and raise an alert.
    */
   #interpret(): PacketRules | undefined {
     const isServing = this.#holdsAnswers !== undefined;
     const forgive = (tables: FamilyTables): FamilyTables =>
-      isServing ? byFamily((family) => forgiveOpenJump(tables[family]) ?? tables[family]) : tables;
+      isServing ? byFamily((family) => forgiveInputJumps(tables[family]) ?? tables[family]) : tables;
     let rules = this.#rendered;
     this.#isOutdated = false;
     if (rules !== undefined) {

@@ -23,6 +23,8 @@ export interface Jump {
   readonly isLast?: true;
   /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
   readonly isHidden?: true;
+  /** Set only on hidden jumps: the position of the foreign rule that it must precede, counted from 1. */
+  readonly belongsAt?: number;
   /** Set only on jumps that were read: it is hidden as soon as a Service must bypass kube-proxy's firewall. */
   readonly isBehindProxy?: true;
 }

@@ -1,5 +1,11 @@
 import { inParts, isSameList } from '../../base/index.ts';
-import { classifyRules, isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
+import {
+  classifyRules,
+  findAdmittingRule,
+  isOfCalico,
+  isTranslatedFirst,
+  withoutTexts,
+} from '../host-firewall.ts';
 import {
   emptyTable,
   tableNames,
@@ -17,6 +23,7 @@ import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
  */
 
 const openJump = '-j LVS-OPEN';
+const guardJump = '-j LVS-GUARD';
 
 /**
  * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
@@ -56,6 +63,7 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
   if (filter !== undefined) {
     hideBehindProxy(filter);
     hideMisplacedOpen(filter, text, own);
+    hideBypassedGuard(filter, text, own);
   }
   const ours = new Map<TableName, RuleTable>();
   for (const [name, { chains, jumps, ends, input }] of tables) {
@@ -88,9 +96,7 @@ function hideMisplacedOpen({ chains, jumps, ends, input }: TableDraft, text: str
   const position = input.indexOf(openJump);
   if (position < 0 || (ends.get('INPUT') ?? Number.POSITIVE_INFINITY) <= position) return;
   // Calico can be set to keep its rules last, and would undo each move.
-  const later = input
-    .slice(position)
-    .map((rule) => (isProxyJump(rule) || rule.includes('"cali:') ? '' : rule));
+  const later = input.slice(position).map((rule) => (isProxyJump(rule) || isOfCalico(rule) ? '' : rule));
   const kinds = classifyRules(later, text, (chain) => own.test(chain));
   const end = kinds.indexOf('End');
   const skipsBan = kinds.slice(0, end < 0 ? undefined : end).includes('Ban');
@@ -101,15 +107,27 @@ function hideMisplacedOpen({ chains, jumps, ends, input }: TableDraft, text: str
     if (jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
 }
 
-/** Returns the tables as if the jump to LVS-OPEN were in its right place, or undefined if it is. */
-export function forgiveOpenJump(tables: RuleTables): RuleTables | undefined {
+/** Marks the jump to LVS-GUARD if a foreign rule admits clients before it. It moves no further than it has to. */
+function hideBypassedGuard({ jumps, input }: TableDraft, text: string, own: RegExp): void {
+  const earlier = input.slice(0, Math.max(0, input.indexOf(guardJump)));
+  const position = findAdmittingRule(earlier, text, (chain) => own.test(chain));
+  if (position < 0) return;
+  // LVS-STRAY moves too, because it must drop its packets before the guard accepts them as established.
+  const moving = [guardJump, ...earlier.slice(position).filter((rule) => rule.endsWith(`-j ${strayChain}`))];
+  for (const [index, jump] of jumps.entries())
+    if (jump.chain === 'INPUT' && moving.includes(jump.rule))
+      jumps[index] = { ...jump, isHidden: true, belongsAt: position + 1 };
+}
+
+/** Returns the tables as if our jumps in INPUT were in their right places, or undefined if they are. */
+export function forgiveInputJumps(tables: RuleTables): RuleTables | undefined {
   const filter = tables.get('filter') ?? emptyTable;
-  const index = filter.jumps.findIndex(({ rule, isHidden }) => rule === openJump && isHidden);
-  if (index < 0) return undefined;
-  return new Map(tables).set('filter', {
-    ...filter,
-    jumps: filter.jumps.with(index, { chain: 'INPUT', rule: openJump }),
-  });
+  const isMisplaced = ({ chain, isHidden }: Jump) => chain === 'INPUT' && isHidden === true;
+  if (!filter.jumps.some(isMisplaced)) return undefined;
+  const jumps = filter.jumps.map((jump) =>
+    isMisplaced(jump) ? { chain: jump.chain, rule: jump.rule } : jump,
+  );
+  return new Map(tables).set('filter', { ...filter, jumps });
 }
 
 /** Completes rendered tables with what depends on the foreign rules of the `observed` ones. */
@@ -249,7 +267,11 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
     if (index < 0 || (jump.isBehindProxy && want.chains.has(proxyBypassChain))) surplus.push(jump);
     else missing.splice(index, 1);
   }
-  const first = missing.filter(({ isLast }) => isLast !== true);
+  const bypassed = surplus.filter(({ belongsAt }) => belongsAt !== undefined);
+  const placeOf = ({ chain, rule }: Jump) =>
+    bypassed.find((old) => old.chain === chain && old.rule === rule)?.belongsAt;
+  const moved = missing.filter((jump) => placeOf(jump) !== undefined);
+  const first = missing.filter((jump) => jump.isLast !== true && !moved.includes(jump));
   const last = missing.filter(({ isLast }) => isLast === true);
   return [
     // With --noflush, declaring a chain empties it, or creates it.
@@ -259,13 +281,17 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
       const end = have.ends?.get(chain);
       return end === undefined ? `-A ${chain} ${rule}` : `-I ${chain} ${end} ${rule}`;
     }),
-    ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
+    ...bypassed.map(formatDeletion),
+    ...moved.map((jump) => `-I ${jump.chain} ${placeOf(jump)} ${jump.rule}`),
+    ...surplus.filter((jump) => !bypassed.includes(jump)).map(formatDeletion),
     ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),
     ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
     ...stale.map((chain) => `-X ${chain}`),
   ];
 }
+
+const formatDeletion = ({ chain, rule }: Jump): string => `-D ${chain} ${rule}`;
 
 function isSameTable(a: RuleTable, b: RuleTable): boolean {
   if (a === b) return true;
