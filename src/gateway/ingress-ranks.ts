@@ -9,6 +9,7 @@ import { closedRule } from './closed-routes.ts';
 import { compareAge } from './compare-age.ts';
 import { closeAliases } from './ingress-aliases.ts';
 import { Locations } from './ingress-locations.ts';
+import { findOverlaps } from './ingress-overlaps.ts';
 import { isAcmeChallenge, matchStart, type PathMatch } from './ingress-paths.ts';
 import { differs, hostConditions } from './ingress-routes.ts';
 import { prefixesOf, prefixOf } from './paths.ts';
@@ -85,6 +86,8 @@ class HostPaths {
   /** The first is the path's own match. */
   readonly #matches = new Map<WrittenPath, PathMatch[]>();
   readonly #differences = new Map<WrittenPath, string>();
+  /** The protected path to which an open one loses requests, against the order of nginx. */
+  readonly #outrankedBy = new Map<WrittenPath, WrittenPath>();
 
   /** @param paths the oldest first */
   constructor(paths: readonly WrittenPath[]) {
@@ -99,6 +102,7 @@ class HostPaths {
           'gets no requests, because an older rule has it; ingress-nginx would reject that',
         );
     }
+    this.#protectOverlaps(paths);
   }
 
   get ignoresCase(): boolean {
@@ -110,8 +114,28 @@ class HostPaths {
   }
 
   differencesOf(path: WrittenPath): readonly Problem[] {
-    const text = this.#differences.get(path);
-    return text === undefined ? [] : [differs(`The path ${path.path} ${text}.`)];
+    const winner = this.#outrankedBy.get(path);
+    const loss =
+      winner &&
+      `loses the requests that also match the protected path ${winner.path}, unlike in ingress-nginx`;
+    return [this.#differences.get(path), loss].flatMap((text) =>
+      text === undefined ? [] : differs(`The path ${path.path} ${text}.`),
+    );
+  }
+
+  #protectOverlaps(paths: readonly WrittenPath[]): void {
+    const overlaps = findOverlaps(
+      paths.flatMap((path) => {
+        const [match] = this.#matches.get(path) ?? [];
+        return match?.rank === undefined ? [] : { path, match, rank: match.rank };
+      }),
+      (text) => this.#locations.fold(text),
+    );
+    for (const [index, { path, match, rank, losers }] of overlaps.entries()) {
+      // Less than a nudge, so that a longer prefix below the loser still comes first.
+      this.#matches.get(path)?.push({ ...match, rank: rank + (nudge * (index + 1)) / (overlaps.length + 1) });
+      for (const loser of losers) this.#outrankedBy.set(loser, path);
+    }
   }
 
   /** The order is that of nginx, except that an open prefix never hides a longer one, as `/(.*)` would hide `/ui`. */

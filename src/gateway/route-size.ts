@@ -179,6 +179,7 @@ function hostsOf(
       const host = hosts.get(name) ?? { levels: new Map<string, Level>(), inheritsFrom };
       hosts.set(name, host);
       host.inheritsFrom = Math.min(host.inheritsFrom, inheritsFrom);
+      const counted = new Set<string>();
       for (const match of matches) {
         const path = keyOf(match);
         const level = host.levels.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
@@ -187,7 +188,11 @@ function hostsOf(
         const condition = measureCondition(match, isGrpc);
         const list = match.path.type === 'RegularExpression' ? level.patterns : level.conditions;
         if (condition === undefined) level.isFinal = true;
-        else list.push({ ...condition, rank });
+        // An Ingress has one pattern in several places, but a request is tested against it once.
+        else if (match.rank === undefined || list !== level.patterns || !counted.has(condition.text)) {
+          counted.add(condition.text);
+          list.push({ ...condition, rank });
+        }
       }
     }
   }

@@ -350,6 +350,53 @@ describe('annotations beside an open Ingress of the same host', () => {
   });
 });
 
+describe('a protected path beside an open pattern that is written longer', () => {
+  const regex = { 'use-regex': 'true' };
+  const open = (name: string, path: string) => ingress(name, at(shop, path), { nginx: regex });
+  const guarded = (path: string) =>
+    ingress('guarded', at(shop, path), { nginx: { ...regex, 'whitelist-source-range': '192.0.2.0/24' } });
+
+  for (const [ofGuarded, ofOpen, asked, winner] of [
+    ['/.*/admin', '/shop(/|$)(.*)', '/shop/admin/users', 'guarded'],
+    ['/.*/admin', '/Shop(/|$)(.*)', '/Shop/Admin', 'guarded'],
+    ['/.*/admin', '/shop(/|$)(.*)', '/shop/page', 'open'],
+    ['/[^/]+/actuator', '/shop-service(/|$)(.*)', '/shop-service/actuator/env', 'guarded'],
+    ['/shop/a.+', '/shop(/|$)(.*)', '/shop/admin', 'guarded'],
+    ['/shop', '/shop(/|$)(.*)', '/shop', 'guarded'],
+    ['/.*/admin', '/documentation(/|$)(.*)', '/documentation/admin', 'open'],
+  ])
+    it(`${asked} is ${winner} between ${ofGuarded} and ${ofOpen}`, () => {
+      const { ask } = translate(guarded(ofGuarded), open('open', ofOpen));
+      assert.match(ask(shop, asked), new RegExp(`/${winner}:`));
+    });
+
+  it('tells the Ingress that loses requests, and takes none from a longer prefix', () => {
+    const { ask, desired } = translate(
+      guarded('/.*/admin'),
+      open('shop', '/shop(/|$)(.*)'),
+      open('docs', '/docs/admin'),
+    );
+    assert.match(ask(shop, '/docs/admin'), /docs:/);
+    const told = desired.refusals.filter(({ message }) => message.includes('protected path /.*/admin'));
+    assert.deepEqual(
+      told.map(({ object }) => object.name),
+      ['shop'],
+    );
+  });
+
+  for (const count of [60, 200])
+    it(`exceeds no limit beside ${count} of them`, () => {
+      const others = Array.from({ length: count }, (_, nth) => open(`app${nth}`, `/app${nth}(/|$)(.*)`));
+      const { ask, problems } = translate(guarded('/.*/admin'), ...others);
+      assert.match(ask(shop, '/app7/admin'), /guarded:/);
+      assert.match(ask(shop, '/app7/page'), /app7:/);
+      assert.deepEqual(
+        problems.filter((one) => !one.endsWith('DiffersFromNginx')),
+        [],
+      );
+    });
+});
+
 describe('the permissions of a class', () => {
   const annotations = {
     'networking.lvs-operator.io/login-services': 'a/app',

@@ -141,7 +141,7 @@ export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decisi
   const conditional: { condition: Condition; outcome: Outcome }[] = [];
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
   const hasHttp = matches.some(({ isGrpc }) => isGrpc !== true);
-  const ordered = orderMatches(matches);
+  const ordered = withoutRepeats(orderMatches(matches));
   for (const [index, { match, cookie, isGrpc = false, outcome }] of ordered.entries()) {
     const condition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
     if (isAlwaysTrue(condition))
@@ -149,6 +149,18 @@ export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decisi
     conditional.push({ condition, outcome });
   }
   return { conditional, otherwise: undefined, ...caseOf(ordered) };
+}
+
+/** An Ingress may have one pattern at several ranks. Only the first can match. */
+function withoutRepeats<Match extends RouteMatch<unknown>>(ordered: readonly Match[]): readonly Match[] {
+  const seen = new Set<string>();
+  return ordered.filter(({ match, cookie }) => {
+    if (match.rank === undefined || match.path.type !== 'RegularExpression') return true;
+    const test = JSON.stringify([conditionOf(match), cookie]);
+    const isNew = !seen.has(test);
+    seen.add(test);
+    return isNew;
+  });
 }
 
 /** The lookup in lower case would miss the `/Admin` of an HTTPRoute. */
