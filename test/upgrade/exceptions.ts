@@ -11,10 +11,17 @@ interface Exception {
   readonly why: string;
 }
 
-const [v020, v030] = ['ca8c528', '084eba8'] as const;
+const [v020, v030, v040] = ['ca8c528', '084eba8', '4448d51'] as const;
 
 /** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
 export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
+  {
+    setUp: 'an inserted ACCEPT',
+    releases: [v020, v030, v040],
+    was: { outsideRanges: true },
+    ground: 'security fix',
+    why: "Opening a port ahead of the director's rules turned the source ranges off.",
+  },
   {
     setUp: 'bans',
     releases: [v020, v030],
@@ -176,6 +183,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     was: { 'harmless.org/': 500, 'moved.org/': 200, 'case.org/PUBLIC': 401 },
     ground: 'corrected result',
     why: 'An annotation closed its Ingress without need, or was misread.',
+  },
+  {
+    setUp: 'Ingresses of ingress-nginx',
+    releases: [v040],
+    was: { 'overlap.org/shop/admin/users': 200 },
+    ground: 'security fix',
+    why: 'An open prefix took the requests of a protected pattern that was written shorter.',
   },
   {
     setUp: 'many open requests of one backend',

@@ -7,6 +7,7 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
+  'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'firewall bans': ['bans', 'a Service with source ranges'],
   'UDP ports 32768 to 60999': ['source ranges on a high UDP port'],
   'iptables rules are written': ['new source ranges while iptables is locked'],
@@ -14,6 +15,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'stateful nftables firewall': ['NAT behind a stateful nftables firewall'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
   'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
+  'protected Ingress pattern': ['Ingresses of ingress-nginx'],
   'order of ingress-nginx': ['Ingresses of ingress-nginx'],
   'open requests': ['many open requests of one backend'],
   // test/long/helm-histories.test.ts and the lives of the chart cover these two.

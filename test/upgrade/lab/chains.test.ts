@@ -1,4 +1,4 @@
-/** With many VIPs, a release names its chains differently. Each version must replace those of the other without a gap. */
+/** With many VIPs, releases may name their chains differently. Each must replace those of the other without a gap. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { sleep } from '../../kernel/director-eyes.ts';
@@ -16,6 +16,8 @@ const services = vips.flatMap((vip, index) => [
   virtualService(`web${index}`, vip, spec),
   realServer(`web${index}`, '198.51.100.11'),
 ]);
+
+const withNumberedChains = new Set(['0579a42', 'ca8c528', '084eba8']);
 
 for (const release of testedReleases('0579a42')) {
   it(`the chains of ${release} are replaced, and return after a rollback`, async (context) => {
@@ -56,7 +58,7 @@ for (const release of testedReleases('0579a42')) {
     };
     const upgraded = await replaceWith(productFile);
     assert.match(upgraded, /LVS-SNAT-\d{16} /);
-    assert.match(before, /LVS-SNAT-12 /);
+    assert.equal(/LVS-SNAT-12 /.test(before), withNumberedChains.has(release));
     assert.doesNotMatch(upgraded, /LVS-SNAT-12 /);
     assert.equal(await replaceWith(old), before);
 

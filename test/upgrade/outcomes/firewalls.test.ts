@@ -54,6 +54,30 @@ compareOutcomes('bans', {
   },
 });
 
+compareOutcomes('an inserted ACCEPT', {
+  isInCi: true,
+  right: { admitted: true, outsideRanges: false },
+  setUp: async (program, context) => {
+    const { network, isServed } = await layOutHosts(context);
+    await network.client.ip([201, 220].map((host) => `addr add 192.0.2.${host}/24 dev eth0`));
+    const manifests = file(
+      labPool,
+      virtualService('web', vips.ranged, { sourceRanges: ['192.0.2.200/29'] }),
+      realServer('web', '198.51.100.11'),
+    );
+    const processes = await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests }));
+    const observe = async () => {
+      await iptables(network.director, '-I INPUT -p tcp --dport 80 -j ACCEPT');
+      await sleep(5000);
+      return {
+        admitted: await isServed(vips.ranged, { from: '192.0.2.201' }),
+        outsideRanges: await isServed(vips.ranged, { from: '192.0.2.220' }),
+      };
+    };
+    return { processes, observe };
+  },
+});
+
 compareOutcomes('source ranges on a high UDP port', {
   right: { admitted: true, outsideRanges: false },
   setUp: async (program, context) => {

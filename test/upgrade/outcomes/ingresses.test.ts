@@ -41,6 +41,8 @@ const objects = [
   ingress('open-pattern', 'pattern.org', '/(.+)', regex),
   ingress('api', 'pattern.org', '/api(/|$)(.*)', { ...regex, ...login }),
   ingress('docs', 'pattern.org', '/api/documentation', regex),
+  ingress('shop', 'overlap.org', '/shop(/|$)(.*)', { 'rewrite-target': '/$2' }),
+  ingress('any-admin', 'overlap.org', '/.*/admin', { ...regex, ...login }),
   ingress('all', 'case.org', '/', login),
   ingress('public', 'case.org', '/public(/|$)(.*)', regex),
   ...['text', 'certificate', 'snippet'].map((name) => ingress(`open-${name}`, `${name}.org`, '/')),
@@ -58,6 +60,8 @@ const statuses = {
   'pattern.org/api/users': 401,
   'pattern.org/API/users': 401,
   'pattern.org/api/documentation': 200,
+  'overlap.org/shop/page': 200,
+  'overlap.org/shop/admin/users': 401,
   'case.org/page': 401,
   'case.org/PUBLIC': 200,
   'text.org/page': 200,
@@ -74,7 +78,7 @@ const statuses = {
 
 compareOutcomes('Ingresses of ingress-nginx', {
   isInCi: true,
-  releases: ['084eba8'],
+  releases: ['084eba8', '4448d51'],
   right: { ...statuses, passesForgedHeader: false },
   setUp: async (program, context) => {
     const { processes, ask } = await startSwitch(program, context, objects);
