@@ -1,14 +1,15 @@
 /** Services and Gateways. Each is shown with what its generated VirtualService says, if it has one. */
 import type { ObjectRef } from '../api/index.ts';
 import { objectKey } from '../base/index.ts';
-import type {
-  GatewayClassRecord,
-  GatewayRecord,
-  ListenerSetRecord,
-  ServiceRecord,
+import {
+  gatewayController,
+  type GatewayClassRecord,
+  type GatewayRecord,
+  type ListenerSetRecord,
+  type ServiceRecord,
 } from '../cluster/index.ts';
 import { loadBalancerClass } from '../controller/index.ts';
-import { gatewayController, needsSwitch } from '../gateway/index.ts';
+import { needsSwitch } from '../gateway/index.ts';
 import type { ReportedProblem, ServiceOverview } from '../overview/index.ts';
 import { describeListenerSet } from './describe-listener-sets.ts';
 import { describeListeners, describeRoute, gatewaysOf } from './describe-routes.ts';

@@ -1,8 +1,14 @@
 /** Routes and listeners, as their conditions describe them. */
 import type { Condition, ObjectRef } from '../api/index.ts';
 import { objectKey, parseObjectKey } from '../base/index.ts';
-import { gatewayType, type GatewayRecord, type ListenerSetRecord, type ParentRef } from '../cluster/index.ts';
-import { backendsReady, gatewayController, shadowedAdvice, shadowedType } from '../gateway/index.ts';
+import {
+  gatewayController,
+  gatewayType,
+  type GatewayRecord,
+  type ListenerSetRecord,
+  type ParentRef,
+} from '../cluster/index.ts';
+import { backendsReady, shadowedAdvice, shadowedType } from '../gateway/index.ts';
 import {
   compareStates,
   findService,

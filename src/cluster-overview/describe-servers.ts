@@ -1,6 +1,6 @@
 import { formatObjectRef, objectRefOf, type DirectorStatus } from '../api/index.ts';
 import { formatCount } from '../base/index.ts';
-import { isSwitchServer } from '../gateway/pure.ts';
+import { isSwitchServer } from '../cluster/index.ts';
 import type { ReportedProblem, RealServerOverview } from '../overview/index.ts';
 import { conditionOf, problemOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord } from './records.ts';

@@ -2,6 +2,7 @@ import { formatTime, objectKey } from '../base/index.ts';
 import {
   directorType,
   endpointSliceType,
+  gatewayController,
   livePods,
   parseEndpointSlice,
   podParser,
@@ -41,7 +42,6 @@ import {
   type RouteRecord,
 } from './records.ts';
 import { errorOf, Watches } from './watches.ts';
-import { gatewayController } from '../gateway/index.ts';
 
 export interface DrainProgress {
   readonly kind: 'draining' | 'drained' | 'failed';

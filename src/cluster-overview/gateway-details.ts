@@ -1,7 +1,13 @@
 import { formatObjectRef, objectRefOf, type ObjectRef } from '../api/index.ts';
 import { objectKey } from '../base/index.ts';
-import { fieldsOf, gatewayType, isOwnerOf, parseGateway, realServerType } from '../cluster/index.ts';
-import { isSwitchServer } from '../gateway/pure.ts';
+import {
+  fieldsOf,
+  gatewayType,
+  isOwnerOf,
+  isSwitchServer,
+  parseGateway,
+  realServerType,
+} from '../cluster/index.ts';
 import {
   findService,
   formatStatsArguments,

@@ -1,8 +1,7 @@
 /** Tells each cause of a Gateway's trouble once, in terms of the objects that the user wrote. */
 import type { ObjectRef } from '../api/index.ts';
-import type { GatewayRecord } from '../cluster/index.ts';
+import { isSwitchServer, type GatewayRecord } from '../cluster/index.ts';
 import { needsSwitch } from '../gateway/index.ts';
-import { isSwitchServer } from '../gateway/pure.ts';
 import {
   isOfPortWithoutCertificate,
   type ListenerOverview,

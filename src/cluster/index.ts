@@ -54,6 +54,7 @@ export {
 } from './core/endpoint-slice.ts';
 export {
   listenerSetIndexes,
+  gatewayController,
   parseGateway,
   parseListenerSet,
   type ClientValidation,
@@ -173,6 +174,7 @@ export { assignedAnnotation, isRestored, type AddressHint } from './core/address
 export { parseServicePorts, type ServicePortsRecord } from './core/service-ports.ts';
 export {
   gatewayAnnotation,
+  isSwitchServer,
   parseSwitchService,
   portsOfSwitches,
   switchPodLabels,

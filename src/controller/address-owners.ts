@@ -7,8 +7,7 @@ import {
   type IpAddress,
   type Timers,
 } from '../base/index.ts';
-import type { GatewayRecord, ServiceRecord } from '../cluster/index.ts';
-import { gatewayController } from '../gateway/index.ts';
+import { gatewayController, type GatewayRecord, type ServiceRecord } from '../cluster/index.ts';
 import type { StoreChange } from '../kube/index.ts';
 import { namedAddresses } from './gateways/gateway-addresses.ts';
 import { gatewayServiceKeyOf } from './gateways/object-names.ts';

@@ -7,6 +7,7 @@ import { addressOwnersOf } from './address-owners.ts';
 import { followChart } from './chart/follow-chart.ts';
 import { provideControllerMetrics } from './controller-metrics.ts';
 import type { ControllerMetrics } from './all-metrics.ts';
+import { ingressIndexes } from './gateways/store-world.ts';
 import { areKindsSynced, startKinds, stopKinds, watchControllerKinds } from './stores/controller-stores.ts';
 import type { NodeSelector } from './directors/director-labels.ts';
 import { GrantedServices } from './endpoints/granted-services.ts';
@@ -100,7 +101,7 @@ export async function runController(options: ControllerOptions): Promise<Control
   const { kinds, unreadable } = watchControllerKinds(connection, logger, {
     directorNamespace: options.directorNamespace,
     switchNamespace: options.hasSwitches === true ? namespace : undefined,
-    hasIngresses: options.hasIngresses,
+    ingressIndexes: options.hasIngresses === true ? ingressIndexes : undefined,
     quotas: options.quotas,
   });
   const address = await connection.serverAddress();

@@ -28,7 +28,6 @@ export { findBackends, remarksOnAppProtocols, type Backend, type BackendWorld } 
 export { remarksOnCertificate } from './certificate-remarks.ts';
 export { endsTls, findCertificateRefs, type CertificateRef, type CertificateRights } from './certificates.ts';
 export {
-  gatewayController,
   validateListeners,
   keepsClientAddresses,
   needsSwitch,

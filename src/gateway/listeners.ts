@@ -9,9 +9,6 @@ import {
   type RouteKind,
 } from '../cluster/index.ts';
 
-/** The name of this controller in GatewayClasses and in route statuses. */
-export const gatewayController = 'networking.lvs-operator.io/gateway';
-
 /** The route kinds of each supported protocol. Other protocols are rejected with a message. */
 const servedProtocols: Readonly<Record<string, readonly string[]>> = {
   TCP: ['TCPRoute'],

@@ -11,5 +11,4 @@ export {
   requestFields,
   requestSchedulers,
 } from './request-policy.ts';
-export { isSwitchServer } from './switch-servers.ts';
 export { shadowedAdvice } from './route-conditions.ts';

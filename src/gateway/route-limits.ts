@@ -1,6 +1,7 @@
 import { isSameList, type Problem } from '../base/index.ts';
 import {
   defaultQuotas,
+  gatewayController,
   listenerSetType,
   type GatewayListener,
   type GatewayRecord,
@@ -9,7 +10,6 @@ import {
 } from '../cluster/index.ts';
 import { isOfIngress, type ServedRoute } from './attachment.ts';
 import { compareAge } from './compare-age.ts';
-import { gatewayController } from './listeners.ts';
 import {
   addSizes,
   findExceeded,

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { defaultQuotas, makeQuotas, parseGateway, parseHttpRoute } from '../../src/cluster/index.ts';
-import { gatewayController } from '../../src/gateway/index.ts';
+import {
+  defaultQuotas,
+  gatewayController,
+  makeQuotas,
+  parseGateway,
+  parseHttpRoute,
+} from '../../src/cluster/index.ts';
 import { findBorrowers, findExcess } from '../../src/gateway/route-limits.ts';
 import { measureRoutes } from '../../src/gateway/route-size.ts';
 

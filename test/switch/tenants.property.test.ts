@@ -5,12 +5,17 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { makeQuotas, parseGateway, parseHttpRoute, type HttpRoute } from '../../src/cluster/index.ts';
+import {
+  gatewayController,
+  makeQuotas,
+  parseGateway,
+  parseHttpRoute,
+  type HttpRoute,
+} from '../../src/cluster/index.ts';
 import {
   attachRoutes,
   findBorrowers,
   findExcess,
-  gatewayController,
   measureRoutes,
   validateListeners,
   withoutExcess,

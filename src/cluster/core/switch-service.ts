@@ -1,4 +1,4 @@
-import { apiGroup } from '../../api/index.ts';
+import { apiGroup, type ObjectRef } from '../../api/index.ts';
 import type { KubeObject, ListOptions, V1Service } from '../../kube/index.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf } from '../read-fields.ts';
 
@@ -96,4 +96,9 @@ export function portsOfSwitches(
 
 function compareAge(a: SwitchServiceRecord, b: SwitchServiceRecord): number {
   return `${a.createdAt} ${a.name}` < `${b.createdAt} ${b.name}` ? -1 : 1;
+}
+
+/** Whether an object is named like the RealServer that the controller generates for the L7 switches of a listener. */
+export function isSwitchServer({ kind, name }: Pick<ObjectRef, 'kind' | 'name'>): boolean {
+  return kind === 'RealServer' && /\.gateway\.[a-z]+-\d+\.switches$/.test(name);
 }

@@ -15,6 +15,9 @@ import { fieldsOf, listOf, textMapOf, textOf, type Fields } from '../read-fields
 import type { ReferredObject } from './reference-grant.ts';
 import { gatewayType, secretType } from '../resource-types.ts';
 
+/** The name of this controller in GatewayClasses and in route statuses. */
+export const gatewayController = 'networking.lvs-operator.io/gateway';
+
 /** The metadata that we read from every Gateway API object. */
 export interface GatewayObject {
   readonly namespace: string;

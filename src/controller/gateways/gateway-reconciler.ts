@@ -14,6 +14,7 @@ import {
   backendTlsPolicyType,
   caCertificatesName,
   gatewayClassType,
+  gatewayController,
   gatewayType,
   ingressType,
   listenerSetType,
@@ -31,7 +32,6 @@ import {
 import {
   attach,
   findBackends,
-  gatewayController,
   keepsClientAddresses,
   holdsPlace,
   isEdited,

@@ -8,6 +8,7 @@ import {
   type Problem,
 } from '../../base/index.ts';
 import {
+  gatewayController,
   ingressType,
   passwordsName,
   type GatewayRecord,
@@ -19,7 +20,6 @@ import {
   describeMissingPasswords,
   findBackends,
   findIngressClass,
-  gatewayController,
   ingressController,
   keepsClientAddresses,
   listPasswordSecrets,

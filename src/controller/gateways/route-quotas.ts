@@ -1,9 +1,8 @@
 import { isSameList, objectKey, type Logger, type ObjectKey, type Problem } from '../../base/index.ts';
-import { gatewayType, type GatewayRecord, type Quotas } from '../../cluster/index.ts';
+import { gatewayController, gatewayType, type GatewayRecord, type Quotas } from '../../cluster/index.ts';
 import {
   findBorrowers,
   findExcess,
-  gatewayController,
   needsSwitch,
   type Attachment,
   type Excess,

@@ -1,8 +1,12 @@
 import { apiGroup, routeRangesAnnotation } from '../../api/index.ts';
-import type { GatewayRecord, ParentRef, RouteParent } from '../../cluster/index.ts';
-import { isEqualJson, objectKey } from '../../base/index.ts';
 import {
   gatewayController,
+  type GatewayRecord,
+  type ParentRef,
+  type RouteParent,
+} from '../../cluster/index.ts';
+import { isEqualJson, objectKey } from '../../base/index.ts';
+import {
   remarksOnAppProtocols,
   shadowedAdvice,
   shadowedType,

@@ -31,6 +31,8 @@ import {
 import type { GatewayWorld } from './backend-servers.ts';
 import { availableFamilies } from './gateway-addresses.ts';
 
+export { ingressIndexes } from '../../gateway/index.ts';
+
 export function gatewayWorld(kinds: TrackedKinds): GatewayWorld {
   const { servicePorts, referenceGrants, endpointSlices, realServers, virtualServices } = kinds;
   return {

@@ -1,4 +1,5 @@
 import {
+  gatewayController,
   gatewayType,
   type BackendTlsPolicyRecord,
   type GatewayRecord,
@@ -8,7 +9,6 @@ import {
 import { isEqualJson } from '../../base/index.ts';
 import {
   findWinner,
-  gatewayController,
   validateTlsPolicy,
   type ProblemOfCaCertificates,
   type TlsCondition,

@@ -64,11 +64,11 @@ import {
   type BackendTlsPolicyRecord,
   type ClusterConnection,
   type GatewayRecord,
+  type Ingress,
   type Quotas,
   type SwitchServiceRecord,
   type WatchedKind,
 } from '../../cluster/index.ts';
-import { ingressIndexes } from '../../gateway/index.ts';
 import type { ReflectorHealth, ResourceType } from '../../kube/index.ts';
 import {
   directorIndexes,
@@ -96,13 +96,15 @@ function noUnreadableObjects(): UnreadableKinds {
   };
 }
 
+type IngressIndexes = Readonly<Record<'class' | 'service', (ingress: Ingress) => readonly string[]>>;
+
 export interface PodNamespaces {
   /** The namespace of the director pods, if there are any. */
   readonly directorNamespace?: string | undefined;
   /** The namespace of the L7 switch pods, if there are any. */
   readonly switchNamespace?: string | undefined;
-  /** Whether the L7 switches serve Ingresses. */
-  readonly hasIngresses?: boolean | undefined;
+  /** Set if the L7 switches serve Ingresses. Only `gateways` knows which Services their annotations name. */
+  readonly ingressIndexes?: IngressIndexes | undefined;
   /** @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
 }
@@ -110,7 +112,7 @@ export interface PodNamespaces {
 export function watchControllerKinds(
   connection: ClusterConnection,
   logger: Logger,
-  { directorNamespace, switchNamespace, hasIngresses = false, quotas }: PodNamespaces = {},
+  { directorNamespace, switchNamespace, ingressIndexes, quotas }: PodNamespaces = {},
 ) {
   const unreadable = noUnreadableObjects();
   const basics = basicsOf(connection, logger);
@@ -199,7 +201,7 @@ export function watchControllerKinds(
     grpcRoutes: watchKind({ ...optional(grpcRouteType), parse: parseGrpcRoute, indexes: routeIndexes }),
     tlsRoutes: watchKind({ ...optional(tlsRouteType), parse: parseTlsRoute, indexes: routeIndexes }),
     ...(switchNamespace !== undefined && watchKindsOfSwitches(basics, switchNamespace)),
-    ...(switchNamespace !== undefined && hasIngresses && watchIngressKinds(basics)),
+    ...(switchNamespace !== undefined && ingressIndexes && watchIngressKinds(basics, ingressIndexes)),
     referenceGrants: watchKind({
       ...optional(referenceGrantType),
       parse: parseReferenceGrant,
@@ -245,10 +247,10 @@ function watchKindsOfSwitches(basics: ReturnType<typeof basicsOf>, namespace: st
   };
 }
 
-function watchIngressKinds(basics: ReturnType<typeof basicsOf>) {
+function watchIngressKinds(basics: ReturnType<typeof basicsOf>, indexes: IngressIndexes) {
   return {
     ingressClasses: watchKind({ ...basics(ingressClassType), parse: parseIngressClass }),
-    ingresses: watchKind({ ...basics(ingressType), parse: parseIngress, indexes: ingressIndexes }),
+    ingresses: watchKind({ ...basics(ingressType), parse: parseIngress, indexes }),
   };
 }
 

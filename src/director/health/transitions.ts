@@ -1,6 +1,6 @@
 import type { ObjectRef } from '../../api/index.ts';
 import { formatTime, listEdits } from '../../base/index.ts';
-import { isSwitchServer } from '../../gateway/pure.ts';
+import { isSwitchServer } from '../../cluster/index.ts';
 import { isDeclined } from '../../health/index.ts';
 import {
   describeFailure,

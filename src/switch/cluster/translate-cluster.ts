@@ -1,6 +1,7 @@
 import type { AddressPoolResource } from '../../api/index.ts';
 import { objectKey, type IpAddress } from '../../base/index.ts';
 import {
+  gatewayController,
   listenerName,
   portsOfSwitches,
   type GatewayListener,
@@ -9,7 +10,6 @@ import {
 } from '../../cluster/index.ts';
 import {
   findOwnCertificateRef,
-  gatewayController,
   isOfIngress,
   listPasswordSecrets,
   mostPasswordSecrets,

@@ -3,13 +3,12 @@
  */
 import { objectRefOf, type GatewayResource } from '../../api/index.ts';
 import { objectKey, parseObjectKey } from '../../base/index.ts';
-import type { GatewayListener, GatewayRecord } from '../../cluster/index.ts';
+import { gatewayController, type GatewayListener, type GatewayRecord } from '../../cluster/index.ts';
 import {
   endsTls,
   findCertificateRefs,
   findClientCaRefs,
   findOwnCertificateRef,
-  gatewayController,
   needsSwitch,
   remarksOnCertificate,
   validateListeners,

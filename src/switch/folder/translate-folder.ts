@@ -1,6 +1,6 @@
 import { objectRefOf, readPasswords, type RealServerResource } from '../../api/index.ts';
 import { diffLists, isSameList, objectKey, type IpAddress } from '../../base/index.ts';
-import { gatewayController } from '../../gateway/index.ts';
+import { gatewayController } from '../../cluster/index.ts';
 import type { GroupedResources } from '../../manifests/index.ts';
 import { compilePools, createServerPolicy, type Rejection } from '../../plan/index.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
