@@ -2,8 +2,8 @@
  * One table in four spellings: for our client, for `ipvsadm -R`, for keepalived, and as manifests for the director.
  * Addresses are those of RFC 2544 benchmarks, up to 65,000 real servers.
  */
-import { ipFromBigInt, ipToBigInt, parseIpAddress, type IpAddress } from '../src/base/index.ts';
-import type { IpvsOperation, RealServerConfig, VirtualServiceKey } from '../src/ipvs/pure.ts';
+import { ipFromBigInt, ipToBigInt, parseIpAddress, type IpAddress } from '#base';
+import type { IpvsOperation, RealServerConfig, VirtualServiceKey } from '#ipvs/pure';
 
 const firstVip = parseIpAddress('198.18.0.1');
 const firstRip = parseIpAddress('198.19.0.1');

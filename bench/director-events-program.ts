@@ -3,8 +3,8 @@
  * `node bench/director-events-program.ts SERVICES` prints milliseconds of CPU of the main thread. Each has ten pods.
  */
 import { sizeHeapFor } from '../src/cli/process/v8-flags.ts';
-import { LargeCluster } from '../test/director/loop/large-cluster.ts';
-import { addressPool } from '../test/plan/world.ts';
+import { LargeCluster } from '../test/unit/director/loop/large-cluster.ts';
+import { addressPool } from '../test/unit/balancing/plan/world.ts';
 
 sizeHeapFor('director');
 const services = Number(process.argv[2] ?? 1000);

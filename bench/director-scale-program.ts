@@ -6,8 +6,8 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defaultDirectorConfiguration } from '../src/api/index.ts';
-import type { Logger } from '../src/base/index.ts';
+import { defaultDirectorConfiguration } from '#api';
+import type { Logger } from '#base';
 import { sizeHeapFor } from '../src/cli/process/v8-flags.ts';
 import { systemClock as clock } from '../src/cli/system-clock.ts';
 import { DirectorHealth, firstCheckStates } from '../src/director/health/director-health.ts';
@@ -19,10 +19,10 @@ import { LedgerStore } from '../src/director/state/ledger.ts';
 import { openTableStore } from '../src/director/state/table-store.ts';
 import { StatusFile } from '../src/director/status/status-file.ts';
 import { StatusReporter } from '../src/director/status/status-reporter.ts';
-import type { IpvsClient, IpvsOperation } from '../src/ipvs/index.ts';
-import { systemTimers as timers } from '../src/kube/index.ts';
-import { openManifestFolder } from '../src/manifests/index.ts';
-import { rememberingLink } from '../test/director/fake-link.ts';
+import type { IpvsClient, IpvsOperation } from '#ipvs';
+import { systemTimers as timers } from '#kube';
+import { openManifestFolder } from '#manifests';
+import { rememberingLink } from '../test/unit/director/fake-link.ts';
 import { asManifests, createContent, serviceManifest } from './content.ts';
 
 /** Times are milliseconds of CPU. */

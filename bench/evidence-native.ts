@@ -3,12 +3,12 @@
  * The network is the lab's, in namespaces. DNAT stands in for IPVS, which the host may lack.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { parseIpAddress } from '../src/base/index.ts';
-import { assemble, drop } from '../src/capture/bpf.ts';
-import { openPacketRing, type PacketRing } from '../src/capture/packet-ring.ts';
-import { SampleBudget } from '../src/capture/sample-budget.ts';
-import { endpointOf, lots, prepareFilter } from '../src/capture/sample-filter.ts';
-import { inNetns, loadLibc } from '../src/netlink/index.ts';
+import { parseIpAddress } from '#base';
+import { assemble, drop } from '../src/kernel/capture/bpf.ts';
+import { openPacketRing, type PacketRing } from '../src/kernel/capture/packet-ring.ts';
+import { SampleBudget } from '../src/kernel/capture/sample-budget.ts';
+import { endpointOf, lots, prepareFilter } from '../src/kernel/capture/sample-filter.ts';
+import { inNetns, loadLibc } from '#netlink';
 import { layOutNetwork } from '../test/lab/network.ts';
 import { labCommand, labRoot, provideLabRoot } from '../test/lab/root.ts';
 import { BatchSocket, writePacket } from './connections/crowd.ts';

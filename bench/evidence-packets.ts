@@ -1,4 +1,4 @@
-import type { PacketRing } from '../src/capture/packet-ring.ts';
+import type { PacketRing } from '../src/kernel/capture/packet-ring.ts';
 import { summarize } from './statistics.ts';
 
 /**

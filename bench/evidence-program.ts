@@ -1,16 +1,16 @@
 /** What it costs to watch the traffic of 1,000 services with 10 real servers each. It runs in the lab. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPacketRing, type PacketRing } from '../src/capture/packet-ring.ts';
+import { openPacketRing, type PacketRing } from '../src/kernel/capture/packet-ring.ts';
 import { systemClock } from '../src/cli/system-clock.ts';
 import { EvidenceWatch } from '../src/director/evidence/evidence-watch.ts';
 import { openConnectionFiles } from '../src/director/host/connection-files.ts';
-import { IpvsClient, type IpvsOperation } from '../src/ipvs/index.ts';
-import { systemTimers } from '../src/kube/index.ts';
-import { inNetns, loadLibc } from '../src/netlink/index.ts';
-import { TransitionLog } from '../src/runtime/index.ts';
-import { RecordingLogger } from '../test/kube/objects.ts';
+import { IpvsClient, type IpvsOperation } from '#ipvs';
+import { systemTimers } from '#kube';
+import { inNetns, loadLibc } from '#netlink';
+import { TransitionLog } from '#runtime';
+import { RecordingLogger } from '../test/unit/lib/kube/objects.ts';
 import { layOutNetwork } from '../test/lab/network.ts';
-import { desire, realServer, virtualService } from '../test/plan/world.ts';
+import { desire, realServer, virtualService } from '../test/unit/balancing/plan/world.ts';
 import { BatchSocket, writePacket } from './connections/crowd.ts';
 import { comparePackets } from './evidence-packets.ts';
 

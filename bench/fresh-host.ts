@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { existsSync, readFileSync } from 'node:fs';
-import { IpvsClient } from '../src/ipvs/index.ts';
-import { inNetns, loadLibc } from '../src/netlink/index.ts';
+import { IpvsClient } from '#ipvs';
+import { inNetns, loadLibc } from '#netlink';
 import { LabHost, runInLab } from '../test/lab/host.ts';
 import { serviceKey, type ContentService } from './content.ts';
 

@@ -5,12 +5,12 @@
  */
 import { loadavg } from 'node:os';
 import type { Page } from 'playwright-core';
-import type { Overview, OverviewSource } from '../src/overview/index.ts';
-import { windowMs } from '../src/ui/history.ts';
+import type { Overview, OverviewSource } from '#overview';
+import { windowMs } from '../src/admin/ui/history.ts';
 import { browserPackages, launchChromium, openPage } from '../test/browser/chromium.ts';
 import { ensureHostPackages } from '../test/lab/host-packages.ts';
-import { serveSource } from '../test/ui/made-page.ts';
-import { makeOverview, makeService, makeSource } from '../test/ui/made-source.ts';
+import { serveSource } from '../test/unit/admin/ui/made-page.ts';
+import { makeOverview, makeService, makeSource } from '../test/unit/admin/ui/made-source.ts';
 
 export interface PageOptions {
   readonly services: number;

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { IpvsClient, type IpvsOperation } from '../src/ipvs/index.ts';
+import { IpvsClient, type IpvsOperation } from '#ipvs';
 import {
   defaultBatchSize,
   inNetns,
@@ -10,7 +10,7 @@ import {
   NETLINK_GENERIC,
   NetlinkConnection,
   NLMSG_NOOP,
-} from '../src/netlink/index.ts';
+} from '#netlink';
 import type { LabHost } from '../test/lab/host.ts';
 import { asIpvsadm, asKeepalived, asOperations, createContent } from './content.ts';
 import { countTableEntries, onFreshHost } from './fresh-host.ts';

@@ -2,7 +2,7 @@
  * The floor for programming: the very datagrams that our client sends, sent again without any encoding, decoding or
  * bookkeeping. What is above it is ours to improve, what is below is the kernel's and the C library's.
  */
-import type { Libc } from '../src/netlink/index.ts';
+import type { Libc } from '#netlink';
 
 const domain = 16; // AF_NETLINK
 const type = 3 | 0x80000; // SOCK_RAW | SOCK_CLOEXEC

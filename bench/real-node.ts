@@ -1,6 +1,6 @@
 /** Gives a host of the lab the rules that the real kube-proxy writes for as many Services as the benchmark has. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { endpointSliceType, nodeType, serviceType } from '../src/cluster/index.ts';
+import { endpointSliceType, nodeType, serviceType } from '#cluster';
 import { LabCluster } from '../test/lab/cluster.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { onFreshHost } from './fresh-host.ts';

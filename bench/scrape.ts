@@ -8,7 +8,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { Worker, isMainThread, parentPort, workerData } from 'node:worker_threads';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseIpAddress } from '../src/base/index.ts';
+import { parseIpAddress } from '#base';
 import type { HealthNumbers } from '../src/director/health/director-health.ts';
 import {
   ownMetrics,
@@ -18,12 +18,12 @@ import {
 import type { DirectorReadings } from '../src/director/endpoint/director-readings.ts';
 import type { ServiceTraffic } from '../src/director/endpoint/traffic-reader.ts';
 import { TransitionCounter } from '../src/director/health/transition-counter.ts';
-import { openProcessEndpoint } from '../src/http-server/index.ts';
-import { systemTimers } from '../src/kube/index.ts';
-import { Metrics } from '../src/metrics/index.ts';
-import { HealthWorld } from '../test/plan/health/health-world.ts';
-import { realServer, virtualService } from '../test/plan/world.ts';
-import { RecordingLogger } from '../test/kube/objects.ts';
+import { openProcessEndpoint } from '#http-server';
+import { systemTimers } from '#kube';
+import { Metrics } from '#metrics';
+import { HealthWorld } from '../test/unit/balancing/plan/health/health-world.ts';
+import { realServer, virtualService } from '../test/unit/balancing/plan/world.ts';
+import { RecordingLogger } from '../test/unit/lib/kube/objects.ts';
 
 export interface ScrapeOptions {
   readonly services: number;

@@ -1,6 +1,6 @@
 /** The hosts and programs of the tour. The controller and the directors have only the rights that the chart grants. */
-import { nodeType } from '../src/cluster/index.ts';
-import { directorAudience } from '../src/http-server/index.ts';
+import { nodeType } from '#cluster';
+import { directorAudience } from '#http-server';
 import { PodMetrics } from '../test/apiserver/pod-metrics.ts';
 import { controllerAccount, directorAccount } from '../test/chart/deployment.ts';
 import { configFlags } from '../test/kernel/director-eyes.ts';

@@ -1,6 +1,6 @@
 /** The VirtualService of the quick start, as the chapters change and observe it. */
-import { readVirtualServiceStatus } from '../src/api/index.ts';
-import { fieldsOf, realServerType, virtualServiceType } from '../src/cluster/index.ts';
+import { readVirtualServiceStatus } from '#api';
+import { fieldsOf, realServerType, virtualServiceType } from '#cluster';
 import { readManifests } from '../test/chart/deployment.ts';
 import { Eyes } from '../test/kernel/director-eyes.ts';
 import { AddressWatch } from '../test/kernel/director-pair.ts';

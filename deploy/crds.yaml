@@ -1,4 +1,4 @@
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -2847,7 +2847,7 @@ spec:
           jsonPath: .status.conditions[?(@.type=="WeightsFromLoad")].reason
           priority: 1
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -4293,7 +4293,7 @@ spec:
       selectableFields:
         - jsonPath: .spec.virtualServiceRef.name
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -4484,7 +4484,7 @@ spec:
         - jsonPath: .spec.virtualServiceName
         - jsonPath: .spec.realServerName
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -5135,7 +5135,7 @@ spec:
           jsonPath: .status.counts.quarantined
           priority: 1
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -5306,7 +5306,7 @@ spec:
           description: Time since the object was created.
           jsonPath: .metadata.creationTimestamp
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -6072,7 +6072,7 @@ spec:
           jsonPath: .status.bgp.sessions[?(@.state!="Established")].peer
           priority: 1
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -8219,7 +8219,7 @@ spec:
           description: Time since the object was created.
           jsonPath: .metadata.creationTimestamp
 ---
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import packageJson from '../package.json' with { type: 'json' };
 import { findArchitectureViolations } from './source/architecture.ts';
 import { findModuleState } from './source/module-state.ts';
+import { entryNameOf, locate } from './source/parts.ts';
 import { findImports, parseSource, projectRoot, readSources } from './source/source-text.ts';
 import { findImportCircles, findSubFolderViolations } from './source/sub-folders.ts';
 
@@ -18,8 +20,25 @@ describe('architecture', () => {
     assert.deepEqual(findSubFolderViolations(sources), []);
   });
 
+  it('package.json names each entry file, and no other file', () => {
+    const names = sources.map(({ file }) => [entryNameOf(file), `./${file}`]);
+    assert.deepEqual(packageJson.imports, Object.fromEntries(names.filter(([name]) => name !== undefined)));
+  });
+
+  it('the unit tests mirror src', () => {
+    const files = globSync('unit/!(contract|fuzz|golden)/**/*.ts', { cwd: import.meta.dirname });
+    assert.ok(files.length > 20);
+    assert.deepEqual(
+      files.filter((file) => locate(file).rank === undefined),
+      [],
+    );
+  });
+
   it('plan has no module-level state', () => {
-    assert.deepEqual(sources.filter(({ file }) => file.startsWith('src/plan/')).flatMap(findModuleState), []);
+    assert.deepEqual(
+      sources.filter(({ file }) => file.startsWith('src/balancing/plan/')).flatMap(findModuleState),
+      [],
+    );
   });
 
   it('no tools import each other in a circle', () => {
@@ -44,59 +63,97 @@ describe('architecture', () => {
 
 describe('the rules catch', () => {
   const entries = {
-    'src/base/index.ts': '',
-    'src/netlink/index.ts': '',
-    'src/netlink/libc.ts': '',
-    'src/ipvs/index.ts': '',
-    'src/ipvs/pure.ts': '',
-    'src/ipvs/client.ts': '',
-    'src/host-network/index.ts': '',
-    'src/plan/index.ts': '',
+    'src/lib/base/index.ts': '',
+    'src/kernel/netlink/index.ts': '',
+    'src/kernel/netlink/libc.ts': '',
+    'src/kernel/ipvs/index.ts': '',
+    'src/kernel/ipvs/pure.ts': '',
+    'src/kernel/ipvs/client.ts': '',
+    'src/kernel/host-network/index.ts': '',
+    'src/balancing/plan/index.ts': '',
+    'src/l7/gateway/index.ts': '',
+    'src/objects/api/index.ts': '',
   };
   const table: [scenario: string, file: string, text: string, violation: RegExp | undefined][] = [
-    ['an import downhill is fine', 'src/plan/a.ts', "import { a } from '../base/index.ts';", undefined],
-    ['an import uphill', 'src/ipvs/a.ts', "import { a } from '../plan/index.ts';", /must not know plan/],
+    ['an import downhill is fine', 'src/balancing/plan/a.ts', "import { a } from '#base';", undefined],
+    [
+      'an import uphill',
+      'src/kernel/ipvs/a.ts',
+      "import { a } from '#plan';",
+      /part kernel must not know balancing/,
+    ],
     [
       'a type import uphill',
-      'src/ipvs/a.ts',
-      "import type { A } from '../plan/index.ts';",
-      /must not know plan/,
+      'src/kernel/ipvs/a.ts',
+      "import type { A } from '#plan';",
+      /part kernel must not know balancing/,
     ],
     [
       'neighbours of one rank',
-      'src/host-network/a.ts',
-      "export { a } from '../ipvs/pure.ts';",
+      'src/kernel/host-network/a.ts',
+      "export { a } from '#ipvs/pure';",
       /must not know ipvs/,
     ],
     [
       'a way in beside the entry file',
       'src/director/a.ts',
-      "import { a } from '../ipvs/client.ts';",
+      "import { a } from '../kernel/ipvs/client.ts';",
       /through client.ts/,
     ],
-    ['a folder without a rank', 'src/helpers/a.ts', "import { a } from '../base/index.ts';", /has no rank/],
-    ['a file that is not there', 'src/ipvs/a.ts', "import { a } from './missing.ts';", /is no file/],
-    ['an import without its ending', 'src/director/a.ts', "import { a } from '../ipvs/index';", /is no file/],
+    [
+      'a later part, although its folder has a lower rank',
+      'src/lib/http-server/a.ts',
+      "import { a } from '#api';",
+      /part lib must not know objects/,
+    ],
+    ['L7 in the director', 'src/director/a.ts', "import { a } from '#gateway';", /may know l7/],
+    ['L7 in the controller', 'src/controller/stores/a.ts', "import { a } from '#gateway';", /may know l7/],
+    [
+      'L7 in its gateways is fine',
+      'src/controller/gateways/a.ts',
+      "import { a } from '#gateway';",
+      undefined,
+    ],
+    [
+      'an entry file by its path',
+      'src/director/a.ts',
+      "import { a } from '../lib/base/index.ts';",
+      /write #base/,
+    ],
+    ['a folder in the wrong part', 'src/lib/plan/a.ts', '', /has no rank/],
+    ['a folder without a rank', 'src/helpers/a.ts', "import { a } from '#base';", /has no rank/],
+    ['a file that is not there', 'src/kernel/ipvs/a.ts', "import { a } from './missing.ts';", /is no file/],
+    [
+      'an import without its ending',
+      'src/director/a.ts',
+      "import { a } from '../kernel/ipvs/index';",
+      /is no file/,
+    ],
     [
       'a folder that uses its own entry file',
-      'src/ipvs/a.ts',
+      'src/kernel/ipvs/a.ts',
       "import { a } from './index.ts';",
       /its own folder/,
     ],
-    ['koffi outside of libc.ts', 'src/netlink/a.ts', "import koffi from 'koffi';", /enters through/],
-    ['koffi in libc.ts is fine', 'src/netlink/libc.ts', "import koffi from 'koffi';", undefined],
-    ['koffi loaded on the sly', 'src/ipvs/a.ts', "createRequire(url)('koffi');", /loads "koffi"/],
-    ['zod outside of api', 'src/plan/a.ts', "import * as z from 'zod';", /enters through src\/api/],
-    ['zod in api is fine', 'src/api/a.ts', "import * as z from 'zod';", undefined],
+    ['koffi outside of libc.ts', 'src/kernel/netlink/a.ts', "import koffi from 'koffi';", /enters through/],
+    ['koffi in libc.ts is fine', 'src/kernel/netlink/libc.ts', "import koffi from 'koffi';", undefined],
+    ['koffi loaded on the sly', 'src/kernel/ipvs/a.ts', "createRequire(url)('koffi');", /loads "koffi"/],
+    [
+      'zod outside of api',
+      'src/balancing/plan/a.ts',
+      "import * as z from 'zod';",
+      /enters through src\/objects\/api/,
+    ],
+    ['zod in api is fine', 'src/objects/api/a.ts', "import * as z from 'zod';", undefined],
     [
       'undici outside of kube',
-      'src/plan/a.ts',
+      'src/balancing/plan/a.ts',
       "import { Agent } from 'undici';",
-      /enters through src\/kube/,
+      /enters through src\/lib\/kube/,
     ],
     [
       'client-node loaded where it is needed is fine',
-      'src/kube/a.ts',
+      'src/lib/kube/a.ts',
       "await import('@kubernetes/client-node');",
       undefined,
     ],
@@ -104,7 +161,7 @@ describe('the rules catch', () => {
       'client-node outside of kube, for a type too',
       'src/director/a.ts',
       "import type { V1Pod } from '@kubernetes/client-node';",
-      /enters through src\/kube/,
+      /enters through src\/lib\/kube/,
     ],
     ['pino in cli is fine', 'src/cli/a.ts', "import { pino } from 'pino';", undefined],
     [
@@ -116,52 +173,57 @@ describe('the rules catch', () => {
     ['a computed import', 'src/director/a.ts', 'await import(name);', /computed/],
     [
       'a pure folder that opens a shell entry file',
-      'src/plan/a.ts',
-      "import { a } from '../ipvs/index.ts';",
+      'src/balancing/plan/a.ts',
+      "import { a } from '#ipvs';",
       /no pure entry file/,
     ],
     [
       'a pure folder that opens a pure entry file is fine',
-      'src/plan/a.ts',
-      "import { a } from '../ipvs/pure.ts';",
+      'src/balancing/plan/a.ts',
+      "import { a } from '#ipvs/pure';",
       undefined,
     ],
     [
       'files in pure code',
-      'src/plan/a.ts',
+      'src/balancing/plan/a.ts',
       "import { readFileSync } from 'node:fs';",
       /pure code imports node:fs/,
     ],
-    ['isIP in pure code is fine', 'src/base/a.ts', "import { isIP } from 'node:net';", undefined],
+    ['isIP in pure code is fine', 'src/lib/base/a.ts', "import { isIP } from 'node:net';", undefined],
     [
       'sets of addresses in pure code are fine',
-      'src/plan/a.ts',
+      'src/balancing/plan/a.ts',
       "import { BlockList } from 'node:net';",
       undefined,
     ],
     [
       'sockets in pure code',
-      'src/base/a.ts',
+      'src/lib/base/a.ts',
       "import { isIP, connect } from 'node:net';",
       /imports node:net/,
     ],
-    ['timers in pure code', 'src/api/a.ts', 'setTimeout(f, 1);', /uses setTimeout/],
-    ['the clock in pure code', 'src/plan/a.ts', 'const now = Date.now();', /uses Date.now/],
-    ['a fresh date in pure code', 'src/plan/a.ts', 'const now = new Date();', /uses new Date/],
-    ['a date of a given time is fine', 'src/plan/a.ts', 'const then = new Date(nowMs);', undefined],
-    ['chance in pure code', 'src/plan/a.ts', 'Math.random();', /uses Math.random/],
-    ['the process in pure code', 'src/base/a.ts', 'process.exit(1);', /uses process/],
+    ['timers in pure code', 'src/objects/api/a.ts', 'setTimeout(f, 1);', /uses setTimeout/],
+    ['the clock in pure code', 'src/balancing/plan/a.ts', 'const now = Date.now();', /uses Date.now/],
+    ['a fresh date in pure code', 'src/balancing/plan/a.ts', 'const now = new Date();', /uses new Date/],
+    ['a date of a given time is fine', 'src/balancing/plan/a.ts', 'const then = new Date(nowMs);', undefined],
+    ['chance in pure code', 'src/balancing/plan/a.ts', 'Math.random();', /uses Math.random/],
+    ['the process in pure code', 'src/lib/base/a.ts', 'process.exit(1);', /uses process/],
     [
       'a property named process is fine',
-      'src/plan/a.ts',
+      'src/balancing/plan/a.ts',
       'x.process(); const y = { process: 1 };',
       undefined,
     ],
-    ['an impure word in a comment is fine', 'src/plan/a.ts', '// Date.now() is not used', undefined],
+    [
+      'an impure word in a comment is fine',
+      'src/balancing/plan/a.ts',
+      '// Date.now() is not used',
+      undefined,
+    ],
     [
       'a logger in pure code',
-      'src/plan/a.ts',
-      "import type { Logger } from '../base/index.ts';",
+      'src/balancing/plan/a.ts',
+      "import type { Logger } from '#base';",
       /never logs/,
     ],
     ['the environment outside of cli', 'src/director/a.ts', 'const a = process.env.A;', /only cli/],
@@ -181,17 +243,19 @@ describe('the rules catch', () => {
 
   it('a pure entry file that reaches a shell file', () => {
     const tree = [
-      parseSource('src/ipvs/pure.ts', "export { a } from './codec.ts';"),
-      parseSource('src/ipvs/codec.ts', "import { a } from './client.ts';\nexport { a };"),
-      parseSource('src/ipvs/client.ts', "import fs from 'node:fs';\nexport const a = fs;"),
+      parseSource('src/kernel/ipvs/pure.ts', "export { a } from './codec.ts';"),
+      parseSource('src/kernel/ipvs/codec.ts', "import { a } from './client.ts';\nexport { a };"),
+      parseSource('src/kernel/ipvs/client.ts', "import fs from 'node:fs';\nexport const a = fs;"),
     ];
-    assert.deepEqual(findArchitectureViolations(tree), ['src/ipvs/client.ts:1: pure code imports node:fs']);
+    assert.deepEqual(findArchitectureViolations(tree), [
+      'src/kernel/ipvs/client.ts:1: pure code imports node:fs',
+    ]);
   });
 
   it('but not a pure entry file that names only a type of a shell file', () => {
     const tree = [
-      parseSource('src/ipvs/pure.ts', "export type { A } from './client.ts';"),
-      parseSource('src/ipvs/client.ts', "import fs from 'node:fs';\nexport type A = typeof fs;"),
+      parseSource('src/kernel/ipvs/pure.ts', "export type { A } from './client.ts';"),
+      parseSource('src/kernel/ipvs/client.ts', "import fs from 'node:fs';\nexport type A = typeof fs;"),
     ];
     assert.deepEqual(findArchitectureViolations(tree), []);
   });
@@ -226,10 +290,10 @@ describe('inside a folder, the rules catch', () => {
       [
         'two files that import each other',
         {
-          'src/ipvs/a.ts': "import { b } from './b.ts';",
-          'src/ipvs/b.ts': "import type { A } from './a.ts';",
+          'src/kernel/ipvs/a.ts': "import { b } from './b.ts';",
+          'src/kernel/ipvs/b.ts': "import type { A } from './a.ts';",
         },
-        /imports in a circle: src\/ipvs\/a.ts -> src\/ipvs\/b.ts -> src\/ipvs\/a.ts/,
+        /imports in a circle: src\/kernel\/ipvs\/a.ts -> src\/kernel\/ipvs\/b.ts -> src\/kernel\/ipvs\/a.ts/,
       ],
       ['a folder without a place', { 'src/director/more/a.ts': '' }, /more is missing in the table/],
     ];
@@ -256,7 +320,7 @@ describe('module-level state', () => {
     ['function f() {\n  let known = new Map();\n}', false],
   ] as const) {
     it(`${isState ? 'is' : 'is not'} ${JSON.stringify(text)}`, () => {
-      assert.equal(findModuleState(parseSource('src/plan/a.ts', text)).length, Number(isState));
+      assert.equal(findModuleState(parseSource('src/balancing/plan/a.ts', text)).length, Number(isState));
     });
   }
 });

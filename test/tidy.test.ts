@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { errorCodes } from '../src/base/index.ts';
+import { errorCodes } from '#base';
 import { renderErrorReference } from '../tools/generate-error-reference.ts';
+import { entryNameOf, locate } from './source/parts.ts';
 import { parseSource, projectRoot, readSources } from './source/source-text.ts';
 import { findEntryViolations, findSourceViolations, findTextViolations } from './source/tidy.ts';
 
-const withoutEntry = new Set(['cli']);
+const withoutEntry = new Set(['src/cli']);
 
 describe('tidy', () => {
   const sources = readSources('src');
@@ -33,18 +34,18 @@ describe('tidy', () => {
 
   it('every folder has an entry file that says what it owns', () => {
     const files = new Set(sources.map((source) => source.file));
-    const folders = new Set([...files].map((file) => file.split('/')[1] ?? ''));
+    const folders = new Set([...files].map((file) => locate(file).root));
     const missing = [...folders].filter(
-      (folder) => !withoutEntry.has(folder) && !files.has(`src/${folder}/index.ts`),
+      (folder) => !withoutEntry.has(folder) && !files.has(`${folder}/index.ts`),
     );
     assert.deepEqual(missing, []);
-    const entries = sources.filter((source) => /^src\/[^/]+\/(?:index|pure)\.ts$/.test(source.file));
+    const entries = sources.filter((source) => entryNameOf(source.file) !== undefined);
     assert.deepEqual(entries.flatMap(findEntryViolations), []);
   });
 
   it('every error code is raised somewhere', () => {
     const text = sources
-      .filter((source) => source.file !== 'src/base/errors.ts')
+      .filter((source) => source.file !== 'src/lib/base/errors.ts')
       .map((source) => source.text)
       .join('\n');
     const unused = Object.keys(errorCodes).filter((code) => !text.includes(`'${code}'`));
@@ -134,7 +135,7 @@ describe('the tidy rules catch', () => {
   ];
   for (const [scenario, text, violation] of entries) {
     it(scenario, () =>
-      expectViolation(findEntryViolations(parseSource('src/host-network/index.ts', text)), violation),
+      expectViolation(findEntryViolations(parseSource('src/kernel/host-network/index.ts', text)), violation),
     );
   }
 });

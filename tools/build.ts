@@ -82,14 +82,17 @@ const commonOptions = {
 } as const;
 
 /** An entry of its own, so that the thread of the prober loads nothing else. */
-const proberEntry = 'src/health/index.ts';
+const proberEntry = 'src/balancing/health/index.ts';
 
 /** The script and the styles of `lvs-operator ui`. They run in the browser, so no process of ours loads them as code. */
 async function buildPage(outdir: string, name: string): Promise<OutputFile[]> {
   const { outputFiles } = await build({
     ...commonOptions,
     outdir,
-    entryPoints: ['main.ts', 'style.css'].map((file) => ({ in: `src/ui/page/${file}`, out: `${name}-page` })),
+    entryPoints: ['main.ts', 'style.css'].map((file) => ({
+      in: `src/admin/ui/page/${file}`,
+      out: `${name}-page`,
+    })),
     outExtension: { '.js': '.mjs' },
     format: 'esm',
     platform: 'browser',

@@ -55,7 +55,7 @@ const steps: readonly Step[] = [
     command: [
       binary('tsc'),
       '--project',
-      'src/ui/page',
+      'src/admin/ui/page',
       '--pretty',
       '--incremental',
       '--tsBuildInfoFile',

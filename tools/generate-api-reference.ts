@@ -7,7 +7,7 @@ import {
   virtualServiceLabel,
   type KindReference,
   type OpenApiSchema,
-} from '../src/api/index.ts';
+} from '#api';
 
 const repository = path.resolve(import.meta.dirname, '..');
 
@@ -102,7 +102,7 @@ interface FieldRow {
 /** docs/reference/api.md: every kind with its fields, rules and an example. */
 export function renderApiReference(): string {
   const references = kindReferences();
-  return `<!-- Generated from src/api by "npm run generate". Do not edit. -->
+  return `<!-- Generated from src/objects/api by "npm run generate". Do not edit. -->
 
 # API reference
 

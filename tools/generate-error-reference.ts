@@ -1,9 +1,9 @@
-import { errorCodes } from '../src/base/index.ts';
+import { errorCodes } from '#base';
 
 /** docs/reference/errors.md: the closed list of error codes, in the order of the registry. */
 export function renderErrorReference(): string {
   const rows = Object.entries(errorCodes).map(([code, meaning]) => `| \`${code}\` | ${meaning} |`);
-  return `<!-- Generated from src/base/errors.ts by "npm run generate". Do not edit. -->
+  return `<!-- Generated from src/lib/base/errors.ts by "npm run generate". Do not edit. -->
 
 # Error codes
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { metricGroups, type MetricDefinition, type MetricGroup } from '../src/metrics/index.ts';
+import { metricGroups, type MetricDefinition, type MetricGroup } from '#metrics';
 
 interface Alert {
   readonly alert: string;
@@ -14,7 +14,7 @@ interface Alert {
 
 /** docs/reference/metrics.md: all metrics, in the order of their definitions, and all alerts of the chart. */
 export function renderMetricsReference(): string {
-  return `<!-- Generated from src/metrics and charts/lvs-operator/files/alerts.yaml by "npm run generate". Do not edit. -->
+  return `<!-- Generated from src/lib/metrics and charts/lvs-operator/files/alerts.yaml by "npm run generate". Do not edit. -->
 
 # Metrics and alerts
 

@@ -1,9 +1,9 @@
-import { failureReasons, voidReasons } from '../src/health/index.ts';
-import { weightReasons } from '../src/weight/index.ts';
+import { failureReasons, voidReasons } from '#health';
+import { weightReasons } from '#weight';
 
 /** docs/reference/reasons.md: the reasons of probes and weights, in the words that the program prints. */
 export function renderReasonsReference(): string {
-  return `<!-- Generated from src/health and src/weight by "npm run generate". Do not edit. -->
+  return `<!-- Generated from src/balancing/health and src/balancing/weight by "npm run generate". Do not edit. -->
 
 # Reasons of probes and weights
 

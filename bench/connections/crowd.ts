@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import koffi from 'koffi';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { inNetns, loadLibc } from '#netlink';
 import type { LabHost } from '../../test/lab/host.ts';
 
 /** The clients have addresses of this network, which no host owns. */

@@ -1,7 +1,7 @@
 /** `program.mjs RUN-AS-JSON RESULT-FILE` measures one contender at one size, in a lab that has not loaded IPVS yet. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { inNetns, loadLibc } from '#netlink';
 import { sleep } from '../../test/kernel/director-eyes.ts';
 import { AddressWatch } from '../../test/kernel/director-pair.ts';
 import { Site } from '../../test/site/site.ts';

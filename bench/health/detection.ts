@@ -1,6 +1,6 @@
 /** How soon a server that is gone is out of service, and one that is back is in it again: both probers at the same time. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { sharedNowMs } from '../../src/health/index.ts';
+import { sharedNowMs } from '#health';
 import { targetOf } from '../../test/lab/farm/job.ts';
 import { RunningChecker } from '../../test/lab/farm/running-checker.ts';
 import { TargetFarm } from '../../test/lab/farm/target-farm.ts';

@@ -4,7 +4,7 @@ import { constants, openSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { sharedNowMs } from '../../src/health/index.ts';
+import { sharedNowMs } from '#health';
 import { targetOf } from '../../test/lab/farm/job.ts';
 import type { LabHost } from '../../test/lab/host.ts';
 import { until } from '../../test/support/until.ts';

@@ -1,6 +1,6 @@
 /** How often a server that is well is taken for dead, on wires that lose packets. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { sharedNowMs } from '../../src/health/index.ts';
+import { sharedNowMs } from '#health';
 import { RunningChecker } from '../../test/lab/farm/running-checker.ts';
 import { TargetFarm } from '../../test/lab/farm/target-farm.ts';
 import type { Measurement, PartResult } from '../report.ts';

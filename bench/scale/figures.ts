@@ -1,5 +1,5 @@
 /** The rows of the benchmark `scale`. */
-import { formatNumber } from '../../src/base/index.ts';
+import { formatNumber } from '#base';
 import type { ProxySetup } from '../kube-proxy.ts';
 import type { Comparison, Measurement } from '../report.ts';
 

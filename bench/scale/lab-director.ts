@@ -6,7 +6,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import type { IpAddress } from '../../src/base/index.ts';
+import type { IpAddress } from '#base';
 import { bootLab, describeLabResult } from '../../test/lab/kernel.ts';
 import { until } from '../../test/support/until.ts';
 import { buildProduct } from '../../tools/build.ts';

@@ -1,7 +1,7 @@
 /** The same changes with kube-proxy alone, which forwards for a user of MetalLB. */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseIpAddress } from '../../src/base/index.ts';
+import { parseIpAddress } from '#base';
 import { valueAt } from '../../test/apiserver/objects.ts';
 import { labSuite } from '../../test/lab/root.ts';
 import { provideUnpacked } from '../../tools/debian/unpack.ts';

@@ -1,8 +1,8 @@
 /** A real API server with our CRDs and one pool, and the controller beside it, both on this machine. */
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { apiVersion } from '../../src/api/index.ts';
-import { kubeconfigCredentials } from '../../src/kube/index.ts';
+import { apiVersion } from '#api';
+import { kubeconfigCredentials } from '#kube';
 import { ask, crdBase, openConnection, type Reply } from '../../test/apiserver/client.ts';
 import { borrowRealServer, type BorrowedServer } from '../../test/apiserver/real-servers.ts';
 import { readDefinitions } from '../../test/apiserver/resource-type.ts';

@@ -1,6 +1,6 @@
 /** The controller on a real API server and a director in the lab, at some size and at a tenth of it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { directorLabel } from '../../src/cluster/index.ts';
+import { directorLabel } from '#cluster';
 import { crdBase } from '../../test/apiserver/client.ts';
 import { valueAt } from '../../test/apiserver/objects.ts';
 import { until } from '../../test/support/until.ts';

@@ -1,6 +1,6 @@
 /** Fills a cluster with copies of one served Service, so that the controller and the API server need not make each. */
 import { randomUUID } from 'node:crypto';
-import { apiGroup } from '../../src/api/index.ts';
+import { apiGroup } from '#api';
 import { crdBase } from '../../test/apiserver/client.ts';
 import { valueAt, type KubeObject } from '../../test/apiserver/objects.ts';
 import type { RealCluster } from './real-cluster.ts';

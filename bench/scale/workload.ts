@@ -1,6 +1,6 @@
 /** The objects of users, kubelets and kube-controller-manager: Services of ten pods, fifty in a namespace. */
 import { randomUUID } from 'node:crypto';
-import { parseIpAddress, type IpAddress } from '../../src/base/index.ts';
+import { parseIpAddress, type IpAddress } from '#base';
 
 export const podsPerService = 10;
 export const newServices = 7;

@@ -2,14 +2,14 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectCluster } from '../../src/cluster/index.ts';
+import { connectCluster } from '#cluster';
 import { systemClock } from '../../src/cli/system-clock.ts';
-import { systemTimers } from '../../src/kube/index.ts';
+import { systemTimers } from '#kube';
 import { startApiServer } from '../../test/apiserver/start-api-server.ts';
-import { ClusterObjects } from '../../test/cluster/cluster-objects.ts';
-import { withGatewayApi } from '../../test/controller/gateways/gateway-rig.ts';
+import { ClusterObjects } from '../../test/unit/objects/cluster/cluster-objects.ts';
+import { withGatewayApi } from '../../test/unit/controller/gateways/gateway-rig.ts';
 import { backend, backendRef, httpRoute, switchedService } from '../../test/kernel/switch-objects.ts';
-import { GatewayObjects } from '../../test/switch/gateway-objects.ts';
+import { GatewayObjects } from '../../test/unit/l7/switch/gateway-objects.ts';
 import type { ProductProcess } from '../product-process.ts';
 import type { Measurement, PartResult } from '../report.ts';
 import {

@@ -3,7 +3,7 @@ import { execFile, execFileSync, type ChildProcess } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { makeCertificate } from '../../src/http-server/index.ts';
+import { makeCertificate } from '#http-server';
 import { objectText } from '../../test/kernel/director-objects.ts';
 import { backend, backendRef, gatewayRoute, gatewayText, secret } from '../../test/kernel/switch-objects.ts';
 import { findImageProgram } from '../../test/lab/image-programs.ts';

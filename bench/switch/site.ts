@@ -4,7 +4,7 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { objectText } from '../../test/kernel/director-objects.ts';
 import { ProductProcess } from '../product-process.ts';
 

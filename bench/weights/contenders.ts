@@ -1,4 +1,4 @@
-import { createWeightController, type WeightPolicy } from '../../src/weight/index.ts';
+import { createWeightController, type WeightPolicy } from '#weight';
 import type { ModelledScheduler } from './scheduler-model.ts';
 import type { Contender, View, ViewedSample, ViewedServer } from './simulate.ts';
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { realServerType, virtualServiceType } from '../../src/cluster/index.ts';
+import { realServerType, virtualServiceType } from '#cluster';
 import { LabSockets } from '../../test/lab/sockets.ts';
 import { chapter, observe, say, showRow } from '../screen.ts';
 import type { Stage } from '../stage.ts';

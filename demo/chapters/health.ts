@@ -1,4 +1,4 @@
-import { fieldsOf, realServerType } from '../../src/cluster/index.ts';
+import { fieldsOf, realServerType } from '#cluster';
 import { productFile } from '../../test/lab/director-process.ts';
 import { sendRequests } from '../../test/lab/traffic.ts';
 import { until } from '../../test/support/until.ts';

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, isLvsError } from '../base/index.ts';
+import { formatErrorForPeople, isLvsError } from '#base';
 import { directorCommand } from './commands/command-director.ts';
 import {
   UsageError,
@@ -88,7 +88,7 @@ async function rejectCommand(name: string, io: CommandIo): Promise<number> {
 
 /** Returns the end of a sentence about an unknown word. */
 async function suggest(word: string, known: readonly string[]): Promise<string> {
-  const { nearestWord } = await import('../api/index.ts');
+  const { nearestWord } = await import('#api');
   const nearest = nearestWord(word, known);
   return nearest === undefined ? '.' : `; did you mean "${nearest}"?`;
 }

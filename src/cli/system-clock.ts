@@ -1,4 +1,4 @@
-import type { Clock } from '../base/index.ts';
+import type { Clock } from '#base';
 
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),

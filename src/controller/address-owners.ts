@@ -1,14 +1,7 @@
-import { maxAddresses } from '../api/index.ts';
-import {
-  isEqualJson,
-  objectKey,
-  pause,
-  tryParseIpAddress,
-  type IpAddress,
-  type Timers,
-} from '../base/index.ts';
-import { gatewayController, type GatewayRecord, type ServiceRecord } from '../cluster/index.ts';
-import type { StoreChange } from '../kube/index.ts';
+import { maxAddresses } from '#api';
+import { isEqualJson, objectKey, pause, tryParseIpAddress, type IpAddress, type Timers } from '#base';
+import { gatewayController, type GatewayRecord, type ServiceRecord } from '#cluster';
+import type { StoreChange } from '#kube';
 import { namedAddresses } from './gateways/gateway-addresses.ts';
 import { gatewayServiceKeyOf } from './gateways/object-names.ts';
 import { readAnnotations, splitList } from './services/annotations.ts';

@@ -1,10 +1,4 @@
-import {
-  clusterMetrics,
-  controllerMetrics,
-  processMetrics,
-  weightMetrics,
-  type Metrics,
-} from '../metrics/index.ts';
+import { clusterMetrics, controllerMetrics, processMetrics, weightMetrics, type Metrics } from '#metrics';
 
 /** The metrics of a controller process. */
 export const allMetrics = { ...controllerMetrics, ...weightMetrics, ...clusterMetrics, ...processMetrics };

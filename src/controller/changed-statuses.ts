@@ -1,4 +1,4 @@
-import { isEqualJson } from '../base/index.ts';
+import { isEqualJson } from '#base';
 import type { DecidedPart } from './cluster-decisions.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 

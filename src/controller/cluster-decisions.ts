@@ -1,6 +1,6 @@
-import { isIntercepting, requestedAddresses, type VirtualAddressSpec } from '../api/index.ts';
-import { objectKey, type IpAddress, type ObjectKey } from '../base/index.ts';
-import { compilePools, type AddressRecords, type RealServerSummary } from '../plan/index.ts';
+import { isIntercepting, requestedAddresses, type VirtualAddressSpec } from '#api';
+import { objectKey, type IpAddress, type ObjectKey } from '#base';
+import { compilePools, type AddressRecords, type RealServerSummary } from '#plan';
 import { describePools, type AddressPoolDecision } from './addresses/address-pool-decision.ts';
 import type { ServiceState } from './addresses/leader-state.ts';
 import { decide, type Decisions, type VirtualServiceDecision } from './decide.ts';

@@ -1,4 +1,4 @@
-import { mergeCondition, type Condition, type UndatedCondition } from '../api/index.ts';
+import { mergeCondition, type Condition, type UndatedCondition } from '#api';
 
 /**
  * Merges the desired conditions into the stored conditions. A condition with an unchanged status keeps its transition time.

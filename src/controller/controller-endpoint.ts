@@ -3,7 +3,7 @@ import {
   type Endpoint,
   type HealthCheck,
   type ProcessEndpointOptions,
-} from '../http-server/index.ts';
+} from '#http-server';
 import type { Controller } from './run-controller.ts';
 
 export type ControllerEndpointOptions = Omit<ProcessEndpointOptions, 'liveness' | 'readiness' | 'pages'> & {

@@ -1,14 +1,14 @@
-import { readAddressPoolStatus, readDirectorStatus, type Condition } from '../api/index.ts';
-import type { Clock } from '../base/index.ts';
-import { provideQueueMetrics, provideWatchMetrics } from '../cluster/index.ts';
-import type { WorkQueue } from '../kube/index.ts';
+import { readAddressPoolStatus, readDirectorStatus, type Condition } from '#api';
+import type { Clock } from '#base';
+import { provideQueueMetrics, provideWatchMetrics } from '#cluster';
+import type { WorkQueue } from '#kube';
 import { storedStatus } from './addresses/stored-status.ts';
 import type { ControllerMetrics } from './all-metrics.ts';
 import type { AbsentDirector } from './directors/absent-directors.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 import type { QueueName } from './leader-session.ts';
 import { provideWeightMetrics } from './weights/weight-numbers.ts';
-import type { WeightPool } from '../weight-pools/index.ts';
+import type { WeightPool } from '#weight-pools';
 
 export interface ControllerMetricsSource {
   readonly kinds: ControllerKinds;

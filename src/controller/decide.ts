@@ -4,9 +4,9 @@ import {
   type RealServerResource,
   type RealServerSliceResource,
   type VirtualServiceResource,
-} from '../api/index.ts';
-import { objectKey, type ObjectKey } from '../base/index.ts';
-import type { RealServerSummary } from '../plan/index.ts';
+} from '#api';
+import { objectKey, type ObjectKey } from '#base';
+import type { RealServerSummary } from '#plan';
 import { describePools, type AddressPoolDecision } from './addresses/address-pool-decision.ts';
 import type { ClusterView, StoredObject } from './stores/cluster-view.ts';
 import type { AbsentDirector } from './directors/absent-directors.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '../base/index.ts';
+import type { Clock, Timers } from '#base';
 import type { Urgency } from './stores/view-builder.ts';
 
 /** Events come in bursts, so one decision handles all events within this window. */

@@ -1,5 +1,5 @@
-import type { Clock, Logger } from '../base/index.ts';
-import type { EventRecorder, KubeClient, WorkResult } from '../kube/index.ts';
+import type { Clock, Logger } from '#base';
+import type { EventRecorder, KubeClient, WorkResult } from '#kube';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 import { storedStatus } from './addresses/stored-status.ts';
 import { AbsenceReports } from './directors/absence-reports.ts';

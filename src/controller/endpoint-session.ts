@@ -1,9 +1,9 @@
-import { virtualServiceKeyOf } from '../api/index.ts';
-import { isEqualJson, objectKey, type Logger, type ObjectKey } from '../base/index.ts';
-import { isOwnerOf, serviceType, type WatchedKind } from '../cluster/index.ts';
-import type { EventRecorder, KubeClient, StatusWriter, WorkQueue } from '../kube/index.ts';
-import type { PrometheusClient } from '../load-sources/index.ts';
-import { isGenerated } from '../plan/index.ts';
+import { virtualServiceKeyOf } from '#api';
+import { isEqualJson, objectKey, type Logger, type ObjectKey } from '#base';
+import { isOwnerOf, serviceType, type WatchedKind } from '#cluster';
+import type { EventRecorder, KubeClient, StatusWriter, WorkQueue } from '#kube';
+import type { PrometheusClient } from '#load-sources';
+import { isGenerated } from '#plan';
 import type { Decisions } from './decide.ts';
 import { EndpointPolicies } from './endpoints/endpoint-policy.ts';
 import type { GrantedServices } from './endpoints/granted-services.ts';

@@ -1,8 +1,8 @@
-import { addressOfName, virtualAddressName } from '../api/index.ts';
-import { objectKey, pause, type Clock, type IpAddress, type ObjectKey } from '../base/index.ts';
-import type { WatchedKind } from '../cluster/index.ts';
-import type { WorkQueue, WorkResult } from '../kube/index.ts';
-import type { AddressRecords } from '../plan/index.ts';
+import { addressOfName, virtualAddressName } from '#api';
+import { objectKey, pause, type Clock, type IpAddress, type ObjectKey } from '#base';
+import type { WatchedKind } from '#cluster';
+import type { WorkQueue, WorkResult } from '#kube';
+import type { AddressRecords } from '#plan';
 import { whenGatewaysListed } from './address-owners.ts';
 import { RecordWriter } from './addresses/record-writer.ts';
 import { ChangedStatuses } from './changed-statuses.ts';
@@ -21,7 +21,7 @@ import { StatusReconciler } from './status/status-reconciler.ts';
 import type { AddressOwners } from './stores/address-owner.ts';
 import { relist, whenKindsSynced, type UnreadableKinds } from './stores/controller-stores.ts';
 import { ViewBuilder } from './stores/view-builder.ts';
-import type { WeightPool, WeightsExplanation } from '../weight-pools/index.ts';
+import type { WeightPool, WeightsExplanation } from '#weight-pools';
 import { RejectedWrites } from './rejected-writes.ts';
 
 export interface LeaderSessionOptions extends EndpointSessionOptions {

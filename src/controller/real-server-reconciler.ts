@@ -4,7 +4,7 @@ import {
   type Condition,
   type RealServerResource,
   type RealServerStatus,
-} from '../api/index.ts';
+} from '#api';
 import {
   formatTime,
   isEqualJson,
@@ -14,16 +14,10 @@ import {
   type Logger,
   type ObjectKey,
   type Timers,
-} from '../base/index.ts';
-import { realServerType } from '../cluster/index.ts';
-import {
-  isKubeError,
-  type KubeClient,
-  type KubeError,
-  type StatusWriter,
-  type WorkResult,
-} from '../kube/index.ts';
-import type { Rejection, ServerPolicy } from '../plan/index.ts';
+} from '#base';
+import { realServerType } from '#cluster';
+import { isKubeError, type KubeClient, type KubeError, type StatusWriter, type WorkResult } from '#kube';
+import type { Rejection, ServerPolicy } from '#plan';
 import { catchRejection } from './services/owned-objects.ts';
 import { spareServed } from './endpoints/endpoint-policy.ts';
 import type { GrantedServices } from './endpoints/granted-services.ts';

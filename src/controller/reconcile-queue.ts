@@ -1,6 +1,6 @@
-import type { Clock, Timers } from '../base/index.ts';
-import { observeWork } from '../cluster/index.ts';
-import { RateLimit, WorkQueue, type WorkResult } from '../kube/index.ts';
+import type { Clock, Timers } from '#base';
+import { observeWork } from '#cluster';
+import { RateLimit, WorkQueue, type WorkResult } from '#kube';
 import type { ControllerMetrics } from './all-metrics.ts';
 import type { Resync } from './resync.ts';
 import type { FailureReports } from './status/failure-reports.ts';

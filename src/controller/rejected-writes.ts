@@ -1,5 +1,5 @@
-import type { ObjectKey } from '../base/index.ts';
-import type { KubeError } from '../kube/index.ts';
+import type { ObjectKey } from '#base';
+import type { KubeError } from '#kube';
 
 /**
  * Remembers why the API server rejected a write: a quota, an admission policy, a webhook or a missing permission. The

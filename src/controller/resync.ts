@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { pause, type Timers } from '../base/index.ts';
-import type { KubeTransport } from '../kube/index.ts';
+import { pause, type Timers } from '#base';
+import type { KubeTransport } from '#kube';
 
 export interface ResyncOptions {
   readonly timers: Timers;

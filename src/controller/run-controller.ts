@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { formatErrorForPeople, type Logger } from '../base/index.ts';
-import { defaultQuotas, type ClusterConnection, type Quotas } from '../cluster/index.ts';
-import { EventRecorder, fencedTransport, KubeClient, LeaderElection, StatusWriter } from '../kube/index.ts';
-import { PrometheusClient, type PrometheusOptions } from '../load-sources/index.ts';
+import { formatErrorForPeople, type Logger } from '#base';
+import { defaultQuotas, type ClusterConnection, type Quotas } from '#cluster';
+import { EventRecorder, fencedTransport, KubeClient, LeaderElection, StatusWriter } from '#kube';
+import { PrometheusClient, type PrometheusOptions } from '#load-sources';
 import { addressOwnersOf } from './address-owners.ts';
 import { followChart } from './chart/follow-chart.ts';
 import { provideControllerMetrics } from './controller-metrics.ts';
@@ -15,7 +15,7 @@ import { LeaderSession, type LeaderSessionOptions } from './leader-session.ts';
 import { Resync } from './resync.ts';
 import { bgpPeerSession, gatewaySession, nodeSession, serviceSession } from './work-sessions.ts';
 import type { WorkSession } from './work-session.ts';
-import type { WeightsExplanation } from '../weight-pools/index.ts';
+import type { WeightsExplanation } from '#weight-pools';
 
 export interface ControllerOptions {
   readonly connection: ClusterConnection;

@@ -12,18 +12,18 @@ import {
   type ObjectRef,
   type Resource,
   type VirtualServiceResource,
-} from '../api/index.ts';
-import { formatCount, parseCidr, parseIpRange, type Problem } from '../base/index.ts';
-import { parseService, type ServiceRecord } from '../cluster/index.ts';
-import type { KubeObject } from '../kube/index.ts';
+} from '#api';
+import { formatCount, parseCidr, parseIpRange, type Problem } from '#base';
+import { parseService, type ServiceRecord } from '#cluster';
+import type { KubeObject } from '#kube';
 import {
   formatPosition,
   groupResources,
   type ManifestObject,
   type ManifestReading,
   type Severity,
-} from '../manifests/index.ts';
-import { computeDesiredState } from '../plan/index.ts';
+} from '#manifests';
+import { computeDesiredState } from '#plan';
 import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
 import { isOurService, objectsOf } from './services/service-objects.ts';
 

@@ -1,6 +1,6 @@
-import type { VirtualServiceResource } from '../api/index.ts';
-import { objectKey, parseObjectKey, pause, type Logger, type ObjectKey } from '../base/index.ts';
-import { isOwnerOf, type WatchedKind } from '../cluster/index.ts';
+import type { VirtualServiceResource } from '#api';
+import { objectKey, parseObjectKey, pause, type Logger, type ObjectKey } from '#base';
+import { isOwnerOf, type WatchedKind } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
@@ -11,7 +11,7 @@ import {
   type ReadableStore,
   type WorkQueue,
   type WorkResult,
-} from '../kube/index.ts';
+} from '#kube';
 import {
   openReconcileQueue,
   splitKey,

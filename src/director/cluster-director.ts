@@ -6,7 +6,7 @@ import {
   provideWatchMetrics,
   type ClusterConnection,
   type ClusterMetrics,
-} from '../cluster/index.ts';
+} from '#cluster';
 import { CheckReferences } from './health/check-references.ts';
 import { referencesOfCluster } from './health/reference-store.ts';
 import { cleanUpLocked } from './loop/clean-up.ts';

@@ -1,9 +1,9 @@
-import { defaultFailover } from '../api/index.ts';
-import { LvsError } from '../base/index.ts';
-import { connectCluster, countResponses, type ConnectClusterOptions } from '../cluster/index.ts';
-import { makeGuard } from '../http-server/index.ts';
-import { acquireDirectorLock } from '../restart/index.ts';
-import { Metrics, clusterMetrics } from '../metrics/index.ts';
+import { defaultFailover } from '#api';
+import { LvsError } from '#base';
+import { connectCluster, countResponses, type ConnectClusterOptions } from '#cluster';
+import { makeGuard } from '#http-server';
+import { acquireDirectorLock } from '#restart';
+import { Metrics, clusterMetrics } from '#metrics';
 import { ClusterDirector } from './cluster-director.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
 import { ownMetrics } from './endpoint/director-metrics.ts';

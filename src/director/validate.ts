@@ -1,5 +1,5 @@
-import { defaultDirectorConfiguration, formatObjectRef, type DirectorConfiguration } from '../api/index.ts';
-import { formatCount, isEqualJson } from '../base/index.ts';
+import { defaultDirectorConfiguration, formatObjectRef, type DirectorConfiguration } from '#api';
+import { formatCount, isEqualJson } from '#base';
 import {
   formatPosition,
   groupResources,
@@ -7,8 +7,8 @@ import {
   Shortlist,
   type Counts,
   type ManifestReading,
-} from '../manifests/index.ts';
-import { computeDesiredState, type DesiredState } from '../plan/index.ts';
+} from '#manifests';
+import { computeDesiredState, type DesiredState } from '#plan';
 import { describeFailover } from './host/facts.ts';
 import { findSettingProblems } from './host/settings-monitor.ts';
 import { emptyLedger } from './state/ledger.ts';

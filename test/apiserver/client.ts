@@ -1,6 +1,6 @@
 /** A few lines with which tests speak to the server, with nothing between them and HTTP. */
 import { Agent, fetch, type Dispatcher, type Response } from 'undici';
-import type { CredentialSource } from '../../src/kube/index.ts';
+import type { CredentialSource } from '#kube';
 import type { KubeObject } from './objects.ts';
 
 /** Where a server is, and what it wants to see of us. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { realServer, virtualService } from '../api/objects.ts';
+import { realServer, virtualService } from '../unit/objects/api/objects.ts';
 import { ask, crdBase, pathsIn, WatchClient } from './client.ts';
 import { onEveryServer } from './environment.ts';
 import { valueAt } from './objects.ts';

@@ -14,8 +14,8 @@ import {
   systemTimers,
   type CredentialSource,
   type KubeTransport,
-} from '../../src/kube/index.ts';
-import { time } from '../kube/own-time.ts';
+} from '#kube';
+import { time } from '../unit/lib/kube/own-time.ts';
 import type { AuditedRequest } from './audit-log.ts';
 import { ask, openConnection, type Connection } from './client.ts';
 import { kubectlFor, type Kubectl } from './kubectl.ts';
@@ -126,7 +126,7 @@ export class Environment implements Connection {
     return `${this.prefix}-${name}`;
   }
 
-  /** A connection of `src/kube`, as an administrator. */
+  /** A connection of `src/lib/kube`, as an administrator. */
   connect(): KubeClient {
     const transport: KubeTransport = openTransport({
       credentials: this.credentials,

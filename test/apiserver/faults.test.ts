@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { virtualService } from '../api/objects.ts';
+import { virtualService } from '../unit/objects/api/objects.ts';
 import { ask, pathsIn, WatchClient } from './client.ts';
 import { startApiServer, type ApiServer } from './start-api-server.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { realServer, virtualService } from '../api/objects.ts';
+import { realServer, virtualService } from '../unit/objects/api/objects.ts';
 import { until } from '../support/until.ts';
 import { ask, crdBase, pathsIn, WatchClient, type Reply } from './client.ts';
 import { onEveryServer } from './environment.ts';

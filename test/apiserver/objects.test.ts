@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
-import { addressPool, realServer, virtualService } from '../api/objects.ts';
+import { addressPool, realServer, virtualService } from '../unit/objects/api/objects.ts';
 import { ask, crdBase, pathsIn } from './client.ts';
 import { onEveryServer } from './environment.ts';
 import { valueAt } from './objects.ts';

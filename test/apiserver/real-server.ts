@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Agent, fetch } from 'undici';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
-import { makeCertificate } from '../kube/certificates.ts';
+import { makeCertificate } from '../unit/lib/kube/certificates.ts';
 import { until } from '../support/until.ts';
 import { auditPolicy, readAuditLog, type AuditedRequest } from './audit-log.ts';
 import { kubeconfigOf } from './kubeconfig.ts';

@@ -1,5 +1,5 @@
 /** Real servers with CRDs. A start costs six seconds of CPU, so the suites of one process can use one in turn. */
-import { kubeconfigCredentials } from '../../src/kube/index.ts';
+import { kubeconfigCredentials } from '#kube';
 import { until } from '../support/until.ts';
 import { ask, openConnection, type Connection } from './client.ts';
 import { valueAt } from './objects.ts';

@@ -1,4 +1,4 @@
-import type { OpenApiSchema } from '../../src/api/index.ts';
+import type { OpenApiSchema } from '#api';
 
 /** A structural schema, with what built-in kinds need beside what our own definitions use. */
 export interface Schema extends OpenApiSchema {

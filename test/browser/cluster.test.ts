@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { it } from 'node:test';
 import { Environment } from '../apiserver/environment.ts';
-import { productFile } from '../cli/run-product.ts';
-import { ClusterRig } from '../controller/cluster-rig.ts';
+import { productFile } from '../unit/cli/run-product.ts';
+import { ClusterRig } from '../unit/controller/cluster-rig.ts';
 import { launchChromium, openPage } from './chromium.ts';
 
 it('the page of a cluster follows its objects, and says when the API server is gone', async () => {

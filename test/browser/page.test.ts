@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import type { Overview } from '../../src/overview/index.ts';
-import { serveSource } from '../ui/made-page.ts';
-import { makeOverview, makeProblem, makeService, makeSource } from '../ui/made-source.ts';
+import type { Overview } from '#overview';
+import { serveSource } from '../unit/admin/ui/made-page.ts';
+import { makeOverview, makeProblem, makeService, makeSource } from '../unit/admin/ui/made-source.ts';
 import { launchChromium, openPage } from './chromium.ts';
 
 let browser: Browser;

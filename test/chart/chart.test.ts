@@ -7,15 +7,15 @@ import * as z from 'zod';
 import {
   directorConfigurationSchema,
   parseDirectorConfiguration,
-} from '../../src/api/director/director-configuration.ts';
-import { parseResource } from '../../src/api/index.ts';
+} from '../../src/objects/api/director/director-configuration.ts';
+import { parseResource } from '#api';
 import { controllerCommand } from '../../src/cli/commands/command-controller.ts';
 import { directorCommand } from '../../src/cli/commands/command-director.ts';
 import { nodeTunnelCommand } from '../../src/cli/commands/command-node-tunnel.ts';
 import { switchCommand } from '../../src/cli/commands/command-switch.ts';
 import { withdrawCommand } from '../../src/cli/commands/command-withdraw.ts';
 import type { Command } from '../../src/cli/command.ts';
-import { configurationFile, currentFolder } from '../../src/switch/haproxy/files.ts';
+import { configurationFile, currentFolder } from '../../src/l7/switch/haproxy/files.ts';
 import { isMapping, valueAt, type KubeObject, type Mapping } from '../apiserver/objects.ts';
 import { readDefinitions } from '../apiserver/resource-type.ts';
 import { readDeployment, readManifests } from './deployment.ts';

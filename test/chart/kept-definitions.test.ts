@@ -4,7 +4,7 @@ import { before, it } from 'node:test';
 import { promisify } from 'node:util';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { onRealServer } from '../apiserver/environment.ts';
-import { isKubeError, type ResourceType } from '../../src/kube/index.ts';
+import { isKubeError, type ResourceType } from '#kube';
 import { readManifests } from './deployment.ts';
 import { chart, render } from './render.ts';
 

@@ -4,8 +4,8 @@ import { after, before, it } from 'node:test';
 import { WatchClient, ask, crdBase } from '../apiserver/client.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import type { KubeObject } from '../apiserver/objects.ts';
-import { ClusterRig } from '../controller/cluster-rig.ts';
-import { time } from '../kube/own-time.ts';
+import { ClusterRig } from '../unit/controller/cluster-rig.ts';
+import { time } from '../unit/lib/kube/own-time.ts';
 import { argoHealth, kstatus, type Progress } from './kstatus.ts';
 
 const argoWords: Readonly<Record<Progress, string>> = {

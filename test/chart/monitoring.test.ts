@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { metricGroups } from '../../src/metrics/index.ts';
+import { metricGroups } from '#metrics';
 
 const folder = path.resolve(import.meta.dirname, '../../charts/lvs-operator/files');
 const histogramParts = ['_bucket', '_sum', '_count'];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { schedulerNames } from '../../src/api/index.ts';
+import { schedulerNames } from '#api';
 import { valueAt } from '../apiserver/objects.ts';
 import { find, render, template } from './render.ts';
 

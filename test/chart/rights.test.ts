@@ -16,30 +16,30 @@ import {
   secretType,
   serviceType,
   type ClusterConnection,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { CheckReferences } from '../../src/director/health/check-references.ts';
 import { referencesOfCluster } from '../../src/director/health/reference-store.ts';
 import { clusterKindList, watchClusterKinds } from '../../src/director/source/cluster-kinds.ts';
 import { DirectorObject } from '../../src/director/status/director-object.ts';
 import { watchOwnDirector } from '../../src/director/source/own-director.ts';
-import { withdrawDirectors } from '../../src/controller/index.ts';
+import { withdrawDirectors } from '#controller';
 import { retiredReport } from '../../src/director/status/director-report.ts';
 import { askForOwnNode } from '../../src/director/source/own-node.ts';
 import { PeerSecret } from '../../src/director/source/peer-secret.ts';
-import { AccessReview, directorAudience } from '../../src/http-server/access-review.ts';
-import { systemTimers } from '../../src/kube/index.ts';
-import { bgpPeer } from '../api/objects.ts';
+import { AccessReview, directorAudience } from '../../src/lib/http-server/access-review.ts';
+import { systemTimers } from '#kube';
+import { bgpPeer } from '../unit/objects/api/objects.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import { ask } from '../apiserver/client.ts';
 import { serviceAccountToken, withToken } from '../apiserver/service-account.ts';
 import type { KubeObject } from '../apiserver/objects.ts';
-import { notStarted } from '../controller/cluster-rig.ts';
-import { controllerName, GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
-import { specOf } from '../health/checks.ts';
-import { noLastGood } from '../director/cluster-rig.ts';
-import { makeCertificate } from '../kube/certificates.ts';
-import { RecordingLogger } from '../kube/objects.ts';
-import { hostTime } from '../kube/own-time.ts';
+import { notStarted } from '../unit/controller/cluster-rig.ts';
+import { controllerName, GatewayRig, withGatewayApi } from '../unit/controller/gateways/gateway-rig.ts';
+import { specOf } from '../unit/balancing/health/checks.ts';
+import { noLastGood } from '../unit/director/cluster-rig.ts';
+import { makeCertificate } from '../unit/lib/kube/certificates.ts';
+import { RecordingLogger } from '../unit/lib/kube/objects.ts';
+import { hostTime } from '../unit/lib/kube/own-time.ts';
 import { until } from '../support/until.ts';
 import {
   accountUser,

@@ -16,21 +16,21 @@ import {
   serviceType,
   switchServices,
   type ClusterConnection,
-} from '../../src/cluster/index.ts';
-import { AccessReview } from '../../src/http-server/access-review.ts';
-import { systemTimers } from '../../src/kube/index.ts';
-import { ClusterStateSource } from '../../src/switch/cluster-state-source.ts';
-import { sessionSecretName } from '../../src/switch/cluster/session-secrets.ts';
-import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
-import type { DesiredSwitchState } from '../../src/switch/desired/desired-state.ts';
+} from '#cluster';
+import { AccessReview } from '../../src/lib/http-server/access-review.ts';
+import { systemTimers } from '#kube';
+import { ClusterStateSource } from '../../src/l7/switch/cluster-state-source.ts';
+import { sessionSecretName } from '../../src/l7/switch/cluster/session-secrets.ts';
+import { describeRoutes } from '../../src/l7/switch/desired/describe-routes.ts';
+import type { DesiredSwitchState } from '../../src/l7/switch/desired/desired-state.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import { serviceAccountToken } from '../apiserver/service-account.ts';
-import { controllerName, GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
-import { makeCertificate } from '../kube/certificates.ts';
-import { RecordingLogger } from '../kube/objects.ts';
-import { hostTime } from '../kube/own-time.ts';
+import { controllerName, GatewayRig, withGatewayApi } from '../unit/controller/gateways/gateway-rig.ts';
+import { makeCertificate } from '../unit/lib/kube/certificates.ts';
+import { RecordingLogger } from '../unit/lib/kube/objects.ts';
+import { hostTime } from '../unit/lib/kube/own-time.ts';
 import { until } from '../support/until.ts';
-import { ofNginx } from '../switch/ingress-objects.ts';
+import { ofNginx } from '../unit/l7/switch/ingress-objects.ts';
 import { applyAll, controllerAccount, grantedRights, readAccess, readManifests } from './deployment.ts';
 import { grant, usedRights } from './granted.ts';
 import { chart, helm, render } from './render.ts';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parse } from 'yaml';
 import { valueAt } from '../apiserver/objects.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 import { releases } from '../upgrade/releases.ts';
 import { readRecordedSurface } from '../upgrade/surface/surface.ts';
 import { readManifests } from './deployment.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { parseIpAddress } from '../../src/base/index.ts';
-import { emptyPacketRules, type PacketRules } from '../../src/host-network/index.ts';
-import { NatBypass } from '../../src/host-network/netfilter/nat-bypass.ts';
-import { NftablesClient } from '../../src/host-network/netfilter/nftables-client.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { parseIpAddress } from '#base';
+import { emptyPacketRules, type PacketRules } from '#host-network';
+import { NatBypass } from '../../src/kernel/host-network/netfilter/nat-bypass.ts';
+import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
+import { inNetns, loadLibc } from '#netlink';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, suite, test } from 'node:test';
-import { parseIpAddress } from '../../src/base/index.ts';
-import { emptyPacketRules, normalizePacketRules } from '../../src/host-network/index.ts';
-import { NativeFirewalls } from '../../src/host-network/netfilter/native-firewalls.ts';
-import { NftablesClient } from '../../src/host-network/netfilter/nftables-client.ts';
-import { RingSets } from '../../src/host-network/netfilter/ring-sets.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { parseIpAddress } from '#base';
+import { emptyPacketRules, normalizePacketRules } from '#host-network';
+import { NativeFirewalls } from '../../src/kernel/host-network/netfilter/native-firewalls.ts';
+import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
+import { RingSets } from '../../src/kernel/host-network/netfilter/ring-sets.ts';
+import { inNetns, loadLibc } from '#netlink';
 import { openLinkOn } from '../kernel/link-hosts.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { manifestFolder, type ServiceManifest } from '../lab/manifests.ts';

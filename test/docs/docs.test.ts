@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { schedulerNames } from '../../src/api/index.ts';
+import { schedulerNames } from '#api';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const pages = [

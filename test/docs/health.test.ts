@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parse } from 'yaml';
-import { healthCheckTypes, parseResource } from '../../src/api/index.ts';
-import { healthCheckSchema } from '../../src/api/virtual-service/health-check.ts';
+import { healthCheckTypes, parseResource } from '#api';
+import { healthCheckSchema } from '../../src/objects/api/virtual-service/health-check.ts';
 import { blocksOf } from './pages.ts';
 
 const root = path.resolve(import.meta.dirname, '../..');

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, it } from 'node:test';
-import { apiVersion } from '../../src/api/index.ts';
+import { apiVersion } from '#api';
 import { version } from '../../src/cli/version.ts';
 import { onRealServer } from '../apiserver/environment.ts';
 import { gatewayDefinitions } from '../apiserver/gateway-definitions.ts';
 import { monitoringDefinitions } from '../chart/monitoring-definitions.ts';
-import { makeCertificate } from '../kube/certificates.ts';
+import { makeCertificate } from '../unit/lib/kube/certificates.ts';
 import { until } from '../support/until.ts';
 import { blocksOf, commandsOf, isShell, manualPages } from './pages.ts';
 import { Reader, address } from './reader.ts';
@@ -317,7 +317,7 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
 
   it('makes a backup, whose restore overwrites nothing', async () => {
     const blocks = sectionOf('docs/guides/backup.md', 'Backup and recovery');
-    // test/controller/addresses restores a backup into an empty cluster. Here everything exists, and stays as it is.
+    // test/unit/controller/addresses restores a backup into an empty cluster. Here everything exists, and stays as it is.
     for (const line of blocks.filter(isShell).flatMap(commandsOf)) {
       if (line.startsWith('kubectl create')) await assert.rejects(reader.type(line), /AlreadyExists/);
       else await reader.type(line);

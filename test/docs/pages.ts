@@ -1,7 +1,7 @@
 /** The pages of the manual and their code blocks. Paths start at the repository, where every test runs. */
 import { globSync, readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
-import type { KubeObject } from '../../src/kube/index.ts';
+import type { KubeObject } from '#kube';
 
 export interface Block {
   readonly heading: string;

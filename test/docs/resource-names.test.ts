@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
-import { kindDescriptions } from '../../src/api/kinds.ts';
+import { kindDescriptions } from '../../src/objects/api/kinds.ts';
 
 const cwd = path.resolve(import.meta.dirname, '../..');
 const ambiguous = new Set([

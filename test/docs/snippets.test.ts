@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parse } from 'yaml';
-import { apiVersion, parseDirectorConfiguration, parseResource } from '../../src/api/index.ts';
+import { apiVersion, parseDirectorConfiguration, parseResource } from '#api';
 import { parseCommandLine } from '../../src/cli/command.ts';
 import { commands } from '../../src/cli/commands.ts';
-import { parseService } from '../../src/cluster/index.ts';
+import { parseService } from '#cluster';
 import { objectsOf as translateService } from '../../src/controller/services/service-objects.ts';
-import type { KubeObject } from '../../src/kube/index.ts';
-import { metricGroups } from '../../src/metrics/index.ts';
+import type { KubeObject } from '#kube';
+import { metricGroups } from '#metrics';
 import { valueAt } from '../apiserver/objects.ts';
 import { blocksOf, commandsOf, isShell, manualPages, objectsOf, readPage, type Block } from './pages.ts';
 

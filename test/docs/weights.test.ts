@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { weightMetricsSources, weightPolicyTypes } from '../../src/api/virtual-service/weight-policy.ts';
+import {
+  weightMetricsSources,
+  weightPolicyTypes,
+} from '../../src/objects/api/virtual-service/weight-policy.ts';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const page = readFileSync(path.join(root, 'docs/reference/weights.md'), 'utf8');

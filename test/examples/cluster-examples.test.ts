@@ -9,10 +9,10 @@ import {
   parseResource,
   type RealServerResource,
   type RealServerSliceResource,
-} from '../../src/api/index.ts';
-import { isInCidr, parseCidr, parseIpAddress, tryParseIpAddress } from '../../src/base/index.ts';
-import { formatManifestProblem, groupResources, readManifestFolder } from '../../src/manifests/index.ts';
-import { computeDesiredState, type ClusterFacts, type DesiredState } from '../../src/plan/index.ts';
+} from '#api';
+import { isInCidr, parseCidr, parseIpAddress, tryParseIpAddress } from '#base';
+import { formatManifestProblem, groupResources, readManifestFolder } from '#manifests';
+import { computeDesiredState, type ClusterFacts, type DesiredState } from '#plan';
 
 const folder = join(import.meta.dirname, '../../examples/cluster');
 const reading = readManifestFolder(folder);

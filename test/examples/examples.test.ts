@@ -2,17 +2,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, it } from 'node:test';
-import { formatFieldPath, formatObjectRef } from '../../src/api/index.ts';
-import { isInCidr, parseCidr, tryParseIpAddress } from '../../src/base/index.ts';
-import {
-  formatManifestProblem,
-  groupResources,
-  readManifestFolder,
-  readManifestPaths,
-} from '../../src/manifests/index.ts';
-import { computeDesiredState, type DesiredState } from '../../src/plan/index.ts';
+import { formatFieldPath, formatObjectRef } from '#api';
+import { isInCidr, parseCidr, tryParseIpAddress } from '#base';
+import { formatManifestProblem, groupResources, readManifestFolder, readManifestPaths } from '#manifests';
+import { computeDesiredState, type DesiredState } from '#plan';
 import { blocksOf, objectsOf } from '../docs/pages.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 
 const folder = join(import.meta.dirname, '../../examples/standalone');
 const reading = readManifestFolder(folder);

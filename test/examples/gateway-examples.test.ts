@@ -3,17 +3,17 @@ import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
 import { parseAllDocuments } from 'yaml';
-import { parseResource } from '../../src/api/index.ts';
+import { parseResource } from '#api';
 import {
   layer4RouteParser,
   parseGateway,
   parseGrpcRoute,
   parseHttpRoute,
   parseReferenceGrant,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { gatewayObjects } from '../../src/controller/gateways/gateway-objects.ts';
-import { attach, findBackends, validateListeners, refersTo } from '../../src/gateway/index.ts';
-import type { KubeObject } from '../../src/kube/index.ts';
+import { attach, findBackends, validateListeners, refersTo } from '#gateway';
+import type { KubeObject } from '#kube';
 
 const root = path.resolve(import.meta.dirname, '../..');
 

@@ -3,9 +3,9 @@ import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
 import { parseAllDocuments } from 'yaml';
-import { parseService } from '../../src/cluster/index.ts';
+import { parseService } from '#cluster';
 import { objectsOf } from '../../src/controller/services/service-objects.ts';
-import type { KubeObject } from '../../src/kube/index.ts';
+import type { KubeObject } from '#kube';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const files = globSync('examples/services/*.yaml', { cwd: root });

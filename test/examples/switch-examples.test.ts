@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { it } from 'node:test';
-import { makeCertificate } from '../../src/http-server/index.ts';
-import { formatManifestProblem, groupResources, readManifestPaths } from '../../src/manifests/index.ts';
-import { describeRoutes } from '../../src/switch/desired/describe-routes.ts';
-import { translateFolder, validateRoutes } from '../../src/switch/index.ts';
+import { makeCertificate } from '#http-server';
+import { formatManifestProblem, groupResources, readManifestPaths } from '#manifests';
+import { describeRoutes } from '../../src/l7/switch/desired/describe-routes.ts';
+import { translateFolder, validateRoutes } from '#switch';
 import { secret } from '../kernel/switch-objects.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 
 const root = path.resolve(import.meta.dirname, '../..');
 

@@ -1,4 +1,4 @@
-import type { CommandResult, RunCommand } from '../../src/host-network/index.ts';
+import type { CommandResult, RunCommand } from '#host-network';
 
 /**
  * A stand-in for iptables-save and iptables-restore --noflush of one family: tables, chains and rules as text. It

@@ -1,4 +1,4 @@
-import type { Libc } from '../../src/netlink/index.ts';
+import type { Libc } from '#netlink';
 import { FakeIpvs, type FakeIpvsOptions } from './fake-ipvs.ts';
 import {
   attribute,

@@ -8,7 +8,7 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
-import { ingress, ofNginx, pathTo } from '../switch/ingress-objects.ts';
+import { ingress, ofNginx, pathTo } from '../unit/l7/switch/ingress-objects.ts';
 import { compareWithNginx, insider, loginUrl, tlsService } from './comparison.ts';
 import type { IngressObject } from './nginx-configuration.ts';
 

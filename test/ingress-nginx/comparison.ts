@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
-import { makeCertificate } from '../../src/http-server/index.ts';
+import { makeCertificate } from '#http-server';
 import { runNginx } from '../kernel/reference-proxy.ts';
 import { findPort, SwitchRig } from '../kernel/switch-rig.ts';
 import { toParsed } from '../support/parsed.ts';
-import { ingressBasics, ingressListeners } from '../switch/ingress-objects.ts';
+import { ingressBasics, ingressListeners } from '../unit/l7/switch/ingress-objects.ts';
 import { formatServers, type IngressObject } from './nginx-configuration.ts';
 
 export const insider = '127.0.0.9';

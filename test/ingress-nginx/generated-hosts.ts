@@ -1,6 +1,6 @@
 /** Ingresses that share a host, with ordinary and unusual values of the annotations that the reference claims. */
 import fc from 'fast-check';
-import { ingress, pathTo, ruleFor } from '../switch/ingress-objects.ts';
+import { ingress, pathTo, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
 import { insider, loginUrl, tlsService } from './comparison.ts';
 import type { IngressObject } from './nginx-configuration.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, before, it } from 'node:test';
-import { RouteClient } from '../../src/host-network/routes/route-client.ts';
-import { loadLibc, NetlinkConnection } from '../../src/netlink/index.ts';
-import { range, vipOf } from '../host-network/many-rules.ts';
+import { RouteClient } from '../../src/kernel/host-network/routes/route-client.ts';
+import { loadLibc, NetlinkConnection } from '#netlink';
+import { range, vipOf } from '../unit/kernel/host-network/many-rules.ts';
 
 const ip = (...lines: readonly string[]): string =>
   execFileSync('ip', ['-batch', '-'], { input: `${lines.join('\n')}\n`, encoding: 'utf8' });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { parseIpAddress } from '../../src/base/index.ts';
-import type { Link, VipBinding } from '../../src/host-network/index.ts';
+import { parseIpAddress } from '#base';
+import type { Link, VipBinding } from '#host-network';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import type { LabHost } from '../lab/host.ts';
 import { LabDirector } from '../lab/director-process.ts';

@@ -3,10 +3,10 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { parseIpAddress } from '../../src/base/index.ts';
-import { ConnectionSync } from '../../src/failover/connections/connection-sync.ts';
-import { IpvsClient } from '../../src/ipvs/index.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
+import { parseIpAddress } from '#base';
+import { ConnectionSync } from '../../src/redundancy/failover/connections/connection-sync.ts';
+import { IpvsClient } from '#ipvs';
+import { loadLibc } from '#netlink';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 
 /** Who can tell a director of connections: the protocol of the kernel has no authentication. */

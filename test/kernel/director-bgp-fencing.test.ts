@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test, type TestContext } from 'node:test';
-import { directorType } from '../../src/cluster/index.ts';
+import { directorType } from '#cluster';
 import { holdConnections } from '../lab/traffic.ts';
 import { BgpRig, type BgpNode } from './bgp-rig.ts';
 import { sleep } from './director-eyes.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { readDirectorStatus } from '../../src/api/index.ts';
-import { directorType } from '../../src/cluster/index.ts';
+import { readDirectorStatus } from '#api';
+import { directorType } from '#cluster';
 import { until } from '../support/until.ts';
 import { BgpRig } from './bgp-rig.ts';
 import { holdConnections } from '../lab/traffic.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { readDirectorStatus } from '../../src/api/index.ts';
-import { addressPoolType, directorType, nodeType } from '../../src/cluster/index.ts';
+import { readDirectorStatus } from '#api';
+import { addressPoolType, directorType, nodeType } from '#cluster';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabKeepalived } from '../lab/keepalived-container.ts';

@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { readDirectorStatus, type DirectorStatus } from '../../src/api/index.ts';
-import {
-  directorType,
-  realServerSliceType,
-  realServerType,
-  virtualServiceType,
-} from '../../src/cluster/index.ts';
+import { readDirectorStatus, type DirectorStatus } from '#api';
+import { directorType, realServerSliceType, realServerType, virtualServiceType } from '#cluster';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

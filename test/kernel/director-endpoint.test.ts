@@ -1,15 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { readDirectorStatus } from '../../src/api/index.ts';
-import { directorType } from '../../src/cluster/index.ts';
+import { readDirectorStatus } from '#api';
+import { directorType } from '#cluster';
 import type { CountersDocument } from '../../src/director/endpoint/counters-page.ts';
-import {
-  clusterMetrics,
-  directorMetrics,
-  processMetrics,
-  type MetricDefinitions,
-} from '../../src/metrics/index.ts';
+import { clusterMetrics, directorMetrics, processMetrics, type MetricDefinitions } from '#metrics';
 import { askEndpoint, type EndpointAnswer, type EndpointQuestion } from '../lab/ask-endpoint.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
@@ -17,7 +12,7 @@ import type { LabHost } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { sendRequests, startServers } from '../lab/traffic.ts';
-import { parseExposition, type Exposition } from '../metrics/exposition.ts';
+import { parseExposition, type Exposition } from '../unit/lib/metrics/exposition.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
 import { clusterPool, labPool, realServer, virtualService } from './director-objects.ts';

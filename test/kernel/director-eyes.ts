@@ -1,10 +1,10 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { DirectorStatus } from '../../src/director/index.ts';
-import { IpvsClient, type IpvsTable } from '../../src/ipvs/index.ts';
-import type { Link } from '../../src/host-network/index.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
+import type { DirectorStatus } from '#director';
+import { IpvsClient, type IpvsTable } from '#ipvs';
+import type { Link } from '#host-network';
+import { loadLibc } from '#netlink';
 import type { LabDirector } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
 import { openLinkOn } from './link-hosts.ts';

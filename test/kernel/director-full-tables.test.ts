@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
 import { ConntrackLimit } from '../../src/director/host/conntrack-limit.ts';
-import { RecordingLogger } from '../kube/objects.ts';
+import { RecordingLogger } from '../unit/lib/kube/objects.ts';
 import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { runInLab } from '../lab/host.ts';
 import { until } from '../support/until.ts';

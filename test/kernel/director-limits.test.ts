@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { writeFileAtomically } from '../../src/runtime/index.ts';
+import { writeFileAtomically } from '#runtime';
 import { LabDirector, productFile } from '../lab/director-process.ts';
 import { runInLab } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

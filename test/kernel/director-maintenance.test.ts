@@ -2,13 +2,8 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
-import {
-  readDirectorStatus,
-  schedulerModule,
-  schedulerNames,
-  type DirectorStatus,
-} from '../../src/api/index.ts';
-import { directorType } from '../../src/cluster/index.ts';
+import { readDirectorStatus, schedulerModule, schedulerNames, type DirectorStatus } from '#api';
+import { directorType } from '#cluster';
 import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector, productFile } from '../lab/director-process.ts';

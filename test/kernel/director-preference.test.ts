@@ -1,8 +1,8 @@
 /** A keepalived pair with opposite priorities, a proxy's address and a VIP outside the subnet, after `import`. */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { manifestsOf } from '../import/compare-tables.ts';
-import { importText } from '../import/import-text.ts';
+import { manifestsOf } from '../unit/admin/import/compare-tables.ts';
+import { importText } from '../unit/admin/import/import-text.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { savedTableFile } from '../../src/restart/index.ts';
+import { savedTableFile } from '#restart';
 import { LabDirector } from '../lab/director-process.ts';
 import { lockIptables } from '../lab/iptables-lock.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

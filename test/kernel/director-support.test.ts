@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { parseIpAddress } from '../../src/base/index.ts';
-import { openPacketRing } from '../../src/capture/index.ts';
-import { SampleBudget } from '../../src/capture/sample-budget.ts';
-import { prepareFilter } from '../../src/capture/sample-filter.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
-import type { ConnectionList } from '../../src/overview/index.ts';
+import { parseIpAddress } from '#base';
+import { openPacketRing } from '#capture';
+import { SampleBudget } from '../../src/kernel/capture/sample-budget.ts';
+import { prepareFilter } from '../../src/kernel/capture/sample-filter.ts';
+import { loadLibc } from '#netlink';
+import type { ConnectionList } from '#overview';
 import { EvidenceSite, head } from '../lab/evidence-site.ts';
 
 let site: EvidenceSite;

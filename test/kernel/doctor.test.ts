@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import type { CheckResult } from '../../src/doctor/index.ts';
+import type { CheckResult } from '#doctor';
 import { LabDirector, productFile } from '../lab/director-process.ts';
 import { formatConfiguration, formatManifest, manifestFolder } from '../lab/manifests.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

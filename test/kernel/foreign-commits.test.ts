@@ -6,14 +6,14 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { inParts } from '../../src/base/index.ts';
-import { isSamePacketRules } from '../../src/host-network/index.ts';
-import { Netfilter } from '../../src/host-network/netfilter/netfilter.ts';
-import { NftablesClient } from '../../src/host-network/netfilter/nftables-client.ts';
-import { openRuleChangeProbe } from '../../src/host-network/netfilter/rule-change-probe.ts';
-import { runCommand, startCommand } from '../../src/host-network/netfilter/run-command.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
-import { range, rulesOnNode } from '../host-network/many-rules.ts';
+import { inParts } from '#base';
+import { isSamePacketRules } from '#host-network';
+import { Netfilter } from '../../src/kernel/host-network/netfilter/netfilter.ts';
+import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
+import { openRuleChangeProbe } from '../../src/kernel/host-network/netfilter/rule-change-probe.ts';
+import { runCommand, startCommand } from '../../src/kernel/host-network/netfilter/run-command.ts';
+import { loadLibc } from '#netlink';
+import { range, rulesOnNode } from '../unit/kernel/host-network/many-rules.ts';
 import { until } from '../support/until.ts';
 
 assert.deepEqual(

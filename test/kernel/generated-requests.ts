@@ -6,7 +6,7 @@ import http2 from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { after, it } from 'node:test';
 import fc from 'fast-check';
-import { forHttp2 } from '../../src/switch/configuration/server-connections.ts';
+import { forHttp2 } from '../../src/l7/switch/configuration/server-connections.ts';
 import { connect, protocols, type Protocol } from './http-exchanges.ts';
 import { startNginx } from './reference-proxy.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { writeFiles } from '../../src/switch/haproxy/files.ts';
-import { findHaproxy, HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
-import { listHaproxyFiles, listKeepalivedFiles } from '../golden/configurations.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { writeFiles } from '../../src/l7/switch/haproxy/files.ts';
+import { findHaproxy, HaproxyProcess } from '../../src/l7/switch/haproxy/haproxy-process.ts';
+import { listHaproxyFiles, listKeepalivedFiles } from '../unit/golden/configurations.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 
-/** The real programs accept the configurations of test/golden, and refuse them with a wrong word. */
+/** The real programs accept the configurations of test/unit/golden, and refuse them with a wrong word. */
 
 function check(program, ...args) {
   const { status, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });

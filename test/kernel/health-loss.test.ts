@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { sharedNowMs } from '../../src/health/index.ts';
+import { sharedNowMs } from '#health';
 import { RunningChecker } from '../lab/farm/running-checker.ts';
 import { TargetFarm } from '../lab/farm/target-farm.ts';
 import { until } from '../support/until.ts';

@@ -1,4 +1,4 @@
-import type { ProbeSpec, Target } from '../../src/health/probe-spec.ts';
+import type { ProbeSpec, Target } from '../../src/balancing/health/probe-spec.ts';
 
 export interface HostProbe {
   readonly spec: ProbeSpec;

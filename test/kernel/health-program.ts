@@ -2,7 +2,7 @@
  * Runs probes on a host of the lab: `node health-program.ts PROBES` with a list as JSON. All run side by side. Their
  * outcomes are printed as one line of JSON, in the same order.
  */
-import { probeOnce } from '../health/servers.ts';
+import { probeOnce } from '../unit/balancing/health/servers.ts';
 import type { HostProbe } from './health-probes.ts';
 
 const probes = JSON.parse(process.argv[2] ?? '[]') as HostProbe[];

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { parseIpAddress } from '../../src/base/index.ts';
-import type { ProbeSpec, Target } from '../../src/health/probe-spec.ts';
-import { specOf } from '../health/checks.ts';
+import { parseIpAddress } from '#base';
+import type { ProbeSpec, Target } from '../../src/balancing/health/probe-spec.ts';
+import { specOf } from '../unit/balancing/health/checks.ts';
 import { layOutNetwork, type LabNetwork, type RealServerHost } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 

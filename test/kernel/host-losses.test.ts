@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { parseIpAddress } from '../../src/base/index.ts';
+import { parseIpAddress } from '#base';
 import { NodePathReconciler } from '../../src/director/host/node-path-reconciler.ts';
-import { openLink } from '../../src/host-network/index.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
-import { RecordingLogger } from '../kube/objects.ts';
+import { openLink } from '#host-network';
+import { inNetns, loadLibc } from '#netlink';
+import { RecordingLogger } from '../unit/lib/kube/objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { EveryMethod, type HeldConnections } from '../lab/every-method.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';

@@ -13,10 +13,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { defaultFailover } from '../../src/api/index.ts';
-import { parseIpAddress } from '../../src/base/index.ts';
-import { formatKeepalivedConfiguration } from '../../src/failover/keepalived/keepalived-configuration.ts';
-import { basePriority, startingWeight } from '../../src/failover/keepalived/priority.ts';
+import { defaultFailover } from '#api';
+import { parseIpAddress } from '#base';
+import { formatKeepalivedConfiguration } from '../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
+import { basePriority, startingWeight } from '../../src/redundancy/failover/keepalived/priority.ts';
 import type { Entry } from '../image/enter-image.ts';
 import { sizeOf } from '../../tools/assemble-image.ts';
 import { imageEnvironment, imagePaths, nonRootUid } from '../../tools/image-layout.ts';

@@ -3,11 +3,15 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { runCommand } from '../cli/run-command.ts';
-import { compareTables, manifestsOf, onClosedHost, readTable } from '../import/compare-tables.ts';
-import { everyKeyword } from '../import/every-keyword.ts';
-import { keepalivedSamples } from '../import/keepalived-samples.ts';
-import { compareWithKeepalived, readKeepalivedTable, startKeepalived } from '../import/run-keepalived.ts';
+import { runCommand } from '../unit/cli/run-command.ts';
+import { compareTables, manifestsOf, onClosedHost, readTable } from '../unit/admin/import/compare-tables.ts';
+import { everyKeyword } from '../unit/admin/import/every-keyword.ts';
+import { keepalivedSamples } from '../unit/admin/import/keepalived-samples.ts';
+import {
+  compareWithKeepalived,
+  readKeepalivedTable,
+  startKeepalived,
+} from '../unit/admin/import/run-keepalived.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { until } from '../support/until.ts';
 

@@ -4,9 +4,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { LvsError, formatErrorForPeople } from '../../src/base/index.ts';
-import { IpvsClient } from '../../src/ipvs/index.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
+import { LvsError, formatErrorForPeople } from '#base';
+import { IpvsClient } from '#ipvs';
+import { loadLibc } from '#netlink';
 import {
   additions,
   entry,
@@ -15,7 +15,7 @@ import {
   service,
   settingsOf,
   wantedSettings,
-} from '../contract/ipvs-entries.ts';
+} from '../unit/contract/ipvs-entries.ts';
 
 const libc = loadLibc();
 const modprobe = '/proc/sys/kernel/modprobe';

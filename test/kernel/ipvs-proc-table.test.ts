@@ -1,15 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import {
-  IpvsClient,
-  formatRealServerKey,
-  formatVirtualServiceKey,
-  ipvsTableFingerprint,
-} from '../../src/ipvs/index.ts';
-import { predictTableFingerprint } from '../../src/ipvs/pure.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
-import { empty } from '../contract/ipvs.contract.ts';
+import { IpvsClient, formatRealServerKey, formatVirtualServiceKey, ipvsTableFingerprint } from '#ipvs';
+import { predictTableFingerprint } from '#ipvs/pure';
+import { inNetns, loadLibc } from '#netlink';
+import { empty } from '../unit/contract/ipvs.contract.ts';
 import {
   additions,
   entry,
@@ -18,7 +13,7 @@ import {
   realServerConfig,
   service,
   settingsOf,
-} from '../contract/ipvs-entries.ts';
+} from '../unit/contract/ipvs-entries.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
 import { until } from '../support/until.ts';
 import { connectFrom, serveOn } from './link-hosts.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { isLvsError } from '../../src/base/index.ts';
-import { IpvsClient, formatRealServerKey, formatVirtualServiceKey } from '../../src/ipvs/index.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
-import { describeIpvsContract, empty } from '../contract/ipvs.contract.ts';
+import { isLvsError } from '#base';
+import { IpvsClient, formatRealServerKey, formatVirtualServiceKey } from '#ipvs';
+import { loadLibc } from '#netlink';
+import { describeIpvsContract, empty } from '../unit/contract/ipvs.contract.ts';
 import {
   additions,
   entry,
@@ -16,7 +16,7 @@ import {
   tunnelTo,
   wantedSettings,
   type Entry,
-} from '../contract/ipvs-entries.ts';
+} from '../unit/contract/ipvs-entries.ts';
 import { layOutNetwork, type DirectorHost, type LabNetwork } from '../lab/network.ts';
 
 describeIpvsContract('the IPVS contract on the real kernel', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { endpointSliceType, podType, serviceType } from '../../src/cluster/index.ts';
+import { endpointSliceType, podType, serviceType } from '#cluster';
 import { LabSockets } from '../lab/sockets.ts';
 import { until } from '../support/until.ts';
 import { OperatorRig } from './operator-rig.ts';

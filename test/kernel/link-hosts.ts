@@ -1,7 +1,7 @@
 import net, { type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import { openLink, type Link } from '../../src/host-network/index.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { openLink, type Link } from '#host-network';
+import { inNetns, loadLibc } from '#netlink';
 import type { LabHost } from '../lab/host.ts';
 
 /**

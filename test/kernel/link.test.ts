@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { after, before, suite, test, type TestContext } from 'node:test';
-import { parseCidr, parseIpAddress } from '../../src/base/index.ts';
-import { RoutedAddresses } from '../../src/failover/addresses/routed-addresses.ts';
+import { parseCidr, parseIpAddress } from '#base';
+import { RoutedAddresses } from '../../src/redundancy/failover/addresses/routed-addresses.ts';
 import {
   computeSysctlProfile,
   computeUplinks,
@@ -17,7 +17,7 @@ import {
   type PacketRules,
   type VipBinding,
   type VipClaim,
-} from '../../src/host-network/index.ts';
+} from '#host-network';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { until } from '../support/until.ts';
 import { ask, openClient, openLinkOn, serveOn } from './link-hosts.ts';

@@ -1,12 +1,6 @@
 import { readdirSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import {
-  endpointSliceType,
-  nodeType,
-  podType,
-  realServerSliceType,
-  serviceType,
-} from '../../src/cluster/index.ts';
+import { endpointSliceType, nodeType, podType, realServerSliceType, serviceType } from '#cluster';
 import { addPods, removePods, runKubeProxy, type LabPod, type ProxiedService } from '../lab/kube-proxy.ts';
 import { describeHosts } from '../lab/describe-hosts.ts';
 import type { LabHost } from '../lab/host.ts';

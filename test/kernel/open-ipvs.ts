@@ -1,7 +1,7 @@
 /** Opens IPVS and prints what a person would read if that fails; a process of its own, to be run with fewer rights. */
-import { formatErrorForPeople, isLvsError } from '../../src/base/index.ts';
-import { IpvsClient } from '../../src/ipvs/index.ts';
-import { loadLibc } from '../../src/netlink/index.ts';
+import { formatErrorForPeople, isLvsError } from '#base';
+import { IpvsClient } from '#ipvs';
+import { loadLibc } from '#netlink';
 
 try {
   IpvsClient.open({ libc: loadLibc() }).close();

@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { readDirectorStatus, readVirtualServiceStatus } from '../../src/api/index.ts';
-import { parseIpAddress } from '../../src/base/index.ts';
-import {
-  addressPoolType,
-  directorType,
-  realServerType,
-  virtualServiceType,
-} from '../../src/cluster/index.ts';
-import type { ResourceType } from '../../src/kube/index.ts';
+import { readDirectorStatus, readVirtualServiceStatus } from '#api';
+import { parseIpAddress } from '#base';
+import { addressPoolType, directorType, realServerType, virtualServiceType } from '#cluster';
+import type { ResourceType } from '#kube';
 import { sendRequests } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';

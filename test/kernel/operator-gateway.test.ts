@@ -9,8 +9,8 @@ import {
   serviceType,
   tcpRouteType,
   udpRouteType,
-} from '../../src/cluster/index.ts';
-import { controllerName } from '../controller/gateways/gateway-rig.ts';
+} from '#cluster';
+import { controllerName } from '../unit/controller/gateways/gateway-rig.ts';
 import { LabSockets, countByServer } from '../lab/sockets.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';

@@ -3,16 +3,10 @@ import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { TLSSocket } from 'node:tls';
 import { after, before, describe, it } from 'node:test';
-import { readDirectorStatus } from '../../src/api/index.ts';
-import {
-  configMapType,
-  directorType,
-  realServerType,
-  secretType,
-  virtualServiceType,
-} from '../../src/cluster/index.ts';
+import { readDirectorStatus } from '#api';
+import { configMapType, directorType, realServerType, secretType, virtualServiceType } from '#cluster';
 import { accountUser, directorAccount, rightsOfRole } from '../chart/deployment.ts';
-import { makeCertificate } from '../kube/certificates.ts';
+import { makeCertificate } from '../unit/lib/kube/certificates.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { timeUntil, until } from '../support/until.ts';
 import { OperatorRig } from './operator-rig.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { realServerType, virtualServiceType } from '../../src/cluster/index.ts';
+import { realServerType, virtualServiceType } from '#cluster';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
 import { OperatorRig, neighbour } from './operator-rig.ts';

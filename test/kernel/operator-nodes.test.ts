@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { serviceType } from '../../src/cluster/index.ts';
+import { serviceType } from '#cluster';
 import type { LabPod } from '../lab/kube-proxy.ts';
 import { LabNodeTunnel } from '../lab/node-tunnel-process.ts';
 import { until } from '../support/until.ts';

@@ -1,7 +1,7 @@
-import { readVirtualServiceStatus, type VirtualServiceStatus } from '../../src/api/index.ts';
-import { nodeType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
+import { readVirtualServiceStatus, type VirtualServiceStatus } from '#api';
+import { nodeType, realServerType, virtualServiceType } from '#cluster';
 import { controllerAccount, directorAccount } from '../chart/deployment.ts';
-import { withGatewayApi } from '../controller/gateways/gateway-rig.ts';
+import { withGatewayApi } from '../unit/controller/gateways/gateway-rig.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabController } from '../lab/controller-process.ts';
 import { LabDirector } from '../lab/director-process.ts';

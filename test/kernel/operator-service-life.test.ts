@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { endpointSliceType, podType, serviceType } from '../../src/cluster/index.ts';
+import { endpointSliceType, podType, serviceType } from '#cluster';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
 import { NodeRig } from './node-rig.ts';

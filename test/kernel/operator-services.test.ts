@@ -1,13 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import {
-  balancingPolicyType,
-  endpointSliceType,
-  podType,
-  serviceType,
-  virtualServiceType,
-} from '../../src/cluster/index.ts';
-import { isKubeError } from '../../src/kube/index.ts';
+import { balancingPolicyType, endpointSliceType, podType, serviceType, virtualServiceType } from '#cluster';
+import { isKubeError } from '#kube';
 import { sendRequests, startRequests } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { realServerSliceType, realServerType } from '../../src/cluster/index.ts';
+import { realServerSliceType, realServerType } from '#cluster';
 import { sliceName } from '../../src/controller/endpoints/slice-names.ts';
 import { startRequests } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';

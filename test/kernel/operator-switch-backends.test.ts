@@ -21,11 +21,11 @@ import {
   referenceGrantType,
   serviceType,
   switchPodLabels,
-} from '../../src/cluster/index.ts';
-import { makeCertificate } from '../../src/http-server/index.ts';
+} from '#cluster';
+import { makeCertificate } from '#http-server';
 import { controllerAccount } from '../chart/deployment.ts';
-import type { ClusterObjects } from '../cluster/cluster-objects.ts';
-import { controllerName } from '../controller/gateways/gateway-rig.ts';
+import type { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
+import { controllerName } from '../unit/controller/gateways/gateway-rig.ts';
 import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { askRaw, request } from '../lab/http-client.ts';
 import type { LabHost } from '../lab/host.ts';

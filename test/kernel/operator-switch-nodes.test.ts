@@ -11,10 +11,10 @@ import {
   serviceType,
   switchPodLabels,
   type SwitchServiceRecord,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { controllerAccount } from '../chart/deployment.ts';
-import type { ClusterObjects } from '../cluster/cluster-objects.ts';
-import { controllerName } from '../controller/gateways/gateway-rig.ts';
+import type { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
+import { controllerName } from '../unit/controller/gateways/gateway-rig.ts';
 import { askRaw, request } from '../lab/http-client.ts';
 import { addPods, removePods, runKubeProxy, type LabPod } from '../lab/kube-proxy.ts';
 import type { LabHost } from '../lab/host.ts';

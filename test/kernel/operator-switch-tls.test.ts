@@ -16,12 +16,12 @@ import {
   serviceType,
   switchPodLabels,
   tlsRouteType,
-} from '../../src/cluster/index.ts';
-import { makeCertificate } from '../../src/http-server/index.ts';
-import { sessionSecretName } from '../../src/switch/cluster/session-secrets.ts';
+} from '#cluster';
+import { makeCertificate } from '#http-server';
+import { sessionSecretName } from '../../src/l7/switch/cluster/session-secrets.ts';
 import { controllerAccount } from '../chart/deployment.ts';
-import type { ClusterObjects } from '../cluster/cluster-objects.ts';
-import { controllerName } from '../controller/gateways/gateway-rig.ts';
+import type { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
+import { controllerName } from '../unit/controller/gateways/gateway-rig.ts';
 import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { askRaw, request } from '../lab/http-client.ts';
 import { LabSockets } from '../lab/sockets.ts';

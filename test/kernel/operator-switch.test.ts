@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { apiGroup } from '../../src/api/index.ts';
+import { apiGroup } from '#api';
 import {
   endpointSliceType,
   gatewayClassType,
@@ -11,11 +11,11 @@ import {
   podType,
   serviceType,
   switchPodLabels,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { serviceAccountToken } from '../apiserver/service-account.ts';
 import { accountUser, controllerAccount, rightsOfRole } from '../chart/deployment.ts';
-import type { ClusterObjects } from '../cluster/cluster-objects.ts';
-import { controllerName } from '../controller/gateways/gateway-rig.ts';
+import type { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
+import { controllerName } from '../unit/controller/gateways/gateway-rig.ts';
 import { askEndpoint } from '../lab/ask-endpoint.ts';
 import { askRaw, request } from '../lab/http-client.ts';
 import { LabSockets } from '../lab/sockets.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { readRealServerStatus } from '../../src/api/index.ts';
+import { readRealServerStatus } from '#api';
 import {
   addressPoolType,
   endpointSliceType,
@@ -9,8 +9,8 @@ import {
   realServerSliceType,
   realServerType,
   virtualServiceType,
-} from '../../src/cluster/index.ts';
-import type { ClusterObjects } from '../cluster/cluster-objects.ts';
+} from '#cluster';
+import type { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { sendRequests, startServer } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';

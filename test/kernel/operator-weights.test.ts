@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { realServerType } from '../../src/cluster/index.ts';
+import { realServerType } from '#cluster';
 import type { LabLoad, LoadCounts } from '../lab/load.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';

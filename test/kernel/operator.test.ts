@@ -7,8 +7,8 @@ import {
   grantedRights,
   readAccess,
 } from '../chart/deployment.ts';
-import { drainAnnotation, nodeType, virtualServiceType } from '../../src/cluster/index.ts';
-import { runCommand } from '../cli/run-command.ts';
+import { drainAnnotation, nodeType, virtualServiceType } from '#cluster';
+import { runCommand } from '../unit/cli/run-command.ts';
 import {
   holdConnections,
   sendRequests,

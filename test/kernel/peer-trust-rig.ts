@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { writeFileSync } from 'node:fs';
 import { encodeWeights } from '../../src/director/weights/peer-messages.ts';
-import { inNetns, loadLibc, socketDomains } from '../../src/netlink/index.ts';
+import { inNetns, loadLibc, socketDomains } from '#netlink';
 import { LabHost, runInLab } from '../lab/host.ts';
 import { until } from '../support/until.ts';
 import { Eyes, sleep } from './director-eyes.ts';

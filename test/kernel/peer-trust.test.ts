@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
-import { encodeSyncMessage, readOpenConnection } from '../../src/ipvs/index.ts';
+import { encodeSyncMessage, readOpenConnection } from '#ipvs';
 import type { LabDirector } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';

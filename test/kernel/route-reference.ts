@@ -1,5 +1,5 @@
 /** The Gateway API's rules about HTTPRoutes, word by word and without any regard to speed. */
-import type { HttpRouteMatch, HttpRouteResource } from '../../src/api/index.ts';
+import type { HttpRouteMatch, HttpRouteResource } from '#api';
 import type { RigRequest } from './switch-rig.ts';
 
 interface Found {

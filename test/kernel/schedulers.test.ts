@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
-import { schedulerModule, schedulerNames } from '../../src/api/index.ts';
+import { schedulerModule, schedulerNames } from '#api';
 import { LabDirector } from '../lab/director-process.ts';
 import { addManyClients, manyClients4, manyClients6 } from '../lab/many-clients.ts';
 import { manifestFolder, type ServiceManifest } from '../lab/manifests.ts';

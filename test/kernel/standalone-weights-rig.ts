@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DirectorStatus } from '../../src/director/index.ts';
+import type { DirectorStatus } from '#director';
 import type { LabDirector } from '../lab/director-process.ts';
 import { LabWorker } from '../lab/load.ts';
 import type { LabNetwork } from '../lab/network.ts';

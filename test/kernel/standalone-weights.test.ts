@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { WeightsExplanation } from '../../src/weight-pools/index.ts';
+import type { WeightsExplanation } from '#weight-pools';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabLoad, type LabWorker, type LoadCounts } from '../lab/load.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

@@ -4,9 +4,9 @@ import type http from 'node:http';
 import https from 'node:https';
 import type net from 'node:net';
 import { after, before, it } from 'node:test';
-import { makeCertificate } from '../../src/http-server/index.ts';
-import type { Resource } from '../../src/api/index.ts';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { makeCertificate } from '#http-server';
+import type { Resource } from '#api';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import https from 'node:https';
 import { after, before, it } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { makeCertificate as makeServerCertificate } from '../../src/http-server/index.ts';
-import { makeCertificate } from '../kube/certificates.ts';
+import { makeCertificate as makeServerCertificate } from '#http-server';
+import { makeCertificate } from '../unit/lib/kube/certificates.ts';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, echo, serverRef } from './switch-rig.ts';
 

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import http2 from 'node:http2';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import type { Resource } from '../../src/api/index.ts';
-import { makeCertificate } from '../../src/http-server/index.ts';
+import type { Resource } from '#api';
+import { makeCertificate } from '#http-server';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, echo, serverRef } from './switch-rig.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
 import { until } from '../support/until.ts';
-import { startNameServer } from '../switch/name-server.ts';
+import { startNameServer } from '../unit/l7/switch/name-server.ts';
 import { objectText } from './director-objects.ts';
 import { httpRoute } from './switch-objects.ts';
 import { LoopbackSwitch } from './switch-on-loopback.ts';

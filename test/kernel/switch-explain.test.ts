@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { createLogger } from '../../src/cli/process/logger.ts';
-import { explainRequest } from '../../src/switch/desired/explain-request.ts';
+import { explainRequest } from '../../src/l7/switch/desired/explain-request.ts';
 import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';

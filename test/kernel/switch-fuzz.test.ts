@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import fc from 'fast-check';
-import type { HttpRouteResource } from '../../src/api/index.ts';
+import type { HttpRouteResource } from '#api';
 import { expectedBackend } from './route-reference.ts';
 import { SwitchRig, route, serverRef, type RigRequest } from './switch-rig.ts';
 

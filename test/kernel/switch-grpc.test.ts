@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import http2 from 'node:http2';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import type { Resource } from '../../src/api/index.ts';
+import type { Resource } from '#api';
 import { toParsed } from '../support/parsed.ts';
 import { GrpcClient, createUnframer, frame, grpcServer, type GrpcCall, type GrpcCode } from './grpc.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import tls from 'node:tls';
-import type { Resource } from '../../src/api/index.ts';
-import { makeCertificate } from '../../src/http-server/index.ts';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import type { Resource } from '#api';
+import { makeCertificate } from '#http-server';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, serverRef } from './switch-rig.ts';
 

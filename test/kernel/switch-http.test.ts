@@ -5,8 +5,8 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import http2 from 'node:http2';
 import { after, describe, it } from 'node:test';
-import { forHttp2 } from '../../src/switch/configuration/server-connections.ts';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { forHttp2 } from '../../src/l7/switch/configuration/server-connections.ts';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import {
   ScriptedServer,
   connect,

@@ -4,7 +4,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import net from 'node:net';
 import { it, type TestContext } from 'node:test';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
 

@@ -5,10 +5,10 @@ import http from 'node:http';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
-import { makeCertificate } from '../../src/http-server/index.ts';
+import { makeCertificate } from '#http-server';
 import { ownObject, realServerObject } from '../support/objects.ts';
 import { toParsed } from '../support/parsed.ts';
-import { backendOf, ingress, ingressBasics, pathTo, ruleFor } from '../switch/ingress-objects.ts';
+import { backendOf, ingress, ingressBasics, pathTo, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
 import { echo as echoServer, SwitchRig } from './switch-rig.ts';
 
 const exact = (path: string, server: number) => pathTo(path, `server-${server}`, 'Exact');

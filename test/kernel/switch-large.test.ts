@@ -5,7 +5,7 @@ import http from 'node:http';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { systemClock } from '../../src/cli/system-clock.ts';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import { until } from '../support/until.ts';
 import { httpRoute } from './switch-objects.ts';
 import { LoopbackSwitch } from './switch-on-loopback.ts';

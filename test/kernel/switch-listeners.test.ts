@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { it } from 'node:test';
 import { connect } from 'node:tls';
-import { makeCertificate } from '../../src/http-server/index.ts';
+import { makeCertificate } from '#http-server';
 import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, serverRef } from './switch-rig.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
 import { after, before, it, type TestContext } from 'node:test';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { compareWithNginx, insider, loginUrl } from '../ingress-nginx/comparison.ts';
 import { testSeeds } from '../ingress-nginx/laws.ts';
-import { ingress, pathTo, ruleFor } from '../switch/ingress-objects.ts';
+import { ingress, pathTo, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
 
 const regex = { 'use-regex': 'true' };
 const login = { 'auth-url': loginUrl('ann') };

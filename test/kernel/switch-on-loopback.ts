@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLogger } from '../../src/cli/process/logger.ts';
 import { systemClock } from '../../src/cli/system-clock.ts';
-import { systemTimers } from '../../src/kube/index.ts';
-import { runSwitch, type RunningSwitch } from '../../src/switch/index.ts';
+import { systemTimers } from '#kube';
+import { runSwitch, type RunningSwitch } from '#switch';
 import { file, objectText } from './director-objects.ts';
 import { httpRoute, switchedService } from './switch-objects.ts';
 

@@ -6,8 +6,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { it } from 'node:test';
-import { HaproxyProcess, findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
-import { readHaproxyVersion } from '../../src/switch/index.ts';
+import { HaproxyProcess, findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
+import { readHaproxyVersion } from '#switch';
 import { until } from '../support/until.ts';
 import { SwitchRig, route } from './switch-rig.ts';
 

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import net from 'node:net';
 import { after, before, it } from 'node:test';
-import { listWorkers } from '../../src/switch/haproxy/workers.ts';
-import { readProcessState } from '../../src/switch/haproxy/processes.ts';
-import { runCommand } from '../cli/run-command.ts';
+import { listWorkers } from '../../src/l7/switch/haproxy/workers.ts';
+import { readProcessState } from '../../src/l7/switch/haproxy/processes.ts';
+import { runCommand } from '../unit/cli/run-command.ts';
 import { until } from '../support/until.ts';
 import { LoopbackSwitch } from './switch-on-loopback.ts';
 

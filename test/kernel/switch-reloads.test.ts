@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { it, type TestContext } from 'node:test';
-import { HaproxyProcess } from '../../src/switch/haproxy/haproxy-process.ts';
+import { HaproxyProcess } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
 import tls from 'node:tls';
-import { runCommand } from '../cli/run-command.ts';
+import { runCommand } from '../unit/cli/run-command.ts';
 import { until } from '../support/until.ts';
 import { LoopbackSwitch } from './switch-on-loopback.ts';
 import { gatewayText, secret } from './switch-objects.ts';

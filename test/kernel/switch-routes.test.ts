@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import type { HttpRouteResource } from '../../src/api/index.ts';
+import type { HttpRouteResource } from '#api';
 import { SwitchRig, route, serverRef, type Echo, type RigRequest } from './switch-rig.ts';
 
 /**

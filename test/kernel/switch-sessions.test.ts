@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import type { Resource } from '../../src/api/index.ts';
-import type { WeightOf } from '../../src/switch/desired/weighed-pools.ts';
-import { readServerCounters } from '../../src/switch/haproxy/counters.ts';
-import { ServerLoads } from '../../src/switch/server-loads.ts';
+import type { Resource } from '#api';
+import type { WeightOf } from '../../src/l7/switch/desired/weighed-pools.ts';
+import { readServerCounters } from '../../src/l7/switch/haproxy/counters.ts';
+import { ServerLoads } from '../../src/l7/switch/server-loads.ts';
 import { realServerObject } from '../support/objects.ts';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, serverRef } from './switch-rig.ts';

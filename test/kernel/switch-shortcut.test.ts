@@ -7,7 +7,7 @@ import net from 'node:net';
 import { dirname, join } from 'node:path';
 import { after, before, it } from 'node:test';
 import fc from 'fast-check';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, findPort, isOpen, route, serverRef } from './switch-rig.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readCounters } from '../../src/switch/haproxy/counters.ts';
+import { readCounters } from '../../src/l7/switch/haproxy/counters.ts';
 import { realServerObject } from '../support/objects.ts';
 import { toParsed } from '../support/parsed.ts';
 import { GrpcClient, frame, grpcServer } from './grpc.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { it } from 'node:test';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { realServerObject } from '../support/objects.ts';
 import { toParsed } from '../support/parsed.ts';
 import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, it } from 'node:test';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
+import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
 import { ScriptedServer, connect, protocols } from './http-exchanges.ts';

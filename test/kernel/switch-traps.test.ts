@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
-import { findHaproxy } from '../../src/switch/haproxy/haproxy-process.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
+import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 
 /** What HAProxy does with the plain way to say something, beside what it does with ours. */

@@ -5,7 +5,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { after, it } from 'node:test';
-import { forHttp1WebSockets, forHttp2 } from '../../src/switch/configuration/server-connections.ts';
+import { forHttp1WebSockets, forHttp2 } from '../../src/l7/switch/configuration/server-connections.ts';
 import { protocols, type Protocol } from './http-exchanges.ts';
 import { startNginx } from './reference-proxy.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import http2 from 'node:http2';
 import { after, before, it } from 'node:test';
-import { sendCommand } from '../../src/switch/haproxy/command-socket.ts';
+import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
 

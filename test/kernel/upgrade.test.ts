@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { virtualServiceType } from '../../src/cluster/index.ts';
+import { virtualServiceType } from '#cluster';
 import { holdConnections, startRequests, startServer } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
 import { OperatorRig } from './operator-rig.ts';

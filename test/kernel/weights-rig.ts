@@ -1,5 +1,5 @@
-import { nodeType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
-import { directorAudience } from '../../src/http-server/index.ts';
+import { nodeType, realServerType, virtualServiceType } from '#cluster';
+import { directorAudience } from '#http-server';
 import { PodMetrics } from '../apiserver/pod-metrics.ts';
 import { controllerAccount, directorAccount } from '../chart/deployment.ts';
 import { LabCluster } from '../lab/cluster.ts';

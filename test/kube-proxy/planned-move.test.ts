@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { nodeType } from '../../src/cluster/index.ts';
+import { nodeType } from '#cluster';
 import { layOutPair } from '../kernel/director-pair.ts';
 import { addMasqueradeBit, allLost, MovingPair, noneLost } from '../kernel/planned-move.ts';
 import { LabCluster } from '../lab/cluster.ts';

@@ -6,13 +6,13 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connectCluster, type ClusterConnection } from '../../src/cluster/index.ts';
-import { systemTimers } from '../../src/kube/index.ts';
+import { connectCluster, type ClusterConnection } from '#cluster';
+import { systemTimers } from '#kube';
 import { AllowList } from '../apiserver/rights.ts';
 import { serviceAccountToken, type ServiceAccount } from '../apiserver/service-account.ts';
 import { startApiServer, type ApiServer, type ApiServerOptions } from '../apiserver/start-api-server.ts';
 import { controllerAccount, directorAccount, grantedRights, readAccess } from '../chart/deployment.ts';
-import { ClusterObjects } from '../cluster/cluster-objects.ts';
+import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import type { LabHost } from './host.ts';
 import { LabSockets } from './sockets.ts';
 

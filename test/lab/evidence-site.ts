@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { Crowd, crowdPort } from '../../bench/connections/crowd.ts';
-import type { DirectorStatus } from '../../src/director/index.ts';
+import type { DirectorStatus } from '#director';
 import { LabDirector } from './director-process.ts';
 import type { LabHost } from './host.ts';
 import { addManyClients } from './many-clients.ts';

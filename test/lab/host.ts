@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { readdirSync, readlinkSync, statSync } from 'node:fs';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { inNetns, loadLibc } from '#netlink';
 
 export interface RunOptions {
   /** Added to this process's environment. */

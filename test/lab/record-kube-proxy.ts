@@ -6,7 +6,7 @@
  *      LVS_KUBE_PROXY=/usr/bin/kube-proxy unshare --net --mount node test/lab/record-kube-proxy.ts
  */
 import { writeFileSync } from 'node:fs';
-import { endpointSliceType, nodeType, podType, serviceType } from '../../src/cluster/index.ts';
+import { endpointSliceType, nodeType, podType, serviceType } from '#cluster';
 import { LabCluster } from './cluster.ts';
 import { LabHost, runInLab } from './host.ts';
 import { LabPod } from './kube-proxy.ts';

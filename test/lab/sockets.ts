@@ -5,8 +5,8 @@
  */
 import dgram from 'node:dgram';
 import net from 'node:net';
-import { ipToBytes, parseIpAddress } from '../../src/base/index.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { ipToBytes, parseIpAddress } from '#base';
+import { inNetns, loadLibc } from '#netlink';
 import type { LabHost } from './host.ts';
 
 export type TransportProtocol = 'TCP' | 'UDP' | 'SCTP';

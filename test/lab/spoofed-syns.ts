@@ -1,5 +1,5 @@
-import { ipToBytes, parseIpAddress } from '../../src/base/index.ts';
-import { inNetns, loadLibc } from '../../src/netlink/index.ts';
+import { ipToBytes, parseIpAddress } from '#base';
+import { inNetns, loadLibc } from '#netlink';
 import type { LabHost } from './host.ts';
 
 const AF_INET = 2;

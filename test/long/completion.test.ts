@@ -1,12 +1,12 @@
-/** The completion scripts in the real zsh and fish. test/cli/completion.test.ts has bash. */
+/** The completion scripts in the real zsh and fish. test/unit/cli/completion.test.ts has bash. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { before, describe, it } from 'node:test';
-import { runCommand } from '../cli/run-command.ts';
+import { runCommand } from '../unit/cli/run-command.ts';
 import { ensureHostPackages } from '../lab/host-packages.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 
 const completed: Readonly<Record<string, string>> = {
   swi: 'switch',

@@ -15,9 +15,9 @@ import {
   tcpRouteType,
   virtualAddressType,
   virtualServiceType,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { Environment } from '../apiserver/environment.ts';
-import { controllerName, GatewayRig, withGatewayApi } from '../controller/gateways/gateway-rig.ts';
+import { controllerName, GatewayRig, withGatewayApi } from '../unit/controller/gateways/gateway-rig.ts';
 import { until } from '../support/until.ts';
 import { nameOf, serverOf, Soak, vipOf } from './soak.ts';
 

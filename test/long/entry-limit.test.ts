@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { realServerType } from '../../src/cluster/index.ts';
+import { realServerType } from '#cluster';
 import { Environment } from '../apiserver/environment.ts';
-import { ClusterRig } from '../controller/cluster-rig.ts';
-import { time } from '../kube/own-time.ts';
+import { ClusterRig } from '../unit/controller/cluster-rig.ts';
+import { time } from '../unit/lib/kube/own-time.ts';
 
 const times = <T>(count: number, make: (index: number) => T) =>
   Array.from({ length: count }, (_, index) => make(index + 1));

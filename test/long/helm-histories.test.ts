@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { addressPoolType, bgpPeerType, namespaceType } from '../../src/cluster/index.ts';
-import type { KubeClient, KubeObject } from '../../src/kube/index.ts';
+import { addressPoolType, bgpPeerType, namespaceType } from '#cluster';
+import type { KubeClient, KubeObject } from '#kube';
 import { buildProduct } from '../../tools/build.ts';
 import { valueAt } from '../apiserver/objects.ts';
 import { until } from '../support/until.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { version } from '../../src/cli/version.ts';
-import { realServerSliceType, virtualServiceType } from '../../src/cluster/index.ts';
+import { realServerSliceType, virtualServiceType } from '#cluster';
 import { buildProduct } from '../../tools/build.ts';
-import { ClusterObjects } from '../cluster/cluster-objects.ts';
+import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { until } from '../support/until.ts';
 import { HelmCluster, chartIn } from '../upgrade/helm-cluster.ts';
 import { nextAddress, populate, untilQuiet } from '../upgrade/objects-scenario.ts';

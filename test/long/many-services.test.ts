@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { stringify } from 'yaml';
-import { runProduct } from '../cli/run-product.ts';
+import { runProduct } from '../unit/cli/run-product.ts';
 import { ownObject } from '../support/objects.ts';
 
 /** An object as `kubectl get` prints it. */

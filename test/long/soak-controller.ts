@@ -1,9 +1,9 @@
 /** A controller whose lease outlasts the jumps of its clock. It replies to each message with its metrics. */
 import { systemClock } from '../../src/cli/system-clock.ts';
-import { connectCluster, countResponses } from '../../src/cluster/index.ts';
-import { allMetrics, runController } from '../../src/controller/index.ts';
-import { systemTimers } from '../../src/kube/index.ts';
-import { Metrics } from '../../src/metrics/index.ts';
+import { connectCluster, countResponses } from '#cluster';
+import { allMetrics, runController } from '#controller';
+import { systemTimers } from '#kube';
+import { Metrics } from '#metrics';
 
 const [file, namespace] = process.argv.slice(2);
 const metrics = new Metrics(allMetrics);

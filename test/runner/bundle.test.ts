@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 import { buildAtomically } from './bundle.ts';
 
 it('replaces a bundle only if it has changed, since the labs of another runner may be reading it', async () => {

@@ -13,7 +13,7 @@ const sharedClientNode: Plugin = {
   name: 'shared-client-node',
   setup: (bundling) =>
     bundling.onResolve({ filter: /^\.\/client-node\.ts$/ }, async () => ({
-      path: `./${path.basename(await (clientNode ??= bundleForLab('src/kube/client-node.ts')))}`,
+      path: `./${path.basename(await (clientNode ??= bundleForLab('src/lib/kube/client-node.ts')))}`,
       external: true,
     })),
 };

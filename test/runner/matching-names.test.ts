@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 import { hasMatchingName } from './matching-names.ts';
 
 const text = `

@@ -1,6 +1,7 @@
 /** Which test files a run takes, and how they are grouped into processes. */
 import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { locate } from '../source/parts.ts';
 import { layers } from './layers/index.ts';
 import type { Layer, Part, Place } from './layers/layer.ts';
 import { repository } from './native.ts';
@@ -86,9 +87,10 @@ function isAlone(file: string): boolean {
   return readText(file).includes('alone in its process');
 }
 
-/** `plan` of `test/plan/changes/drain.test.ts`. In one process, the controller's tests would outlast all others. */
+/** Tests of one source folder share a process, except that the controller's would then outlast all others. */
 function folderOf(file: string): string {
-  return file.startsWith('test/controller/gateways/') ? 'controller/gateways' : (file.split('/')[1] ?? '');
+  if (file.startsWith('test/unit/controller/gateways/')) return 'controller/gateways';
+  return locate(file.replace(/^test\/(?:unit\/)?/, 'src/')).folder;
 }
 
 function sizeOf({ files }: TestProcess): number {

@@ -1,7 +1,7 @@
 /** The steps of docs/guides/migrate-from-keepalived.md, as they are written, under traffic. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { hasOwnerFlag } from '../../src/ipvs/index.ts';
+import { hasOwnerFlag } from '#ipvs';
 import { blocksOf, commandsOf } from '../docs/pages.ts';
 import { assertShown, isTranscript, listExchanges } from '../docs/transcript.ts';
 import { Eyes, sleep } from '../kernel/director-eyes.ts';

@@ -1,11 +1,11 @@
-/** `import ipvsadm` against the real ipvsadm and kernel. test/import tries many more tables without them. */
+/** `import ipvsadm` against the real ipvsadm and kernel. test/unit/admin/import tries many more tables without them. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { apiVersion } from '../../src/api/index.ts';
-import { onClosedHost, readTable, serveImport } from '../import/compare-tables.ts';
-import { importText } from '../import/import-text.ts';
-import { pool, randomObjects } from '../import/random-tables.ts';
+import { apiVersion } from '#api';
+import { onClosedHost, readTable, serveImport } from '../unit/admin/import/compare-tables.ts';
+import { importText } from '../unit/admin/import/import-text.ts';
+import { pool, randomObjects } from '../unit/admin/import/random-tables.ts';
 import { LabDirector } from '../lab/director-process.ts';
 
 it('the table of a director comes back from its import', async () => {

@@ -5,7 +5,7 @@ import {
   nodeType,
   realServerType,
   virtualServiceType,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabController } from '../lab/controller-process.ts';
 import { LabDirector } from '../lab/director-process.ts';

@@ -1,4 +1,4 @@
-import { pick, type Random } from '../fuzz/fuzz.ts';
+import { pick, type Random } from '../unit/fuzz/fuzz.ts';
 
 type Table = Readonly<Record<string, readonly unknown[]>>;
 export type RowOf<T extends Table> = { readonly [Name in keyof T]: T[Name][number] };

@@ -1,5 +1,5 @@
 /** What sites differ in. A new feature adds a value here, and its set-up to services.ts, hosts.ts or events.ts. */
-import { randomOf } from '../fuzz/fuzz.ts';
+import { randomOf } from '../unit/fuzz/fuzz.ts';
 import { coverPairs, type RowOf } from './pairwise.ts';
 
 const offOrOn = [false, true] as const;

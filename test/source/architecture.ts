@@ -3,60 +3,31 @@
  * be tested with a tree that breaks them.
  */
 import path from 'node:path';
+import packageJson from '../../package.json' with { type: 'json' };
+import { entryNameOf, locate, parts } from './parts.ts';
 import { findComputedImports, findImports, lineAt, type Import, type SourceText } from './source-text.ts';
 
-/** A folder imports folders of a lower rank only. A new folder gets a rank here, or the test fails. */
-const ranks: Readonly<Record<string, number>> = {
-  base: 0,
-  api: 1,
-  kube: 1,
-  metrics: 1,
-  netlink: 1,
-  runtime: 1,
-  cluster: 2,
-  ipvs: 2,
-  capture: 2,
-  'host-network': 2,
-  'http-server': 2,
-  health: 2,
-  manifests: 2,
-  overview: 2,
-  weight: 2,
-  gateway: 3,
-  'load-sources': 3,
-  peers: 3,
-  plan: 3,
-  restart: 3,
-  ui: 3,
-  bgp: 4,
-  failover: 4,
-  import: 4,
-  'weight-pools': 4,
-  controller: 5,
-  director: 5,
-  switch: 5,
-  'cluster-overview': 6,
-  doctor: 6,
-  'support-bundle': 7,
-  cli: 8,
-};
+/** The main job must be readable without L7 routing, so only these places know it. */
+const usersOfL7 = ['src/l7/', 'src/controller/gateways/', 'src/admin/', 'src/cli/'];
+
+const entries: Readonly<Record<string, string>> = packageJson.imports;
 
 /** Folders in which every file is pure. Of other folders, what `pure.ts` reaches is. */
 const pureTopFolders = new Set(['base', 'api', 'overview', 'plan', 'weight']);
 
 /** The one file or folder through which each dependency enters. */
-const entrances: Readonly<Record<string, string>> = {
-  koffi: 'src/netlink/libc.ts',
-  zod: 'src/api/',
-  yaml: 'src/manifests/',
-  'prom-client': 'src/metrics/',
+export const entrances: Readonly<Record<string, string>> = {
+  koffi: 'src/kernel/netlink/libc.ts',
+  zod: 'src/objects/api/',
+  yaml: 'src/objects/manifests/',
+  'prom-client': 'src/lib/metrics/',
   pino: 'src/cli/',
-  undici: 'src/kube/',
-  '@kubernetes/client-node': 'src/kube/',
-  preact: 'src/ui/page/',
-  uplot: 'src/ui/page/chart.ts',
-  re2js: 'src/health/probes/http/linear-pattern.ts',
-  'dns-packet': 'src/health/probes/dns/dns-codec.ts',
+  undici: 'src/lib/kube/',
+  '@kubernetes/client-node': 'src/lib/kube/',
+  preact: 'src/admin/ui/page/',
+  uplot: 'src/admin/ui/page/chart.ts',
+  re2js: 'src/balancing/health/probes/http/linear-pattern.ts',
+  'dns-packet': 'src/balancing/health/probes/dns/dns-codec.ts',
 };
 
 /** Packages that are functions of their arguments, so that pure code may use them. */
@@ -84,9 +55,10 @@ export function findArchitectureViolations(sources: readonly SourceText[]): stri
   const tree = new Map(sources.map((source) => [source.file, source]));
   const pure = new Set(sources.filter(isPureByPlace).flatMap((source) => [...reach(source, tree)]));
   return sources.flatMap((source) => [
+    ...checkPlace(source),
     ...findImports(source).flatMap((found) =>
       [
-        ...(found.specifier.startsWith('.')
+        ...(isOwnImport(found)
           ? checkTopFolderImport(source, found, tree)
           : checkPackageImport(source, found)),
         ...(pure.has(source.file) ? checkPureImport(source, found) : []),
@@ -115,15 +87,28 @@ function checkTopFolderImport(
       ? ['imports the entry file of its own folder; name the file itself']
       : [];
   }
-  const fromRank = ranks[from];
-  const toRank = ranks[to];
-  if (fromRank === undefined) return [`folder ${from} has no rank`];
-  if (toRank === undefined) return [`folder ${to} has no rank`];
-  const violations: string[] = [];
-  if (toRank >= fromRank) violations.push(`${from} (rank ${fromRank}) must not know ${to} (rank ${toRank})`);
-  if (!isEntry(target))
+  const violations = checkDirection(source.file, target);
+  const name = entryNameOf(target);
+  if (name === undefined)
     violations.push(`goes into ${to} through ${path.basename(target)} instead of its entry file`);
+  else if (found.specifier !== name) violations.push(`imports an entry file by its path; write ${name}`);
   return violations;
+}
+
+function checkDirection(file: string, target: string): string[] {
+  const [from, to] = [locate(file), locate(target)];
+  const order = Object.keys(parts);
+  if (order.indexOf(to.part) > order.indexOf(from.part))
+    return [`the part ${from.part} must not know ${to.part}`];
+  if (to.part === 'l7' && !usersOfL7.some((place) => file.startsWith(place)))
+    return [`only ${usersOfL7.join(', ')} may know l7`];
+  if (from.rank === undefined || to.rank === undefined || to.rank < from.rank) return [];
+  return [`${from.folder} (rank ${from.rank}) must not know ${to.folder} (rank ${to.rank})`];
+}
+
+function checkPlace({ file }: SourceText): string[] {
+  const { root, rank } = locate(file);
+  return rank === undefined ? [`${file}: ${root} has no rank in test/source/parts.ts`] : [];
 }
 
 function checkPackageImport(source: SourceText, found: Import): string[] {
@@ -140,7 +125,7 @@ function checkPureImport(source: SourceText, found: Import): string[] {
       ? []
       : [`pure code imports ${found.specifier}`];
   }
-  if (!found.specifier.startsWith('.'))
+  if (!isOwnImport(found))
     return purePackages.has(packageName(found.specifier)) ? [] : ['pure code imports a package'];
   if (/\bLogger\b/.test(found.clause) && topFolderOf(source.file) !== 'base') return ['pure code never logs'];
   const target = resolveImport(source, found);
@@ -187,7 +172,7 @@ function reach(start: SourceText, tree: ReadonlyMap<string, SourceText>): Set<st
     if (seen.has(source.file)) continue;
     seen.add(source.file);
     for (const found of findImports(source)) {
-      if (found.isTypeOnly || !found.specifier.startsWith('.')) continue;
+      if (found.isTypeOnly || !isOwnImport(found)) continue;
       const next = tree.get(resolveImport(source, found));
       if (next !== undefined) queue.push(next);
     }
@@ -196,16 +181,16 @@ function reach(start: SourceText, tree: ReadonlyMap<string, SourceText>): Set<st
 }
 
 function resolveImport(source: SourceText, found: Import): string {
+  if (found.specifier.startsWith('#')) return path.posix.normalize(entries[found.specifier] ?? '');
   return path.posix.join(path.posix.dirname(source.file), found.specifier);
 }
 
 function topFolderOf(file: string): string {
-  return file.split('/')[1] ?? '';
+  return locate(file).folder;
 }
 
-function isEntry(file: string): boolean {
-  const parts = file.split('/');
-  return parts.length === 3 && (parts[2] === 'index.ts' || parts[2] === 'pure.ts');
+function isOwnImport({ specifier }: Import): boolean {
+  return /^[.#]/.test(specifier);
 }
 
 export function packageName(specifier: string): string {

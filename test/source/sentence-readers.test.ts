@@ -6,18 +6,18 @@ import { parseSource, readSources } from './source-text.ts';
 const allowed = {
   // The text of another program.
   'src/cli/run.ts': 1,
-  'src/cluster-overview/watches.ts': 2,
+  'src/admin/cluster-overview/watches.ts': 2,
   'src/controller/services/owned-objects.ts': 1,
-  'src/manifests/yaml.ts': 1,
-  'src/switch/access-log/reasons.ts': 2,
+  'src/objects/manifests/yaml.ts': 1,
+  'src/l7/switch/access-log/reasons.ts': 2,
   // The text of an earlier release.
   'src/cli/overview/host-switch.ts': 1,
   'src/cli/process/ask-stats.ts': 1,
-  'src/cluster-overview/describe-routes.ts': 1,
-  'src/cluster/gateway-api/certificate-report.ts': 1,
+  'src/admin/cluster-overview/describe-routes.ts': 1,
+  'src/objects/cluster/gateway-api/certificate-report.ts': 1,
   // Whether one text repeats another, whatever their wording is.
   'src/cli/format/format-status.ts': 1,
-  'src/cluster-overview/gateway-problems.ts': 2,
+  'src/admin/cluster-overview/gateway-problems.ts': 2,
   'src/controller/services/repeated-warnings.ts': 1,
   // Our name as a signature, because the status of a ListenerSet has no field for its controller.
   'src/controller/gateways/listener-set-status.ts': 1,

@@ -4,11 +4,12 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { locate } from './parts.ts';
 import { findImports, projectRoot, type SourceText } from './source-text.ts';
 
 /** The sub-folders of each folder, from the table in its README. A file imports only from its own folder and those above. */
 const foldersInOrder: ReadonlyMap<string, readonly string[]> = new Map(
-  globSync('src/*/README.md', { cwd: projectRoot }).map((file) => {
+  globSync('src/**/README.md', { cwd: projectRoot }).map((file) => {
     const text = readFileSync(path.join(projectRoot, file), 'utf8');
     return [topFolderOf(file), [...text.matchAll(/^\| `([\w-]+)`/gm)].map(([, folder = '']) => folder)];
   }),
@@ -80,13 +81,13 @@ function findCircles(graph: ImportGraph): string[][] {
 }
 
 function topFolderOf(file: string): string {
-  return file.split('/')[1] ?? '';
+  return locate(file).folder;
 }
 
 /** Undefined: it lies directly in its folder. */
 function folderOf(file: string): string | undefined {
-  const parts = file.split('/');
-  return parts.length > 3 ? parts[2] : undefined;
+  const { inside } = locate(file);
+  return inside.length > 1 ? inside[0] : undefined;
 }
 
 function placeOf(file: string): number {

@@ -1,4 +1,4 @@
-import { parseResource, type Resource } from '../../src/api/index.ts';
+import { parseResource, type Resource } from '#api';
 
 /** Returns an object as the product holds it. @throws Error with the problems of an invalid one. */
 export function toParsed<const Written extends { readonly kind: string }>(object: Written) {

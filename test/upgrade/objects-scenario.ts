@@ -1,6 +1,6 @@
 /** What users have made of a release's cluster before it is upgraded or recorded. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { apiGroup } from '../../src/api/index.ts';
+import { apiGroup } from '#api';
 import {
   addressPoolType,
   directorLabel,
@@ -14,9 +14,9 @@ import {
   serviceType,
   tcpRouteType,
   virtualServiceType,
-} from '../../src/cluster/index.ts';
+} from '#cluster';
 import { type Environment } from '../apiserver/environment.ts';
-import { ClusterObjects } from '../cluster/cluster-objects.ts';
+import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { until } from '../support/until.ts';
 import { addressesOf, exportObjects, listAt, nameOf, tenants } from './objects-summary.ts';
 import type { Release } from './releases.ts';

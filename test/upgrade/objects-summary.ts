@@ -1,5 +1,5 @@
 /** The objects of a cluster, and the part of them that an upgrade must not change. */
-import { addressOfName, type AddressHolder } from '../../src/api/index.ts';
+import { addressOfName, type AddressHolder } from '#api';
 import {
   addressPoolType,
   directorType,
@@ -15,8 +15,8 @@ import {
   tcpRouteType,
   virtualAddressType,
   virtualServiceType,
-} from '../../src/cluster/index.ts';
-import { apiVersionOf, resourcePath } from '../../src/kube/index.ts';
+} from '#cluster';
+import { apiVersionOf, resourcePath } from '#kube';
 import { ask, type Connection } from '../apiserver/client.ts';
 import { valueAt, type KubeObject } from '../apiserver/objects.ts';
 

@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { parseResource, resourceKinds } from '../../src/api/index.ts';
-import { objectKey } from '../../src/base/index.ts';
-import { realServerSliceType, virtualServiceType } from '../../src/cluster/index.ts';
+import { parseResource, resourceKinds } from '#api';
+import { objectKey } from '#base';
+import { realServerSliceType, virtualServiceType } from '#cluster';
 import { Environment } from '../apiserver/environment.ts';
 import { gatewayDefinitions } from '../apiserver/gateway-definitions.ts';
 import { readDefinitions } from '../apiserver/resource-type.ts';
 import { readManifests } from '../chart/deployment.ts';
-import { ClusterObjects } from '../cluster/cluster-objects.ts';
-import { ClusterRig } from '../controller/cluster-rig.ts';
-import { time } from '../kube/own-time.ts';
+import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
+import { ClusterRig } from '../unit/controller/cluster-rig.ts';
+import { time } from '../unit/lib/kube/own-time.ts';
 import { nextAddress } from './objects-scenario.ts';
 import {
   addressesOf,

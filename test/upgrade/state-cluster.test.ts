@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { formatCertificateReport, parseCertificateReport } from '../../src/cluster/index.ts';
-import { SessionSecrets } from '../../src/switch/cluster/session-secrets.ts';
-import { sessionKeyCount } from '../../src/switch/configuration/session-keys.ts';
+import { formatCertificateReport, parseCertificateReport } from '#cluster';
+import { SessionSecrets } from '../../src/l7/switch/cluster/session-secrets.ts';
+import { sessionKeyCount } from '../../src/l7/switch/configuration/session-keys.ts';
 import { collectProblems } from './state-fixtures.ts';
 
 const encode = (text: string): string => Buffer.from(text).toString('base64');

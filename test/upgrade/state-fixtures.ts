@@ -1,8 +1,8 @@
 /** State directories that releases have written. `state-recorder.ts` records them. */
 import { cpSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Logger } from '../../src/base/index.ts';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import type { Logger } from '#base';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 
 export type Scenario = 'files' | 'cluster' | 'failover' | 'switch';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { stored } from '../../src/runtime/index.ts';
+import { stored } from '#runtime';
 import { readSources } from '../source/source-text.ts';
 import { findBreaks, readRecordedShapes, shapeOf, storedFormats } from './state-formats.ts';
 
@@ -16,7 +16,7 @@ describe('stored formats', () => {
 
   it('are all in the list, and none has left it', () => {
     const defined = readSources('src')
-      .filter(({ file }) => !file.startsWith('src/runtime/'))
+      .filter(({ file }) => !file.startsWith('src/lib/runtime/'))
       .flatMap(({ code }) => code.match(/: StoredFormat</g) ?? []);
     assert.equal(defined.length, Object.keys(storedFormats).length);
     assert.deepEqual(Object.keys(recorded).toSorted(), Object.keys(storedFormats).toSorted());

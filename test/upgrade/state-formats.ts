@@ -3,21 +3,21 @@
  * optional field in state-formats.json, and refuses every other change.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { certificateReportFormat } from '../../src/cluster/gateway-api/certificate-report.ts';
+import { certificateReportFormat } from '../../src/objects/cluster/gateway-api/certificate-report.ts';
 import { scriptMemoryFormat } from '../../src/director/scripts/script-memory.ts';
 import { routingFormat } from '../../src/director/scripts/virtual-routing.ts';
 import { lastGoodFormat } from '../../src/director/state/last-good-format.ts';
 import { ledgerFormat } from '../../src/director/state/ledger-format.ts';
 import { statusFormat } from '../../src/director/status/status-format.ts';
-import { drainedServersFormat } from '../../src/manifests/drained-servers.ts';
-import { savedServiceSchema, tableFormat, tableHeadSchema } from '../../src/restart/table-format.ts';
-import { stored, type StoredFormat } from '../../src/runtime/index.ts';
-import { sessionSecretsFormat } from '../../src/switch/cluster/session-secrets.ts';
-import { allocationsFormat } from '../../src/switch/haproxy/files.ts';
-import { savedRoutesFormat } from '../../src/switch/saved-routes.ts';
-import { drainsFormat } from '../../src/switch/server-drains.ts';
-import { namesFormat } from '../../src/switch/server-names.ts';
-import { reportFormat } from '../../src/switch/switch-report.ts';
+import { drainedServersFormat } from '../../src/objects/manifests/drained-servers.ts';
+import { savedServiceSchema, tableFormat, tableHeadSchema } from '../../src/kernel/restart/table-format.ts';
+import { stored, type StoredFormat } from '#runtime';
+import { sessionSecretsFormat } from '../../src/l7/switch/cluster/session-secrets.ts';
+import { allocationsFormat } from '../../src/l7/switch/haproxy/files.ts';
+import { savedRoutesFormat } from '../../src/l7/switch/saved-routes.ts';
+import { drainsFormat } from '../../src/l7/switch/server-drains.ts';
+import { namesFormat } from '../../src/l7/switch/server-names.ts';
+import { reportFormat } from '../../src/l7/switch/switch-report.ts';
 
 export const storedFormats: Readonly<Record<string, StoredFormat<unknown>>> = {
   'ledger.json': ledgerFormat(),

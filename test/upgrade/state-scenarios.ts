@@ -16,8 +16,8 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { parseAllDocuments } from 'yaml';
-import { directorType, nodeType, realServerType, virtualServiceType } from '../../src/cluster/index.ts';
-import { readText } from '../../src/runtime/index.ts';
+import { directorType, nodeType, realServerType, virtualServiceType } from '#cluster';
+import { readText } from '#runtime';
 import { sleep } from '../kernel/director-eyes.ts';
 import {
   clusterPool,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { temporaryFolder } from '../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 import { previousRelease } from './releases.ts';
 import { covers, findBreaks } from './surface/compare.ts';
 import { readMetrics, readSourceFiles } from './surface/read-sources.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { before, describe, it } from 'node:test';
 import { buildProduct } from '../../tools/build.ts';
-import { directorConditions } from '../../src/api/director/director-conditions.ts';
+import { directorConditions } from '../../src/objects/api/director/director-conditions.ts';
 import { releasedChanges, surfaceExceptions } from './exceptions.ts';
 import { releases } from './releases.ts';
 import { covers, findBreaks } from './surface/compare.ts';

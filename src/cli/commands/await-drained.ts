@@ -1,9 +1,9 @@
-import { readDirectorStatus } from '../../api/index.ts';
-import { pause } from '../../base/index.ts';
-import { directorType, parserOf, type ClusterConnection } from '../../cluster/index.ts';
-import { isKubeError, systemTimers, type KubeObject } from '../../kube/index.ts';
+import { readDirectorStatus } from '#api';
+import { pause } from '#base';
+import { directorType, parserOf, type ClusterConnection } from '#cluster';
+import { isKubeError, systemTimers, type KubeObject } from '#kube';
 import type { CommandIo } from '../command.ts';
-import type { DrainProgress } from '../../cluster-overview/index.ts';
+import type { DrainProgress } from '#cluster-overview';
 import { nameProgram } from '../program-name.ts';
 
 interface DirectorDrain {

@@ -1,4 +1,4 @@
-import { cleanUp } from '../../director/index.ts';
+import { cleanUp } from '#director';
 import { requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { findPackaged, packaged } from '../flags/packaged-paths.ts';

@@ -1,12 +1,12 @@
-import { formatCidr, ipBits, ipFamily, isLvsError, parseCidr, tryParseIpAddress } from '../../base/index.ts';
-import { formatAddressAndPort } from '../../ipvs/index.ts';
+import { formatCidr, ipBits, ipFamily, isLvsError, parseCidr, tryParseIpAddress } from '#base';
+import { formatAddressAndPort } from '#ipvs';
 import {
   formatPrintableJson,
   printable,
   searchLimits,
   type Connection,
   type ConnectionList,
-} from '../../overview/index.ts';
+} from '#overview';
 import { requireString, UsageError, type Command, type CommandInput } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { parseSubject } from '../flags/subject.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { schedulerNames } from '../../api/index.ts';
-import { connectCluster, countResponses } from '../../cluster/index.ts';
+import { schedulerNames } from '#api';
+import { connectCluster, countResponses } from '#cluster';
 import {
   allMetrics,
   defaultLeaseName,
@@ -11,10 +11,10 @@ import {
   type Controller,
   type ControllerMetrics,
   type NodeSelector,
-} from '../../controller/index.ts';
-import { directorAudience, makeGuard } from '../../http-server/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import { Metrics } from '../../metrics/index.ts';
+} from '#controller';
+import { directorAudience, makeGuard } from '#http-server';
+import { systemTimers } from '#kube';
+import { Metrics } from '#metrics';
 import {
   UsageError,
   oneOf,

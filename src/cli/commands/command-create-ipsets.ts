@@ -1,5 +1,5 @@
-import { RingSets } from '../../host-network/index.ts';
-import { loadLibc } from '../../netlink/index.ts';
+import { RingSets } from '#host-network';
+import { loadLibc } from '#netlink';
 import type { Command } from '../command.ts';
 
 export const createIpsetsCommand: Command = {

@@ -1,4 +1,4 @@
-import { keepCompiledCode, restoreTable } from '../../restart/index.ts';
+import { keepCompiledCode, restoreTable } from '#restart';
 import { oneOf, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';

@@ -1,5 +1,5 @@
-import { formatCount } from '../../base/index.ts';
-import { examineHost, type CheckResult } from '../../doctor/index.ts';
+import { formatCount } from '#base';
+import { examineHost, type CheckResult } from '#doctor';
 import { oneOf, requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { findPackaged, packaged } from '../flags/packaged-paths.ts';

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import { drainAnnotation } from '../../cluster/index.ts';
-import { ipOf } from '../../overview/index.ts';
+import { drainAnnotation } from '#cluster';
+import { ipOf } from '#overview';
 import { drainInCluster } from './drain-in-cluster.ts';
 import { drainLocalDirector } from './drain-local-director.ts';
 import { drainServerOnHost, parseServerAddress } from './drain-server.ts';

@@ -1,8 +1,8 @@
 import { existsSync, globSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { nearestWord } from '../../api/index.ts';
-import { LvsError, formatCount, formatErrorForPeople, isLvsError } from '../../base/index.ts';
-import { runCommand } from '../../host-network/index.ts';
+import { nearestWord } from '#api';
+import { LvsError, formatCount, formatErrorForPeople, isLvsError } from '#base';
+import { runCommand } from '#host-network';
 import {
   formatImport,
   formatNotes,
@@ -12,9 +12,9 @@ import {
   type ImportResult,
   type Importer,
   type SourceFiles,
-} from '../../import/index.ts';
-import { nameOfInput, readInput, readTextFile } from '../../manifests/index.ts';
-import { ensureDirectory, writeFileAtomically } from '../../runtime/index.ts';
+} from '#import';
+import { nameOfInput, readInput, readTextFile } from '#manifests';
+import { ensureDirectory, writeFileAtomically } from '#runtime';
 import {
   UsageError,
   oneOf,

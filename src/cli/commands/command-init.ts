@@ -10,9 +10,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { formatErrorForPeople, isEqualJson, LvsError } from '../../base/index.ts';
-import { validateManifests } from '../../director/index.ts';
-import { groupResources, readManifestPaths } from '../../manifests/index.ts';
+import { formatErrorForPeople, isEqualJson, LvsError } from '#base';
+import { validateManifests } from '#director';
+import { groupResources, readManifestPaths } from '#manifests';
 import { requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import {
   firstServiceFlags,

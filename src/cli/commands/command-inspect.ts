@@ -5,7 +5,7 @@ import {
   type Overview,
   type OverviewQuery,
   type OverviewSource,
-} from '../../overview/index.ts';
+} from '#overview';
 import { type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags, readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
 import { viewFlags } from '../flags/view-flags.ts';

@@ -1,6 +1,6 @@
-import { isLvsError, parseCidr, pause, type Cidr } from '../../base/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import { openNodeTunnel } from '../../host-network/index.ts';
+import { isLvsError, parseCidr, pause, type Cidr } from '#base';
+import { systemTimers } from '#kube';
+import { openNodeTunnel } from '#host-network';
 import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { logFlags } from '../flags/log-flags.ts';
 import { openLog } from '../process/logger.ts';

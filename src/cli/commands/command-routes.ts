@@ -4,7 +4,7 @@ import {
   type RouteExplanation,
   type RouteQuestion,
   type RunningSwitch,
-} from '../../switch/index.ts';
+} from '#switch';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { StatsQuery } from '../../overview/index.ts';
+import type { StatsQuery } from '#overview';
 import {
   oneOf,
   requireString,

@@ -1,4 +1,4 @@
-import { formatPrintableJson } from '../../overview/index.ts';
+import { formatPrintableJson } from '#overview';
 import { oneOf, type Command } from '../command.ts';
 import { readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
 import { chooseTarget, viewFlags } from '../flags/view-flags.ts';

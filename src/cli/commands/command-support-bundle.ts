@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { arch, release, type } from 'node:os';
-import { formatCount, formatErrorForPeople, formatTime, LvsError } from '../../base/index.ts';
-import { Bundle, collectCluster, collectHost } from '../../support-bundle/index.ts';
+import { formatCount, formatErrorForPeople, formatTime, LvsError } from '#base';
+import { Bundle, collectCluster, collectHost } from '#support-bundle';
 import type { Command, CommandInput, CommandIo } from '../command.ts';
 import { configFlag } from '../flags/common-flags.ts';
 import { findPackaged } from '../flags/packaged-paths.ts';

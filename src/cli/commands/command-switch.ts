@@ -1,15 +1,9 @@
 import { hostname } from 'node:os';
-import type { Logger } from '../../base/index.ts';
-import { connectCluster, type ClusterConnection } from '../../cluster/index.ts';
-import { makeGuard } from '../../http-server/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import {
-  finishHaproxy,
-  openSwitchEndpoint,
-  runSwitch,
-  switchFolderOf,
-  type RunningSwitch,
-} from '../../switch/index.ts';
+import type { Logger } from '#base';
+import { connectCluster, type ClusterConnection } from '#cluster';
+import { makeGuard } from '#http-server';
+import { systemTimers } from '#kube';
+import { finishHaproxy, openSwitchEndpoint, runSwitch, switchFolderOf, type RunningSwitch } from '#switch';
 import {
   UsageError,
   oneOf,

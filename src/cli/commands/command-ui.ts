@@ -1,5 +1,5 @@
-import { systemTimers } from '../../kube/index.ts';
-import { findClient, LiveOverview, readPageFiles, selectView, servePage } from '../../ui/index.ts';
+import { systemTimers } from '#kube';
+import { findClient, LiveOverview, readPageFiles, selectView, servePage } from '#ui';
 import { UsageError, type Command, type CommandInput } from '../command.ts';
 import { viewFlags } from '../flags/view-flags.ts';
 import { openOverviewSource } from '../overview/open-source.ts';

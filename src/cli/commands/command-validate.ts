@@ -1,9 +1,9 @@
-import { formatCount } from '../../base/index.ts';
-import { validateForCluster } from '../../controller/index.ts';
-import { validateManifests } from '../../director/index.ts';
-import { readManifestPaths, type Counts, type Severity } from '../../manifests/index.ts';
-import { formatPrintableJson } from '../../overview/index.ts';
-import { validateRoutes } from '../../switch/index.ts';
+import { formatCount } from '#base';
+import { validateForCluster } from '#controller';
+import { validateManifests } from '#director';
+import { readManifestPaths, type Counts, type Severity } from '#manifests';
+import { formatPrintableJson } from '#overview';
+import { validateRoutes } from '#switch';
 import { oneOf, UsageError, type Command, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import { hasAdvisedWeights, rejectDynamicWeights } from '../../api/index.ts';
-import { formatErrorForPeople, objectKey, tryParseIpAddress } from '../../base/index.ts';
-import type { ClusterConnection } from '../../cluster/index.ts';
-import { defaultLeaseName } from '../../controller/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+import { hasAdvisedWeights, rejectDynamicWeights } from '#api';
+import { formatErrorForPeople, objectKey, tryParseIpAddress } from '#base';
+import type { ClusterConnection } from '#cluster';
+import { defaultLeaseName } from '#controller';
+import type { WeightsExplanation } from '#weight-pools';
 import { clusterFlags, isClusterNamed } from '../flags/cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
@@ -14,7 +14,7 @@ import { formatExplanation, formatFromStatuses, formatStatic } from '../format/f
 import { weightsAdvice } from '../format/weights-advice.ts';
 import type { WeightsResponse, WeightsQuestion } from './weights-question.ts';
 import { findLeader, readWeightsSubject, usualNamespace, type LeaderPod } from './weights-subject.ts';
-import { ipOf } from '../../overview/index.ts';
+import { ipOf } from '#overview';
 import { inNamespace } from '../flags/find-namespace.ts';
 import { kindOf, parseSubject, type Subject } from '../flags/subject.ts';
 import { chooseCluster, readNamespace } from '../flags/view-flags.ts';

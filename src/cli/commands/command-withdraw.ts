@@ -1,4 +1,4 @@
-import { withdrawDirectors } from '../../controller/index.ts';
+import { withdrawDirectors } from '#controller';
 import { clusterFlags, connectAsPerson } from '../flags/cluster-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { waitForStop } from '../process/stop-signal.ts';

@@ -1,7 +1,7 @@
 /** `drain` and `undrain` in a cluster, where each is a patch. */
-import { formatObjectRef } from '../../api/index.ts';
-import { LvsError, objectKey, tryParseIpAddress, type IpAddress } from '../../base/index.ts';
-import { DrainWatch, type Drained } from '../../cluster-overview/index.ts';
+import { formatObjectRef } from '#api';
+import { LvsError, objectKey, tryParseIpAddress, type IpAddress } from '#base';
+import { DrainWatch, type Drained } from '#cluster-overview';
 import {
   directorType,
   drainAnnotation,
@@ -10,8 +10,8 @@ import {
   podParser,
   podType,
   realServerType,
-} from '../../cluster/index.ts';
-import type { KubeObject, ResourceType } from '../../kube/index.ts';
+} from '#cluster';
+import type { KubeObject, ResourceType } from '#kube';
 import type { CommandIo } from '../command.ts';
 import { inNamespace } from '../flags/find-namespace.ts';
 import type { Subject } from '../flags/subject.ts';

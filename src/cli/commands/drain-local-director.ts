@@ -1,7 +1,7 @@
-import type { DirectorMaintenance } from '../../api/index.ts';
-import { pause } from '../../base/index.ts';
-import type { DirectorCondition } from '../../director/index.ts';
-import { systemTimers } from '../../kube/index.ts';
+import type { DirectorMaintenance } from '#api';
+import { pause } from '#base';
+import type { DirectorCondition } from '#director';
+import { systemTimers } from '#kube';
 import type { CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
 import type { DrainRequest, DrainResponse } from '../process/drain-requests.ts';

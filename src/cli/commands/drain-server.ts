@@ -1,18 +1,11 @@
 /** `drain server` and `undrain server`, which take out one address. */
 import { join } from 'node:path';
-import { formatObjectRef } from '../../api/index.ts';
-import {
-  formatErrorForPeople,
-  isLvsError,
-  LvsError,
-  pause,
-  tryParseIpAddress,
-  type IpAddress,
-} from '../../base/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import { drainedServersLock, readDrainedServers, writeDrainedServers } from '../../manifests/index.ts';
-import { ipOf, type Overview, type RealServerOverview } from '../../overview/index.ts';
-import { withFileLock } from '../../restart/index.ts';
+import { formatObjectRef } from '#api';
+import { formatErrorForPeople, isLvsError, LvsError, pause, tryParseIpAddress, type IpAddress } from '#base';
+import { systemTimers } from '#kube';
+import { drainedServersLock, readDrainedServers, writeDrainedServers } from '#manifests';
+import { ipOf, type Overview, type RealServerOverview } from '#overview';
+import { withFileLock } from '#restart';
 import { UsageError, type CommandIo } from '../command.ts';
 import { openHostSource } from '../overview/host-source.ts';
 

@@ -1,6 +1,6 @@
-import { readDirectorStatus } from '../../api/index.ts';
-import { directorType, type ClusterConnection } from '../../cluster/index.ts';
-import { isKubeError, type KubeObject } from '../../kube/index.ts';
+import { readDirectorStatus } from '#api';
+import { directorType, type ClusterConnection } from '#cluster';
+import { isKubeError, type KubeObject } from '#kube';
 
 export const noSuccessorWarning =
   'No other director is known to take over, so new clients may be rejected until the undrain.\n';

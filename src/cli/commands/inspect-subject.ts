@@ -1,4 +1,4 @@
-import { formatObjectRef, nearestWord, type ObjectRef } from '../../api/index.ts';
+import { formatObjectRef, nearestWord, type ObjectRef } from '#api';
 import {
   findService,
   isAttachedKind,
@@ -10,7 +10,7 @@ import {
   type RouteOverview,
   type ServiceOverview,
   type PoolOverview,
-} from '../../overview/index.ts';
+} from '#overview';
 import type { Subject } from '../flags/subject.ts';
 
 export function isRoute({ kind }: Pick<Subject, 'kind'>): boolean {

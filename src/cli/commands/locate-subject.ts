@@ -1,6 +1,6 @@
 /** Completes the object that a user has named for `inspect`. */
-import { nearestWord } from '../../api/index.ts';
-import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '../../overview/index.ts';
+import { nearestWord } from '#api';
+import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '#overview';
 import { UsageError, type CommandIo } from '../command.ts';
 import { inNamespace } from '../flags/find-namespace.ts';
 import { kindWords, type Subject } from '../flags/subject.ts';

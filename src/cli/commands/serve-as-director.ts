@@ -1,19 +1,13 @@
 import { existsSync, statSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
-import {
-  cleanUp,
-  runClusterDirector,
-  runDirector,
-  type RunningDirector,
-  type StopHooks,
-} from '../../director/index.ts';
-import type { Logger } from '../../base/index.ts';
-import { isLoopback } from '../../http-server/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import type { VipBinding } from '../../host-network/index.ts';
-import { returnFreedMemory } from '../../netlink/index.ts';
-import type { RestoredTable } from '../../restart/index.ts';
-import { warnUnusable } from '../../runtime/index.ts';
+import { cleanUp, runClusterDirector, runDirector, type RunningDirector, type StopHooks } from '#director';
+import type { Logger } from '#base';
+import { isLoopback } from '#http-server';
+import { systemTimers } from '#kube';
+import type { VipBinding } from '#host-network';
+import { returnFreedMemory } from '#netlink';
+import type { RestoredTable } from '#restart';
+import { warnUnusable } from '#runtime';
 import { requireString, type CommandInput, type CommandIo } from '../command.ts';
 import type { ObjectSource } from '../flags/object-source.ts';
 import { withYamlParser } from '../flags/cluster-flags.ts';

@@ -1,10 +1,10 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isSplitBrain } from '../../api/index.ts';
-import { statusFormat, type DirectorStatus } from '../../director/index.ts';
-import { formatPrintableJson, isMeantToServe, type Overview } from '../../overview/index.ts';
-import { readStoredFile } from '../../runtime/index.ts';
-import { confirmServing, readReport } from '../../switch/index.ts';
+import { isSplitBrain } from '#api';
+import { statusFormat, type DirectorStatus } from '#director';
+import { formatPrintableJson, isMeantToServe, type Overview } from '#overview';
+import { readStoredFile } from '#runtime';
+import { confirmServing, readReport } from '#switch';
 import { UsageError, type CommandIo } from '../command.ts';
 import type { HostTarget } from '../flags/view-flags.ts';
 import { describeAge, formatHostDetails } from '../format/format-host-details.ts';

@@ -1,7 +1,7 @@
-import { formatCidr, isRecord, parseCidr } from '../../base/index.ts';
-import type { RunningDirector } from '../../director/index.ts';
-import { searchLimits, type ConnectionQuery, type StatsQuery } from '../../overview/index.ts';
-import type { RunningSwitch } from '../../switch/index.ts';
+import { formatCidr, isRecord, parseCidr } from '#base';
+import type { RunningDirector } from '#director';
+import { searchLimits, type ConnectionQuery, type StatsQuery } from '#overview';
+import type { RunningSwitch } from '#switch';
 
 /** @returns undefined if the line is not a request for live figures */
 export function answerStatsQuestion(

@@ -2,17 +2,13 @@
 import { existsSync } from 'node:fs';
 import { type } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import {
-  defaultDirectorConfiguration,
-  parseDirectorConfiguration,
-  type DirectorConfiguration,
-} from '../../api/index.ts';
-import { isLvsError } from '../../base/index.ts';
-import { findHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '../../doctor/index.ts';
-import { changed, formatImport, withoutUndefined, type ImportResult, type Note } from '../../import/index.ts';
-import { systemTimers } from '../../kube/index.ts';
-import { groupResources, readManifestPaths } from '../../manifests/index.ts';
-import { findExposure, readText } from '../../runtime/index.ts';
+import { defaultDirectorConfiguration, parseDirectorConfiguration, type DirectorConfiguration } from '#api';
+import { isLvsError } from '#base';
+import { findHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '#doctor';
+import { changed, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
+import { systemTimers } from '#kube';
+import { groupResources, readManifestPaths } from '#manifests';
+import { findExposure, readText } from '#runtime';
 import type { FirstService } from '../flags/first-service-flags.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { createLogger } from '../process/logger.ts';

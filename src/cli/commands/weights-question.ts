@@ -1,6 +1,6 @@
-import type { Controller } from '../../controller/index.ts';
-import type { RunningDirector } from '../../director/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+import type { Controller } from '#controller';
+import type { RunningDirector } from '#director';
+import type { WeightsExplanation } from '#weight-pools';
 
 /** A weights query, sent to the control socket of a controller or a standalone director. */
 export interface WeightsQuestion {

@@ -1,9 +1,9 @@
-import type { RealServerResource, VirtualServiceResource } from '../../api/index.ts';
-import { formatErrorForPeople, objectKey, type ObjectName } from '../../base/index.ts';
-import { parserOf, realServerType, virtualServiceType } from '../../cluster/index.ts';
-import { isKubeError, leaseType, type KubeClient, type KubeObject } from '../../kube/index.ts';
-import { findControllerNamespace } from '../../cluster-overview/index.ts';
-import { virtualServiceNameOf } from '../../controller/index.ts';
+import type { RealServerResource, VirtualServiceResource } from '#api';
+import { formatErrorForPeople, objectKey, type ObjectName } from '#base';
+import { parserOf, realServerType, virtualServiceType } from '#cluster';
+import { isKubeError, leaseType, type KubeClient, type KubeObject } from '#kube';
+import { findControllerNamespace } from '#cluster-overview';
+import { virtualServiceNameOf } from '#controller';
 import type { Subject } from '../flags/subject.ts';
 
 /** A VirtualService and its RealServers. */

@@ -1,8 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { connectCluster, type ClusterConnection } from '../../cluster/index.ts';
-import { systemTimers, type KubeconfigOptions } from '../../kube/index.ts';
-import { readYamlDocuments } from '../../manifests/index.ts';
+import { connectCluster, type ClusterConnection } from '#cluster';
+import { systemTimers, type KubeconfigOptions } from '#kube';
+import { readYamlDocuments } from '#manifests';
 import type { CommandInput, CommandIo, Flag } from '../command.ts';
 import type { ClusterSource } from './object-source.ts';
 import { systemClock } from '../system-clock.ts';

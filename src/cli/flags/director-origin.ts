@@ -1,4 +1,4 @@
-import { readText } from '../../runtime/index.ts';
+import { readText } from '#runtime';
 import type { CommandInput } from '../command.ts';
 
 /** Serializes the object source and the raw configuration. Equal results identify the same director. */

@@ -1,5 +1,5 @@
-import { isLvsError } from '../../base/index.ts';
-import { isKubeError } from '../../kube/index.ts';
+import { isLvsError } from '#base';
+import { isKubeError } from '#kube';
 import type { CommandIo } from '../command.ts';
 import type { Subject } from './subject.ts';
 import type { ViewTarget } from './view-flags.ts';

@@ -1,12 +1,5 @@
-import {
-  compareIpAddresses,
-  ipFamily,
-  isInCidr,
-  tryParseIpAddress,
-  type Cidr,
-  type IpAddress,
-} from '../../base/index.ts';
-import { endsOfSubnet } from '../../plan/index.ts';
+import { compareIpAddresses, ipFamily, isInCidr, tryParseIpAddress, type Cidr, type IpAddress } from '#base';
+import { endsOfSubnet } from '#plan';
 import { requireString, UsageError, type CommandInput, type Flag } from '../command.ts';
 
 interface Place {

@@ -1,5 +1,5 @@
-import { isLvsError, formatErrorForPeople } from '../../base/index.ts';
-import { parseListenAddress, type ListenAddress } from '../../http-server/index.ts';
+import { isLvsError, formatErrorForPeople } from '#base';
+import { parseListenAddress, type ListenAddress } from '#http-server';
 import { UsageError, type CommandInput } from '../command.ts';
 
 export const directorPort = 9441;

@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
-import { LvsError } from '../../base/index.ts';
-import type { KubeconfigOptions } from '../../kube/index.ts';
+import { LvsError } from '#base';
+import type { KubeconfigOptions } from '#kube';
 import { UsageError, type CommandInput, type CommandIo, type Flag } from '../command.ts';
 
 /** Where the objects of a director come from. */

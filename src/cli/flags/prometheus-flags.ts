@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import type { PrometheusOptions } from '../../load-sources/index.ts';
+import type { PrometheusOptions } from '#load-sources';
 import { UsageError, type CommandInput } from '../command.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { defaultQuotas, makeQuotas, type Quotas } from '../../cluster/index.ts';
+import { defaultQuotas, makeQuotas, type Quotas } from '#cluster';
 import { UsageError, type CommandInput, type Flag } from '../command.ts';
 
 export const quotasFlag: Flag = {

@@ -1,5 +1,5 @@
-import { parseChartValues, type ChartValues } from '../../api/index.ts';
-import { nameOfInput, readInput, readYamlDocuments } from '../../manifests/index.ts';
+import { parseChartValues, type ChartValues } from '#api';
+import { nameOfInput, readInput, readYamlDocuments } from '#manifests';
 import { UsageError } from '../command.ts';
 
 /** @throws UsageError */

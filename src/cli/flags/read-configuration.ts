@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { defaultDirectorConfiguration, type DirectorConfiguration } from '../../api/index.ts';
-import { isEqualJson, LvsError } from '../../base/index.ts';
-import { readDirectorConfiguration } from '../../manifests/index.ts';
-import { findExposure, readText } from '../../runtime/index.ts';
+import { defaultDirectorConfiguration, type DirectorConfiguration } from '#api';
+import { isEqualJson, LvsError } from '#base';
+import { readDirectorConfiguration } from '#manifests';
+import { findExposure, readText } from '#runtime';
 import type { CommandIo } from '../command.ts';
 import { packaged } from './packaged-paths.ts';
 

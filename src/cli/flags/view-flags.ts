@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { LvsError } from '../../base/index.ts';
-import type { ClusterConnection } from '../../cluster/index.ts';
-import { readKubeContext } from '../../kube/index.ts';
-import { switchFolderOf } from '../../switch/index.ts';
+import { LvsError } from '#base';
+import type { ClusterConnection } from '#cluster';
+import { readKubeContext } from '#kube';
+import { switchFolderOf } from '#switch';
 import { requireString, UsageError, type CommandInput, type CommandIo, type Flag } from '../command.ts';
 import { clusterFlags, connectAsPerson, findKubeconfig, isClusterNamed } from './cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from './common-flags.ts';

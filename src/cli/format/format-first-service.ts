@@ -1,5 +1,5 @@
 /** The files and the advice of `init`. */
-import { ipBits, ipFamily } from '../../base/index.ts';
+import { ipBits, ipFamily } from '#base';
 import {
   findNeighbour,
   type FirstMethod,

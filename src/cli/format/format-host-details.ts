@@ -1,5 +1,5 @@
-import { formatCount, objectKey } from '../../base/index.ts';
-import type { DirectorStatus } from '../../director/index.ts';
+import { formatCount, objectKey } from '#base';
+import type { DirectorStatus } from '#director';
 import { formatDuration, formatTable, wrap } from './screen.ts';
 
 /** How fresh a status is. It is `old` if the director has not confirmed it for `sinceMs`. */

@@ -1,5 +1,5 @@
-import { formatObjectRef } from '../../api/index.ts';
-import { formatCount, objectKey } from '../../base/index.ts';
+import { formatObjectRef } from '#api';
+import { formatCount, objectKey } from '#base';
 import {
   compareStates,
   describeForwarding,
@@ -20,7 +20,7 @@ import {
   type SummedRealServer,
   type Traffic,
   type PoolOverview,
-} from '../../overview/index.ts';
+} from '#overview';
 import {
   cutList,
   formatAmount,

@@ -1,4 +1,4 @@
-import { formatOmitted, Shortlist, type Counts, type Severity } from '../../manifests/index.ts';
+import { formatOmitted, Shortlist, type Counts, type Severity } from '#manifests';
 
 /**
  * Returns a line for each of the first problems, and one that counts the rest.

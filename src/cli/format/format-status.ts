@@ -1,5 +1,5 @@
-import { formatObjectRef } from '../../api/index.ts';
-import { formatCount, formatNumber } from '../../base/index.ts';
+import { formatObjectRef } from '#api';
+import { formatCount, formatNumber } from '#base';
 import {
   compareStates,
   isAttachedKind,
@@ -8,7 +8,7 @@ import {
   type Gap,
   type Overview,
   type ReportedProblem,
-} from '../../overview/index.ts';
+} from '#overview';
 import { groupProblems, type ProblemGroup } from './problem-groups.ts';
 import { formatAmount, formatTable, wrap, type Row } from './screen.ts';
 

@@ -1,5 +1,5 @@
-import { formatCount } from '../../base/index.ts';
-import type { SwitchReport } from '../../switch/index.ts';
+import { formatCount } from '#base';
+import type { SwitchReport } from '#switch';
 import { formatDuration, table } from './screen.ts';
 
 /** A report is stale after this time. The process writes one every 10 seconds. */

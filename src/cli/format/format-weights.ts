@@ -5,10 +5,10 @@ import {
   rejectDynamicWeights,
   type RealServerResource,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import type { ExplainedServer, WeightsExplanation } from '../../weight-pools/index.ts';
-import { weightReasons } from '../../weight/index.ts';
+} from '#api';
+import { objectKey } from '#base';
+import type { ExplainedServer, WeightsExplanation } from '#weight-pools';
+import { weightReasons } from '#weight';
 import { foldText, pageWidth } from '../fold-text.ts';
 import { table } from './screen.ts';
 

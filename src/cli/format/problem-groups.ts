@@ -1,5 +1,5 @@
-import { formatObjectRef } from '../../api/index.ts';
-import type { Overview, ReportedProblem } from '../../overview/index.ts';
+import { formatObjectRef } from '#api';
+import type { Overview, ReportedProblem } from '#overview';
 
 /** The problems of one reason, and those that follow from them. */
 export interface ProblemGroup {

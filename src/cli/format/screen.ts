@@ -1,5 +1,5 @@
 /** Lays out text for a terminal of 80 columns. Every text passes `printable` here. */
-import { printable } from '../../overview/index.ts';
+import { printable } from '#overview';
 import { foldText } from '../fold-text.ts';
 
 const width = 80;

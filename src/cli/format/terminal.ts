@@ -1,6 +1,6 @@
 /** Adapts what a command prints for people to their terminal. */
 import { styleText } from 'node:util';
-import { printableLines } from '../../overview/index.ts';
+import { printableLines } from '#overview';
 import type { CommandIo } from '../command.ts';
 import { foldText } from '../fold-text.ts';
 

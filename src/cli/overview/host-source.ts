@@ -1,10 +1,10 @@
 import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { formatObjectRef } from '../../api/index.ts';
-import { formatTime, LvsError, objectKey } from '../../base/index.ts';
-import { describeStatus, statusFormat, type DirectorStatus } from '../../director/index.ts';
-import { systemTimers } from '../../kube/index.ts';
+import { formatObjectRef } from '#api';
+import { formatTime, LvsError, objectKey } from '#base';
+import { describeStatus, statusFormat, type DirectorStatus } from '#director';
+import { systemTimers } from '#kube';
 import {
   findService,
   finishOverview,
@@ -23,8 +23,8 @@ import {
   type OverviewQuery,
   type OverviewSource,
   type StatsQuery,
-} from '../../overview/index.ts';
-import { readStoredFile } from '../../runtime/index.ts';
+} from '#overview';
+import { readStoredFile } from '#runtime';
 import { formatDuration } from '../format/screen.ts';
 import { askConnections, askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';

@@ -1,5 +1,5 @@
-import { formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
-import { shadowedAdvice } from '../../gateway/pure.ts';
+import { formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
+import { shadowedAdvice } from '#gateway/pure';
 import {
   compareStates,
   withResponses,
@@ -9,7 +9,7 @@ import {
   type ReportedProblem,
   type ServiceOverview,
   type StatsQuery,
-} from '../../overview/index.ts';
+} from '#overview';
 import {
   confirmServing,
   readReport,
@@ -17,7 +17,7 @@ import {
   type ListenerStats,
   type SwitchProblem,
   type SwitchReport,
-} from '../../switch/index.ts';
+} from '#switch';
 import { isSwitchWell } from '../format/format-switch-status.ts';
 import { askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';

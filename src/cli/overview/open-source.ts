@@ -1,6 +1,6 @@
-import { openClusterSource } from '../../cluster-overview/index.ts';
-import { defaultLeaseName } from '../../controller/index.ts';
-import type { OverviewSource } from '../../overview/index.ts';
+import { openClusterSource } from '#cluster-overview';
+import { defaultLeaseName } from '#controller';
+import type { OverviewSource } from '#overview';
 import { UsageError, type CommandInput, type CommandIo } from '../command.ts';
 import { chooseTarget, type ClusterTarget } from '../flags/view-flags.ts';
 import { openHostSource } from './host-source.ts';

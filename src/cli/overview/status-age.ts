@@ -1,5 +1,5 @@
-import { readPidNamespace, type DirectorStatus } from '../../director/index.ts';
-import { findDirectorOf } from '../../restart/index.ts';
+import { readPidNamespace, type DirectorStatus } from '#director';
+import { findDirectorOf } from '#restart';
 import type { StatusAge } from '../format/format-host-details.ts';
 
 /** @param sinceMs the time since the director wrote or confirmed the status; negative after a clock step */

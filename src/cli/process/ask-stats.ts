@@ -1,4 +1,4 @@
-import type { Gap, StatsQuery } from '../../overview/index.ts';
+import type { Gap, StatsQuery } from '#overview';
 import { askControlSocket, controlSocketFile } from './control-socket.ts';
 
 /** The JSON text of the figures, or why there is none, as the end of a sentence. */

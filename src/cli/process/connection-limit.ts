@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os';
-import { readText } from '../../runtime/index.ts';
+import { readText } from '#runtime';
 
 /** The file descriptors reserved for listeners, pipes and logs. */
 const otherFiles = 1000;

@@ -1,5 +1,5 @@
-import { apiVersion, parseResource, type DirectorMaintenance } from '../../api/index.ts';
-import type { DirectorCondition, RunningDirector } from '../../director/index.ts';
+import { apiVersion, parseResource, type DirectorMaintenance } from '#api';
+import type { DirectorCondition, RunningDirector } from '#director';
 
 /** A request on the control socket of a director. `null` ends the maintenance; without the field, nothing changes. */
 export interface DrainRequest {

@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os';
-import { maskAddress, parseIpAddress } from '../../base/index.ts';
+import { maskAddress, parseIpAddress } from '#base';
 import type { OwnAddress } from '../flags/first-service-flags.ts';
 
 /** All addresses that this host has now. */

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, type Timers } from '../../base/index.ts';
+import { formatErrorForPeople, type Timers } from '#base';
 import { openControlSocket, type Answer, type ControlSocket } from './control-socket.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
 import type { OpenLog } from './logger.ts';

@@ -1,5 +1,5 @@
 import pino from 'pino';
-import type { LogKeys, Logger } from '../../base/index.ts';
+import type { LogKeys, Logger } from '#base';
 import { oneOf, type CommandInput, type CommandIo } from '../command.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
 

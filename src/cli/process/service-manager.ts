@@ -1,5 +1,5 @@
-import type { Logger } from '../../base/index.ts';
-import { AF_UNIX, SOCK_CLOEXEC, SOCK_DGRAM, formatErrno, loadLibc } from '../../netlink/index.ts';
+import type { Logger } from '#base';
+import { AF_UNIX, SOCK_CLOEXEC, SOCK_DGRAM, formatErrno, loadLibc } from '#netlink';
 
 /**
  * Prepares the message that ends `systemctl start` for a unit of Type=notify (sd_notify(3)). Call it before any daemon

@@ -1,10 +1,10 @@
 /** The process in which the `Stop` hooks of a director wait for its restart. It is this program with the same flags. */
 import { fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import type { Logger } from '../../base/index.ts';
-import { awaitRestart, runStopHooks, type StopHooks } from '../../director/index.ts';
-import { runCommand } from '../../host-network/index.ts';
-import { systemTimers } from '../../kube/index.ts';
+import type { Logger } from '#base';
+import { awaitRestart, runStopHooks, type StopHooks } from '#director';
+import { runCommand } from '#host-network';
+import { systemTimers } from '#kube';
 import type { CommandInput, CommandIo } from '../command.ts';
 import { systemClock } from '../system-clock.ts';
 import { openLog } from './logger.ts';

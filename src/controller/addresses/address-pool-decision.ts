@@ -1,6 +1,6 @@
-import { countPoolAddresses, type AddressPoolResource, type AddressPoolStatus } from '../../api/index.ts';
-import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import { compilePools, type AddressRecords } from '../../plan/index.ts';
+import { countPoolAddresses, type AddressPoolResource, type AddressPoolStatus } from '#api';
+import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '#base';
+import { compilePools, type AddressRecords } from '#plan';
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
 import { listReleased } from './released-addresses.ts';
 

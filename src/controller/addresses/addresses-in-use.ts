@@ -1,6 +1,6 @@
-import type { DirectorStatus } from '../../api/index.ts';
-import { isEqualJson, type IpAddress } from '../../base/index.ts';
-import { listForeignAddresses, type DirectorFacts } from '../../plan/index.ts';
+import type { DirectorStatus } from '#api';
+import { isEqualJson, type IpAddress } from '#base';
+import { listForeignAddresses, type DirectorFacts } from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 
 /** An address that another host of the network has, as a director reports it. */

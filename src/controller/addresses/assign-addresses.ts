@@ -1,5 +1,5 @@
-import { apiGroup, formatWeightRange, isIntercepting, type VirtualServiceResource } from '../../api/index.ts';
-import { isEqualJson, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
+import { apiGroup, formatWeightRange, isIntercepting, type VirtualServiceResource } from '#api';
+import { isEqualJson, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '#base';
 import {
   AddressWishes,
   compilePools,
@@ -12,7 +12,7 @@ import {
   type RealServerSummary,
   type Rejection,
   type VirtualServiceSummary,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
 import { addNetworkFacts } from './addresses-in-use.ts';
 import { assignNetworks, type Assignment } from './assignment.ts';

@@ -4,8 +4,8 @@ import {
   type VirtualServiceStatus,
   type VirtualServiceStatusAddress,
   type VirtualServiceStatusPort,
-} from '../../api/index.ts';
-import { formatCidr, isEqualJson } from '../../base/index.ts';
+} from '#api';
+import { formatCidr, isEqualJson } from '#base';
 
 /** The addresses and ports in the status of a VirtualService. */
 export interface Assignment {

@@ -1,6 +1,6 @@
-import type { AddressRequest, VirtualServiceResource } from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import { compareByAge, type AddressRecords, type AddressWishes } from '../../plan/index.ts';
+import type { AddressRequest, VirtualServiceResource } from '#api';
+import { objectKey } from '#base';
+import { compareByAge, type AddressRecords, type AddressWishes } from '#plan';
 import { findConnectedGroups } from './connected-groups.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { requestedAddresses, type AddressRequest, type VirtualServiceResource } from '../../api/index.ts';
-import { ipFamily, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
+import { requestedAddresses, type AddressRequest, type VirtualServiceResource } from '#api';
+import { ipFamily, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '#base';
 import {
   AddressWishes,
   compareByAge,
@@ -7,7 +7,7 @@ import {
   type AddressClaims,
   type AddressRecords,
   type Pools,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { AddressOwner } from '../stores/address-owner.ts';
 import type { ClusterView } from '../stores/cluster-view.ts';
 import { rankOf, type OwnerClaims } from './owner-claims.ts';

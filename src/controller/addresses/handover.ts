@@ -1,6 +1,6 @@
-import type { AddressHolder, VirtualServiceResource } from '../../api/index.ts';
-import { formatTime, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import { AddressWishes, compareByAge, doPortsOverlap, type AddressRecords } from '../../plan/index.ts';
+import type { AddressHolder, VirtualServiceResource } from '#api';
+import { formatTime, objectKey, type IpAddress, type ObjectKey } from '#base';
+import { AddressWishes, compareByAge, doPortsOverlap, type AddressRecords } from '#plan';
 import type { StoredObject } from '../stores/cluster-view.ts';
 import type { FirstAddressesInput } from './first-addresses.ts';
 import { hasUnknownVersion, servingDirectors } from './released-addresses.ts';

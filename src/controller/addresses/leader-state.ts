@@ -1,12 +1,5 @@
-import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '../../api/index.ts';
-import {
-  formatTime,
-  isEqualJson,
-  isSameList,
-  objectKey,
-  type IpAddress,
-  type ObjectKey,
-} from '../../base/index.ts';
+import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '#api';
+import { formatTime, isEqualJson, isSameList, objectKey, type IpAddress, type ObjectKey } from '#base';
 import {
   adoptFromStatuses,
   compilePools,
@@ -15,7 +8,7 @@ import {
   type AddressClaims,
   type AddressRecords,
   type Allocations,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { ClusterView } from '../stores/cluster-view.ts';
 import type { Assignment } from './assignment.ts';
 import { storedStatus } from './stored-status.ts';

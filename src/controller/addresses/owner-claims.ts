@@ -1,6 +1,6 @@
-import type { NamespacedMetadata, VirtualServiceResource } from '../../api/index.ts';
-import { objectKey, parseObjectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import { compareByAge, doPortsOverlap, type AddressRecords, type Pools } from '../../plan/index.ts';
+import type { NamespacedMetadata, VirtualServiceResource } from '#api';
+import { objectKey, parseObjectKey, type IpAddress, type ObjectKey } from '#base';
+import { compareByAge, doPortsOverlap, type AddressRecords, type Pools } from '#plan';
 import type { AddressOwner } from '../stores/address-owner.ts';
 
 /** An address that a Service or Gateway has had or names, but that is not recorded for it yet. */

@@ -4,9 +4,9 @@ import {
   virtualAddressName,
   type VirtualAddressResource,
   type VirtualAddressSpec,
-} from '../../api/index.ts';
-import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import { virtualAddressType } from '../../cluster/index.ts';
+} from '#api';
+import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '#base';
+import { virtualAddressType } from '#cluster';
 import {
   isKubeError,
   isOlderVersion,
@@ -14,8 +14,8 @@ import {
   type KubeObject,
   type ReadableStore,
   type WorkResult,
-} from '../../kube/index.ts';
-import type { AddressRecords } from '../../plan/index.ts';
+} from '#kube';
+import type { AddressRecords } from '#plan';
 import type { RejectedWrites } from '../rejected-writes.ts';
 
 export interface RecordWriterOptions {

@@ -6,15 +6,9 @@ import {
   type AddressHolder,
   type AddressPoolStatus,
   type VirtualAddressSpec,
-} from '../../api/index.ts';
-import {
-  compareIpAddresses,
-  formatTime,
-  objectKey,
-  type IpAddress,
-  type ObjectKey,
-} from '../../base/index.ts';
-import type { AddressRecords } from '../../plan/index.ts';
+} from '#api';
+import { compareIpAddresses, formatTime, objectKey, type IpAddress, type ObjectKey } from '#base';
+import type { AddressRecords } from '#plan';
 import { compareVersions, describeDirectors, hasProgrammed } from '../directors/live-directors.ts';
 import type { ClusterView } from '../stores/cluster-view.ts';
 import { storedStatus } from './stored-status.ts';

@@ -1,4 +1,4 @@
-import type { AddressClaims } from '../../plan/index.ts';
+import type { AddressClaims } from '#plan';
 import type { ClusterView } from '../stores/cluster-view.ts';
 import { storedStatus } from './stored-status.ts';
 

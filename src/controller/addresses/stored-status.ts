@@ -1,8 +1,4 @@
-import {
-  readVirtualServiceStatus,
-  type VirtualServiceResource,
-  type VirtualServiceStatus,
-} from '../../api/index.ts';
+import { readVirtualServiceStatus, type VirtualServiceResource, type VirtualServiceStatus } from '#api';
 import { readAssignment, type Assignment } from './assignment.ts';
 
 /** The stored status of a VirtualService. Every decision needs it, and it is parsed once. */

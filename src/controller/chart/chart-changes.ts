@@ -1,6 +1,6 @@
-import { apiGroup } from '../../api/index.ts';
-import { fieldsOf, isRestored } from '../../cluster/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import { apiGroup } from '#api';
+import { fieldsOf, isRestored } from '#cluster';
+import type { KubeObject } from '#kube';
 import {
   hasLostAnnotation,
   helmManager,

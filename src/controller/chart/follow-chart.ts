@@ -1,4 +1,4 @@
-import { LvsError, formatErrorForPeople, objectKey, type Logger } from '../../base/index.ts';
+import { LvsError, formatErrorForPeople, objectKey, type Logger } from '#base';
 import {
   addressPoolType,
   bgpPeerType,
@@ -6,7 +6,7 @@ import {
   fieldsOf,
   watchKind,
   type ClusterConnection,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import {
   WorkQueue,
   isKubeError,
@@ -14,7 +14,7 @@ import {
   type KubeObject,
   type ListOptions,
   type ResourceType,
-} from '../../kube/index.ts';
+} from '#kube';
 import { planChartChanges, type ChartApply, type ChartChanges, type ChartObjects } from './chart-changes.ts';
 
 export interface FollowChartOptions {

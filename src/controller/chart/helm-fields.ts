@@ -1,6 +1,6 @@
 /** The field managers under which Helm writes an object. Pure. */
-import { fieldsOf, listOf } from '../../cluster/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import { fieldsOf, listOf } from '#cluster';
+import type { KubeObject } from '#kube';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
-import { apiVersion, readDirectorStatus, type DirectorResource } from '../../api/index.ts';
-import { formatTime, type Clock, type Logger } from '../../base/index.ts';
-import { directorType, nodeType, type NodeRecord } from '../../cluster/index.ts';
+import { apiVersion, readDirectorStatus, type DirectorResource } from '#api';
+import { formatTime, type Clock, type Logger } from '#base';
+import { directorType, nodeType, type NodeRecord } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
@@ -8,7 +8,7 @@ import {
   type KubeClient,
   type ObjectReference,
   type ReadableStore,
-} from '../../kube/index.ts';
+} from '#kube';
 import { mergeConditions } from '../conditions.ts';
 import type { AbsentDirector } from './absent-directors.ts';
 import { absentConditions } from './director-trouble.ts';

@@ -1,7 +1,7 @@
-import type { DirectorResource } from '../../api/index.ts';
-import { compareText, isEqualJson } from '../../base/index.ts';
-import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '../../cluster/index.ts';
-import type { ReadableStore, StoreEntry } from '../../kube/index.ts';
+import type { DirectorResource } from '#api';
+import { compareText, isEqualJson } from '#base';
+import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '#cluster';
+import type { ReadableStore, StoreEntry } from '#kube';
 import { describeTrouble, isMarkedAbsent, type DirectorTrouble } from './director-trouble.ts';
 import { compareVersions, statusOfDirector, type ProgrammedKind } from './live-directors.ts';
 

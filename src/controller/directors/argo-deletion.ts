@@ -1,5 +1,5 @@
-import { fieldsOf, listOf, textOf } from '../../cluster/index.ts';
-import { isKubeError, type KubeClient, type KubeObject, type ResourceType } from '../../kube/index.ts';
+import { fieldsOf, listOf, textOf } from '#cluster';
+import { isKubeError, type KubeClient, type KubeObject, type ResourceType } from '#kube';
 
 const applicationType: ResourceType = {
   group: 'argoproj.io',

@@ -1,7 +1,7 @@
-import type { DirectorResource } from '../../api/index.ts';
-import { directorType, nodeType, type NodeRecord } from '../../cluster/index.ts';
-import { isKubeError, type KubeClient, type ReadableStore, type WorkResult } from '../../kube/index.ts';
-import type { Clock } from '../../base/index.ts';
+import type { DirectorResource } from '#api';
+import { directorType, nodeType, type NodeRecord } from '#cluster';
+import { isKubeError, type KubeClient, type ReadableStore, type WorkResult } from '#kube';
+import type { Clock } from '#base';
 import { nodeOf } from './live-directors.ts';
 
 export interface DirectorGarbageOptions {

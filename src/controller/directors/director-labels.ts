@@ -1,6 +1,6 @@
-import type { Logger } from '../../base/index.ts';
-import { directorLabel, isDirectorNode, nodeType, type NodeRecord } from '../../cluster/index.ts';
-import { isKubeError, type KubeClient, type ReadableStore, type WorkResult } from '../../kube/index.ts';
+import type { Logger } from '#base';
+import { directorLabel, isDirectorNode, nodeType, type NodeRecord } from '#cluster';
+import { isKubeError, type KubeClient, type ReadableStore, type WorkResult } from '#kube';
 
 /** Marks a director label that the controller has set, and may therefore remove. */
 export const selectedLabel = 'networking.lvs-operator.io/director-by-selector';

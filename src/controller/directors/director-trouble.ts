@@ -4,9 +4,9 @@ import {
   type Condition,
   type UndatedCondition,
   type DirectorResource,
-} from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import { directorLabel, type DirectorPodRecord, type DirectorPodTrouble } from '../../cluster/index.ts';
+} from '#api';
+import { objectKey } from '#base';
+import { directorLabel, type DirectorPodRecord, type DirectorPodTrouble } from '#cluster';
 
 /** Why a node has no working director. */
 export interface DirectorTrouble {

@@ -1,5 +1,5 @@
-import type { UndatedCondition, DirectorUnservedService } from '../../api/index.ts';
-import type { ObjectKey } from '../../base/index.ts';
+import type { UndatedCondition, DirectorUnservedService } from '#api';
+import type { ObjectKey } from '#base';
 import { describeDirectors, type LiveDirector } from './live-directors.ts';
 
 /** The worst report of clients that arrive at a VirtualService and are not served. */

@@ -1,5 +1,5 @@
-import type { DirectorTroubledService } from '../../api/index.ts';
-import type { ObjectKey } from '../../base/index.ts';
+import type { DirectorTroubledService } from '#api';
+import type { ObjectKey } from '#base';
 import { describeDirectors, severityOf, type FailedCheck, type LiveDirector } from './live-directors.ts';
 
 /** The failing real servers of a VirtualService as directors report them. Only exists if a director reports trouble. */

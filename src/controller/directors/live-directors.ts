@@ -6,9 +6,9 @@ import {
   type DirectorTroubledService,
   type DirectorUnservedService,
   type UnannouncedPool,
-} from '../../api/index.ts';
-import { compareText } from '../../base/index.ts';
-import { isDirectorNode, type NodeRecord } from '../../cluster/index.ts';
+} from '#api';
+import { compareText } from '#base';
+import { isDirectorNode, type NodeRecord } from '#cluster';
 
 /** Ordered from least to most severe for clients. An unknown reason from a newer director ranks lowest. */
 const severities = ['Degraded', 'HealthIgnored', 'QuorumLost', 'SorryServer', 'NoneUp'];

@@ -1,6 +1,6 @@
-import { apiVersion, readDirectorStatus, type DirectorResource } from '../../api/index.ts';
-import { directorType } from '../../cluster/index.ts';
-import type { EventRecorder, ReadableStore } from '../../kube/index.ts';
+import { apiVersion, readDirectorStatus, type DirectorResource } from '#api';
+import { directorType } from '#cluster';
+import type { EventRecorder, ReadableStore } from '#kube';
 
 const newsworthy: ReadonlySet<string> = new Set(['Elected', 'Alone', 'TwoOwners', 'NoElection']);
 

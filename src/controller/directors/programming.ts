@@ -1,4 +1,4 @@
-import { findUnannouncedVip, type VirtualServiceStatusAddress } from '../../api/index.ts';
+import { findUnannouncedVip, type VirtualServiceStatusAddress } from '#api';
 import type { AbsentDirector } from './absent-directors.ts';
 import { compareVersions, hasProgrammed, type LiveDirector, type ProgrammedKind } from './live-directors.ts';
 

@@ -1,4 +1,4 @@
-import { LvsError, formatErrorForPeople, objectKey, pause } from '../../base/index.ts';
+import { LvsError, formatErrorForPeople, objectKey, pause } from '#base';
 import {
   addressPoolType,
   directorType,
@@ -11,8 +11,8 @@ import {
   serviceType,
   virtualServiceType,
   type ClusterConnection,
-} from '../../cluster/index.ts';
-import type { KubeObject, ResourceType } from '../../kube/index.ts';
+} from '#cluster';
+import type { KubeObject, ResourceType } from '#kube';
 import { isDeletedByArgo } from './argo-deletion.ts';
 
 export const daemonSetType: ResourceType = {

@@ -1,5 +1,5 @@
-import type { RealServerSpec } from '../../api/index.ts';
-import type { PodRecord } from '../../cluster/index.ts';
+import type { RealServerSpec } from '#api';
+import type { PodRecord } from '#cluster';
 import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
 /**

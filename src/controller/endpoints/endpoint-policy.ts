@@ -1,11 +1,11 @@
-import { assert, Caches, isSameList, type IpAddress } from '../../base/index.ts';
+import { assert, Caches, isSameList, type IpAddress } from '#base';
 import {
   createServerPolicy,
   selectorAdmissions,
   type ServerCandidate,
   type ServerPolicy,
   type ServerPolicyInput,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
 /** Wraps a policy so that endpoints already in a slice stay there if the rejection has `sparesServed`. */

@@ -1,6 +1,6 @@
-import type { RealServerResource } from '../../api/index.ts';
-import { objectKey, type ObjectKey } from '../../base/index.ts';
-import { gatewayType, isOwnerOf } from '../../cluster/index.ts';
+import type { RealServerResource } from '#api';
+import { objectKey, type ObjectKey } from '#base';
+import { gatewayType, isOwnerOf } from '#cluster';
 
 /** Unknown: the routes of the Gateway that owns the RealServer have not been read yet. */
 export type GrantState = 'granted' | 'refused' | 'unknown';

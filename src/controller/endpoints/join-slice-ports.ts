@@ -1,5 +1,5 @@
-import type { RealServerResource, RealServerSliceSpec } from '../../api/index.ts';
-import type { EndpointPort, EndpointSliceRecord, ServicePort } from '../../cluster/index.ts';
+import type { RealServerResource, RealServerSliceSpec } from '#api';
+import type { EndpointPort, EndpointSliceRecord, ServicePort } from '#cluster';
 
 export type SlicePort = RealServerSliceSpec['ports'][number];
 

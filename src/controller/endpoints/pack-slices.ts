@@ -1,4 +1,4 @@
-import { compareText } from '../../base/index.ts';
+import { compareText } from '#base';
 
 /**
  * Distributes endpoints over slices. Every changed slice goes to every director, so endpoints change their slice as

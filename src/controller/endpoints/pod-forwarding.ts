@@ -1,6 +1,6 @@
-import { isIntercepting, type RealServerResource, type VirtualServiceResource } from '../../api/index.ts';
-import type { Problem } from '../../base/index.ts';
-import type { PodRecord } from '../../cluster/index.ts';
+import { isIntercepting, type RealServerResource, type VirtualServiceResource } from '#api';
+import type { Problem } from '#base';
+import type { PodRecord } from '#cluster';
 
 /** DR and TUN deliver packets that are still addressed to the VIP. An ordinary pod drops them. */
 export function warnOfPodForwarding(

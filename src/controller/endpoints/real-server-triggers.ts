@@ -1,12 +1,7 @@
-import { matchesLabels, type RealServerResource } from '../../api/index.ts';
-import { isEqualJson, objectKey } from '../../base/index.ts';
-import {
-  labelIndexValue,
-  type EndpointSliceRecord,
-  type NodeRecord,
-  type PodRecord,
-} from '../../cluster/index.ts';
-import { sidesOf } from '../../kube/index.ts';
+import { matchesLabels, type RealServerResource } from '#api';
+import { isEqualJson, objectKey } from '#base';
+import { labelIndexValue, type EndpointSliceRecord, type NodeRecord, type PodRecord } from '#cluster';
+import { sidesOf } from '#kube';
 import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
 import { asksTheSame, hasServers } from './virtual-service-needs.ts';
 

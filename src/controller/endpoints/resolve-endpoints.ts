@@ -4,15 +4,15 @@ import {
   type LabelSelector,
   type RealServerResource,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { compareText, ipFamily, type IpAddress, type Problem } from '../../base/index.ts';
+} from '#api';
+import { compareText, ipFamily, type IpAddress, type Problem } from '#base';
 import type {
   EndpointRecord,
   EndpointSliceRecord,
   NodeRecord,
   PodRecord,
   ServicePortsRecord,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import {
   confirmPod,
   servingState,
@@ -21,7 +21,7 @@ import {
   stateOnNode,
   type ServerPolicy,
   type ServerRejection,
-} from '../../plan/index.ts';
+} from '#plan';
 import { findContainerPorts } from './container-ports.ts';
 import { portRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';

@@ -1,5 +1,5 @@
-import type { RealServerResource } from '../../api/index.ts';
-import type { ServicePort, ServicePortsRecord } from '../../cluster/index.ts';
+import type { RealServerResource } from '#api';
+import type { ServicePort, ServicePortsRecord } from '#cluster';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** The port of a Service that a RealServer names, and the virtual port that it serves. */

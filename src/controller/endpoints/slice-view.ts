@@ -1,6 +1,6 @@
-import type { RealServerSliceResource } from '../../api/index.ts';
-import { objectKey, type ObjectKey } from '../../base/index.ts';
-import { isOlderVersion, type StoreChange } from '../../kube/index.ts';
+import type { RealServerSliceResource } from '#api';
+import { objectKey, type ObjectKey } from '#base';
+import { isOlderVersion, type StoreChange } from '#kube';
 import type { EndpointStores } from '../stores/indexes.ts';
 import type { StoredSlice } from './slice-writes.ts';
 

@@ -1,7 +1,7 @@
-import { apiVersion, type RealServerSliceSpec } from '../../api/index.ts';
-import { objectKey, type Logger } from '../../base/index.ts';
-import { parserOf, realServerSliceType, realServerType } from '../../cluster/index.ts';
-import { isKubeError, type KubeClient, type KubeObject } from '../../kube/index.ts';
+import { apiVersion, type RealServerSliceSpec } from '#api';
+import { objectKey, type Logger } from '#base';
+import { parserOf, realServerSliceType, realServerType } from '#cluster';
+import { isKubeError, type KubeClient, type KubeObject } from '#kube';
 import type { SliceView } from './slice-view.ts';
 import {
   isSameSliceSpec,

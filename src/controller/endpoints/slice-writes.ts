@@ -5,8 +5,8 @@ import {
   type Endpoint,
   type RealServerSliceResource,
   type RealServerSliceSpec,
-} from '../../api/index.ts';
-import { isEqualJson } from '../../base/index.ts';
+} from '#api';
+import { isEqualJson } from '#base';
 import type { SlicePort } from './join-slice-ports.ts';
 import { packSlices, type PackedSlice } from './pack-slices.ts';
 import { formatPortsKey, type ResolvedEndpoint } from './resolve-endpoints.ts';

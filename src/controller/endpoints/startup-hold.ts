@@ -7,7 +7,7 @@ import {
   type Logger,
   type ObjectKey,
   type Timers,
-} from '../../base/index.ts';
+} from '#base';
 
 /** What would be removed from the slices according to the present stores. */
 export interface RemovalCount {

@@ -1,11 +1,6 @@
-import {
-  matchesLabels,
-  virtualServiceKeyOf,
-  type LabelSelector,
-  type RealServerResource,
-} from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import type { PodRecord } from '../../cluster/index.ts';
+import { matchesLabels, virtualServiceKeyOf, type LabelSelector, type RealServerResource } from '#api';
+import { objectKey } from '#base';
+import type { PodRecord } from '#cluster';
 import { anyPodOf, selectorPivots, type EndpointStores } from '../stores/indexes.ts';
 import type { EndpointWorld } from './resolve-endpoints.ts';
 

@@ -4,8 +4,8 @@ import {
   requestedNetworks,
   type RealServerSpec,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { ipFamily, isEqualJson, tryParseCidr, type IpFamily } from '../../base/index.ts';
+} from '#api';
+import { ipFamily, isEqualJson, tryParseCidr, type IpFamily } from '#base';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */

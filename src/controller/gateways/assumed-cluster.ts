@@ -1,6 +1,6 @@
 /** The cluster that `validate` assumes for Ingresses: the objects of the files, and else those of the chart. */
-import { apiGroup, type ChartValues } from '../../api/index.ts';
-import { objectKey, parseObjectKey } from '../../base/index.ts';
+import { apiGroup, type ChartValues } from '#api';
+import { objectKey, parseObjectKey } from '#base';
 import {
   makeQuotas,
   parseBackendTlsPolicy,
@@ -14,15 +14,10 @@ import {
   type Ingress,
   type IngressClassRecord,
   type Quotas,
-} from '../../cluster/index.ts';
-import {
-  findIngressClass,
-  ingressController,
-  withListenerSets,
-  type BackendWorld,
-} from '../../gateway/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
-import type { GroupedResources } from '../../manifests/index.ts';
+} from '#cluster';
+import { findIngressClass, ingressController, withListenerSets, type BackendWorld } from '#gateway';
+import type { KubeObject } from '#kube';
+import type { GroupedResources } from '#manifests';
 
 export class AssumedCluster {
   readonly quotas: Quotas;

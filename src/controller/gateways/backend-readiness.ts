@@ -1,5 +1,5 @@
-import type { BackendRef } from '../../cluster/index.ts';
-import { backendsReady, type Backend, type ServedRoute } from '../../gateway/index.ts';
+import type { BackendRef } from '#cluster';
+import { backendsReady, type Backend, type ServedRoute } from '#gateway';
 import type { GatewayWorld } from './backend-servers.ts';
 import { fails, type DesiredCondition } from './own-conditions.ts';
 

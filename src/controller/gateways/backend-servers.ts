@@ -1,6 +1,6 @@
-import { objectKey, type IpFamily, type ObjectKey } from '../../base/index.ts';
-import type { GatewayListener, GatewayRecord, ServicePort } from '../../cluster/index.ts';
-import type { Backend, BackendWorld } from '../../gateway/index.ts';
+import { objectKey, type IpFamily, type ObjectKey } from '#base';
+import type { GatewayListener, GatewayRecord, ServicePort } from '#cluster';
+import type { Backend, BackendWorld } from '#gateway';
 import { gatewayServiceKeyOf, realServerNameOf } from './object-names.ts';
 
 export interface GatewayWorld extends BackendWorld {

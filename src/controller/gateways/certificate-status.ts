@@ -1,4 +1,4 @@
-import { objectKey } from '../../base/index.ts';
+import { objectKey } from '#base';
 import {
   caCertificatesName,
   lastGoodName,
@@ -6,7 +6,7 @@ import {
   type CertificateReport,
   type GatewayListener,
   type GatewayRecord,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import {
   endsTls,
   findCertificateRefs,
@@ -15,7 +15,7 @@ import {
   validationOf,
   type AttachedListener,
   type CertificateRights,
-} from '../../gateway/index.ts';
+} from '#gateway';
 import { holds, type DesiredCondition } from './own-conditions.ts';
 
 export interface CertificateWorld extends CertificateRights {

@@ -1,6 +1,6 @@
-import type { HttpFilterType, Condition } from '../../api/index.ts';
-import type { Problem } from '../../base/index.ts';
-import type { GatewayClassRecord } from '../../cluster/index.ts';
+import type { HttpFilterType, Condition } from '#api';
+import type { Problem } from '#base';
+import type { GatewayClassRecord } from '#cluster';
 import { fails, holds, withConditions } from './own-conditions.ts';
 
 export interface GatewayClassStatus {

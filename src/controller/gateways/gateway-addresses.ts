@@ -1,6 +1,6 @@
-import { isNamespaceAdmitted, readVirtualServiceStatus } from '../../api/index.ts';
-import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '../../base/index.ts';
-import type { GatewayRecord } from '../../cluster/index.ts';
+import { isNamespaceAdmitted, readVirtualServiceStatus } from '#api';
+import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '#base';
+import type { GatewayRecord } from '#cluster';
 import { addressesOf, readAnnotations, describeAnnotation, isAmong } from '../services/annotations.ts';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { gatewayServiceKeyOf } from './object-names.ts';

@@ -5,17 +5,11 @@ import {
   parseResource,
   type FieldPath,
   type FieldProblem,
-} from '../../api/index.ts';
-import { objectKey, type Problem } from '../../base/index.ts';
-import { realServerType, virtualServiceType, type GatewayRecord } from '../../cluster/index.ts';
-import {
-  countingFields,
-  findBackends,
-  needsSwitch,
-  portNameOf,
-  type AttachedListener,
-} from '../../gateway/index.ts';
-import type { ResourceType } from '../../kube/index.ts';
+} from '#api';
+import { objectKey, type Problem } from '#base';
+import { realServerType, virtualServiceType, type GatewayRecord } from '#cluster';
+import { countingFields, findBackends, needsSwitch, portNameOf, type AttachedListener } from '#gateway';
+import type { ResourceType } from '#kube';
 import {
   fieldsOfAnnotations,
   readAnnotations,

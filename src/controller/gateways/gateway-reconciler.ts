@@ -9,7 +9,7 @@ import {
   type Logger,
   type ObjectKey,
   type Problem,
-} from '../../base/index.ts';
+} from '#base';
 import {
   backendTlsPolicyType,
   caCertificatesName,
@@ -28,7 +28,7 @@ import {
   type ListenerSetRecord,
   type ParentRef,
   type Quotas,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import {
   attach,
   findBackends,
@@ -42,7 +42,7 @@ import {
   withoutExcess,
   type AttachedListener,
   type ServedRoute,
-} from '../../gateway/index.ts';
+} from '#gateway';
 import {
   apiVersionOf,
   isKubeError,
@@ -52,14 +52,14 @@ import {
   type StoreEntry,
   type TrackedReads,
   type WorkResult,
-} from '../../kube/index.ts';
+} from '#kube';
 import {
   readVirtualServiceStatus,
   againAtDeadline,
   type RealServerResource,
   type VirtualServiceResource,
   type VirtualServiceSpec,
-} from '../../api/index.ts';
+} from '#api';
 import type { GrantedServices } from '../endpoints/granted-services.ts';
 import { ignoredHints, lostAddresses, misplacedAnnotations } from '../services/address-warnings.ts';
 import { capturedAddresses } from '../services/external-ips.ts';

@@ -5,8 +5,8 @@ import {
   type VirtualServiceResource,
   type VirtualServiceStatus,
   type Obstacle,
-} from '../../api/index.ts';
-import { isEqualJson, type Problem } from '../../base/index.ts';
+} from '#api';
+import { isEqualJson, type Problem } from '#base';
 import type {
   GatewayAddress,
   GatewayListener,
@@ -14,8 +14,8 @@ import type {
   GatewayStatus,
   ListenerSetRecord,
   ListenerStatus,
-} from '../../cluster/index.ts';
-import { isOfIngress, needsSwitch, type AttachedListener } from '../../gateway/index.ts';
+} from '#cluster';
+import { isOfIngress, needsSwitch, type AttachedListener } from '#gateway';
 import { annotationKey } from '../services/annotations.ts';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { uninstalled } from '../status/uninstalled.ts';

@@ -1,12 +1,5 @@
-import { apiGroup } from '../../api/index.ts';
-import {
-  isEqualJson,
-  objectKey,
-  parseObjectKey,
-  type Clock,
-  type ObjectKey,
-  type Problem,
-} from '../../base/index.ts';
+import { apiGroup } from '#api';
+import { isEqualJson, objectKey, parseObjectKey, type Clock, type ObjectKey, type Problem } from '#base';
 import {
   gatewayController,
   ingressType,
@@ -15,7 +8,7 @@ import {
   type HttpRoute,
   type Ingress,
   type IngressClassRecord,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import {
   describeMissingPasswords,
   findBackends,
@@ -27,8 +20,8 @@ import {
   translateIngress,
   type Excess,
   type IngressReport,
-} from '../../gateway/index.ts';
-import { apiVersionOf, type EventRecorder, type KubeClient, type WorkResult } from '../../kube/index.ts';
+} from '#gateway';
+import { apiVersionOf, type EventRecorder, type KubeClient, type WorkResult } from '#kube';
 import { RepeatedWarnings, type Warning } from '../services/repeated-warnings.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';

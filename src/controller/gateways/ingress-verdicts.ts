@@ -1,7 +1,7 @@
 /** Tells before a move which events each Ingress would get, by the functions that the controller uses. */
-import { validateIngress, type ChartValues, type IngressResource } from '../../api/index.ts';
-import { objectKey, type Problem } from '../../base/index.ts';
-import { parseIngress } from '../../cluster/index.ts';
+import { validateIngress, type ChartValues, type IngressResource } from '#api';
+import { objectKey, type Problem } from '#base';
+import { parseIngress } from '#cluster';
 import {
   attachRoutes,
   findBackends,
@@ -14,8 +14,8 @@ import {
   translateIngress,
   validateListeners,
   type IngressRoute,
-} from '../../gateway/index.ts';
-import type { GroupedResources } from '../../manifests/index.ts';
+} from '#gateway';
+import type { GroupedResources } from '#manifests';
 import { asObject, AssumedCluster } from './assumed-cluster.ts';
 import { noClientAddresses, noGateway } from './ingress-reconciler.ts';
 

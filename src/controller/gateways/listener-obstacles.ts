@@ -1,5 +1,5 @@
-import type { Problem } from '../../base/index.ts';
-import { needsSwitch, type ValidatedListener } from '../../gateway/index.ts';
+import type { Problem } from '#base';
+import { needsSwitch, type ValidatedListener } from '#gateway';
 
 /** What a cluster must have for a valid listener to serve clients. */
 export interface ClusterParts {

@@ -1,5 +1,5 @@
-import { objectKey, type Problem } from '../../base/index.ts';
-import type { GatewayStatus, ListenerSetRecord, ListenerSetStatus } from '../../cluster/index.ts';
+import { objectKey, type Problem } from '#base';
+import type { GatewayStatus, ListenerSetRecord, ListenerSetStatus } from '#cluster';
 import { isSilent, listenerStatuses, type GatewayStatusInput } from './gateway-status.ts';
 import { fails, holds, withConditions } from './own-conditions.ts';
 

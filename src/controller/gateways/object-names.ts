@@ -1,7 +1,7 @@
-import { objectKey, type ObjectKey, type ObjectName } from '../../base/index.ts';
-import type { GatewayListener, GatewayRecord } from '../../cluster/index.ts';
+import { objectKey, type ObjectKey, type ObjectName } from '#base';
+import type { GatewayListener, GatewayRecord } from '#cluster';
 import { shortHash } from '../endpoints/slice-names.ts';
-import { portNameOf } from '../../gateway/index.ts';
+import { portNameOf } from '#gateway';
 
 /** A port of a Service. */
 export interface ServiceAddress {

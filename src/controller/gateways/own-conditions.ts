@@ -1,4 +1,4 @@
-import { mergeCondition, type Condition, type UndatedCondition } from '../../api/index.ts';
+import { mergeCondition, type Condition, type UndatedCondition } from '#api';
 
 /** A condition of the Gateway API, about the present spec. */
 export type DesiredCondition = Pick<UndatedCondition, 'type' | 'status' | 'reason' | 'message'>;

@@ -1,12 +1,12 @@
-import type { BalancingPolicyResource } from '../../api/index.ts';
-import { objectKey, type ObjectKey, type Problem } from '../../base/index.ts';
+import type { BalancingPolicyResource } from '#api';
+import { objectKey, type ObjectKey, type Problem } from '#base';
 import {
   balancingPolicyType,
   type GatewayClassRecord,
   type GatewayRecord,
   type ParametersRef,
-} from '../../cluster/index.ts';
-import type { ReadableStore } from '../../kube/index.ts';
+} from '#cluster';
+import type { ReadableStore } from '#kube';
 import { joinPolicies, noPolicy, type AppliedPolicy } from '../services/policies.ts';
 
 type Policies = Pick<ReadableStore<BalancingPolicyResource>, 'get'>;

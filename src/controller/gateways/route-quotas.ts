@@ -1,5 +1,5 @@
-import { isSameList, objectKey, type Logger, type ObjectKey, type Problem } from '../../base/index.ts';
-import { gatewayController, gatewayType, type GatewayRecord, type Quotas } from '../../cluster/index.ts';
+import { isSameList, objectKey, type Logger, type ObjectKey, type Problem } from '#base';
+import { gatewayController, gatewayType, type GatewayRecord, type Quotas } from '#cluster';
 import {
   findBorrowers,
   findExcess,
@@ -8,8 +8,8 @@ import {
   type Excess,
   type GatewayRoutes,
   type ServedRoute,
-} from '../../gateway/index.ts';
-import type { TrackedReads } from '../../kube/index.ts';
+} from '#gateway';
+import type { TrackedReads } from '#kube';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 import { routeKey } from './route-winners.ts';
 import { attachedListeners, labelsIn, routesBy, wholeGateway } from './store-world.ts';

@@ -1,11 +1,6 @@
-import { apiGroup, routeRangesAnnotation } from '../../api/index.ts';
-import {
-  gatewayController,
-  type GatewayRecord,
-  type ParentRef,
-  type RouteParent,
-} from '../../cluster/index.ts';
-import { isEqualJson, objectKey } from '../../base/index.ts';
+import { apiGroup, routeRangesAnnotation } from '#api';
+import { gatewayController, type GatewayRecord, type ParentRef, type RouteParent } from '#cluster';
+import { isEqualJson, objectKey } from '#base';
 import {
   remarksOnAppProtocols,
   shadowedAdvice,
@@ -13,7 +8,7 @@ import {
   type Attachment,
   type Backend,
   type ServedRoute,
-} from '../../gateway/index.ts';
+} from '#gateway';
 import { backendsReadyConditions, type BackendReadiness } from './backend-readiness.ts';
 import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
 

@@ -1,5 +1,5 @@
-import { isEqualJson, objectKey } from '../../base/index.ts';
-import { findShadowed, writtenKindOf, type AttachedListener, type ServedRoute } from '../../gateway/index.ts';
+import { isEqualJson, objectKey } from '#base';
+import { findShadowed, writtenKindOf, type AttachedListener, type ServedRoute } from '#gateway';
 
 /** The route that has all clients of another, by listener name and then by the key of the other. */
 type Winners = ReadonlyMap<string, ReadonlyMap<string, string>>;

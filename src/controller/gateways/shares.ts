@@ -1,4 +1,4 @@
-import type { Backend } from '../../gateway/index.ts';
+import type { Backend } from '#gateway';
 
 /** A part of the clients of one listener. */
 export type Share =

@@ -1,4 +1,4 @@
-import { objectKey, parseObjectKey, type ObjectKey } from '../../base/index.ts';
+import { objectKey, parseObjectKey, type ObjectKey } from '#base';
 import {
   dnsBackendName,
   type CertificateReport,
@@ -7,7 +7,7 @@ import {
   type ListenerSetRecord,
   type ParentRef,
   type ReferenceGrantRecord,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import { findTargetPort } from '../endpoints/join-slice-ports.ts';
 import { neededFamilies } from '../endpoints/virtual-service-needs.ts';
 import { rejectionOfAll } from '../status/rejection-of-all.ts';
@@ -27,11 +27,11 @@ import {
   type AttachedListener,
   type ListenerRules,
   type ServedRoute,
-} from '../../gateway/index.ts';
+} from '#gateway';
 import type { GatewayWorld } from './backend-servers.ts';
 import { availableFamilies } from './gateway-addresses.ts';
 
-export { ingressIndexes } from '../../gateway/index.ts';
+export { ingressIndexes } from '#gateway';
 
 export function gatewayWorld(kinds: TrackedKinds): GatewayWorld {
   const { servicePorts, referenceGrants, endpointSlices, realServers, virtualServices } = kinds;

@@ -1,9 +1,9 @@
-import type { RealServerResource, RealServerSpec } from '../../api/index.ts';
-import { objectKey, type Clock, type ObjectKey } from '../../base/index.ts';
-import { realServerType, type GatewayRecord } from '../../cluster/index.ts';
+import type { RealServerResource, RealServerSpec } from '#api';
+import { objectKey, type Clock, type ObjectKey } from '#base';
+import { realServerType, type GatewayRecord } from '#cluster';
 import type { DesiredObject } from '../services/owned-objects.ts';
 import { takesClients } from './backend-servers.ts';
-import { portNameOf } from '../../gateway/index.ts';
+import { portNameOf } from '#gateway';
 import { gatewayServiceKeyOf } from './object-names.ts';
 import { gatewayWorld } from './store-world.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';

@@ -4,10 +4,10 @@ import {
   objectRefOf,
   readVirtualServiceStatus,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { objectKey, type Clock, type ObjectKey, type Problem } from '../../base/index.ts';
-import type { GatewayListener, GatewayRecord } from '../../cluster/index.ts';
-import { needsSwitch, type AttachedListener } from '../../gateway/index.ts';
+} from '#api';
+import { objectKey, type Clock, type ObjectKey, type Problem } from '#base';
+import type { GatewayListener, GatewayRecord } from '#cluster';
+import { needsSwitch, type AttachedListener } from '#gateway';
 import {
   describeDirectors,
   hasProgrammed,

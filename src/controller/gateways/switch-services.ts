@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { isEqualJson, objectKey, parseObjectKey, type ObjectKey, type Problem } from '../../base/index.ts';
-import { apiGroup } from '../../api/index.ts';
+import { isEqualJson, objectKey, parseObjectKey, type ObjectKey, type Problem } from '#base';
+import { apiGroup } from '#api';
 import {
   gatewayAnnotation,
   gatewayClassType,
@@ -12,8 +12,8 @@ import {
   type Quotas,
   type SwitchPort,
   type SwitchServiceRecord,
-} from '../../cluster/index.ts';
-import { apiVersionOf, type KubeClient } from '../../kube/index.ts';
+} from '#cluster';
+import { apiVersionOf, type KubeClient } from '#kube';
 import type { TrackedKind } from '../stores/tracked-kinds.ts';
 
 export interface SwitchServicesOptions {

@@ -5,14 +5,9 @@ import {
   type GatewayRecord,
   type PolicyAncestor,
   type ServicePortsRecord,
-} from '../../cluster/index.ts';
-import { isEqualJson } from '../../base/index.ts';
-import {
-  findWinner,
-  validateTlsPolicy,
-  type ProblemOfCaCertificates,
-  type TlsCondition,
-} from '../../gateway/index.ts';
+} from '#cluster';
+import { isEqualJson } from '#base';
+import { findWinner, validateTlsPolicy, type ProblemOfCaCertificates, type TlsCondition } from '#gateway';
 import { withConditions } from './own-conditions.ts';
 
 export interface TlsPolicyInput {

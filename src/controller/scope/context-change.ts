@@ -1,5 +1,5 @@
-import { isEqualJson, isSameList } from '../../base/index.ts';
-import { selectorAdmissions } from '../../plan/index.ts';
+import { isEqualJson, isSameList } from '#base';
+import { selectorAdmissions } from '#plan';
 import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
 import type { AbsentDirector } from '../directors/absent-directors.ts';
 import { hasProgrammed, type LiveDirector, type ProgrammedKind } from '../directors/live-directors.ts';

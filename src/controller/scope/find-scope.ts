@@ -1,5 +1,5 @@
-import { objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import type { AddressRecords } from '../../plan/index.ts';
+import { objectKey, type IpAddress, type ObjectKey } from '#base';
+import type { AddressRecords } from '#plan';
 import type { ClusterLookup, ClusterPart, ClusterView, ServiceObjects } from '../stores/cluster-view.ts';
 import {
   hasSharingKey,

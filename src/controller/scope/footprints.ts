@@ -1,6 +1,6 @@
-import { requestedAddresses, requestedNetworks } from '../../api/index.ts';
-import { parseObjectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import { maxServerEntries, maxServices } from '../../plan/index.ts';
+import { requestedAddresses, requestedNetworks } from '#api';
+import { parseObjectKey, type IpAddress, type ObjectKey } from '#base';
+import { maxServerEntries, maxServices } from '#plan';
 import type { Assignment } from '../addresses/assignment.ts';
 import { claimedBy } from '../addresses/owner-claims.ts';
 import type { ServiceObjects } from '../stores/cluster-view.ts';

@@ -1,5 +1,5 @@
-import { isInIpRange, tryParseIpAddress, type IpAddress, type Problem } from '../../base/index.ts';
-import type { AddressHint, GatewayRecord, ServiceRecord } from '../../cluster/index.ts';
+import { isInIpRange, tryParseIpAddress, type IpAddress, type Problem } from '#base';
+import type { AddressHint, GatewayRecord, ServiceRecord } from '#cluster';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { annotationKey, splitList } from './annotations.ts';
 

@@ -1,5 +1,5 @@
-import { apiGroup, type VirtualServiceSpec } from '../../api/index.ts';
-import { tryParseIpAddress, type IpFamily, type Problem } from '../../base/index.ts';
+import { apiGroup, type VirtualServiceSpec } from '#api';
+import { tryParseIpAddress, type IpFamily, type Problem } from '#base';
 
 /** An object with the annotations of our group. */
 interface Annotated {

@@ -1,5 +1,5 @@
-import type { Problem } from '../../base/index.ts';
-import { isDirectorNode, labelIndexValue, type PodRecord, type ServiceRecord } from '../../cluster/index.ts';
+import type { Problem } from '#base';
+import { isDirectorNode, labelIndexValue, type PodRecord, type ServiceRecord } from '#cluster';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
 const placeOf = ({ nodeName }: PodRecord) => ({ nodeName });

@@ -1,6 +1,6 @@
-import { objectKey, type Problem } from '../../base/index.ts';
-import type { ServicePortsRecord } from '../../cluster/index.ts';
-import type { ReadableStore } from '../../kube/index.ts';
+import { objectKey, type Problem } from '#base';
+import type { ServicePortsRecord } from '#cluster';
+import type { ReadableStore } from '#kube';
 
 type Services = Pick<ReadableStore<ServicePortsRecord, 'externalIp'>, 'byIndex'>;
 

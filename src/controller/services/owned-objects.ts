@@ -1,18 +1,6 @@
-import {
-  apiVersion,
-  type ControllerRef,
-  type RealServerSpec,
-  type VirtualServiceSpec,
-} from '../../api/index.ts';
-import {
-  formatCidr,
-  isEqualJson,
-  objectKey,
-  parseObjectKey,
-  type ObjectKey,
-  type Problem,
-} from '../../base/index.ts';
-import { fieldsOf, isOwnerOf, listOf, parserOf, virtualServiceType } from '../../cluster/index.ts';
+import { apiVersion, type ControllerRef, type RealServerSpec, type VirtualServiceSpec } from '#api';
+import { formatCidr, isEqualJson, objectKey, parseObjectKey, type ObjectKey, type Problem } from '#base';
+import { fieldsOf, isOwnerOf, listOf, parserOf, virtualServiceType } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
@@ -21,7 +9,7 @@ import {
   type KubeError,
   type KubeObject,
   type ResourceType,
-} from '../../kube/index.ts';
+} from '#kube';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 import { enforcedRanges, type EnforcedRanges } from './source-ranges.ts';
 

@@ -1,4 +1,4 @@
-import { formatFieldPath, type BalancingPolicyResource, type FieldPath } from '../../api/index.ts';
+import { formatFieldPath, type BalancingPolicyResource, type FieldPath } from '#api';
 
 /** The merged BalancingPolicies of one VirtualService. */
 export interface AppliedPolicy {

@@ -1,8 +1,8 @@
-import { virtualAddressName, type VirtualAddressResource } from '../../api/index.ts';
-import { tryParseIpAddress, type Problem } from '../../base/index.ts';
-import type { ServiceRecord } from '../../cluster/index.ts';
-import type { ReadableStore } from '../../kube/index.ts';
-import { doPortsOverlap } from '../../plan/index.ts';
+import { virtualAddressName, type VirtualAddressResource } from '#api';
+import { tryParseIpAddress, type Problem } from '#base';
+import type { ServiceRecord } from '#cluster';
+import type { ReadableStore } from '#kube';
+import { doPortsOverlap } from '#plan';
 
 type Records = Pick<ReadableStore<VirtualAddressResource>, 'get'>;
 

@@ -1,5 +1,5 @@
-import { objectKey, type Clock, type ObjectKey, type Problem } from '../../base/index.ts';
-import type { EventRecorder, ObjectReference, WorkResult } from '../../kube/index.ts';
+import { objectKey, type Clock, type ObjectKey, type Problem } from '#base';
+import type { EventRecorder, ObjectReference, WorkResult } from '#kube';
 
 /** Events expire after an hour. */
 const repeatMs = 30 * 60_000;

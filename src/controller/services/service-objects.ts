@@ -5,9 +5,9 @@ import {
   parseResource,
   type FieldPath,
   type FieldProblem,
-} from '../../api/index.ts';
-import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '../../base/index.ts';
-import { realServerType, virtualServiceType, type ServiceRecord } from '../../cluster/index.ts';
+} from '#api';
+import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '#base';
+import { realServerType, virtualServiceType, type ServiceRecord } from '#cluster';
 import {
   addressRequests,
   addressesOf,

@@ -4,9 +4,9 @@ import {
   type Condition,
   type RealServerResource,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import type { Problem } from '../../base/index.ts';
-import type { ServiceRecord } from '../../cluster/index.ts';
+} from '#api';
+import type { Problem } from '#base';
+import type { ServiceRecord } from '#cluster';
 import { storedStatus } from '../addresses/stored-status.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
 import { rejectionOfAll } from '../status/rejection-of-all.ts';

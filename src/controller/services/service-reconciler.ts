@@ -1,4 +1,4 @@
-import { type Condition, type RealServerResource, type VirtualServiceResource } from '../../api/index.ts';
+import { type Condition, type RealServerResource, type VirtualServiceResource } from '#api';
 import {
   formatTime,
   isEqualJson,
@@ -7,7 +7,7 @@ import {
   type Clock,
   type ObjectKey,
   type Problem,
-} from '../../base/index.ts';
+} from '#base';
 import {
   acceptedCondition,
   assignedAnnotation,
@@ -19,7 +19,7 @@ import {
   serviceType,
   virtualServiceType,
   type ServiceRecord,
-} from '../../cluster/index.ts';
+} from '#cluster';
 import {
   apiVersionOf,
   type EventRecorder,
@@ -28,7 +28,7 @@ import {
   type ObjectReference,
   type StoreEntry,
   type WorkResult,
-} from '../../kube/index.ts';
+} from '#kube';
 import { storedStatus } from '../addresses/stored-status.ts';
 import { nodeOf, statusOfDirector } from '../directors/live-directors.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';

@@ -1,16 +1,6 @@
-import {
-  mergeCondition,
-  type Condition,
-  type VirtualServiceResource,
-  type VirtualServiceStatus,
-} from '../../api/index.ts';
-import { ipFamily, type Problem } from '../../base/index.ts';
-import {
-  acceptedCondition,
-  readyCondition,
-  type IngressRecord,
-  type ServiceRecord,
-} from '../../cluster/index.ts';
+import { mergeCondition, type Condition, type VirtualServiceResource, type VirtualServiceStatus } from '#api';
+import { ipFamily, type Problem } from '#base';
+import { acceptedCondition, readyCondition, type IngressRecord, type ServiceRecord } from '#cluster';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
 import { uninstalled } from '../status/uninstalled.ts';

@@ -1,6 +1,6 @@
-import { maxSourceRanges, requestedAddresses, type VirtualServiceSpec } from '../../api/index.ts';
-import { formatCidr, ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '../../base/index.ts';
-import { readNetworks, type ServiceRecord } from '../../cluster/index.ts';
+import { maxSourceRanges, requestedAddresses, type VirtualServiceSpec } from '#api';
+import { formatCidr, ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '#base';
+import { readNetworks, type ServiceRecord } from '#cluster';
 import { readAnnotations } from './annotations.ts';
 
 /** No client has the unspecified address. */

@@ -1,6 +1,6 @@
-import { apiVersion } from '../../api/index.ts';
-import { objectKey, type IpAddress } from '../../base/index.ts';
-import type { EventRecorder } from '../../kube/index.ts';
+import { apiVersion } from '#api';
+import { objectKey, type IpAddress } from '#base';
+import type { EventRecorder } from '#kube';
 import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
 import type { Assignment } from '../addresses/assignment.ts';
 import { storedStatus } from '../addresses/stored-status.ts';

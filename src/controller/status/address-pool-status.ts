@@ -4,7 +4,7 @@ import {
   type AddressPoolConditionType,
   type AddressPoolStatus,
   type UndatedCondition,
-} from '../../api/index.ts';
+} from '#api';
 import type { AddressPoolDecision } from '../addresses/address-pool-decision.ts';
 import { mergeConditions } from '../conditions.ts';
 import { uninstalled } from './uninstalled.ts';

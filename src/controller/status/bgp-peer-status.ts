@@ -5,10 +5,10 @@ import {
   type BgpPeerStatus,
   type DirectorResource,
   type UndatedCondition,
-} from '../../api/index.ts';
-import { compareText, formatCount, formatTime, isEqualJson, type Clock } from '../../base/index.ts';
-import { bgpPeerType, isDirectorNode, type NodeRecord } from '../../cluster/index.ts';
-import { isKubeError, type KubeClient, type WorkResult } from '../../kube/index.ts';
+} from '#api';
+import { compareText, formatCount, formatTime, isEqualJson, type Clock } from '#base';
+import { bgpPeerType, isDirectorNode, type NodeRecord } from '#cluster';
+import { isKubeError, type KubeClient, type WorkResult } from '#kube';
 import { mergeConditions } from '../conditions.ts';
 import { statusOfDirector } from '../directors/live-directors.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';

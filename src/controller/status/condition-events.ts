@@ -1,6 +1,6 @@
-import type { Condition } from '../../api/index.ts';
-import type { Timers } from '../../base/index.ts';
-import type { EventRecorder, ObjectReference } from '../../kube/index.ts';
+import type { Condition } from '#api';
+import type { Timers } from '#base';
+import type { EventRecorder, ObjectReference } from '#kube';
 import { transitionNotes } from './transition-events.ts';
 
 /** Servers that fail together are detected within one interval of their checks, and directors report once a second. */

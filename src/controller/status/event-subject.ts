@@ -1,14 +1,14 @@
-import { addressOfName, apiVersion } from '../../api/index.ts';
-import { objectKey, parseObjectKey, type ObjectKey } from '../../base/index.ts';
+import { addressOfName, apiVersion } from '#api';
+import { objectKey, parseObjectKey, type ObjectKey } from '#base';
 import {
   addressPoolType,
   directorType,
   realServerType,
   virtualAddressType,
   virtualServiceType,
-} from '../../cluster/index.ts';
-import type { ObjectReference, ReadableStore, ResourceType } from '../../kube/index.ts';
-import type { AddressRecords } from '../../plan/index.ts';
+} from '#cluster';
+import type { ObjectReference, ReadableStore, ResourceType } from '#kube';
+import type { AddressRecords } from '#plan';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
 
 type Subjects = Pick<ControllerKinds, 'virtualServices' | 'realServers' | 'addressPools' | 'directors'>;

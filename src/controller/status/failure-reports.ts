@@ -1,5 +1,5 @@
-import { formatErrorForPeople, type Logger } from '../../base/index.ts';
-import { isKubeError, type EventRecorder, type KubeError, type ObjectReference } from '../../kube/index.ts';
+import { formatErrorForPeople, type Logger } from '#base';
+import { isKubeError, type EventRecorder, type KubeError, type ObjectReference } from '#kube';
 
 export interface FailureReportsOptions {
   readonly logger: Logger;

@@ -15,14 +15,14 @@ import {
   type RealServerStatus,
   type RealServerStatusEndpoint,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { formatCount } from '../../base/index.ts';
-import type { RealServerSummary, Rejection } from '../../plan/index.ts';
+} from '#api';
+import { formatCount } from '#base';
+import type { RealServerSummary, Rejection } from '#plan';
 import type { RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import { uninstalled } from './uninstalled.ts';
 import type { RejectedEndpoint, Resolution, ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
-import type { EndpointWeight } from '../../weight-pools/index.ts';
+import type { EndpointWeight } from '#weight-pools';
 import { mergeConditions } from '../conditions.ts';
 import { hasServers } from '../endpoints/virtual-service-needs.ts';
 

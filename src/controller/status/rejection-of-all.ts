@@ -1,5 +1,5 @@
-import { readRealServerStatus, type RealServerResource } from '../../api/index.ts';
-import { podNotConfirmed } from '../../plan/index.ts';
+import { readRealServerStatus, type RealServerResource } from '#api';
+import { podNotConfirmed } from '#plan';
 import { endpointsRefused, storedConditions } from './real-server-status.ts';
 
 /**

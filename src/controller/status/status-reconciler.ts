@@ -11,16 +11,10 @@ import {
   type UndatedCondition,
   type VirtualServiceConditionType,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { formatTime, type Clock, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import {
-  addressPoolType,
-  gatewayType,
-  isOwnerOf,
-  serviceType,
-  virtualServiceType,
-} from '../../cluster/index.ts';
-import type { KubeObject, ResourceType, StatusWriter, StoreEntry, WorkResult } from '../../kube/index.ts';
+} from '#api';
+import { formatTime, type Clock, type IpAddress, type ObjectKey } from '#base';
+import { addressPoolType, gatewayType, isOwnerOf, serviceType, virtualServiceType } from '#cluster';
+import type { KubeObject, ResourceType, StatusWriter, StoreEntry, WorkResult } from '#kube';
 import type { WeightVerdict } from '../weights/weight-loop.ts';
 import { addressPoolStatus } from './address-pool-status.ts';
 import { mergeConditions } from '../conditions.ts';

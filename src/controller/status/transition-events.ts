@@ -5,8 +5,8 @@ import {
   type RealServerConditionType,
   type VirtualServiceConditionType,
   type RealServerResource,
-} from '../../api/index.ts';
-import type { EventNote, EventRecorder } from '../../kube/index.ts';
+} from '#api';
+import type { EventNote, EventRecorder } from '#kube';
 import { storedConditions } from './real-server-status.ts';
 
 export type TransitionNote = Pick<EventNote, 'type' | 'reason' | 'action' | 'note'>;

@@ -7,9 +7,9 @@ import {
   type UndatedCondition,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
-} from '../../api/index.ts';
-import { directorLabel } from '../../cluster/index.ts';
-import { describeContestedVip } from '../../plan/index.ts';
+} from '#api';
+import { directorLabel } from '#cluster';
+import { describeContestedVip } from '#plan';
 import type { WeightVerdict } from '../weights/weight-loop.ts';
 import { mergeConditions } from '../conditions.ts';
 import { endpointsNotStored } from './real-server-status.ts';

@@ -1,4 +1,4 @@
-import type { IpAddress, ObjectKey } from '../../base/index.ts';
+import type { IpAddress, ObjectKey } from '#base';
 
 /** A Service or Gateway, reduced to what decides its addresses. Its VirtualService may not exist yet. */
 export interface AddressOwner {

@@ -4,10 +4,10 @@ import type {
   RealServerSliceResource,
   VirtualAddressSpec,
   VirtualServiceResource,
-} from '../../api/index.ts';
-import type { IpAddress, ObjectKey } from '../../base/index.ts';
-import type { StoreEntry } from '../../kube/index.ts';
-import type { DirectorFacts, NamespaceLabels } from '../../plan/index.ts';
+} from '#api';
+import type { IpAddress, ObjectKey } from '#base';
+import type { StoreEntry } from '#kube';
+import type { DirectorFacts, NamespaceLabels } from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 import type { AddressOwner } from './address-owner.ts';
 

@@ -1,5 +1,5 @@
-import { apiGroup } from '../../api/index.ts';
-import type { Logger } from '../../base/index.ts';
+import { apiGroup } from '#api';
+import type { Logger } from '#base';
 import {
   addressPoolType,
   apiServerSlices,
@@ -68,8 +68,8 @@ import {
   type Quotas,
   type SwitchServiceRecord,
   type WatchedKind,
-} from '../../cluster/index.ts';
-import type { ReflectorHealth, ResourceType } from '../../kube/index.ts';
+} from '#cluster';
+import type { ReflectorHealth, ResourceType } from '#kube';
 import {
   directorIndexes,
   realServerIndexes,

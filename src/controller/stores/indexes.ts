@@ -5,8 +5,8 @@ import {
   type RealServerResource,
   type RealServerSliceResource,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { compareText, objectKey } from '../../base/index.ts';
+} from '#api';
+import { compareText, objectKey } from '#base';
 import {
   labelIndexValue,
   type EndpointSliceIndex,
@@ -16,8 +16,8 @@ import {
   type PodIndex,
   type PodRecord,
   type ServicePortsRecord,
-} from '../../cluster/index.ts';
-import type { ReadableStore } from '../../kube/index.ts';
+} from '#cluster';
+import type { ReadableStore } from '#kube';
 import { statusOfDirector } from '../directors/live-directors.ts';
 
 export type RealServerIndex = 'virtualService' | 'selector' | 'service' | 'address';

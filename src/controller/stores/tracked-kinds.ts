@@ -1,6 +1,6 @@
-import type { AddressPoolResource } from '../../api/index.ts';
-import { canRespond, type EndpointSliceRecord, type WatchedKind } from '../../cluster/index.ts';
-import type { ResourceType, TrackedReads, TrackedStore } from '../../kube/index.ts';
+import type { AddressPoolResource } from '#api';
+import { canRespond, type EndpointSliceRecord, type WatchedKind } from '#cluster';
+import type { ResourceType, TrackedReads, TrackedStore } from '#kube';
 import type { ControllerKinds } from './controller-stores.ts';
 
 export interface TrackedKind<T, I extends string = never> {

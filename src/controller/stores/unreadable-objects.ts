@@ -1,6 +1,6 @@
-import { parseResource, readVirtualServiceStatus, type VirtualServiceResource } from '../../api/index.ts';
-import { isRecord, objectKey, type ObjectKey } from '../../base/index.ts';
-import type { KubeObject, MalformedObject } from '../../kube/index.ts';
+import { parseResource, readVirtualServiceStatus, type VirtualServiceResource } from '#api';
+import { isRecord, objectKey, type ObjectKey } from '#base';
+import type { KubeObject, MalformedObject } from '#kube';
 
 /**
  * Keeps the raw objects of one kind that the API server accepts but our parser rejects. They need a status too, and a

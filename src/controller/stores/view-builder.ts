@@ -5,11 +5,11 @@ import {
   type RealServerResource,
   type RealServerSliceResource,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '../../base/index.ts';
-import { computeClusterFacts, type WatchedKind } from '../../cluster/index.ts';
-import { sidesOf, type ReadableStore, type StoreChange, type StoreEntry } from '../../kube/index.ts';
-import type { DirectorFacts } from '../../plan/index.ts';
+} from '#api';
+import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '#base';
+import { computeClusterFacts, type WatchedKind } from '#cluster';
+import { sidesOf, type ReadableStore, type StoreChange, type StoreEntry } from '#kube';
+import type { DirectorFacts } from '#plan';
 import type { AddressOwner, AddressOwners } from './address-owner.ts';
 import {
   StoredObjects,

@@ -9,7 +9,7 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
   type DirectorResource,
-} from '../../api/index.ts';
+} from '#api';
 import {
   objectKey,
   isEqualJson,
@@ -18,15 +18,15 @@ import {
   type ObjectKey,
   type Timers,
   type Problem,
-} from '../../base/index.ts';
-import type { KubeTransport, ReadableStore } from '../../kube/index.ts';
+} from '#base';
+import type { KubeTransport, ReadableStore } from '#kube';
 import {
   DirectorPoller,
   type CountersReport,
   type PrometheusClient,
   type PolledDirector,
-} from '../../load-sources/index.ts';
-import type { WeightBasis } from '../../weight/index.ts';
+} from '#load-sources';
+import type { WeightBasis } from '#weight';
 import type { ControllerMetrics } from '../all-metrics.ts';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
 import type { ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
@@ -42,8 +42,8 @@ import {
   type PoolServer,
   type WeightsExplanation,
   type WeightSource,
-} from '../../weight-pools/index.ts';
-import { applicationOf, type NodeRecord } from '../../cluster/index.ts';
+} from '#weight-pools';
+import { applicationOf, type NodeRecord } from '#cluster';
 import { effectivePorts } from '../endpoints/virtual-service-needs.ts';
 import { nodeOf } from '../directors/live-directors.ts';
 

@@ -1,7 +1,7 @@
-import { labels, type Series } from '../../metrics/index.ts';
-import type { WeightReason, WeightBasis } from '../../weight/index.ts';
+import { labels, type Series } from '#metrics';
+import type { WeightReason, WeightBasis } from '#weight';
 import type { ControllerMetrics } from '../all-metrics.ts';
-import type { ServerState, WeightPool } from '../../weight-pools/index.ts';
+import type { ServerState, WeightPool } from '#weight-pools';
 
 /** The states of a pool, as the metric reports them. */
 const poolStates = ['following', 'held', 'fading', 'base'] as const;

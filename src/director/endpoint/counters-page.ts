@@ -1,8 +1,8 @@
-import { objectKey, type IpAddress } from '../../base/index.ts';
-import { textResponse, type Page } from '../../http-server/index.ts';
-import type { ProbeRecord } from '../../health/index.ts';
-import type { AgentReport } from '../../load-sources/index.ts';
-import { formatEntry } from '../../plan/index.ts';
+import { objectKey, type IpAddress } from '#base';
+import { textResponse, type Page } from '#http-server';
+import type { ProbeRecord } from '#health';
+import type { AgentReport } from '#load-sources';
+import { formatEntry } from '#plan';
 import type { TrafficSnapshot } from './traffic-reader.ts';
 
 /** The format version. A controller rejects a document with an unknown version. */

@@ -1,12 +1,12 @@
-import { formatObjectRef, type DirectorConfiguration } from '../../api/index.ts';
-import type { Clock, Logger, Timers } from '../../base/index.ts';
+import { formatObjectRef, type DirectorConfiguration } from '#api';
+import type { Clock, Logger, Timers } from '#base';
 import {
   openProcessEndpoint,
   type Endpoint,
   type EndpointGuard,
   type HealthCheck,
   type ListenAddress,
-} from '../../http-server/index.ts';
+} from '#http-server';
 import { countersPage } from './counters-page.ts';
 import { provideDirectorMetrics, type DirectorMetrics } from './director-metrics.ts';
 import { describeMaintenance } from '../state/maintenance.ts';

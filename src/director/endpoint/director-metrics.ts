@@ -1,5 +1,5 @@
-import type { Clock, IpAddress } from '../../base/index.ts';
-import type { ObservedRealServer, TrafficStats } from '../../ipvs/index.ts';
+import type { Clock, IpAddress } from '#base';
+import type { ObservedRealServer, TrafficStats } from '#ipvs';
 import {
   withLabels,
   directorMetrics,
@@ -9,9 +9,9 @@ import {
   type LabelText,
   type Metrics,
   type Series,
-} from '../../metrics/index.ts';
-import { vipsByMark } from '../../plan/index.ts';
-import { readConntrack } from '../../runtime/index.ts';
+} from '#metrics';
+import { vipsByMark } from '#plan';
+import { readConntrack } from '#runtime';
 import { provideHealthMetrics, serviceLabels } from './health-metrics.ts';
 import type { DirectorReadings, DirectorSnapshot } from './director-readings.ts';
 import { countForeign } from '../status/status-reporter.ts';

@@ -1,4 +1,4 @@
-import type { Problem } from '../../base/index.ts';
+import type { Problem } from '#base';
 import type { Verdict } from '../fitness/verdict.ts';
 import type { HealthNumbers } from '../health/director-health.ts';
 import type { HostCounters, KernelFacts } from '../host/host-state.ts';

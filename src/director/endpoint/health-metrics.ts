@@ -1,6 +1,6 @@
-import { healthCheckTypes, type ObjectRef } from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import { failureReasons, latencyBucketsMs, voidReasons, type ProbeTotals } from '../../health/index.ts';
+import { healthCheckTypes, type ObjectRef } from '#api';
+import { objectKey } from '#base';
+import { failureReasons, latencyBucketsMs, voidReasons, type ProbeTotals } from '#health';
 import {
   histogramSeries,
   withLabels,
@@ -9,8 +9,8 @@ import {
   type Metrics,
   type Series,
   type healthMetrics,
-} from '../../metrics/index.ts';
-import { formatEntry, type ServerHealth, type ServiceHealth } from '../../plan/index.ts';
+} from '#metrics';
+import { formatEntry, type ServerHealth, type ServiceHealth } from '#plan';
 import type { HealthNumbers } from '../health/director-health.ts';
 import { TransitionCounter } from '../health/transition-counter.ts';
 

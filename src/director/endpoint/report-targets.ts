@@ -1,7 +1,7 @@
-import { controlPorts, metricsOf, objectRefOf, type EndpointMetricsSpec } from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import type { ReportTarget } from '../../load-sources/index.ts';
-import type { DesiredState } from '../../plan/index.ts';
+import { controlPorts, metricsOf, objectRefOf, type EndpointMetricsSpec } from '#api';
+import { objectKey } from '#base';
+import type { ReportTarget } from '#load-sources';
+import type { DesiredState } from '#plan';
 
 const defaultPath = '/load';
 const none: readonly ReportTarget[] = [];

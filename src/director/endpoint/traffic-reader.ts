@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { ObjectRef } from '../../api/index.ts';
-import type { Clock } from '../../base/index.ts';
-import type { IpvsTable, ObservedRealServer, TrafficStats, VirtualServiceKey } from '../../ipvs/index.ts';
-import type { DesiredState } from '../../plan/index.ts';
+import type { ObjectRef } from '#api';
+import type { Clock } from '#base';
+import type { IpvsTable, ObservedRealServer, TrafficStats, VirtualServiceKey } from '#ipvs';
+import type { DesiredState } from '#plan';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import { EventLoopYield } from '../host/event-loop-yield.ts';
 

@@ -1,5 +1,5 @@
-import { readHashBits, readTotalConnections } from '../../ipvs/index.ts';
-import type { ConntrackReading } from '../../runtime/index.ts';
+import { readHashBits, readTotalConnections } from '#ipvs';
+import type { ConntrackReading } from '#runtime';
 import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { ConntrackLimit } from '../host/conntrack-limit.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';

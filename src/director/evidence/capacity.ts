@@ -1,6 +1,6 @@
-import { countSourcePorts, rulesOfVip } from '../../host-network/index.ts';
-import { procServiceName, recommendedHashBits, type ProcConnections } from '../../ipvs/index.ts';
-import type { ConntrackReading } from '../../runtime/index.ts';
+import { countSourcePorts, rulesOfVip } from '#host-network';
+import { procServiceName, recommendedHashBits, type ProcConnections } from '#ipvs';
+import type { ConntrackReading } from '#runtime';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import type { ServiceIndex } from './service-index.ts';
 

@@ -1,6 +1,6 @@
-import type { ClientFault } from '../../api/index.ts';
-import type { IpFamily } from '../../base/index.ts';
-import type { KernelForwardingMethod, Protocol } from '../../ipvs/index.ts';
+import type { ClientFault } from '#api';
+import type { IpFamily } from '#base';
+import type { KernelForwardingMethod, Protocol } from '#ipvs';
 
 /** What a director knows about a real server that fails its clients. */
 export interface Facts {

@@ -1,7 +1,7 @@
-import { formatObjectRef } from '../../api/index.ts';
-import type { IpAddress } from '../../base/index.ts';
-import { serviceFlags } from '../../ipvs/index.ts';
-import type { DesiredRealServer, DesiredVirtualService } from '../../plan/index.ts';
+import { formatObjectRef } from '#api';
+import type { IpAddress } from '#base';
+import { serviceFlags } from '#ipvs';
+import type { DesiredRealServer, DesiredVirtualService } from '#plan';
 import { describeFaults, mostNamed, type Evidence, type Proof, type ServerFault } from './evidence.ts';
 import type { Facts } from './causes.ts';
 import type { Finding } from './findings.ts';

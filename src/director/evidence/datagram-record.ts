@@ -1,4 +1,4 @@
-import type { IpFamily } from '../../base/index.ts';
+import type { IpFamily } from '#base';
 import { findPartialRun, findTotalRun, leastShare, listFailed, type Trial } from './failing-run.ts';
 import { findingMs, type Finding } from './findings.ts';
 import type { Growth } from './server-counters.ts';

@@ -1,7 +1,7 @@
-import { isEqualJson, isLvsError, type IpAddress, type Logger, type Timers } from '../../base/index.ts';
-import { Checker, sharedNowMs, startProbeWorker } from '../../health/index.ts';
-import type { DesiredState } from '../../plan/index.ts';
-import { isDropping, readConntrack, type ConntrackReading, type TransitionLog } from '../../runtime/index.ts';
+import { isEqualJson, isLvsError, type IpAddress, type Logger, type Timers } from '#base';
+import { Checker, sharedNowMs, startProbeWorker } from '#health';
+import type { DesiredState } from '#plan';
+import { isDropping, readConntrack, type ConntrackReading, type TransitionLog } from '#runtime';
 import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import { CapacityWatch, type CapacityWatchOptions } from './capacity-watch.ts';

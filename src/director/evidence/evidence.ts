@@ -1,6 +1,6 @@
-import { formatObjectRef, type ClientFault, type ObjectRef } from '../../api/index.ts';
-import { formatCount } from '../../base/index.ts';
-import type { Target } from '../../health/index.ts';
+import { formatObjectRef, type ClientFault, type ObjectRef } from '#api';
+import { formatCount } from '#base';
+import type { Target } from '#health';
 import type { Shortage } from './capacity.ts';
 import { describeCauses, type Facts } from './causes.ts';
 import type { Finding } from './findings.ts';

@@ -1,7 +1,7 @@
-import type { IpAddress } from '../../base/index.ts';
-import type { Flow } from '../../capture/index.ts';
-import { formatAddressAndPort } from '../../ipvs/index.ts';
-import type { DesiredVirtualService } from '../../plan/index.ts';
+import type { IpAddress } from '#base';
+import type { Flow } from '#capture';
+import { formatAddressAndPort } from '#ipvs';
+import type { DesiredVirtualService } from '#plan';
 import type { Growth } from './server-counters.ts';
 import type { Sample } from './service-record.ts';
 

@@ -1,5 +1,5 @@
-import { formatCidr, ipFamily, maskAddress, type IpAddress } from '../../base/index.ts';
-import type { Flow } from '../../capture/index.ts';
+import { formatCidr, ipFamily, maskAddress, type IpAddress } from '#base';
+import type { Flow } from '#capture';
 import {
   findPartialRun,
   findTotalRun,

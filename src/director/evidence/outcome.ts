@@ -1,5 +1,5 @@
-import type { ClientFault } from '../../api/index.ts';
-import type { Flow } from '../../capture/index.ts';
+import type { ClientFault } from '#api';
+import type { Flow } from '#capture';
 
 export type TrafficFault = Exclude<ClientFault, 'VipProbeFailed'>;
 

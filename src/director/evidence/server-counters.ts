@@ -1,5 +1,5 @@
-import type { ObservedRealServer, TrafficStats } from '../../ipvs/index.ts';
-import type { DesiredVirtualService } from '../../plan/index.ts';
+import type { ObservedRealServer, TrafficStats } from '#ipvs';
+import type { DesiredVirtualService } from '#plan';
 import type { HostTraffic } from '../host/host-traffic.ts';
 
 /** The growth of the IPVS counters between two readings. */

@@ -1,19 +1,7 @@
-import {
-  formatCidr,
-  ipFamily,
-  isInCidr,
-  type Cidr,
-  type IpAddress,
-  type IpFamily,
-} from '../../base/index.ts';
-import type { Flow, Interest } from '../../capture/index.ts';
-import { formatVirtualServiceKey, type Protocol } from '../../ipvs/index.ts';
-import type {
-  DesiredRealServer,
-  DesiredState,
-  DesiredVirtualService,
-  MarkAllocation,
-} from '../../plan/index.ts';
+import { formatCidr, ipFamily, isInCidr, type Cidr, type IpAddress, type IpFamily } from '#base';
+import type { Flow, Interest } from '#capture';
+import { formatVirtualServiceKey, type Protocol } from '#ipvs';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService, MarkAllocation } from '#plan';
 
 type Interception = DesiredState['acceptedServices']['interceptions'][number];
 type Ends = Pick<Flow, 'client' | 'vip' | 'port'> & { readonly protocol: Protocol };

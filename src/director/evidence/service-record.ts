@@ -1,5 +1,5 @@
-import type { IpAddress } from '../../base/index.ts';
-import type { Flow } from '../../capture/index.ts';
+import type { IpAddress } from '#base';
+import type { Flow } from '#capture';
 import { leastShare, listFailed } from './failing-run.ts';
 import { dropStrangers, updateFindings, type Attempt, type Findings } from './findings.ts';
 import {

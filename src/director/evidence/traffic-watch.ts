@@ -1,6 +1,6 @@
-import type { IpAddress } from '../../base/index.ts';
-import { ConnectionSampler, type Flow, type SamplerOptions } from '../../capture/index.ts';
-import type { DesiredVirtualService } from '../../plan/index.ts';
+import type { IpAddress } from '#base';
+import { ConnectionSampler, type Flow, type SamplerOptions } from '#capture';
+import type { DesiredVirtualService } from '#plan';
 import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import type { LoadLevel, PacketLoad } from '../host/packet-load.ts';

@@ -1,6 +1,6 @@
-import type { Check, Checker, FailureReason, Probe, CheckState, Target } from '../../health/index.ts';
-import type { IpvsTable } from '../../ipvs/index.ts';
-import { formatEntry, hasProbeRoute, type DesiredState } from '../../plan/index.ts';
+import type { Check, Checker, FailureReason, Probe, CheckState, Target } from '#health';
+import type { IpvsTable } from '#ipvs';
+import { formatEntry, hasProbeRoute, type DesiredState } from '#plan';
 import type { ServerFault } from './evidence.ts';
 import { getsClients } from './service-index.ts';
 

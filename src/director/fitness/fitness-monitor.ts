@@ -1,9 +1,9 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { emptyMap, type Caches, type Clock, type IpAddress, type Logger } from '../../base/index.ts';
-import { isCutOff, type BgpState } from '../../bgp/index.ts';
-import { formatVips } from '../../failover/index.ts';
-import { isOwnAddress, routedVipDevice } from '../../host-network/index.ts';
-import { ReportExchange, type Peers } from '../../peers/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { emptyMap, type Caches, type Clock, type IpAddress, type Logger } from '#base';
+import { isCutOff, type BgpState } from '#bgp';
+import { formatVips } from '#failover';
+import { isOwnAddress, routedVipDevice } from '#host-network';
+import { ReportExchange, type Peers } from '#peers';
 import {
   findLostVips,
   hasRoutedVips,
@@ -11,7 +11,7 @@ import {
   listIsolatedServices,
   type DesiredState,
   type HealthMemory,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { Host } from '../host/host.ts';
 import type { DesiredView } from '../source/desired-source.ts';
 import { routeCheckMs, ServerRoutes } from './server-routes.ts';

@@ -1,5 +1,5 @@
-import { emptyMap, withEdits, type IpAddress } from '../../base/index.ts';
-import type { DesiredState, DesiredVirtualService } from '../../plan/index.ts';
+import { emptyMap, withEdits, type IpAddress } from '#base';
+import type { DesiredState, DesiredVirtualService } from '#plan';
 
 /** A service usually costs one lookup, because its first server has a route. */
 const lookupsPerTurn = 200;

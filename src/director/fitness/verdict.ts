@@ -2,7 +2,7 @@
  * Decides what a director announces, how it stands in the elections, and whether it is ready. A fault counts only
  * against a director that another one can replace, so one that all share changes nothing.
  */
-import type { IpAddress, Problem } from '../../base/index.ts';
+import type { IpAddress, Problem } from '#base';
 
 /** What directors tell each other about themselves. No part depends on a verdict, except who is the master. */
 export interface Fitness {

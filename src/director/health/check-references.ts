@@ -1,6 +1,6 @@
-import { formatObjectRef, type ObjectRef } from '../../api/index.ts';
-import type { Logger, Timers } from '../../base/index.ts';
-import { tlsReferences, type ProbeSpec, type TlsReferences } from '../../health/index.ts';
+import { formatObjectRef, type ObjectRef } from '#api';
+import type { Logger, Timers } from '#base';
+import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health';
 import { isSameContent, readPart, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
 import type { ReferenceStore } from './reference-store.ts';
 

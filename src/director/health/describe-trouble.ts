@@ -1,4 +1,4 @@
-import type { ServiceTrouble, TroubledService } from '../../plan/index.ts';
+import type { ServiceTrouble, TroubledService } from '#plan';
 
 /** The severity of each problem for clients. A higher number is worse. */
 const ranks: Readonly<Record<ServiceTrouble, number>> = {

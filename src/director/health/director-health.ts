@@ -7,8 +7,8 @@ import {
   type Clock,
   type Logger,
   type Timers,
-} from '../../base/index.ts';
-import type { ObjectRef, ScriptSpec } from '../../api/index.ts';
+} from '#base';
+import type { ObjectRef, ScriptSpec } from '#api';
 import {
   beginningFrom,
   Checker,
@@ -23,8 +23,8 @@ import {
   type ProbeRecord,
   type ProberHealth,
   type ProbeTotals,
-} from '../../health/index.ts';
-import type { IpvsTable } from '../../ipvs/index.ts';
+} from '#health';
+import type { IpvsTable } from '#ipvs';
 import {
   applyHealth,
   describeChecks,
@@ -38,7 +38,7 @@ import {
   type DesiredVirtualService,
   type HealthMemory,
   type HealthView,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { CheckReferences, ReferenceProblem, ReferenceUse } from './check-references.ts';
 import { TransitionCounter, type TransitionCounts } from './transition-counter.ts';
 

@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { configMapType, secretType } from '../../cluster/index.ts';
-import { isKubeError, type KubeClient, type KubeObject } from '../../kube/index.ts';
+import { configMapType, secretType } from '#cluster';
+import { isKubeError, type KubeClient, type KubeObject } from '#kube';
 import type { ReferredKind } from './referenced-object.ts';
 
 /** Names a Secret or ConfigMap that health checks refer to. */

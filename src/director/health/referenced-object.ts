@@ -1,5 +1,5 @@
-import { validateCaCertificates, validateKeyPair } from '../../health/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import { validateCaCertificates, validateKeyPair } from '#health';
+import type { KubeObject } from '#kube';
 
 /** The PEM data that a check refers to: CA certificates, or a client certificate with its key. */
 export type ReferencedContent =

@@ -1,6 +1,6 @@
-import { listEdits } from '../../base/index.ts';
-import { failureReasons, type FailureReason } from '../../health/index.ts';
-import type { HealthMemory, ServerHealth } from '../../plan/index.ts';
+import { listEdits } from '#base';
+import { failureReasons, type FailureReason } from '#health';
+import type { HealthMemory, ServerHealth } from '#plan';
 
 /** `Unchecked`: the check was removed. */
 type UpReason = 'Passed' | 'Unchecked';

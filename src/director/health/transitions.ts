@@ -1,7 +1,7 @@
-import type { ObjectRef } from '../../api/index.ts';
-import { formatTime, listEdits } from '../../base/index.ts';
-import { isSwitchServer } from '../../cluster/index.ts';
-import { isDeclined } from '../../health/index.ts';
+import type { ObjectRef } from '#api';
+import { formatTime, listEdits } from '#base';
+import { isSwitchServer } from '#cluster';
+import { isDeclined } from '#health';
 import {
   describeFailure,
   describeServerCheck,
@@ -11,8 +11,8 @@ import {
   type HealthMemory,
   type ServerHealth,
   type ServiceHealth,
-} from '../../plan/index.ts';
-import type { TransitionKeys } from '../../runtime/index.ts';
+} from '#plan';
+import type { TransitionKeys } from '#runtime';
 
 /** A change of a server or service, as an event and as a line of the log. */
 export interface Transition {

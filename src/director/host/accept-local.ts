@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Uplink } from '../../plan/index.ts';
+import type { Uplink } from '#plan';
 
 /** Lists the uplinks that accept IPv4 packets from an address of this host (fib_validate_source). */
 export function listAcceptingLocal(uplinks: readonly Uplink[]): readonly string[] {

@@ -1,8 +1,8 @@
-import { isSameMap, type IpAddress } from '../../base/index.ts';
-import type { SharingChange } from '../../failover/index.ts';
-import type { Link, VipBinding } from '../../host-network/index.ts';
-import { listForeignAddresses, type Change, type ContestedVip } from '../../plan/index.ts';
-import { answerMs, repeatMs } from '../../restart/index.ts';
+import { isSameMap, type IpAddress } from '#base';
+import type { SharingChange } from '#failover';
+import type { Link, VipBinding } from '#host-network';
+import { listForeignAddresses, type Change, type ContestedVip } from '#plan';
+import { answerMs, repeatMs } from '#restart';
 
 /** An address in use by another host is probed again after this time. */
 const recheckMs = 10_000;

@@ -1,4 +1,4 @@
-import { isAnnouncedOn, type ObservedAddress } from '../../host-network/index.ts';
+import { isAnnouncedOn, type ObservedAddress } from '#host-network';
 
 /**
  * Finds the IPv4 VIPs that come before the host's own first address on their interface. That happens when a DHCP client

@@ -1,14 +1,14 @@
-import { formatObjectRef, type ObjectRef } from '../../api/index.ts';
-import { isLvsError, unreachable, type LvsError, type Logger } from '../../base/index.ts';
+import { formatObjectRef, type ObjectRef } from '#api';
+import { isLvsError, unreachable, type LvsError, type Logger } from '#base';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
   serviceFlags,
   type IpvsOperation,
   type OperationOutcome,
-} from '../../ipvs/index.ts';
-import type { PacketRules, SysctlProfile, VipBinding } from '../../host-network/index.ts';
-import type { Change, DesiredState } from '../../plan/index.ts';
+} from '#ipvs';
+import type { PacketRules, SysctlProfile, VipBinding } from '#host-network';
+import type { Change, DesiredState } from '#plan';
 import type { HostState } from './host-state.ts';
 import { findRestrictedServers } from './restricted-servers.ts';
 import type { RetryGate } from './retry-gate.ts';

@@ -1,4 +1,4 @@
-import type { DesiredState } from '../../plan/index.ts';
+import type { DesiredState } from '#plan';
 import type { Host } from './host.ts';
 
 /** The kernel updates the counters this often. */

@@ -8,8 +8,8 @@ import {
   withholdRepairs,
   type Change,
   type RepairLog,
-} from '../../plan/index.ts';
-import type { Logger } from '../../base/index.ts';
+} from '#plan';
+import type { Logger } from '#base';
 import type { Host } from './host.ts';
 import { logRestored } from './repairs.ts';
 

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
-import type { DirectorConfiguration } from '../../api/index.ts';
-import type { Logger } from '../../base/index.ts';
-import { SysctlFolder } from '../../host-network/index.ts';
+import type { DirectorConfiguration } from '#api';
+import type { Logger } from '#base';
+import { SysctlFolder } from '#host-network';
 
 const countPath = 'net/netfilter/nf_conntrack_count';
 const limitPath = 'net/netfilter/nf_conntrack_max';

@@ -1,4 +1,4 @@
-import type { Clock, Sliced } from '../../base/index.ts';
+import type { Clock, Sliced } from '#base';
 
 /** The longest time for which other work in the process has to wait. */
 const sliceMs = 4;

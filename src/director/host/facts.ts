@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { DirectorConfiguration } from '../../api/index.ts';
+import type { DirectorConfiguration } from '#api';
 import {
   compareText,
   ipBits,
@@ -9,7 +9,7 @@ import {
   maskAddress,
   type Cidr,
   type IpAddress,
-} from '../../base/index.ts';
+} from '#base';
 import {
   findUplink,
   vipAddressProtocol,
@@ -18,8 +18,8 @@ import {
   type ObservedAddress,
   type ObservedLink,
   type VipBinding,
-} from '../../host-network/pure.ts';
-import type { ClusterFacts, DirectorFacts, Uplink } from '../../plan/index.ts';
+} from '#host-network/pure';
+import type { ClusterFacts, DirectorFacts, Uplink } from '#plan';
 
 export interface FactsInput extends Pick<
   DirectorFacts,

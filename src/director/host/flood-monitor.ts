@@ -1,5 +1,5 @@
-import type { Logger } from '../../base/index.ts';
-import { countHalfOpen, readTotalConnections } from '../../ipvs/index.ts';
+import type { Logger } from '#base';
+import { countHalfOpen, readTotalConnections } from '#ipvs';
 import type { ConnectionFiles } from './connection-files.ts';
 
 /** The connection table is sampled after this many new connections. */

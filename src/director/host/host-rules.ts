@@ -1,5 +1,5 @@
-import { isLvsError, keepIfEqual } from '../../base/index.ts';
-import { emptyPacketRules, type Link, type PacketRules } from '../../host-network/index.ts';
+import { isLvsError, keepIfEqual } from '#base';
+import { emptyPacketRules, type Link, type PacketRules } from '#host-network';
 import type { HostOptions, HostState } from './host-state.ts';
 
 const fields = [

@@ -1,10 +1,10 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import type { IpAddress, Logger } from '../../base/index.ts';
-import type { Failover } from '../../failover/index.ts';
-import type { IpvsClient, ProcConnections } from '../../ipvs/index.ts';
-import type { HostChain, Link, ObservedAddress, ObservedLink, StateRule } from '../../host-network/index.ts';
-import type { NetlinkCounters } from '../../netlink/index.ts';
-import type { ObservedState } from '../../plan/index.ts';
+import type { DirectorConfiguration } from '#api';
+import type { IpAddress, Logger } from '#base';
+import type { Failover } from '#failover';
+import type { IpvsClient, ProcConnections } from '#ipvs';
+import type { HostChain, Link, ObservedAddress, ObservedLink, StateRule } from '#host-network';
+import type { NetlinkCounters } from '#netlink';
+import type { ObservedState } from '#plan';
 import type { ConnectionFiles } from './connection-files.ts';
 import type { Repairs } from './repairs.ts';
 import type { UplinkHistory } from './uplink-history.ts';

@@ -1,12 +1,7 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { isSameMap, LvsError } from '../../base/index.ts';
-import type { OperationOutcome } from '../../ipvs/index.ts';
-import {
-  expireNodestConnPath,
-  type Link,
-  type ObservedLink,
-  type SysctlProfile,
-} from '../../host-network/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { isSameMap, LvsError } from '#base';
+import type { OperationOutcome } from '#ipvs';
+import { expireNodestConnPath, type Link, type ObservedLink, type SysctlProfile } from '#host-network';
 
 /** Reads and writes the sysctls that a director needs, and remembers their original values. */
 export class HostSysctls {

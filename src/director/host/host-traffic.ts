@@ -1,12 +1,12 @@
-import type { IpAddress } from '../../base/index.ts';
+import type { IpAddress } from '#base';
 import {
   procServiceName,
   type ObservedRealServer,
   type ProcConnections,
   type TrafficStats,
   type VirtualServiceKey,
-} from '../../ipvs/index.ts';
-import { passedPorts, type Link, type PacketRules } from '../../host-network/index.ts';
+} from '#ipvs';
+import { passedPorts, type Link, type PacketRules } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 import type { KernelTable } from './kernel-table.ts';
 import { PassedConnections, type MovedPort } from './passed-connections.ts';

@@ -1,20 +1,7 @@
 import { release } from 'node:os';
-import {
-  isEqualJson,
-  isLvsError,
-  keepEqualItems,
-  keepIfEqual,
-  type IpAddress,
-  type LvsError,
-} from '../../base/index.ts';
-import {
-  endFailover,
-  type Failover,
-  type FailoverOptions,
-  type Heir,
-  type VipLink,
-} from '../../failover/index.ts';
-import { readHashBits, type IpvsOperation, type OperationOutcome } from '../../ipvs/index.ts';
+import { isEqualJson, isLvsError, keepEqualItems, keepIfEqual, type IpAddress, type LvsError } from '#base';
+import { endFailover, type Failover, type FailoverOptions, type Heir, type VipLink } from '#failover';
+import { readHashBits, type IpvsOperation, type OperationOutcome } from '#ipvs';
 import {
   isAnnouncedOn,
   routedVipDevice,
@@ -25,8 +12,8 @@ import {
   type PacketRules,
   type SysctlProfile,
   type VipBinding,
-} from '../../host-network/index.ts';
-import { noRepairs, repairSubjects, type RepairLog } from '../../plan/index.ts';
+} from '#host-network';
+import { noRepairs, repairSubjects, type RepairLog } from '#plan';
 import { AddressConflicts } from './address-conflicts.ts';
 import { findLeadingVips } from './address-order.ts';
 import type { HostWriter } from './apply.ts';

@@ -1,5 +1,5 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import type { IpvsTimeouts } from '../../ipvs/index.ts';
+import type { DirectorConfiguration } from '#api';
+import type { IpvsTimeouts } from '#ipvs';
 
 /** IP_VS_TCP_S_ESTABLISHED in ip_vs_proto_tcp.c. */
 export const kernelTcpSeconds = 900;

@@ -7,7 +7,7 @@ import {
   withEdits,
   type IpFamily,
   type LvsError,
-} from '../../base/index.ts';
+} from '#base';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
@@ -17,7 +17,7 @@ import {
   serviceFlags,
   virtualServiceFamily,
   type TableChange,
-} from '../../ipvs/pure.ts';
+} from '#ipvs/pure';
 import type {
   IpvsClient,
   IpvsOperation,
@@ -25,8 +25,8 @@ import type {
   ObservedRealServer,
   ObservedVirtualService,
   OperationOutcome,
-} from '../../ipvs/index.ts';
-import { hasOwnerFlag } from '../../plan/index.ts';
+} from '#ipvs';
+import { hasOwnerFlag } from '#plan';
 
 /**
  * The cached IPVS table: the last complete dump, plus every operation that the kernel has acknowledged since. A

@@ -1,12 +1,12 @@
-import type { IpAddress } from '../../base/index.ts';
-import type { IpvsTable, ProcConnections } from '../../ipvs/index.ts';
+import type { IpAddress } from '#base';
+import type { IpvsTable, ProcConnections } from '#ipvs';
 import {
   formatEntry,
   isServedAnywhere,
   listRoutedVips,
   tableWithoutMaintenance,
   type DesiredState,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { Host } from './host.ts';
 import { RoutedTraffic } from './routed-traffic.ts';
 import { hasOnlyVips } from './shared-connections.ts';

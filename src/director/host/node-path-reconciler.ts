@@ -1,5 +1,5 @@
-import { isLvsError, type Logger } from '../../base/index.ts';
-import { coversNodePaths, type NodePaths, type ObservedLink } from '../../host-network/index.ts';
+import { isLvsError, type Logger } from '#base';
+import { coversNodePaths, type NodePaths, type ObservedLink } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 
 /** Maintains the devices through which directors reach each other's pods (`NodePaths`). */

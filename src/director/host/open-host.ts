@@ -1,10 +1,10 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import type { Clock, Logger } from '../../base/index.ts';
-import { Failover } from '../../failover/index.ts';
-import { IpvsClient, readProcConnections } from '../../ipvs/index.ts';
-import { openLink } from '../../host-network/index.ts';
-import { loadLibc, type Libc } from '../../netlink/index.ts';
-import type { Peers } from '../../peers/index.ts';
+import type { DirectorConfiguration } from '#api';
+import type { Clock, Logger } from '#base';
+import { Failover } from '#failover';
+import { IpvsClient, readProcConnections } from '#ipvs';
+import { openLink } from '#host-network';
+import { loadLibc, type Libc } from '#netlink';
+import type { Peers } from '#peers';
 import { openConnectionFiles } from './connection-files.ts';
 import { Host } from './host.ts';
 import { ProcTableReader } from './proc-table-reader.ts';

@@ -1,5 +1,5 @@
-import type { IpAddress } from '../../base/index.ts';
-import type { ConntrackTable } from '../../host-network/index.ts';
+import type { IpAddress } from '#base';
+import type { ConntrackTable } from '#host-network';
 
 /** While connections are left, the scans take at most a fifth of a core. */
 const pausePerScan = 4;

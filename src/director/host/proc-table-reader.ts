@@ -1,6 +1,6 @@
 import { closeSync, openSync, readvSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { ipvsTableFingerprint } from '../../ipvs/index.ts';
+import { ipvsTableFingerprint } from '#ipvs';
 
 /**
  * A read(2) of this file returns at most the lines that fit into a page (seq_read_iter in fs/seq_file.c). readv(2)

@@ -1,6 +1,6 @@
-import type { Clock, Logger } from '../../base/index.ts';
-import type { RepairGate } from '../../failover/index.ts';
-import { isBackedOff, noRepairs, recordRepairs, type RepairLog } from '../../plan/index.ts';
+import type { Clock, Logger } from '#base';
+import type { RepairGate } from '#failover';
+import { isBackedOff, noRepairs, recordRepairs, type RepairLog } from '#plan';
 
 /** A network manager removes things one by one. The repairs within this time count as one. */
 const burstMs = 1000;

@@ -1,5 +1,5 @@
-import type { Failover } from '../../failover/index.ts';
-import type { Link } from '../../host-network/index.ts';
+import type { Failover } from '#failover';
+import type { Link } from '#host-network';
 import type { KernelTable } from './kernel-table.ts';
 
 /** Replies are dropped for this long after a loss, which is longer than a packet waits for its verdict. */

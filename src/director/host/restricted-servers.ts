@@ -1,6 +1,6 @@
-import { hasSourceRanges } from '../../host-network/index.ts';
-import { formatVirtualServiceKey } from '../../ipvs/index.ts';
-import type { Change } from '../../plan/index.ts';
+import { hasSourceRanges } from '#host-network';
+import { formatVirtualServiceKey } from '#ipvs';
+import type { Change } from '#plan';
 import type { HostState } from './host-state.ts';
 
 /**

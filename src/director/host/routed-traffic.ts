@@ -1,4 +1,4 @@
-import type { TrafficStats } from '../../ipvs/index.ts';
+import type { TrafficStats } from '#ipvs';
 
 /**
  * A service that has received no packet for this long is no longer routed here. BGP speakers withdraw a VIP within a

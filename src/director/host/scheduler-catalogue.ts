@@ -1,4 +1,4 @@
-import { schedulerNames } from '../../api/index.ts';
+import { schedulerNames } from '#api';
 
 /** Queries the kernel for a scheduler. If the module has to be loaded, the call takes tens of milliseconds. */
 export interface SchedulerProbe {

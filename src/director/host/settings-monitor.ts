@@ -1,7 +1,7 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { isSameInputs, type Logger } from '../../base/index.ts';
-import { warnOfSettings, type SettingFacts } from '../../failover/index.ts';
-import { nodePathAddress, nodePathDevices, type ObservedAddress } from '../../host-network/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { isSameInputs, type Logger } from '#base';
+import { warnOfSettings, type SettingFacts } from '#failover';
+import { nodePathAddress, nodePathDevices, type ObservedAddress } from '#host-network';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
 /** Returns the settings that do not take effect as they are written. */

@@ -1,8 +1,8 @@
-import { isAnyDestination, type IpAddress } from '../../base/index.ts';
-import type { ProcConnections, VirtualServiceKey } from '../../ipvs/index.ts';
-import { vipsByMark, type DesiredState } from '../../plan/index.ts';
+import { isAnyDestination, type IpAddress } from '#base';
+import type { ProcConnections, VirtualServiceKey } from '#ipvs';
+import { vipsByMark, type DesiredState } from '#plan';
 import type { Host } from './host.ts';
-import type { FailoverState } from '../../failover/index.ts';
+import type { FailoverState } from '#failover';
 
 export interface SharingState extends FailoverState {
   /** The number of known active connections to shared VIPs, or undefined if no other director shares them. */

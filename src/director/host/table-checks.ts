@@ -1,4 +1,4 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
+import type { DirectorConfiguration } from '#api';
 import type { KernelTable } from './kernel-table.ts';
 
 /** Comparing this many real servers each second, and all their fields in `sweepSeconds`, takes about 5 % of a core. */

@@ -1,7 +1,7 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { formatCidr, type IpFamily } from '../../base/index.ts';
-import type { DefaultRoute, ObservedAddress, ObservedLink } from '../../host-network/pure.ts';
-import type { Uplink } from '../../plan/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { formatCidr, type IpFamily } from '#base';
+import type { DefaultRoute, ObservedAddress, ObservedLink } from '#host-network/pure';
+import type { Uplink } from '#plan';
 import { computeUplinks } from './facts.ts';
 import { hasLinkIn } from './uplink-monitor.ts';
 

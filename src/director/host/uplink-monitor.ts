@@ -1,11 +1,6 @@
-import type { IpAddress } from '../../base/index.ts';
-import {
-  computeUplinks,
-  findUplink,
-  type ObservedAddress,
-  type ObservedLink,
-} from '../../host-network/pure.ts';
-import type { Uplink } from '../../plan/index.ts';
+import type { IpAddress } from '#base';
+import { computeUplinks, findUplink, type ObservedAddress, type ObservedLink } from '#host-network/pure';
+import type { Uplink } from '#plan';
 
 /**
  * Recognises that this director has lost its network because all its uplinks are down. It remembers every uplink that

@@ -1,6 +1,6 @@
-import { formatErrorForPeople } from '../../base/index.ts';
-import type { DesiredState } from '../../plan/index.ts';
-import { ReconcileTimer, warnUnusable } from '../../runtime/index.ts';
+import { formatErrorForPeople } from '#base';
+import type { DesiredState } from '#plan';
+import { ReconcileTimer, warnUnusable } from '#runtime';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import type { DesiredView } from '../source/desired-source.ts';
 import { LedgerCache } from '../state/ledger-cache.ts';

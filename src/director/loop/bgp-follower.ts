@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import type { BgpPeerResource, DirectorConfiguration } from '../../api/index.ts';
+import type { BgpPeerResource, DirectorConfiguration } from '#api';
 import {
   Caches,
   isEqualJson,
@@ -9,7 +9,7 @@ import {
   type IpAddress,
   type Logger,
   type Timers,
-} from '../../base/index.ts';
+} from '#base';
 import {
   BgpSpeaker,
   BirdProcess,
@@ -17,9 +17,9 @@ import {
   type BgpState,
   type PasswordReader,
   type TurnPeers,
-} from '../../bgp/index.ts';
-import { isOwnAddress } from '../../host-network/index.ts';
-import type { DesiredState } from '../../plan/index.ts';
+} from '#bgp';
+import { isOwnAddress } from '#host-network';
+import type { DesiredState } from '#plan';
 import { entryOf } from '../health/referenced-object.ts';
 import type { ReferenceStore } from '../health/reference-store.ts';
 import type { Host } from '../host/host.ts';

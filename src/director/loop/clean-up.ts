@@ -1,19 +1,14 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { formatCount, isLvsError, type Clock, type Logger } from '../../base/index.ts';
-import { bgpFolder, BirdProcess } from '../../bgp/index.ts';
-import type { IpvsOperation } from '../../ipvs/index.ts';
-import {
-  isOwnAddress,
-  type ObservedAddress,
-  type SysctlProfile,
-  type VipBinding,
-} from '../../host-network/index.ts';
-import { hasOwnerFlag, ownerFlag } from '../../plan/index.ts';
-import { acquireDirectorLock, compiledCodeFolder, savedTableFile } from '../../restart/index.ts';
-import { drainedServersFile, drainedServersLock } from '../../manifests/index.ts';
-import { peersFolder } from '../../peers/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { formatCount, isLvsError, type Clock, type Logger } from '#base';
+import { bgpFolder, BirdProcess } from '#bgp';
+import type { IpvsOperation } from '#ipvs';
+import { isOwnAddress, type ObservedAddress, type SysctlProfile, type VipBinding } from '#host-network';
+import { hasOwnerFlag, ownerFlag } from '#plan';
+import { acquireDirectorLock, compiledCodeFolder, savedTableFile } from '#restart';
+import { drainedServersFile, drainedServersLock } from '#manifests';
+import { peersFolder } from '#peers';
 import { scriptMemoryFile } from '../scripts/script-memory.ts';
 import { readRouting, removeRouting, routingFile } from '../scripts/virtual-routing.ts';
 import { LedgerStore, readLedgerOnly, type Ledger } from '../state/ledger.ts';

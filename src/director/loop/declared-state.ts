@@ -1,5 +1,5 @@
-import type { DirectorConfiguration, VirtualServiceResource } from '../../api/index.ts';
-import { Caches, isEqualJson, isSameInputs, runAtOnce, type Clock } from '../../base/index.ts';
+import type { DirectorConfiguration, VirtualServiceResource } from '#api';
+import { Caches, isEqualJson, isSameInputs, runAtOnce, type Clock } from '#base';
 import {
   addProbeServices,
   addVipProbes,
@@ -16,7 +16,7 @@ import {
   type KeyedResources,
   type PlanInput,
   type Resources,
-} from '../../plan/index.ts';
+} from '#plan';
 import { listAcceptingLocal } from '../host/accept-local.ts';
 import { computeFacts, readFtpPorts, type FactsInput } from '../host/facts.ts';
 import { ReservedPages } from '../host/reserved-pages.ts';

@@ -6,9 +6,9 @@ import {
   isSameInputs,
   type Clock,
   type Logger,
-} from '../../base/index.ts';
-import { formatVips, type Ability, type Failover } from '../../failover/index.ts';
-import { isServedAnywhere, listRoutedVips, listServiceReach, type DesiredState } from '../../plan/index.ts';
+} from '#base';
+import { formatVips, type Ability, type Failover } from '#failover';
+import { isServedAnywhere, listRoutedVips, listServiceReach, type DesiredState } from '#plan';
 import { ClientMonitor } from '../host/client-monitor.ts';
 import type { Host } from '../host/host.ts';
 import { hasOnlyVips, SharedConnections, type SharingState } from '../host/shared-connections.ts';

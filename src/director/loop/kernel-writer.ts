@@ -1,6 +1,6 @@
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
-import { isSameInputs, type Clock, type Logger } from '../../base/index.ts';
-import { isRepair, type ChangePlan } from '../../plan/index.ts';
+import { isSameInputs, type Clock, type Logger } from '#base';
+import { isRepair, type ChangePlan } from '#plan';
 import {
   applyChanges,
   countByKind,

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import type { DirectorConfiguration } from '../../api/index.ts';
-import type { Failover } from '../../failover/index.ts';
-import { readStoredFile } from '../../runtime/index.ts';
+import type { DirectorConfiguration } from '#api';
+import type { Failover } from '#failover';
+import { readStoredFile } from '#runtime';
 import { DirectorScripts } from '../scripts/director-scripts.ts';
 import type { ScriptOptions } from '../scripts/hook-runner.ts';
 import { ScriptMemoryFile } from '../scripts/script-memory.ts';

@@ -1,9 +1,9 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { LvsError, type Clock, type Logger, type Timers } from '../../base/index.ts';
-import { connectCluster, type ConnectClusterOptions } from '../../cluster/index.ts';
-import { DrainedServers, openManifestFolder } from '../../manifests/index.ts';
-import { formatPlan } from '../../plan/index.ts';
-import { warnUnusable } from '../../runtime/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { LvsError, type Clock, type Logger, type Timers } from '#base';
+import { connectCluster, type ConnectClusterOptions } from '#cluster';
+import { DrainedServers, openManifestFolder } from '#manifests';
+import { formatPlan } from '#plan';
+import { warnUnusable } from '#runtime';
 import { DirectorHealth, firstCheckStates } from '../health/director-health.ts';
 import { openHost } from '../host/open-host.ts';
 import { clusterKindList, watchClusterKinds } from '../source/cluster-kinds.ts';

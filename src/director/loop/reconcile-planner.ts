@@ -1,4 +1,4 @@
-import { Caches } from '../../base/index.ts';
+import { Caches } from '#base';
 import {
   computeChanges,
   formatEntry,
@@ -10,7 +10,7 @@ import {
   type DesiredState,
   type DrainRecord,
   type PeerFacts,
-} from '../../plan/index.ts';
+} from '#plan';
 import { FitnessMonitor, type FitnessOptions } from '../fitness/fitness-monitor.ts';
 import type { Verdict } from '../fitness/verdict.ts';
 import { noHealth, type DirectorHealth, type HealthState } from '../health/director-health.ts';

@@ -1,6 +1,6 @@
-import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '../../api/index.ts';
-import { diffLists, isSameInputs, type Logger } from '../../base/index.ts';
-import { rejectContestedVips, type Rejection } from '../../plan/index.ts';
+import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
+import { diffLists, isSameInputs, type Logger } from '#base';
+import { rejectContestedVips, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
 import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';

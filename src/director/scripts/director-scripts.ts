@@ -1,6 +1,6 @@
-import type { DirectorConfiguration, ScriptSpec, TrackedScriptSpec } from '../../api/index.ts';
-import type { DesiredState, HealthMemory } from '../../plan/index.ts';
-import { findScriptProblem } from '../../runtime/index.ts';
+import type { DirectorConfiguration, ScriptSpec, TrackedScriptSpec } from '#api';
+import type { DesiredState, HealthMemory } from '#plan';
+import { findScriptProblem } from '#runtime';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import { describeInstance, listInstances, listServices, type VrrpView } from './hook-events.ts';
 import { HookRunner, type HookRun } from './hook-runner.ts';

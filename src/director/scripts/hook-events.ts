@@ -1,6 +1,6 @@
-import type { HookEvent, HookSpec } from '../../api/index.ts';
-import type { IpAddress } from '../../base/index.ts';
-import { vipsByMark, type DesiredState, type HealthMemory } from '../../plan/index.ts';
+import type { HookEvent, HookSpec } from '#api';
+import type { IpAddress } from '#base';
+import { vipsByMark, type DesiredState, type HealthMemory } from '#plan';
 
 /** Something that hooks can follow, in its present state. */
 export interface HookSubject extends Pick<HookSpec, 'port' | 'protocol' | 'rip' | 'ripPort'> {

@@ -1,6 +1,6 @@
-import type { HookSpec, ScriptSpec } from '../../api/index.ts';
-import type { Clock, Logger, Timers } from '../../base/index.ts';
-import { startScript, TransitionLog, type ScriptResult } from '../../runtime/index.ts';
+import type { HookSpec, ScriptSpec } from '#api';
+import type { Clock, Logger, Timers } from '#base';
+import { startScript, TransitionLog, type ScriptResult } from '#runtime';
 
 export interface ScriptOptions {
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-import type { HookSpec, ScriptSpec } from '../../api/index.ts';
+import type { HookSpec, ScriptSpec } from '#api';
 import { isHookFor, listVariables, type HookSubject } from './hook-events.ts';
 import type { HookRun } from './hook-runner.ts';
 import type { ScriptMemory } from './script-memory.ts';

@@ -1,18 +1,6 @@
-import type { VirtualRoutingSpec } from '../../api/index.ts';
-import {
-  formatCidr,
-  isInCidr,
-  maskAddress,
-  tryParseIpAddress,
-  type Cidr,
-  type IpAddress,
-} from '../../base/index.ts';
-import {
-  isAnnouncedOn,
-  isOwnAddress,
-  withdrawnVipDevice,
-  type ObservedAddress,
-} from '../../host-network/pure.ts';
+import type { VirtualRoutingSpec } from '#api';
+import { formatCidr, isInCidr, maskAddress, tryParseIpAddress, type Cidr, type IpAddress } from '#base';
+import { isAnnouncedOn, isOwnAddress, withdrawnVipDevice, type ObservedAddress } from '#host-network/pure';
 
 /** `route` or `rule`, followed by its arguments for ip(8). */
 export type RoutingEntry = string;

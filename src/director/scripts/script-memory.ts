@@ -1,13 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Logger } from '../../base/index.ts';
-import {
-  loadStoredFile,
-  readText,
-  stored,
-  writeFileAtomically,
-  type StoredFormat,
-} from '../../runtime/index.ts';
+import type { Logger } from '#base';
+import { loadStoredFile, readText, stored, writeFileAtomically, type StoredFormat } from '#runtime';
 
 /** What scripts have been told and have found, so that a restart of the director changes nothing for them. */
 export interface ScriptMemory {

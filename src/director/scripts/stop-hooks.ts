@@ -2,8 +2,8 @@
  * A director that exits cannot know whether this is a restart, which moves no VIP and must not stop the application. So
  * it leaves its `Stop` hooks to a process that waits for the next director.
  */
-import { isLvsError } from '../../base/index.ts';
-import { acquireDirectorLock, type DirectorLock } from '../../restart/index.ts';
+import { isLvsError } from '#base';
+import { acquireDirectorLock, type DirectorLock } from '#restart';
 import { HookRunner, type HookRun, type ScriptOptions } from './hook-runner.ts';
 import { ScriptMemoryFile } from './script-memory.ts';
 

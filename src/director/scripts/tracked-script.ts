@@ -1,5 +1,5 @@
-import type { ScriptSpec, TrackedScriptSpec } from '../../api/index.ts';
-import { startScript, type ScriptResult } from '../../runtime/index.ts';
+import type { ScriptSpec, TrackedScriptSpec } from '#api';
+import { startScript, type ScriptResult } from '#runtime';
 import { describeFailure, type ScriptOptions } from './hook-runner.ts';
 import type { ScriptMemory } from './script-memory.ts';
 

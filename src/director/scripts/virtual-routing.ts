@@ -1,14 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { VirtualRoutingSpec } from '../../api/index.ts';
-import { isSameList, type IpAddress, type Logger } from '../../base/index.ts';
-import {
-  openRoutingWatch,
-  runCommand,
-  startCommand,
-  type ObservedAddress,
-} from '../../host-network/index.ts';
-import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '../../runtime/index.ts';
+import type { VirtualRoutingSpec } from '#api';
+import { isSameList, type IpAddress, type Logger } from '#base';
+import { openRoutingWatch, runCommand, startCommand, type ObservedAddress } from '#host-network';
+import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
 import type { ScriptOptions } from './hook-runner.ts';
 import { computeEntries, listArguments, locateAddresses, type RoutingEntry } from './routing-entries.ts';
 

@@ -1,6 +1,6 @@
-import { formatTime, unreachable, type Logger } from '../../base/index.ts';
-import { bgpPeerType, serviceCidrType } from '../../cluster/index.ts';
-import type { ReflectorHealth, ResourceType } from '../../kube/index.ts';
+import { formatTime, unreachable, type Logger } from '#base';
+import { bgpPeerType, serviceCidrType } from '#cluster';
+import type { ReflectorHealth, ResourceType } from '#kube';
 import type { DesiredView } from './desired-source.ts';
 
 export interface KindHealth {

@@ -5,8 +5,8 @@ import type {
   RealServerSliceResource,
   VirtualAddressResource,
   VirtualServiceResource,
-} from '../../api/index.ts';
-import { keepIfEqual, objectKey, type Logger } from '../../base/index.ts';
+} from '#api';
+import { keepIfEqual, objectKey, type Logger } from '#base';
 import {
   addressPoolType,
   apiServerSlices,
@@ -32,9 +32,9 @@ import {
   type ServiceCidrRecord,
   type WatchedKind,
   type WatchKindOptions,
-} from '../../cluster/index.ts';
-import type { KubeObject, ListOptions, ReflectorHealth, ResourceType } from '../../kube/index.ts';
-import { ownerKindAnnotation } from '../../plan/index.ts';
+} from '#cluster';
+import type { KubeObject, ListOptions, ReflectorHealth, ResourceType } from '#kube';
+import { ownerKindAnnotation } from '#plan';
 import type { LastGood } from '../state/last-good.ts';
 
 /** The kinds that a director watches. */

@@ -1,13 +1,13 @@
-import { addressOfName, type VirtualAddressSpec, type VirtualServiceResource } from '../../api/index.ts';
-import { Caches, emptyMap, isSameInputs, keepIfEqual, objectKey, withEdits } from '../../base/index.ts';
-import type { WatchedKind } from '../../cluster/index.ts';
+import { addressOfName, type VirtualAddressSpec, type VirtualServiceResource } from '#api';
+import { Caches, emptyMap, isSameInputs, keepIfEqual, objectKey, withEdits } from '#base';
+import type { WatchedKind } from '#cluster';
 import {
   effectiveVirtualService,
   keyResources,
   listLazily,
   type KeyedResources,
   type Resources,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { ClusterKinds } from './cluster-kinds.ts';
 
 type Objects<Value> = ReadonlyMap<string, Value>;

@@ -1,7 +1,7 @@
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { formatErrorForPeople, isEqualJson, isLvsError, type Logger, type Timers } from '../../base/index.ts';
-import { readDirectorConfiguration } from '../../manifests/index.ts';
-import { readText } from '../../runtime/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { formatErrorForPeople, isEqualJson, isLvsError, type Logger, type Timers } from '#base';
+import { readDirectorConfiguration } from '#manifests';
+import { readText } from '#runtime';
 import type { ProblemStatus } from './desired-source.ts';
 
 export interface ConfigurationMonitorOptions {

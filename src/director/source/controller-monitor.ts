@@ -1,5 +1,5 @@
-import { formatTime, objectKey, type Clock, type ObjectKey } from '../../base/index.ts';
-import type { KubeObject } from '../../kube/index.ts';
+import { formatTime, objectKey, type Clock, type ObjectKey } from '#base';
+import type { KubeObject } from '#kube';
 
 /** A working controller responds to a change within a second, and another replica takes over within 20 seconds. */
 const patienceMs = 60_000;

@@ -1,6 +1,6 @@
-import type { ObjectRef, UndatedCondition } from '../../api/index.ts';
-import type { Problem } from '../../base/index.ts';
-import type { ClusterFacts, KeyedResources, Resources } from '../../plan/index.ts';
+import type { ObjectRef, UndatedCondition } from '#api';
+import type { Problem } from '#base';
+import type { ClusterFacts, KeyedResources, Resources } from '#plan';
 import type { OwnDirector } from '../state/maintenance.ts';
 
 /**

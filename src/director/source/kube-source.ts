@@ -1,4 +1,4 @@
-import { formatObjectRef } from '../../api/index.ts';
+import { formatObjectRef } from '#api';
 import {
   Caches,
   formatTime,
@@ -7,9 +7,9 @@ import {
   type Clock,
   type IpAddress,
   type Timers,
-} from '../../base/index.ts';
-import { computeClusterFacts, type WatchedKind } from '../../cluster/index.ts';
-import type { ClusterFacts, NamespaceLabels, Resources } from '../../plan/index.ts';
+} from '#base';
+import { computeClusterFacts, type WatchedKind } from '#cluster';
+import type { ClusterFacts, NamespaceLabels, Resources } from '#plan';
 import { conditionOfCluster, isRead, type KindHealth } from './cluster-health.ts';
 import type { ControllerMonitor } from './controller-monitor.ts';
 import { clusterKindList, type ClusterKinds } from './cluster-kinds.ts';
@@ -17,7 +17,7 @@ import type { DesiredSource, DesiredView, ProblemStatus } from './desired-source
 import type { OwnDirector } from '../state/maintenance.ts';
 import type { LastGood } from '../state/last-good.ts';
 import type { StoredDirector } from './own-director.ts';
-import type { StoreChange } from '../../kube/index.ts';
+import type { StoreChange } from '#kube';
 import { ClusterObjects, listResources } from './cluster-objects.ts';
 
 export interface KubeSourceOptions {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { formatObjectRef, objectRefOf } from '../../api/index.ts';
-import type { Resources } from '../../plan/index.ts';
+import { formatObjectRef, objectRefOf } from '#api';
+import type { Resources } from '#plan';
 
 /**
  * A summary of a director's objects that fits one datagram. Objects are spread over buckets by name, so that a

@@ -1,4 +1,4 @@
-import { formatObjectRef, type DirectorConfiguration, type ObjectRef } from '../../api/index.ts';
+import { formatObjectRef, type DirectorConfiguration, type ObjectRef } from '#api';
 import {
   formatCount,
   formatErrorForPeople,
@@ -8,7 +8,7 @@ import {
   type Clock,
   type Logger,
   type Timers,
-} from '../../base/index.ts';
+} from '#base';
 import {
   FolderSource,
   formatOmitted,
@@ -21,7 +21,7 @@ import {
   type ManifestFolder,
   type ManifestProblem,
   type Severity,
-} from '../../manifests/index.ts';
+} from '#manifests';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { OwnDirector } from '../state/maintenance.ts';
 import type { DesiredSource, DesiredView, ProblemStatus } from './desired-source.ts';

@@ -1,5 +1,5 @@
-import { readDirectorStatus, type Condition } from '../../api/index.ts';
-import { isEqualJson, type Logger } from '../../base/index.ts';
+import { readDirectorStatus, type Condition } from '#api';
+import { isEqualJson, type Logger } from '#base';
 import {
   fieldsOf,
   directorType,
@@ -7,8 +7,8 @@ import {
   watchKind,
   type ClusterConnection,
   type WatchedKind,
-} from '../../cluster/index.ts';
-import type { KubeObject, ReflectorHealth } from '../../kube/index.ts';
+} from '#cluster';
+import type { KubeObject, ReflectorHealth } from '#kube';
 import type { OwnDirector } from '../state/maintenance.ts';
 
 /** The Director object of this node, with the metadata that a write of its status needs. */

@@ -1,5 +1,5 @@
-import { isDirectorNode, nodeType, parseNode, type ClusterConnection } from '../../cluster/index.ts';
-import { isKubeError } from '../../kube/index.ts';
+import { isDirectorNode, nodeType, parseNode, type ClusterConnection } from '#cluster';
+import { isKubeError } from '#kube';
 
 /**
  * The API server's response on whether this node has the director label. Only a definite response counts: without one,

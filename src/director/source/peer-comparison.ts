@@ -1,4 +1,4 @@
-import type { IpAddress } from '../../base/index.ts';
+import type { IpAddress } from '#base';
 
 /** A difference must last this long, because users copy their files to one director after the other. */
 const differingBeats = 3;

@@ -1,6 +1,6 @@
-import { isEqualJson, type IpAddress, type Timers } from '../../base/index.ts';
-import { beatMs, type Peers } from '../../peers/index.ts';
-import type { Resources } from '../../plan/index.ts';
+import { isEqualJson, type IpAddress, type Timers } from '#base';
+import { beatMs, type Peers } from '#peers';
+import type { Resources } from '#plan';
 import type { ProblemStatus } from './desired-source.ts';
 import { computeDigest, findDifferences, type ManifestDigest } from './manifest-digest.ts';
 import { PeerComparison } from './peer-comparison.ts';

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { formatErrorForPeople } from '../../base/index.ts';
-import { fieldsOf, secretType, textOf, type ClusterConnection } from '../../cluster/index.ts';
-import { isKubeError } from '../../kube/index.ts';
-import { parseKeys, peersFolder, type KeyReading } from '../../peers/index.ts';
-import { ensureDirectory, readText, writeFileAtomically } from '../../runtime/index.ts';
+import { formatErrorForPeople } from '#base';
+import { fieldsOf, secretType, textOf, type ClusterConnection } from '#cluster';
+import { isKubeError } from '#kube';
+import { parseKeys, peersFolder, type KeyReading } from '#peers';
+import { ensureDirectory, readText, writeFileAtomically } from '#runtime';
 
 export interface SecretName {
   readonly namespace: string;

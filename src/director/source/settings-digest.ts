@@ -6,7 +6,7 @@
  * ```
  */
 import { createHash } from 'node:crypto';
-import type { DirectorConfiguration } from '../../api/index.ts';
+import type { DirectorConfiguration } from '#api';
 
 /** The settings that must be equal on all directors. */
 const sharedFields = [

@@ -1,6 +1,6 @@
-import { formatCidr, parseCidr } from '../../base/index.ts';
-import type { ClusterFacts, PeerFacts } from '../../plan/index.ts';
-import { stored, type StoredFormat } from '../../runtime/index.ts';
+import { formatCidr, parseCidr } from '#base';
+import type { ClusterFacts, PeerFacts } from '#plan';
+import { stored, type StoredFormat } from '#runtime';
 
 /** The first release did not store these facts. */
 type LaterFacts = 'directorAddresses' | 'peers' | 'nodes';

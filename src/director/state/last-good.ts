@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { Logger } from '../../base/index.ts';
-import { formatObjectRef, readObjectRef, type Resource } from '../../api/index.ts';
+import type { Logger } from '#base';
+import { formatObjectRef, readObjectRef, type Resource } from '#api';
 import {
   groupResources,
   readSavedObjects,
@@ -8,9 +8,9 @@ import {
   writeNetworksAsText,
   type KnownDocuments,
   type ManifestObject,
-} from '../../manifests/index.ts';
-import type { ClusterFacts, Resources } from '../../plan/index.ts';
-import { loadStoredFile, type LoadOptions } from '../../runtime/index.ts';
+} from '#manifests';
+import type { ClusterFacts, Resources } from '#plan';
+import { loadStoredFile, type LoadOptions } from '#runtime';
 import {
   formatClusterFacts,
   lastGoodFormat,

@@ -1,5 +1,5 @@
-import { keepIfEqual } from '../../base/index.ts';
-import { moveDrain, type ChangePlan } from '../../plan/index.ts';
+import { keepIfEqual } from '#base';
+import { moveDrain, type ChangePlan } from '#plan';
 import { isSameProperty, sameLedgerOr, type Ledger, type LedgerStore } from './ledger.ts';
 import type { Maintenance } from './maintenance.ts';
 

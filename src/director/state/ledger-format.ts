@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { AddressHolder, VirtualAddressSpec } from '../../api/index.ts';
-import { Caches, isRecord, isSameList, LvsError } from '../../base/index.ts';
-import type { VipBinding } from '../../host-network/pure.ts';
-import type { Allocations, DrainRecord } from '../../plan/index.ts';
-import { vipBindingSchema } from '../../restart/index.ts';
-import { checkSchema, stored, type StoredFormat } from '../../runtime/index.ts';
+import type { AddressHolder, VirtualAddressSpec } from '#api';
+import { Caches, isRecord, isSameList, LvsError } from '#base';
+import type { VipBinding } from '#host-network/pure';
+import type { Allocations, DrainRecord } from '#plan';
+import { vipBindingSchema } from '#restart';
+import { checkSchema, stored, type StoredFormat } from '#runtime';
 import { migrateAllocations, type NamedPoolFinder } from './ledger-migration.ts';
 import type { Maintenance } from './maintenance.ts';
 

@@ -1,4 +1,4 @@
-import { checkSchema, stored } from '../../runtime/index.ts';
+import { checkSchema, stored } from '#runtime';
 
 /** The AddressPool that an entry of `spec.addresses` names. @param owner `namespace/name` of the VirtualService */
 export type NamedPoolFinder = (owner: string, index: number) => string | undefined;

@@ -1,14 +1,14 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { requestedAddresses } from '../../api/index.ts';
-import { Caches, LvsError } from '../../base/index.ts';
+import { requestedAddresses } from '#api';
+import { Caches, LvsError } from '#base';
 import {
   ensureDirectory,
   errnoOf,
   readStoredFile,
   writeFileAtomically,
   writeFileAtomicallyAsync,
-} from '../../runtime/index.ts';
+} from '#runtime';
 import { LastGoodStore, type LastGood } from './last-good.ts';
 import { encodeLedger, ledgerFormat, type Ledger } from './ledger-format.ts';
 import { rewriteDelayMs } from './quiet-file.ts';

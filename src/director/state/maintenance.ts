@@ -1,6 +1,6 @@
-import type { DirectorMaintenance } from '../../api/index.ts';
-import type { Logger } from '../../base/index.ts';
-import type { ProcConnections } from '../../ipvs/index.ts';
+import type { DirectorMaintenance } from '#api';
+import type { Logger } from '#base';
+import type { ProcConnections } from '#ipvs';
 
 /** A maintenance period, during which a director accepts no new clients, as stored in the ledger. */
 export interface Maintenance {

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
-import type { Logger } from '../../base/index.ts';
-import { writeFileAtomically, writeFileAtomicallyAsync } from '../../runtime/index.ts';
+import type { Logger } from '#base';
+import { writeFileAtomically, writeFileAtomicallyAsync } from '#runtime';
 
 /** The file is written after this long without a change, and at the latest after `longestDelayMs`. */
 const quietMs = 1000;

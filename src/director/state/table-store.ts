@@ -1,16 +1,16 @@
 import { join } from 'node:path';
-import type { DirectorConfiguration } from '../../api/index.ts';
-import { isEqualJson, isSameMap, listEdits, type Logger } from '../../base/index.ts';
+import type { DirectorConfiguration } from '#api';
+import { isEqualJson, isSameMap, listEdits, type Logger } from '#base';
 import {
   hasOwnerFlag,
   isSameRealServers,
   isSameVirtualServiceConfig,
   type IpvsTable,
   type ObservedVirtualService,
-} from '../../ipvs/pure.ts';
-import { isSamePacketRules, type PacketRules, type VipBinding } from '../../host-network/pure.ts';
-import type { ObservedState } from '../../plan/index.ts';
-import { formatSavedTable, savedTableFile, type SavedTable } from '../../restart/index.ts';
+} from '#ipvs/pure';
+import { isSamePacketRules, type PacketRules, type VipBinding } from '#host-network/pure';
+import type { ObservedState } from '#plan';
+import { formatSavedTable, savedTableFile, type SavedTable } from '#restart';
 import { QuietFile } from './quiet-file.ts';
 
 export interface TableStoreOptions {

@@ -9,14 +9,9 @@ import {
   objectKey,
   parseCidr,
   type Clock,
-} from '../../base/index.ts';
-import {
-  formatAddressAndPort,
-  formatVirtualServiceKey,
-  readTableEntry,
-  type TableEntry,
-} from '../../ipvs/index.ts';
-import type { Connection, ConnectionQuery, Gap } from '../../overview/index.ts';
+} from '#base';
+import { formatAddressAndPort, formatVirtualServiceKey, readTableEntry, type TableEntry } from '#ipvs';
+import type { Connection, ConnectionQuery, Gap } from '#overview';
 import { ServiceIndex } from '../evidence/service-index.ts';
 import { listPieces } from '../host/proc-table-reader.ts';
 import type { WholeStatus } from '../status/status-reporter.ts';

@@ -1,15 +1,15 @@
-import { drainsAddress, formatObjectRef, type RealServerSpec } from '../../api/index.ts';
-import { formatTime } from '../../base/index.ts';
-import type { ProbeRecord } from '../../health/index.ts';
-import type { ObservedRealServer, TrafficStats } from '../../ipvs/index.ts';
-import type { RealServerOverview, ServerHealthOverview, Traffic } from '../../overview/index.ts';
+import { drainsAddress, formatObjectRef, type RealServerSpec } from '#api';
+import { formatTime } from '#base';
+import type { ProbeRecord } from '#health';
+import type { ObservedRealServer, TrafficStats } from '#ipvs';
+import type { RealServerOverview, ServerHealthOverview, Traffic } from '#overview';
 import {
   formatEntry,
   type DesiredRealServer,
   type DrainRecord,
   type ServerHealth,
   type ServiceHealth,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { FailingStatus } from '../status/director-status.ts';
 import type { ServerFault } from '../evidence/evidence.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';

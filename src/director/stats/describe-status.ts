@@ -1,7 +1,7 @@
-import { isSplitBrain, isTrouble, formatObjectRef, parseObjectRef, type ObjectRef } from '../../api/index.ts';
-import { objectKey } from '../../base/index.ts';
-import { failureReasons } from '../../health/pure.ts';
-import { parseAddressKey } from '../../ipvs/index.ts';
+import { isSplitBrain, isTrouble, formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
+import { objectKey } from '#base';
+import { failureReasons } from '#health/pure';
+import { parseAddressKey } from '#ipvs';
 import type {
   DirectorOverview,
   DirectorStats,
@@ -9,7 +9,7 @@ import type {
   ReportedProblem,
   RealServerOverview,
   ServiceOverview,
-} from '../../overview/index.ts';
+} from '#overview';
 import { drainCauses } from '../health/transitions.ts';
 import { describeState } from '../status/director-state.ts';
 import {

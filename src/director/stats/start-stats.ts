@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/index.ts';
-import type { StatsQuery } from '../../overview/index.ts';
+import type { Clock } from '#base';
+import type { StatsQuery } from '#overview';
 import type { DirectorHealth } from '../health/director-health.ts';
 import type { Host } from '../host/host.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';

@@ -4,16 +4,9 @@ import {
   formatObjectRef,
   objectRefOf,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import {
-  formatCidr,
-  formatTime,
-  isInIpRange,
-  objectKey,
-  type Clock,
-  type IpAddress,
-} from '../../base/index.ts';
-import { procServiceName, type ProcConnections, type TrafficStats } from '../../ipvs/index.ts';
+} from '#api';
+import { formatCidr, formatTime, isInIpRange, objectKey, type Clock, type IpAddress } from '#base';
+import { procServiceName, type ProcConnections, type TrafficStats } from '#ipvs';
 import {
   sumTraffic,
   type DirectorStats,
@@ -21,9 +14,9 @@ import {
   type ServiceOverview,
   type StatsQuery,
   type Traffic,
-} from '../../overview/index.ts';
-import { describeServerCheck, formatEntry } from '../../plan/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+} from '#overview';
+import { describeServerCheck, formatEntry } from '#plan';
+import type { WeightsExplanation } from '#weight-pools';
 import type { HealthNumbers } from '../health/director-health.ts';
 import { EventLoopYield } from '../host/event-loop-yield.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';

@@ -1,6 +1,6 @@
-import { formatObjectRef, noBgpSession, type UndatedCondition } from '../../api/index.ts';
-import { formatCount, isInIpRange, type IpAddress, type Problem } from '../../base/index.ts';
-import type { BgpState } from '../../bgp/index.ts';
+import { formatObjectRef, noBgpSession, type UndatedCondition } from '#api';
+import { formatCount, isInIpRange, type IpAddress, type Problem } from '#base';
+import type { BgpState } from '#bgp';
 import type { DesiredSource, ProblemStatus } from '../source/desired-source.ts';
 
 /** The condition `BGPEstablished`. A director that no BGPPeer selects does not have it. */

@@ -1,7 +1,7 @@
-import type { UndatedCondition, DirectorConditionType } from '../../api/index.ts';
-import { formatErrorForPeople } from '../../base/index.ts';
-import type { Isolation } from '../../health/index.ts';
-import type { Change } from '../../plan/index.ts';
+import type { UndatedCondition, DirectorConditionType } from '#api';
+import { formatErrorForPeople } from '#base';
+import type { Isolation } from '#health';
+import type { Change } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
 import { describeConnections, describeMaintenance, isDrained } from '../state/maintenance.ts';
 import { describeBgp } from './bgp-status.ts';

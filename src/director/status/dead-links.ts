@@ -1,7 +1,7 @@
-import { ipFamily, type IpAddress, type IpFamily } from '../../base/index.ts';
-import { formatVips } from '../../failover/index.ts';
-import { findUplink, isAnnouncedOn } from '../../host-network/pure.ts';
-import type { DesiredState, Uplink } from '../../plan/index.ts';
+import { ipFamily, type IpAddress, type IpFamily } from '#base';
+import { formatVips } from '#failover';
+import { findUplink, isAnnouncedOn } from '#host-network/pure';
+import type { DesiredState, Uplink } from '#plan';
 import { hasLinkIn } from '../host/uplink-monitor.ts';
 import type { ReconcileResult } from './status-parts.ts';
 

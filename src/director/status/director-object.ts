@@ -1,6 +1,6 @@
-import { apiVersion, againAtDeadline, findObstacle, withProgress } from '../../api/index.ts';
-import { formatErrorForPeople, formatTime, type Logger } from '../../base/index.ts';
-import { directorType, type ClusterConnection, type WatchedKind } from '../../cluster/index.ts';
+import { apiVersion, againAtDeadline, findObstacle, withProgress } from '#api';
+import { formatErrorForPeople, formatTime, type Logger } from '#base';
+import { directorType, type ClusterConnection, type WatchedKind } from '#cluster';
 import {
   isKubeError,
   StatusWriter,
@@ -8,7 +8,7 @@ import {
   type ReflectorHealth,
   type WorkQueueOptions,
   type WorkResult,
-} from '../../kube/index.ts';
+} from '#kube';
 import { carryConditions, type DirectorReport } from './director-report.ts';
 import type { StoredDirector } from '../source/own-director.ts';
 

@@ -7,10 +7,10 @@ import {
   type DirectorRejection,
   type DirectorStatus as DirectorObjectStatus,
   type ObjectRef,
-} from '../../api/index.ts';
-import { compareIpAddresses, formatTime, type IpAddress } from '../../base/index.ts';
-import { isOwnAddress } from '../../host-network/index.ts';
-import { findDirectServer, reportVipFaults, type DesiredState } from '../../plan/index.ts';
+} from '#api';
+import { compareIpAddresses, formatTime, type IpAddress } from '#base';
+import { isOwnAddress } from '#host-network';
+import { findDirectServer, reportVipFaults, type DesiredState } from '#plan';
 import type { ChangeFailure } from '../host/apply.ts';
 import type { ObservedVersions } from '../source/desired-source.ts';
 import type { KernelFacts } from '../host/host-state.ts';

@@ -1,5 +1,5 @@
-import { isTrouble } from '../../api/index.ts';
-import type { DirectorOverview } from '../../overview/index.ts';
+import { isTrouble } from '#api';
+import type { DirectorOverview } from '#overview';
 import type { DirectorCondition } from './director-status.ts';
 
 /** Sums up the conditions of a director. */

@@ -1,5 +1,5 @@
-import type { BgpSessionStatus, Condition, DirectorConditionType, ObjectRef } from '../../api/index.ts';
-import type { State } from '../../overview/index.ts';
+import type { BgpSessionStatus, Condition, DirectorConditionType, ObjectRef } from '#api';
+import type { State } from '#overview';
 import type { Proof } from '../evidence/evidence.ts';
 import type { ProblemStatus, SourceStatus } from '../source/desired-source.ts';
 

@@ -1,8 +1,8 @@
-import { directorConditionOf, isTrouble, type ObjectRef } from '../../api/index.ts';
-import { formatTime, objectKey, type Clock } from '../../base/index.ts';
-import type { OverviewEvent } from '../../overview/index.ts';
-import { formatEntry, type DrainRecord } from '../../plan/index.ts';
-import type { TransitionLog } from '../../runtime/index.ts';
+import { directorConditionOf, isTrouble, type ObjectRef } from '#api';
+import { formatTime, objectKey, type Clock } from '#base';
+import type { OverviewEvent } from '#overview';
+import { formatEntry, type DrainRecord } from '#plan';
+import type { TransitionLog } from '#runtime';
 import {
   describeDrainEnd,
   describeDrainStart,

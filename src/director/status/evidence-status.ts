@@ -1,9 +1,4 @@
-import {
-  clientFaults,
-  formatObjectRef,
-  type UndatedCondition,
-  type DirectorUnservedService,
-} from '../../api/index.ts';
+import { clientFaults, formatObjectRef, type UndatedCondition, type DirectorUnservedService } from '#api';
 import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from '../evidence/evidence.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { VirtualServiceStatus } from './director-status.ts';

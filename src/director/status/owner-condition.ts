@@ -1,6 +1,6 @@
-import type { UndatedCondition } from '../../api/index.ts';
-import { formatErrorForPeople, type IpAddress } from '../../base/index.ts';
-import { formatVips } from '../../failover/index.ts';
+import type { UndatedCondition } from '#api';
+import { formatErrorForPeople, type IpAddress } from '#base';
+import { formatVips } from '#failover';
 import type { SharingState } from '../host/shared-connections.ts';
 import { listContestedGateways, type ReconcileResult } from './status-parts.ts';
 

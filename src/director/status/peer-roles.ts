@@ -6,9 +6,9 @@
  * "LD", a `PeerReport` as JSON
  * ```
  */
-import { formatTime, isEqualJson, type Clock, type IpAddress, type Timers } from '../../base/index.ts';
-import { beatMs, findOwnAddress, silentBeats, type Peers } from '../../peers/index.ts';
-import { checkSchema } from '../../runtime/index.ts';
+import { formatTime, isEqualJson, type Clock, type IpAddress, type Timers } from '#base';
+import { beatMs, findOwnAddress, silentBeats, type Peers } from '#peers';
+import { checkSchema } from '#runtime';
 import type { DirectorStatus, PeerReport, PeerStatus } from './director-status.ts';
 import { peerReportSchema } from './status-format.ts';
 

@@ -1,4 +1,4 @@
-import type { IpAddress } from '../../base/index.ts';
+import type { IpAddress } from '#base';
 import type { ObservedVersions } from '../source/desired-source.ts';
 
 /**

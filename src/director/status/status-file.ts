@@ -1,7 +1,7 @@
 import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock, Logger } from '../../base/index.ts';
-import { loadStoredFile, writeFileAtomically } from '../../runtime/index.ts';
+import type { Clock, Logger } from '#base';
+import { loadStoredFile, writeFileAtomically } from '#runtime';
 import type { DirectorStatus } from './director-status.ts';
 import { statusFormat } from './status-format.ts';
 

@@ -1,5 +1,5 @@
-import type { BgpSessionStatus, ObjectRef } from '../../api/index.ts';
-import { stored, type StoredFormat } from '../../runtime/index.ts';
+import type { BgpSessionStatus, ObjectRef } from '#api';
+import { stored, type StoredFormat } from '#runtime';
 import type { ProblemStatus, SourceStatus } from '../source/desired-source.ts';
 import type {
   Attributed,

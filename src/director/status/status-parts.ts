@@ -1,13 +1,13 @@
-import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '../../api/index.ts';
-import { formatErrorForPeople, formatTime, summing, type LvsError, type Problem } from '../../base/index.ts';
-import type { BgpState } from '../../bgp/index.ts';
+import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '#api';
+import { formatErrorForPeople, formatTime, summing, type LvsError, type Problem } from '#base';
+import type { BgpState } from '#bgp';
 import {
   describeHealth,
   type ContestedVip,
   type DesiredState,
   type DesiredVirtualService,
   type HealthSummary,
-} from '../../plan/index.ts';
+} from '#plan';
 import type { ApplyResult, ChangeFailure } from '../host/apply.ts';
 import type {
   DesiredSource,

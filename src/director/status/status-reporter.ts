@@ -1,9 +1,4 @@
-import {
-  mergeCondition,
-  type UndatedCondition,
-  type DirectorConditionType,
-  type ObjectRef,
-} from '../../api/index.ts';
+import { mergeCondition, type UndatedCondition, type DirectorConditionType, type ObjectRef } from '#api';
 import {
   formatErrorForPeople,
   formatTime,
@@ -12,11 +7,11 @@ import {
   parseObjectKey,
   type Clock,
   type Problem,
-} from '../../base/index.ts';
-import type { OverviewEvent } from '../../overview/index.ts';
-import type { ObservedVirtualService } from '../../ipvs/pure.ts';
-import { hasOwnerFlag, isRepair } from '../../plan/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+} from '#base';
+import type { OverviewEvent } from '#overview';
+import type { ObservedVirtualService } from '#ipvs/pure';
+import { hasOwnerFlag, isRepair } from '#plan';
+import type { WeightsExplanation } from '#weight-pools';
 import { noEvidence, type Evidence } from '../evidence/evidence.ts';
 import type { HostState, KernelFacts } from '../host/host-state.ts';
 import {
@@ -32,7 +27,7 @@ import {
 import { listCap, type DirectorCondition, type DirectorStatus } from './director-status.ts';
 import { describeVirtualServices, withWeights } from './virtual-service-status.ts';
 import { conditionRules } from './conditions.ts';
-import type { TransitionLog } from '../../runtime/index.ts';
+import type { TransitionLog } from '#runtime';
 import { EventLog } from './event-log.ts';
 import { listEvidenceProblems, withEvidence } from './evidence-status.ts';
 import { readPidNamespace } from './pid-namespace.ts';

@@ -1,4 +1,4 @@
-import { findUnannouncedVips, reportVipFaults, type DesiredState, type Rejection } from '../../plan/index.ts';
+import { findUnannouncedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
 import type { SharingState } from '../host/shared-connections.ts';
 
 /** Reports the VirtualServices with a VIP for which no director replies to ARP or neighbour solicitations. */

@@ -5,10 +5,10 @@ import {
   objectRefOf,
   type ObjectRef,
   type VirtualServiceResource,
-} from '../../api/index.ts';
-import { formatErrorForPeople, type IpAddress } from '../../base/index.ts';
-import { vipsByMark, type TroubledService } from '../../plan/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+} from '#api';
+import { formatErrorForPeople, type IpAddress } from '#base';
+import { vipsByMark, type TroubledService } from '#plan';
+import type { WeightsExplanation } from '#weight-pools';
 import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
 import { findDeadLinkIn } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';

@@ -1,6 +1,6 @@
-import type { Caches, Problem } from '../../base/index.ts';
-import { followsLoadWithoutCluster, type DesiredState } from '../../plan/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+import type { Caches, Problem } from '#base';
+import { followsLoadWithoutCluster, type DesiredState } from '#plan';
+import type { WeightsExplanation } from '#weight-pools';
 import type { WeightLoop, WeightLoopOptions } from './weight-loop.ts';
 
 /** The load-based weights of a standalone director. Their code is loaded when the first VirtualService needs it. */

@@ -1,15 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { metricsOf, type DirectorConfiguration } from '../../api/index.ts';
-import { formatErrorForPeople, isSameList, type Clock, type Logger } from '../../base/index.ts';
-import type { IpvsTable } from '../../ipvs/index.ts';
-import {
-  parseCounters,
-  PrometheusClient,
-  ReportPoller,
-  type CountersDocument,
-} from '../../load-sources/index.ts';
-import type { DesiredState } from '../../plan/index.ts';
+import { metricsOf, type DirectorConfiguration } from '#api';
+import { formatErrorForPeople, isSameList, type Clock, type Logger } from '#base';
+import type { IpvsTable } from '#ipvs';
+import { parseCounters, PrometheusClient, ReportPoller, type CountersDocument } from '#load-sources';
+import type { DesiredState } from '#plan';
 import {
   indexPools,
   readingsOf,
@@ -17,7 +12,7 @@ import {
   WeightMetrics,
   type PoolsByAddress,
   type WeightPool,
-} from '../../weight-pools/index.ts';
+} from '#weight-pools';
 import { computeCounters, type CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
 import { TrafficReader, type TrafficReaderOptions } from '../endpoint/traffic-reader.ts';

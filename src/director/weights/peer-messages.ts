@@ -2,9 +2,9 @@
  * What standalone directors tell each other about weights. A datagram has two letters for its kind, and then JSON. Each
  * holds a part of the servers of one VirtualService, and is useful without the others.
  */
-import { inParts, isRecord } from '../../base/index.ts';
-import { parseCounters, type CountersDocument } from '../../load-sources/index.ts';
-import { weightReasons, type WeightBasis } from '../../weight/index.ts';
+import { inParts, isRecord } from '#base';
+import { parseCounters, type CountersDocument } from '#load-sources';
+import { weightReasons, type WeightBasis } from '#weight';
 import type { CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
 
 export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason'> {

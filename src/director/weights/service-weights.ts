@@ -1,13 +1,8 @@
-import { isSameMap, type IpAddress } from '../../base/index.ts';
-import type { IpvsTable } from '../../ipvs/index.ts';
-import {
-  advisedWeightUnit,
-  effectiveWeightOf,
-  type AdvisedWeights,
-  type HealthMemory,
-} from '../../plan/index.ts';
-import { weightReasons } from '../../weight/index.ts';
-import { explainPool, WeightPool, type WeightsExplanation } from '../../weight-pools/index.ts';
+import { isSameMap, type IpAddress } from '#base';
+import type { IpvsTable } from '#ipvs';
+import { advisedWeightUnit, effectiveWeightOf, type AdvisedWeights, type HealthMemory } from '#plan';
+import { weightReasons } from '#weight';
+import { explainPool, WeightPool, type WeightsExplanation } from '#weight-pools';
 import type { WeightsMessage } from './peer-messages.ts';
 import { listServers, type ListedServer, type WeighedService } from './weighed-services.ts';
 

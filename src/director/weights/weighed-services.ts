@@ -1,14 +1,9 @@
 /** Finds, in a desired state, the VirtualServices with weights that follow the load, and their servers. */
-import type { RealServerResource, VirtualServiceSpec } from '../../api/index.ts';
-import { ipFamily, objectKey, type IpAddress } from '../../base/index.ts';
-import { routedVipDevice } from '../../host-network/index.ts';
-import {
-  followsLoadWithoutCluster,
-  vipsByMark,
-  type DesiredState,
-  type DesiredVirtualService,
-} from '../../plan/index.ts';
-import type { PoolServer } from '../../weight-pools/index.ts';
+import type { RealServerResource, VirtualServiceSpec } from '#api';
+import { ipFamily, objectKey, type IpAddress } from '#base';
+import { routedVipDevice } from '#host-network';
+import { followsLoadWithoutCluster, vipsByMark, type DesiredState, type DesiredVirtualService } from '#plan';
+import type { PoolServer } from '#weight-pools';
 
 export interface WeighedService {
   /** `namespace/name` */

@@ -1,14 +1,8 @@
-import {
-  formatErrorForPeople,
-  type Caches,
-  type IpAddress,
-  type Timers,
-  type Problem,
-} from '../../base/index.ts';
-import type { Failover } from '../../failover/index.ts';
-import type { Peers } from '../../peers/index.ts';
-import { applyAdvisedWeights, type DesiredState } from '../../plan/index.ts';
-import type { WeightsExplanation } from '../../weight-pools/index.ts';
+import { formatErrorForPeople, type Caches, type IpAddress, type Timers, type Problem } from '#base';
+import type { Failover } from '#failover';
+import type { Peers } from '#peers';
+import { applyAdvisedWeights, type DesiredState } from '#plan';
+import type { WeightsExplanation } from '#weight-pools';
 import { LoadReader, thisDirector, type LoadReaderOptions } from './load-reader.ts';
 import { decodeCounters, decodeWeights, encodeCounters, encodeWeights } from './peer-messages.ts';
 import { ServiceWeights } from './service-weights.ts';

@@ -4,15 +4,9 @@
  */
 import { createInterface } from 'node:readline';
 import { isMainThread } from 'node:worker_threads';
-import { parseIpAddress } from '../../../src/base/index.ts';
+import { parseIpAddress } from '#base';
 import { sizeHeapFor } from '../../../src/cli/process/v8-flags.ts';
-import {
-  Checker,
-  sharedNowMs,
-  startProbeWorker,
-  type Check,
-  type ProbeSpec,
-} from '../../../src/health/index.ts';
+import { Checker, sharedNowMs, startProbeWorker, type Check, type ProbeSpec } from '#health';
 import { targetOf, type CheckerJob, type CheckerLine, type Turn } from './job.ts';
 
 const specs: Readonly<Record<CheckerJob['type'], ProbeSpec>> = {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { inNetns, loadLibc } from '../../../src/netlink/index.ts';
+import { inNetns, loadLibc } from '#netlink';
 import { LabHost, runInLab } from '../host.ts';
 import { LabSockets } from '../sockets.ts';
 

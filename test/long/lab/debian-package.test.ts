@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { dropInFile, listDropInLines } from '../../../src/runtime/index.ts';
+import { dropInFile, listDropInLines } from '#runtime';
 import { assertShown, findExchanges } from '../../docs/transcript.ts';
 import { blocksOf } from '../../docs/pages.ts';
 import { formatConfiguration, formatManifest, manifestFolder } from '../../lab/manifests.ts';

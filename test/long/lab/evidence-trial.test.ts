@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { BatchSocket, writePacket } from '../../../bench/connections/crowd.ts';
-import { ACK, RST, SYN } from '../../../src/capture/uapi.ts';
+import { ACK, RST, SYN } from '../../../src/kernel/capture/uapi.ts';
 import { drawClients, EvidenceSite, type SiteService } from '../../lab/evidence-site.ts';
 
 interface Trial {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { compareBehaviour } from '../../import/behaviour/compare-behaviour.ts';
-import { inertLines } from '../../import/behaviour/inert-keywords.ts';
-import { chooseFeatures, makeScenario } from '../../import/behaviour/random-scenario.ts';
+import { compareBehaviour } from '../../unit/admin/import/behaviour/compare-behaviour.ts';
+import { inertLines } from '../../unit/admin/import/behaviour/inert-keywords.ts';
+import { chooseFeatures, makeScenario } from '../../unit/admin/import/behaviour/random-scenario.ts';
 
 it('the keywords that import only notes change nothing for clients', async () => {
   const features = { ...chooseFeatures(12), method: 'DR', check: 'HTTP_GET', weight: 'none' } as const;

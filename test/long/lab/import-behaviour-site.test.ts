@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { chooseFeatures, makeScenario } from '../../import/behaviour/random-scenario.ts';
-import { Site } from '../../import/behaviour/site.ts';
+import { chooseFeatures, makeScenario } from '../../unit/admin/import/behaviour/random-scenario.ts';
+import { Site } from '../../unit/admin/import/behaviour/site.ts';
 
 it('a site shows who has an address, however slowly its programs start', async (t) => {
   const site = await Site.open(makeScenario({ ...chooseFeatures(12), hasRoutes: true }));

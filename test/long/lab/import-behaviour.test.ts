@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { compareBehaviour } from '../../import/behaviour/compare-behaviour.ts';
-import { chooseFeatures, makeScenario } from '../../import/behaviour/random-scenario.ts';
+import { compareBehaviour } from '../../unit/admin/import/behaviour/compare-behaviour.ts';
+import { chooseFeatures, makeScenario } from '../../unit/admin/import/behaviour/random-scenario.ts';
 
 it('clients see the same under keepalived and after the import', async (t) => {
   const { theirs, differences, counted } = await compareBehaviour(makeScenario(chooseFeatures(9)));

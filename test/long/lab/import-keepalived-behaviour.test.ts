@@ -4,9 +4,9 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { compareBehaviour } from '../../import/behaviour/compare-behaviour.ts';
-import { page, type Scenario } from '../../import/behaviour/site.ts';
-import { keepalivedSamples } from '../../import/keepalived-samples.ts';
+import { compareBehaviour } from '../../unit/admin/import/behaviour/compare-behaviour.ts';
+import { page, type Scenario } from '../../unit/admin/import/behaviour/site.ts';
+import { keepalivedSamples } from '../../unit/admin/import/keepalived-samples.ts';
 import { pairGateway } from '../../kernel/director-pair.ts';
 
 const vip = '192.0.2.150';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { keepalivedSamples } from '../../import/keepalived-samples.ts';
-import { compareWithKeepalived } from '../../import/run-keepalived.ts';
+import { keepalivedSamples } from '../../unit/admin/import/keepalived-samples.ts';
+import { compareWithKeepalived } from '../../unit/admin/import/run-keepalived.ts';
 
 const folder = process.env['LVS_KEEPALIVED_FILES'] ?? keepalivedSamples;
 const names = readdirSync(folder).filter((name) => name.includes('.conf'));

@@ -7,8 +7,13 @@ import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { before, it } from 'node:test';
-import { compareTables, onClosedHost, readTable, serveImport } from '../../import/compare-tables.ts';
-import { importText } from '../../import/import-text.ts';
+import {
+  compareTables,
+  onClosedHost,
+  readTable,
+  serveImport,
+} from '../../unit/admin/import/compare-tables.ts';
+import { importText } from '../../unit/admin/import/import-text.ts';
 import { ldirectordRoot } from '../../lab/example-servers.ts';
 import { until } from '../../support/until.ts';
 import { runInLab, type LabHost } from '../../lab/host.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { LabDirector } from '../../lab/director-process.ts';
 import { layOutNetwork } from '../../lab/network.ts';
 import { LabSockets } from '../../lab/sockets.ts';
-import { temporaryFolder } from '../../manifests/temporary-folder.ts';
+import { temporaryFolder } from '../../unit/objects/manifests/temporary-folder.ts';
 import { until } from '../../support/until.ts';
 
 test('what init writes serves a client without any change of the servers', async (t) => {

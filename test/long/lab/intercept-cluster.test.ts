@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { readVirtualServiceStatus } from '../../../src/api/index.ts';
-import { addressPoolType, realServerType, virtualServiceType } from '../../../src/cluster/index.ts';
+import { readVirtualServiceStatus } from '#api';
+import { addressPoolType, realServerType, virtualServiceType } from '#cluster';
 import { assertEchoes, interceptObjects, InterceptRig } from '../../kernel/intercept-rig.ts';
 import { OperatorRig } from '../../kernel/operator-rig.ts';
 import { productFile } from '../../lab/director-process.ts';

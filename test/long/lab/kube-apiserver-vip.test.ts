@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { sleep, Eyes } from '../../kernel/director-eyes.ts';
 import { AddressWatch } from '../../kernel/director-pair.ts';
-import { makeCertificate } from '../../kube/certificates.ts';
+import { makeCertificate } from '../../unit/lib/kube/certificates.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import type { LabHost } from '../../lab/host.ts';
 import { expectGuideOutput } from '../../lab/guide-output.ts';

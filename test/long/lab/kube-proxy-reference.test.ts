@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { serviceType } from '../../../src/cluster/index.ts';
+import { serviceType } from '#cluster';
 import { NodeRig } from '../../kernel/node-rig.ts';
 import { iptables } from '../../kernel/planned-move.ts';
 import type { LabHost } from '../../lab/host.ts';

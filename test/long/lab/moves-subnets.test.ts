@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { parseIpAddress } from '../../../src/base/index.ts';
-import { tunnelHardwareAddress } from '../../../src/host-network/index.ts';
+import { parseIpAddress } from '#base';
+import { tunnelHardwareAddress } from '#host-network';
 import { sleep } from '../../kernel/director-eyes.ts';
 import { Moves } from '../../site/moves.ts';
 import type { Site, SiteDirector } from '../../site/site.ts';

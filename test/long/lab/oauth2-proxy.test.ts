@@ -9,7 +9,7 @@ import { after, before, it } from 'node:test';
 import { echo, findPort, isOpen, SwitchRig, serverRef } from '../../kernel/switch-rig.ts';
 import { toParsed } from '../../support/parsed.ts';
 import { until } from '../../support/until.ts';
-import { ingress, ingressBasics, pathTo, ruleFor } from '../../switch/ingress-objects.ts';
+import { ingress, ingressBasics, pathTo, ruleFor } from '../../unit/l7/switch/ingress-objects.ts';
 
 /** An OAuth 2.0 provider at which ann is logged in. The test plays her visit there, and gets the code `good`. */
 function provider(): http.Server {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, it } from 'node:test';
-import { ownerKindAnnotation } from '../../../src/plan/index.ts';
+import { ownerKindAnnotation } from '#plan';
 import { Eyes, sleep } from '../../kernel/director-eyes.ts';
 import { layOutPair } from '../../kernel/director-pair.ts';
 import { iptables, MovingPair, noneLost } from '../../kernel/planned-move.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CheckResult } from '../../../src/doctor/index.ts';
+import type { CheckResult } from '#doctor';
 import { blocksOf } from '../../docs/pages.ts';
 import type { SystemdHost } from '../../lab/systemd-host.ts';
 import { readLog, writeFile, type PackagePair } from './package-pair.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { DirectorStatus } from '../../../src/director/index.ts';
+import type { DirectorStatus } from '#director';
 import { EveryMethod, type HeldConnections, type Method } from '../../lab/every-method.ts';
 import { formatConfiguration } from '../../lab/manifests.ts';
 import { layOutNetwork, type LabNetwork } from '../../lab/network.ts';

@@ -1,7 +1,7 @@
 /** One command names what is wrong, with live figures from real directors through real kubelets. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { Overview } from '../../../src/overview/index.ts';
+import type { Overview } from '#overview';
 import type { Cluster } from '../cluster.ts';
 import { faults, isNamed, type Fault } from '../faults.ts';
 import { untilPasses } from '../until.ts';

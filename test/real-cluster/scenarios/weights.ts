@@ -1,7 +1,7 @@
 /** Weights follow what the kubelets measure. Latency depends on the machine, so bench/real-weights.ts compares that. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { WeightsExplanation } from '../../../src/weight-pools/index.ts';
+import type { WeightsExplanation } from '#weight-pools';
 import type { Cluster } from '../cluster.ts';
 import { startMonitoring } from '../monitoring.ts';
 import { Traffic } from '../traffic.ts';

@@ -7,7 +7,7 @@ import type { Layer } from './layer.ts';
  * controller writes, since only a real server validates it.
  */
 const whereServersDiffer = [
-  'test/{apiserver,cluster,kube}/*.test.ts',
+  'test/{apiserver,unit/objects/cluster,unit/lib/kube}/*.test.ts',
   ...[
     'addresses/ownership',
     'controller',
@@ -22,7 +22,7 @@ const whereServersDiffer = [
     'services/services',
     'status/first-status',
     'weights/weights',
-  ].map((name) => `test/controller/${name}.test.ts`),
+  ].map((name) => `test/unit/controller/${name}.test.ts`),
 ];
 
 /** Tests that need programs from conda-forge: kube-apiserver, etcd, helm, kubectl, kube-proxy. */

@@ -13,14 +13,14 @@ export const unit: Layer = {
 
 /** These need netlink, /proc, inotify, GNU programs or a loopback address beyond 127.0.0.1. Other systems leave them out. */
 export const linuxOnly: readonly string[] = [
-  'cli/{completion,connection-limit,doctor,drain-server,status}',
-  'director/{host/reserved-pages,source/manifest-source,state/ledger,state/table-store}',
-  'health/{prober/checker,probes/probes,probes/probes-datagram}',
-  'import/scripts',
-  'manifests/{read-changed,read-file,watch-folder}',
-  'peers/socket-errors',
-  'restart/lock',
-  'runtime/{script,script-exposure}',
-  'switch/taken-ports',
+  'unit/cli/{completion,connection-limit,doctor,drain-server,status}',
+  'unit/director/{host/reserved-pages,source/manifest-source,state/ledger,state/table-store}',
+  'unit/balancing/health/{prober/checker,probes/probes,probes/probes-datagram}',
+  'unit/admin/import/scripts',
+  'unit/objects/manifests/{read-changed,read-file,watch-folder}',
+  'unit/redundancy/peers/socket-errors',
+  'unit/kernel/restart/lock',
+  'unit/lib/runtime/{script,script-exposure}',
+  'unit/l7/switch/taken-ports',
   'tools/debian',
 ].map((name) => `test/${name}.test.ts`);

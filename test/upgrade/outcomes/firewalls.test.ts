@@ -1,4 +1,4 @@
-import { ownerKindAnnotation } from '../../../src/plan/index.ts';
+import { ownerKindAnnotation } from '#plan';
 import { sleep, syncWarning } from '../../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { startPair } from '../../kernel/director-pair.ts';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { gatewayType, httpRouteType, serviceType, switchServiceLabels } from '../../../src/cluster/index.ts';
-import { withGatewayApi } from '../../controller/gateways/gateway-rig.ts';
+import { gatewayType, httpRouteType, serviceType, switchServiceLabels } from '#cluster';
+import { withGatewayApi } from '../../unit/controller/gateways/gateway-rig.ts';
 import { sleep } from '../../kernel/director-eyes.ts';
 import { backendRef, gatewayRoute } from '../../kernel/switch-objects.ts';
 import { LabCluster } from '../../lab/cluster.ts';

@@ -1,4 +1,4 @@
-# Generated from src/api by "npm run generate". Do not edit.
+# Generated from src/objects/api by "npm run generate". Do not edit.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,0 +1,55 @@
+import { formatObjectRef } from '#api';
+import { compareText, objectKey } from '#base';
+import { endpointSliceType, parseEndpointSlice, type EndpointSliceRecord } from '#cluster';
+import type { BackendOverview, BackendPod, Gap, RouteOverview } from '#overview';
+import type { RouteRecord } from './records.ts';
+import { gapsOf, type Watches } from './watches.ts';
+
+export interface BackendPods {
+  readonly addTo: (route: RouteOverview) => RouteOverview;
+  readonly gaps: readonly Gap[];
+}
+
+/** Reads the pods behind the backends of some routes from the EndpointSlices of their namespaces. */
+export async function readBackendPods(
+  watches: Watches,
+  routes: readonly RouteRecord[],
+): Promise<BackendPods> {
+  const namespaces = new Set(
+    routes.flatMap(({ services }) => [...services.values()].map((one) => one.namespace)),
+  );
+  const listings = await Promise.all(
+    [...namespaces].map((namespace) => watches.read(endpointSliceType, parseEndpointSlice, { namespace })),
+  );
+  const known = new Set(listings.filter(({ isKnown }) => isKnown).map(({ namespace }) => namespace));
+  const slices = Map.groupBy(
+    listings.flatMap(({ items }) => items),
+    ({ namespace, serviceName }) => objectKey({ namespace, name: serviceName ?? '' }),
+  );
+  const records = new Map(routes.map((route) => [formatObjectRef(route), route]));
+  const addTo = (route: RouteOverview): RouteOverview => {
+    const backendDetails = route.backends.map((name): BackendOverview => {
+      const service = records.get(formatObjectRef(route.object))?.services.get(name);
+      if (service === undefined || !known.has(service.namespace)) return { name };
+      return { name, pods: podsOf(slices.get(objectKey(service)) ?? []) };
+    });
+    return { ...route, backendDetails };
+  };
+  return { addTo, gaps: listings.flatMap((listing) => gapsOf(listing, 'the pods of backends')) };
+}
+
+/** A dual-stack pod is in two slices, and is listed once. Pods that are not ready come first. */
+function podsOf(slices: readonly EndpointSliceRecord[]): readonly BackendPod[] {
+  const pods = new Map<string, BackendPod>();
+  for (const { endpoints } of slices.toSorted((a, b) => compareText(b.addressType, a.addressType)))
+    for (const { address, target, nodeName, isReady, isTerminating } of endpoints) {
+      const state = isReady ? 'Ready' : isTerminating ? 'Terminating' : 'NotReady';
+      pods.set(target?.name ?? address, { address, podName: target?.name, nodeName, state });
+    }
+  return [...pods]
+    .toSorted(
+      ([a, one], [b, other]) =>
+        Number(one.state === 'Ready') - Number(other.state === 'Ready') || compareText(a, b),
+    )
+    .map(([, pod]) => pod);
+}

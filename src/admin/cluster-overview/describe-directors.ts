@@ -1,0 +1,98 @@
+import { findUnannouncedVip, formatObjectRef, isSplitBrain, isTrouble, listDestinations } from '#api';
+import { clientsFailing } from '#director';
+import type { DirectorOverview, ExplainedState, ReportedProblem, ServiceOnDirector } from '#overview';
+import { conditionOf, stateOf, problemOf } from './findings.ts';
+import type { DirectorRecord, VirtualServiceRecord } from './records.ts';
+
+/** Whether its node is no longer a director. The object stays for a while. */
+export function isRetired({ status }: DirectorRecord): boolean {
+  return conditionOf(status.conditions, 'Ready')?.reason === 'Retired';
+}
+
+export function describeDirector(director: DirectorRecord): DirectorOverview {
+  const { name, isAbsent, status } = director;
+  const { conditions, counts } = status;
+  const ready = conditionOf(conditions, 'Ready');
+  const owner = conditionOf(conditions, 'Owner');
+  return {
+    name,
+    ...(ready === undefined ? noReport : stateOf(problemsOfDirector(director), ready)),
+    isResponding: !isAbsent,
+    isInMaintenance: status.maintenance !== undefined,
+    role: owner && ({ True: 'Master', False: 'Backup', Unknown: undefined } as const)[owner.status],
+    version: status.version,
+    kernelRelease: status.kernel?.release,
+    conditions,
+    ...(status.bgp?.sessions[0] && { bgpSessions: status.bgp.sessions }),
+    counts: counts && {
+      virtualServices: counts.virtualServices,
+      realServers: counts.realServers,
+      failing: counts.failing ?? 0,
+      draining: counts.drains,
+    },
+  };
+}
+
+const noReport: ExplainedState = {
+  state: 'Unknown',
+  reason: 'NoReport',
+  message: 'It has not reported yet.',
+};
+
+export function problemsOfDirector({
+  name,
+  isAbsent,
+  status: { conditions },
+}: DirectorRecord): readonly ReportedProblem[] {
+  const ready = conditionOf(conditions, 'Ready');
+  const troubles = isAbsent
+    ? []
+    : conditions.filter((one) => one !== ready && isTrouble(one) && one.reason !== clientsFailing);
+  // Incomplete only refers to the other conditions.
+  const isReported = ready?.reason === 'Incomplete' && troubles.length > 0;
+  const own = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];
+  return [...own, ...troubles].map((condition) => {
+    const isError =
+      (ready?.status !== 'True' && condition.reason !== 'Maintenance') || isSplitBrain(condition);
+    return {
+      ...problemOf(isError ? 'error' : 'warning', { kind: 'Director', name }, condition),
+      directors: [name],
+    };
+  });
+}
+
+/** Says whether one director serves a VirtualService, by the statuses of both. */
+export function serviceOnDirector(
+  director: DirectorRecord,
+  { metadata, status }: VirtualServiceRecord,
+): ServiceOnDirector {
+  const { name, isAbsent, status: report } = director;
+  const as = (
+    state: ExplainedState['state'],
+    { reason, message }: Pick<ExplainedState, 'reason' | 'message'>,
+  ) => ({
+    name,
+    state,
+    reason,
+    message,
+  });
+  const key = formatObjectRef({ kind: 'VirtualService', namespace: metadata.namespace, name: metadata.name });
+  const ready = conditionOf(report.conditions, 'Ready');
+  if (ready !== undefined && (isAbsent || report.maintenance !== undefined)) return as('NotReady', ready);
+  const rejection =
+    report.refused.find(({ object }) => object === key) ??
+    findUnannouncedVip(report.bgp?.unannouncedPools ?? [], status.addresses);
+  if (rejection !== undefined) return as('NotReady', rejection);
+  const programmed = conditionOf(status.conditions, 'Programmed');
+  if (programmed === undefined) return as('Unknown', noReport);
+  if (listDestinations(status).length === 0) return as('NotReady', programmed);
+  if (programmed.reason === 'DirectorsPending' || status.counts?.programmed === 0)
+    return as('Unknown', programmed);
+  const failing = report.failingServices.find(({ object }) => object === key);
+  const unserved = report.unservedServices.find(({ object }) => object === key);
+  if (unserved !== undefined && (unserved.outage || failing === undefined))
+    return as(unserved.outage ? 'NotReady' : 'Degraded', unserved);
+  if (failing === undefined) return as('Ready', { reason: 'Programmed', message: '' });
+  const message = `${failing.up} of ${failing.total} real servers of ${failing.service} are up.`;
+  return as(failing.up > 0 ? 'Degraded' : 'NotReady', { reason: failing.reason, message });
+}

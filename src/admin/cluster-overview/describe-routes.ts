@@ -1,0 +1,180 @@
+/** Routes and listeners, as their conditions describe them. */
+import type { Condition, ObjectRef } from '#api';
+import { objectKey, parseObjectKey } from '#base';
+import {
+  gatewayController,
+  gatewayType,
+  type GatewayRecord,
+  type ListenerSetRecord,
+  type ParentRef,
+} from '#cluster';
+import { backendsReady, shadowedAdvice, shadowedType } from '#gateway';
+import {
+  compareStates,
+  findService,
+  type ExplainedState,
+  type ListenerOverview,
+  type Overview,
+  type ReportedProblem,
+  type RouteOverview,
+} from '#overview';
+import { formatPort } from './describe-virtual-service.ts';
+import { conditionOf, problemOf } from './findings.ts';
+import type { RouteRecord } from './records.ts';
+import type { Listing } from './watches.ts';
+
+export interface DescribedRoute {
+  readonly route: RouteOverview;
+  readonly problems: readonly ReportedProblem[];
+}
+
+const findPods =
+  "Check that the Service's selector matches pods, and why they are not ready: kubectl describe pod NAME";
+
+/** @param gateway `namespace/name` */
+export function parentRefTo(gateway: string): ParentRef {
+  const { namespace = '', name } = parseObjectKey(gateway);
+  const { group, kind } = gatewayType;
+  return { group, kind, namespace, name, sectionName: undefined, port: undefined, written: {} };
+}
+
+/** Returns the Gateways that a route names, each once. */
+export function gatewaysOf({
+  parentRefs,
+}: RouteRecord): readonly (ObjectRef & { readonly namespace: string })[] {
+  const named = parentRefs
+    .filter(({ group, kind }) => group === gatewayType.group && kind === gatewayType.kind)
+    .map(({ kind, namespace, name }) => [objectKey({ namespace, name }), { kind, namespace, name }] as const);
+  return [...new Map(named).values()];
+}
+
+/** Describes a route at one parent, or at all of ours. */
+export function describeRoute(record: RouteRecord, parent?: ObjectRef): DescribedRoute {
+  const { kind, namespace, name, hostnames, backends, parents, derived } = record;
+  const object = { kind, namespace, name };
+  if (derived !== undefined)
+    return { route: { object, hostnames, backends, ...derived.explained }, problems: derived.problems };
+  const conditions = parents
+    .filter(({ controllerName }) => controllerName === gatewayController)
+    .filter(
+      ({ parentRef }) =>
+        parent === undefined ||
+        ((parentRef['kind'] ?? gatewayType.kind) === parent.kind &&
+          parentRef['name'] === parent.name &&
+          (parentRef['namespace'] ?? namespace) === parent.namespace),
+    )
+    .flatMap((one) => one.conditions);
+  const { type, reasons } = backendsReady;
+  const pods = conditionOf(conditions, type, 'False');
+  const severity = pods === undefined || pods.reason === reasons.some ? 'warning' : 'error';
+  const explained = stateOfPart(conditions.filter((condition) => condition.type !== type));
+  const isInvalid = pods?.reason === reasons.invalid;
+  const problems = [
+    ...(pods === undefined || isInvalid
+      ? []
+      : [{ ...problemOf(severity, object, { ...pods, reason: reasons.none }), remedy: findPods }]),
+    ...(isFailed(explained) ? [problemOf(isInvalid ? 'error' : 'warning', object, explained)] : []),
+    ...findShadowing(object, conditions),
+  ];
+  const [worst = explained] = [
+    ...problems.map(({ severity: level, reason, message }): ExplainedState => ({
+      state: level === 'error' ? 'NotReady' : 'Degraded',
+      reason,
+      message,
+    })),
+    explained,
+  ].toSorted(compareStates);
+  return { route: { object, hostnames, backends, ...worst }, problems };
+}
+
+/** A route may lose some listeners on purpose, as to a redirect. Only one that gets no clients at all is reported. */
+function findShadowing(object: ObjectRef, conditions: readonly Condition[]): readonly ReportedProblem[] {
+  const accepted = conditions.filter(({ type }) => type === 'Accepted');
+  const [first] = accepted;
+  const isShadowed =
+    conditions.filter(({ type }) => type === shadowedType).length === accepted.length ||
+    // A controller of release 0.3.0 does not write that condition.
+    accepted.every(({ message }) => message.includes(shadowedAdvice));
+  return first !== undefined && isShadowed
+    ? [problemOf('warning', object, { reason: 'Shadowed', message: first.message })]
+    : [];
+}
+
+/** What is known of the Gateways of a route. */
+export interface RouteSurroundings {
+  readonly overview: Pick<Overview, 'services' | 'problems'>;
+  /** The Gateways of the namespaces that the route names, which the overview may lack. */
+  readonly gateways: readonly Listing<GatewayRecord>[];
+}
+
+/** Describes a route with its state at each Gateway. It serves no clients at a Gateway that does not. */
+export function describeRouteAlone(record: RouteRecord, around: RouteSurroundings): RouteOverview {
+  const { route } = describeRoute(record);
+  const parents = gatewaysOf(record).map((object) => {
+    const own = describeRoute(record, object).route;
+    const { state, reason, message } =
+      (own.state === 'NotReady' ? undefined : findObstacle(object, around)) ?? own;
+    return { object, state, reason, message };
+  });
+  // The Gateways of other controllers do not count.
+  const known = parents.filter(({ state }) => state !== 'Unknown');
+  const [{ state, reason, message } = route] = (known.length > 0 ? known : parents).toSorted(compareStates);
+  return { ...route, state, reason, message, parents };
+}
+
+/** Returns why a Gateway serves none of its routes, or is not ours. */
+function findObstacle(
+  object: ObjectRef,
+  { overview, gateways }: RouteSurroundings,
+): ExplainedState | undefined {
+  const service = findService(overview, object);
+  if (service !== undefined) {
+    const cause = overview.problems.find((one) => one.severity === 'error' && one.object === service.object);
+    if (cause !== undefined) return { ...cause, state: 'NotReady' };
+    return service.state === 'Unknown' ? service : undefined;
+  }
+  const listing = gateways.find(({ namespace, isKnown }) => isKnown && namespace === object.namespace);
+  if (listing === undefined) return undefined;
+  const gateway = listing.items.find(({ name }) => name === object.name);
+  if (gateway === undefined)
+    return {
+      state: 'NotReady',
+      reason: 'GatewayNotFound',
+      message: `There is no Gateway ${objectKey(object)}.`,
+    };
+  const unprogrammed = conditionOf(gateway.status.conditions, 'Programmed', 'False');
+  return unprogrammed && { ...unprogrammed, state: 'NotReady' };
+}
+
+export function describeListeners({
+  listeners,
+  status,
+}: GatewayRecord | ListenerSetRecord): readonly ListenerOverview[] {
+  return listeners.map(({ name, hostname, ...port }) => {
+    const { conditions = [], attachedRoutes } = status.listeners.find((one) => one.name === name) ?? {};
+    return { name, port: formatPort(port), hostname, attachedRoutes, ...stateOfPart(conditions) };
+  });
+}
+
+/** The conditions of listeners and routes that mean trouble if they are true. */
+const badIfTrue: ReadonlySet<string> = new Set(['Conflicted', 'PartiallyInvalid', 'OverlappingTLSConfig']);
+
+export function stateOfPart(conditions: readonly Condition[]): ExplainedState {
+  if (conditions.length === 0)
+    return { state: 'Unknown', reason: 'NotReconciled', message: 'It has no status yet.' };
+  const failed = conditions.filter(({ type, status }) => status === (badIfTrue.has(type) ? 'True' : 'False'));
+  const [first] = failed.toSorted(
+    (a, b) => Number(a.type === 'Programmed') - Number(b.type === 'Programmed'),
+  );
+  if (first === undefined) {
+    const { reason = 'Accepted', message = '' } =
+      conditions.find((one) => one.reason === 'NoIngressWithTLS') ?? {};
+    return { state: 'Ready', reason, message };
+  }
+  const isOut = failed.some(({ type }) => type === 'Accepted' || type === 'Programmed');
+  return { state: isOut ? 'NotReady' : 'Degraded', reason: first.reason, message: first.message };
+}
+
+export function isFailed({ state }: ExplainedState): boolean {
+  return state === 'NotReady' || state === 'Degraded';
+}

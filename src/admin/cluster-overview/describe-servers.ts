@@ -1,0 +1,108 @@
+import { formatObjectRef, objectRefOf, type DirectorStatus } from '#api';
+import { formatCount } from '#base';
+import { isSwitchServer } from '#cluster';
+import type { ReportedProblem, RealServerOverview } from '#overview';
+import { conditionOf, problemOf } from './findings.ts';
+import type { DirectorRecord, RealServerRecord } from './records.ts';
+
+/** The failed health checks that directors report, by `formatObjectRef` of the RealServer. */
+export type FailedChecks = ReadonlyMap<
+  string,
+  readonly (DirectorStatus['failing'][number] & { readonly director: string })[]
+>;
+
+export function collectFailedChecks(directors: readonly DirectorRecord[]): FailedChecks {
+  return Map.groupBy(
+    directors
+      .filter(({ isAbsent }) => !isAbsent)
+      .flatMap(({ name, status }) => status.failing.map((failed) => ({ ...failed, director: name }))),
+    ({ object }) => object,
+  );
+}
+
+/** Returns a row for each endpoint in the status. One that fails on any director is shown as failing. */
+export function describeEndpoints(
+  realServer: RealServerRecord,
+  checks: FailedChecks,
+): readonly RealServerOverview[] {
+  const object = objectRefOf(realServer);
+  const failures = checks.get(formatObjectRef(object)) ?? [];
+  return realServer.status.endpoints.map((endpoint) => {
+    const { address, phase, podName, nodeName, effectiveWeight } = endpoint;
+    const row = {
+      address,
+      object,
+      isSwitch: isSwitchServer(object) || undefined,
+      podName,
+      nodeName,
+      configuredWeight: realServer.spec.weight,
+    };
+    const failed = failures.filter((one) => one.realServer.replace(/^\[?(.*?)\]?:\d+$/, '$1') === address);
+    const [first] = failed;
+    if (first !== undefined && (phase === 'Serving' || endpoint.checkFailure !== undefined)) {
+      const directors = [...new Set(failed.map(({ director }) => director))].join(', ');
+      const cause = first.cause === undefined ? '' : `: ${first.cause}`;
+      const message = `fails its health check on ${directors}${cause}`;
+      return {
+        ...row,
+        state: 'Failing',
+        reason: first.reason,
+        message,
+        health: { isUp: false, since: first.since },
+      };
+    }
+    const reason = endpoint.reason ?? endpoint.weightReason ?? 'Configured';
+    return { ...row, state: phase === 'Excluded' ? 'Idle' : phase, weight: effectiveWeight, reason };
+  });
+}
+
+/** Returns one problem for each reason for which health checks of a RealServer fail. */
+export function problemsOfChecks(
+  realServer: RealServerRecord,
+  checks: FailedChecks,
+  severity: ReportedProblem['severity'],
+): readonly ReportedProblem[] {
+  const object = objectRefOf(realServer);
+  const byReason = Map.groupBy(
+    checks.get(formatObjectRef(object)) ?? [],
+    ({ reason, cause }) => `${reason} ${cause}`,
+  );
+  return [...byReason.values()].map((failed) => {
+    const { reason = '', cause = reason } = failed[0] ?? {};
+    const servers = [...new Set(failed.map((one) => one.realServer))];
+    const directors = [...new Set(failed.map(({ director }) => director))];
+    const message = `The health check of ${listSome(servers)} fails on ${listSome(directors)}: ${cause}.`;
+    return { severity, object, directors, reason, message, since: failed[0]?.since };
+  });
+}
+
+/** Returns why the endpoints of a RealServer are not used, or not all of them. */
+export function problemsOfRealServer(
+  realServer: RealServerRecord,
+  severity: ReportedProblem['severity'],
+): readonly ReportedProblem[] {
+  const { conditions, endpoints } = realServer.status;
+  const failed =
+    conditionOf(conditions, 'Ready', 'False') ?? conditionOf(conditions, 'ResolvedEndpoints', 'False');
+  if (failed === undefined) return [];
+  const object = objectRefOf(realServer);
+  // The usual remedy for refused endpoints is about their addresses.
+  if (failed.reason === 'EndpointsRefused' && endpoints[0]?.reason === 'PortNotFound')
+    return [{ ...problemOf(severity, object, failed), remedy: 'Use a port name that the pods declare.' }];
+  if (failed.reason !== 'NoEndpointServes') return [problemOf(severity, object, failed)];
+  // The condition only refers to status.endpoints.
+  const names = endpoints.map(({ podName, address, reason }) => `${podName ?? address} (${reason})`);
+  const reason = endpoints.some((one) => one.reason?.endsWith('NotReady')) ? 'NoReadyPods' : failed.reason;
+  const message = `No endpoint gets new connections: ${listSome(names)}.`;
+  return [problemOf(severity, object, { ...failed, reason, message })];
+}
+
+export function warningsOfRealServer(realServer: RealServerRecord): readonly ReportedProblem[] {
+  const found = conditionOf(realServer.status.conditions, 'Misconfigured', 'True');
+  return found === undefined ? [] : [problemOf('warning', objectRefOf(realServer), found)];
+}
+
+function listSome(names: readonly string[]): string {
+  const more = names.length > 3 ? ` and ${formatCount(names.length - 3, 'other')}` : '';
+  return `${names.slice(0, 3).join(', ')}${more}`;
+}

@@ -1,0 +1,151 @@
+import { formatObjectRef, objectRefOf, type ObjectRef } from '#api';
+import { objectKey } from '#base';
+import { fieldsOf, gatewayType, isOwnerOf, isSwitchServer, parseGateway, realServerType } from '#cluster';
+import {
+  findService,
+  formatStatsArguments,
+  withBackendResponses,
+  withResponses,
+  type Gap,
+  type ListenerResponses,
+  type Overview,
+  type OverviewQuery,
+} from '#overview';
+import { readBackendPods } from './backend-pods.ts';
+import { describeRouteAlone, gatewaysOf } from './describe-routes.ts';
+import { listRoutes } from './list-routes.ts';
+import { resolveNamedPorts } from './named-ports.ts';
+import type { LiveFiguresOptions } from './live-figures.ts';
+import type { ClusterObjects } from './read-cluster.ts';
+import { readRealServer, type RouteRecord } from './records.ts';
+import { StatsFeed, type StatsSender } from './stats-feed.ts';
+import { gapsOf, type Watches } from './watches.ts';
+
+type Listeners = readonly ListenerResponses[];
+
+/** Adds what only `inspect` shows of a Gateway or route: the pods of its backends, and what the L7 switches count. */
+export class GatewayDetails {
+  readonly #options: LiveFiguresOptions;
+  readonly #watches: Watches;
+  readonly #signal: AbortSignal;
+  #feeds = new Map<string, StatsFeed<Listeners>>();
+
+  constructor(options: LiveFiguresOptions, watches: Watches, signal: AbortSignal) {
+    this.#options = options;
+    this.#watches = watches;
+    this.#signal = signal;
+  }
+
+  /** Never rejects. */
+  async addTo(overview: Overview, objects: ClusterObjects, { focus }: OverviewQuery): Promise<Overview> {
+    if (focus === undefined) return overview;
+    const records = new Map(
+      listRoutes(objects, Date.parse(overview.readAt)).map((route) => [formatObjectRef(route), route]),
+    );
+    const record = records.get(formatObjectRef(focus));
+    if (record !== undefined) return this.#addRoute(overview, record);
+    const service = findService(overview, focus);
+    if (service?.routes === undefined) return overview;
+    const routes = service.routes.flatMap(({ object }) => records.get(formatObjectRef(object)) ?? []);
+    const [pods, aliases, { switches, gaps }] = await Promise.all([
+      readBackendPods(this.#watches, routes),
+      resolveNamedPorts(this.#watches, routes),
+      this.#askSwitches([service.object]),
+    ]);
+    const detailed = withResponses({ ...service, routes: service.routes.map(pods.addTo) }, switches, aliases);
+    return {
+      ...overview,
+      services: overview.services.map((one) => (one === service ? detailed : one)),
+      gaps: [...overview.gaps, ...pods.gaps, ...gaps],
+    };
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#feeds.values()].map((feed) => feed.close()));
+  }
+
+  async #addRoute(overview: Overview, record: RouteRecord): Promise<Overview> {
+    const hasResponses = ['HTTPRoute', 'GRPCRoute', 'Ingress'].includes(record.kind);
+    const [pods, aliases, { switches, gaps }] = await Promise.all([
+      readBackendPods(this.#watches, [record]),
+      resolveNamedPorts(this.#watches, [record]),
+      this.#askSwitches(hasResponses ? gatewaysOf(record) : []),
+    ]);
+    const namespaces = [...new Set(gatewaysOf(record).map(({ namespace }) => namespace))];
+    const gateways = await Promise.all(
+      namespaces.map((namespace) => this.#watches.read(gatewayType, parseGateway, { namespace })),
+    );
+    const route = describeRouteAlone(record, { overview, gateways });
+    return {
+      ...overview,
+      routes: [withBackendResponses(pods.addTo(route), switches, aliases)],
+      gaps: [...overview.gaps, ...gateways.flatMap((listing) => gapsOf(listing)), ...pods.gaps, ...gaps],
+    };
+  }
+
+  /** The generated RealServers name the pods, so that no tenant can pass its own off as L7 switches. */
+  async #askSwitches(
+    gateways: readonly ObjectRef[],
+  ): Promise<{ readonly switches: readonly Listeners[]; readonly gaps: readonly Gap[] }> {
+    const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
+    if (timeoutMs === 0) return { switches: [], gaps: [] };
+    const focus = gateways.map(objectKey);
+    const listings = await Promise.all(
+      [...new Set(gateways.map(({ namespace }) => namespace))].map((namespace) =>
+        this.#watches.read(realServerType, readRealServer, { namespace }),
+      ),
+    );
+    const [last, next] = [this.#feeds, new Map<string, StatsFeed<Listeners>>()];
+    for (const realServer of listings.flatMap(({ items }) => items)) {
+      const { metadata, spec, status } = realServer;
+      const namespace = spec.serviceRef?.namespace ?? metadata.namespace;
+      const isOfGateway =
+        isOwnerOf(gatewayType, metadata.controller) &&
+        focus.includes(objectKey({ namespace: metadata.namespace, name: metadata.controller.name }));
+      if (!isOfGateway || !isSwitchServer(objectRefOf(realServer))) continue;
+      for (const { podName: name, phase, checkFailure } of status.endpoints) {
+        const key = JSON.stringify([name, focus]);
+        if (name === undefined || (phase === 'Excluded' && checkFailure === undefined) || next.has(key))
+          continue;
+        const sender = switchSender({ namespace, name }, focus);
+        next.set(
+          key,
+          last.get(key) ?? new StatsFeed({ connection, sender, timeoutMs, intervalMs, signal: this.#signal }),
+        );
+      }
+    }
+    this.#feeds = next;
+    await Promise.all([...last].filter(([key]) => !next.has(key)).map(([, feed]) => feed.close()));
+    const results = await Promise.all([...next.values()].map((feed) => feed.read()));
+    const gaps = [
+      ...listings.flatMap((listing) => gapsOf(listing, subject)),
+      ...results.flatMap((result) => ('gap' in result ? result.gap : [])),
+    ];
+    return { switches: results.flatMap((result) => ('stats' in result ? [result.stats] : [])), gaps };
+  }
+}
+
+const subject = 'responses of the L7 switch';
+
+function switchSender(pod: StatsSender<Listeners>['pod'], focus: readonly string[]): StatsSender<Listeners> {
+  return {
+    title: `L7 switch ${pod.name}`,
+    about: { subject },
+    pod,
+    container: 'switch',
+    // The control socket of an L7 switch is in a folder of the chart's state directory.
+    args: formatStatsArguments({ detail: 'Statuses', focus }).toSpliced(
+      1,
+      0,
+      '--state-dir=/var/lib/lvs-operator/switch',
+    ),
+    parse: (line) => {
+      try {
+        const { schemaVersion, listeners } = fieldsOf(JSON.parse(line));
+        return schemaVersion === 1 && Array.isArray(listeners) ? (listeners as Listeners) : undefined;
+      } catch {
+        return undefined;
+      }
+    },
+  };
+}

@@ -1,0 +1,125 @@
+/** Tells each cause of a Gateway's trouble once, in terms of the objects that the user wrote. */
+import type { ObjectRef } from '#api';
+import { isSwitchServer, type GatewayRecord } from '#cluster';
+import { needsSwitch } from '#gateway';
+import { isOfPortWithoutCertificate, type ListenerOverview, type ReportedProblem } from '#overview';
+import { isFailed } from './describe-routes.ts';
+import { conditionOf, notReconciled, problemOf } from './findings.ts';
+
+export interface GatewayParts {
+  readonly listeners: readonly ListenerOverview[];
+  /** The problems of its routes, Ingresses and ListenerSets. */
+  readonly ofRoutes: readonly ReportedProblem[];
+  /** The problems of its VirtualService and RealServers. */
+  readonly generated: readonly ReportedProblem[];
+}
+
+/** The reasons of generated objects that only say that there are no pods. */
+export const isWithoutPods: ReadonlySet<string> = new Set([
+  'NoReadyPods',
+  'NoEndpointServes',
+  'NoEndpoints',
+  'NoRealServers',
+  'NoneServing',
+]);
+
+export function problemsOfGateway(
+  object: ObjectRef,
+  gateway: GatewayRecord,
+  parts: GatewayParts,
+): readonly ReportedProblem[] {
+  const own = ownProblems(object, gateway, parts);
+  // A listener repeats the Gateway's error, unless it has a fault of its own.
+  const errors = own.filter(({ severity }) => severity === 'error');
+  const failed = parts.listeners
+    .filter(isFailed)
+    .filter(
+      ({ reason, message }) =>
+        errors.length === 0 ||
+        (reason !== 'Pending' &&
+          reason !== 'Invalid' &&
+          !errors.some((one) => one.message.includes(message))),
+    );
+  const ofListeners = [...Map.groupBy(failed, ({ message }) => message).values()].flatMap((alike) =>
+    alike.slice(0, 1).map(({ reason, message }) => {
+      const names = alike.map(({ name }) => name).join(', ');
+      return problemOf('warning', object, { reason, message: `Listener ${names}: ${message}` });
+    }),
+  );
+  // The listeners have said that the L7 switch is not enabled.
+  const lacksSwitch = hasFailedSwitchListener(parts.listeners, ['UnsupportedProtocol']);
+  const ofRoutes = parts.ofRoutes.filter(
+    ({ object: route, reason }) =>
+      !lacksSwitch ||
+      reason !== 'UnsupportedProtocol' ||
+      route?.kind === 'TCPRoute' ||
+      route?.kind === 'UDPRoute',
+  );
+  return [...own, ...ofListeners, ...ofRoutes];
+}
+
+function hasFailedSwitchListener(
+  listeners: readonly ListenerOverview[],
+  reasons: readonly string[],
+): boolean {
+  return listeners.some(
+    (one) =>
+      isFailed(one) &&
+      reasons.includes(one.reason) &&
+      needsSwitch({ protocol: one.port.split('/')[1] ?? '' }),
+  );
+}
+
+function ownProblems(
+  object: ObjectRef,
+  { generation, status }: GatewayRecord,
+  parts: GatewayParts,
+): readonly ReportedProblem[] {
+  const programmed = conditionOf(status.conditions, 'Programmed');
+  if (programmed === undefined || (programmed.observedGeneration ?? 0) < generation)
+    return [notReconciled(object)];
+  const inherited = parts.generated
+    .filter(
+      (problem) =>
+        !isEffect(problem, parts) && !isOfPortWithoutCertificate(problem, parts.generated, parts.listeners),
+    )
+    .map((problem) => ({ ...problem, ...reword(problem), object }));
+  const rejection = conditionOf(status.conditions, 'Accepted', 'False');
+  if (rejection !== undefined) return [problemOf('error', object, rejection), ...inherited];
+  // The reasons of the VirtualService and of a listener are more exact than those of the Gateway API.
+  if (programmed.status === 'True' || inherited.some(({ message }) => message === programmed.message))
+    return inherited;
+  const { reason, message } =
+    parts.listeners.find((one) => isFailed(one) && one.message.startsWith(programmed.message)) ?? programmed;
+  return [problemOf('error', object, { ...programmed, reason, message }), ...inherited];
+}
+
+/** Whether a listener or a route already names the cause of a generated object's problem. */
+function isEffect(
+  { object, reason, severity }: ReportedProblem,
+  { listeners, ofRoutes }: GatewayParts,
+): boolean {
+  const isOfSwitches = object !== undefined && isSwitchServer(object);
+  const isClosed = hasFailedSwitchListener(listeners, ['UnsupportedProtocol', 'NoResources', 'Pending']);
+  if (isClosed && (isOfSwitches || reason === 'NoneUp' || isWithoutPods.has(reason))) return true;
+  if (isOfSwitches) return false;
+  // The route says whether clients need a backend that has no pods.
+  if (isWithoutPods.has(reason))
+    return severity === 'warning' || ofRoutes.some((one) => one.severity === 'error');
+  return ofRoutes.some((one) => one.reason === reason);
+}
+
+/** The user of a Gateway writes no RealServer, and does not run the pods behind those of the L7 switch. */
+function reword({ object, reason, message }: ReportedProblem): Partial<ReportedProblem> {
+  if (object !== undefined && isSwitchServer(object))
+    return {
+      message: `L7 switch: ${message}`,
+      remedy: 'Check the pods of the Deployment lvs-switch, and that directors can reach them.',
+    };
+  if (reason !== 'NoRealServers') return {};
+  return {
+    message: 'No route or L7 switch gives it an endpoint.',
+    remedy:
+      'Attach a route to a Service with ready pods. For HTTP and TLS, check that an L7 switch is ready.',
+  };
+}

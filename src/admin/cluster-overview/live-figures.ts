@@ -1,0 +1,202 @@
+import { objectKey } from '#base';
+import { directorPods, podType, type ClusterConnection } from '#cluster';
+import {
+  findService,
+  formatStatsArguments,
+  parseConnectionList,
+  parseDirectorStats,
+  withStats,
+  type ConnectionList,
+  type ConnectionQuery,
+  type DirectorStats,
+  type StatsQuery,
+  type Gap,
+  type Overview,
+  type OverviewQuery,
+} from '#overview';
+import { isForbidden } from './read-cluster.ts';
+import { readDirectorPod } from './records.ts';
+import { StatsFeed, type FeedResult, type StatsSender } from './stats-feed.ts';
+import { gapsOf, withNamespaceHint, type Watches } from './watches.ts';
+
+export interface LiveFiguresOptions {
+  readonly connection: ClusterConnection;
+  /** If undefined, the pods of the directors are searched for. */
+  readonly directorNamespace: string | undefined;
+  /** How long a director may take. 0 asks none. */
+  readonly liveTimeoutMs: number;
+  /** Set for a series of readings, for which each director sends a stream. */
+  readonly intervalMs?: number;
+}
+
+const liveFigures = 'live figures';
+
+/** The chart's default. It is tried for a user who may not search. */
+const usualNamespace = 'lvs-directors';
+
+/** Asks all directors at once, for one reading or for a series of them. */
+export class LiveFigures {
+  readonly #options: LiveFiguresOptions;
+  readonly #watches: Watches;
+  readonly #signal: AbortSignal;
+  #feeds = new Map<string, StatsFeed<DirectorStats>>();
+
+  constructor(options: LiveFiguresOptions, watches: Watches, signal: AbortSignal) {
+    this.#options = options;
+    this.#watches = watches;
+    this.#signal = signal;
+  }
+
+  /** Adds the figures, and a gap for each director that sends none. Never rejects. */
+  async addTo(overview: Overview, { detail, focus }: OverviewQuery): Promise<Overview> {
+    const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
+    const service = focus && findService(overview, focus);
+    // A VirtualService that is deleted may still drain.
+    const unknown = focus?.kind === 'VirtualService' ? [objectKey(focus)] : [];
+    const isAsked =
+      detail !== 'Statuses' || service !== undefined || unknown.length > 0 || focus?.kind === 'Director';
+    if (!isAsked || timeoutMs === 0) return overview;
+    const { running, gaps } = await this.#findRunning();
+    if (running === undefined) return { ...overview, gaps: [...overview.gaps, ...gaps] };
+    const query = {
+      detail,
+      focus:
+        service?.virtualServices.map((name) => objectKey({ namespace: service.object.namespace, name })) ??
+        unknown,
+    };
+    const [last, next] = [this.#feeds, new Map<string, StatsFeed<DirectorStats>>()];
+    const readings = overview.directors.map(
+      async ({ name: director, reason }): Promise<FeedResult<DirectorStats>> => {
+        const pod = running.find(({ nodeName }) => nodeName === director);
+        // The pod of a dead node still counts as running.
+        if (pod === undefined || reason === 'NodeNotReady') return { gap: notRunningGap(director) };
+        const key = JSON.stringify([pod.name, query]);
+        const feed =
+          last.get(key) ??
+          new StatsFeed({
+            connection,
+            sender: directorSender(director, pod, query),
+            timeoutMs,
+            intervalMs,
+            signal: this.#signal,
+          });
+        next.set(key, feed);
+        return feed.read();
+      },
+    );
+    this.#feeds = next;
+    await Promise.all([...last].filter(([key]) => !next.has(key)).map(([, feed]) => feed.close()));
+    return withResults(overview, await Promise.all(readings));
+  }
+
+  /** Returns the answer of each director, or why there is none. Never rejects. */
+  async search({ directors }: Overview, query: ConnectionQuery): Promise<readonly (ConnectionList | Gap)[]> {
+    const { connection, liveTimeoutMs } = this.#options;
+    const subject = 'connections';
+    if (liveTimeoutMs === 0)
+      return [{ subject, reason: 'Unreadable', message: 'With --live-timeout=0, no director is asked.' }];
+    const { running, gaps } = await this.#findRunning();
+    if (running === undefined) return gaps;
+    if (directors.length === 0)
+      return [{ subject, reason: 'NotRunning', message: 'There is no Director that you may list.' }];
+    const answers = directors.map(async ({ name: director, reason }) => {
+      const pod = running.find(({ nodeName }) => nodeName === director);
+      if (pod === undefined || reason === 'NodeNotReady') return notRunningGap(director);
+      const args = ['stats', `--connections=${JSON.stringify(query)}`];
+      const feed = new StatsFeed({
+        connection,
+        sender: {
+          title: `Director ${director}`,
+          about: { subject, director },
+          pod,
+          container: 'director',
+          args,
+          parse: parseConnectionList,
+        },
+        timeoutMs: liveTimeoutMs + 1000 * query.seconds,
+        intervalMs: undefined,
+        signal: this.#signal,
+      });
+      const result = await feed.read();
+      await feed.close();
+      return 'stats' in result ? result.stats : result.gap;
+    });
+    return Promise.all(answers);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#feeds.values()].map((feed) => feed.close()));
+  }
+
+  async #findRunning() {
+    const pods = await this.#readPods();
+    if (!pods.isKnown)
+      return { gaps: gapsOf(pods, liveFigures).map((gap) => withNamespaceHint(gap, 'director')) };
+    // A tenant can give its own pods the labels of a director, but not the host's network.
+    const running = pods.items.filter(({ isRunning, hasHostNetwork }) => isRunning && hasHostNetwork);
+    const namespaces = [...new Set(running.map(({ namespace }) => namespace))];
+    return namespaces.length > 1 ? { gaps: [ambiguousGap(namespaces)] } : { running, gaps: [] };
+  }
+
+  async #readPods() {
+    const { directorNamespace: named } = this.#options;
+    const read = (namespace: string | undefined) =>
+      this.#watches.read(podType, readDirectorPod, { ...directorPods(''), namespace });
+    const found = await read(named);
+    if (!isForbidden(found) || named !== undefined) return found;
+    const usual = await read(usualNamespace);
+    return usual.items.length > 0 ? usual : found;
+  }
+}
+
+function directorSender(
+  director: string,
+  pod: StatsSender<DirectorStats>['pod'],
+  query: StatsQuery,
+): StatsSender<DirectorStats> {
+  return {
+    title: `Director ${director}`,
+    about: { subject: liveFigures, director },
+    pod,
+    container: 'director',
+    args: formatStatsArguments(query),
+    parse: (line) => {
+      const stats = parseDirectorStats(line);
+      return stats?.director.name === director ? stats : undefined;
+    },
+  };
+}
+
+function withResults(overview: Overview, results: readonly FeedResult<DirectorStats>[]): Overview {
+  const stats = results.flatMap((result) => ('stats' in result ? result.stats : []));
+  // A missing permission is the same gap for all directors.
+  const gaps = new Map(
+    results.flatMap((result) => ('gap' in result ? [[result.gap.message, result.gap] as const] : [])),
+  );
+  const silent = new Map(
+    [...gaps.values()].filter(({ reason }) => reason === 'NotResponding').map((gap) => [gap.director, gap]),
+  );
+  const directors = overview.directors.map((director) => {
+    const gap = director.state === 'NotReady' ? undefined : silent.get(director.name);
+    return gap === undefined
+      ? director
+      : { ...director, state: 'Unknown' as const, reason: gap.reason, message: gap.message };
+  });
+  // Live rows are complete.
+  const known = overview.gaps.filter(({ reason }) => reason !== 'Truncated' || stats.length === 0);
+  return withStats({ ...overview, directors, gaps: [...known, ...gaps.values()] }, stats);
+}
+
+function notRunningGap(director: string): Gap {
+  return {
+    subject: liveFigures,
+    director,
+    reason: 'NotRunning',
+    message: `Director ${director} has no running pod.`,
+  };
+}
+
+function ambiguousGap(namespaces: readonly string[]): Gap {
+  const message = `The namespaces ${namespaces.join(' and ')} have pods of directors. Choose one with --director-namespace.`;
+  return { subject: liveFigures, reason: 'Unreadable', message };
+}

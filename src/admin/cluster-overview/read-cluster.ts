@@ -1,0 +1,165 @@
+import { apiGroup } from '#api';
+import { LvsError } from '#base';
+import {
+  addressPoolType,
+  directorType,
+  gatewayClassType,
+  gatewayType,
+  grpcRouteType,
+  httpRouteType,
+  ingressClassType,
+  ingressType,
+  listenerSetType,
+  loadBalancerServices,
+  parseGateway,
+  parseGatewayClass,
+  parseIngress,
+  parseIngressClass,
+  parseListenerSet,
+  parseService,
+  realServerType,
+  serviceType,
+  tcpRouteType,
+  tlsRouteType,
+  udpRouteType,
+  virtualServiceType,
+  type ClusterConnection,
+} from '#cluster';
+import { ingressController } from '#gateway';
+import { isKubeError, leaseType, type KubeObject, type ResourceType } from '#kube';
+import type { OverviewQuery } from '#overview';
+import {
+  readDirector,
+  readEvent,
+  readLease,
+  readPool,
+  readRealServer,
+  readRoute,
+  readVirtualService,
+} from './records.ts';
+import type { Listing, Watches } from './watches.ts';
+
+const eventType: ResourceType = {
+  group: '',
+  version: 'v1',
+  plural: 'events',
+  kind: 'Event',
+  isNamespaced: true,
+};
+const routeTypes = [httpRouteType, grpcRouteType, tlsRouteType, tcpRouteType, udpRouteType];
+
+/** Where the controller is. Without a namespace, it is searched for. */
+export interface ControllerPlace {
+  readonly controllerNamespace: string | undefined;
+  readonly leaseName: string;
+}
+
+/** The namespace of the documented installation. It is tried for a user who may not search. */
+export const usualNamespace = 'lvs-system';
+
+export type ClusterObjects = Awaited<ReturnType<typeof readCluster>>;
+
+/** Reads every kind that the overview shows. */
+export async function readCluster(
+  watches: Watches,
+  { namespace, focus }: OverviewQuery,
+  place: ControllerPlace & { readonly hasGatewayApi: boolean },
+) {
+  const [virtualServices, realServers, services, directors, pools, events, leases, gatewayApi] =
+    await Promise.all([
+      watches.read(virtualServiceType, readVirtualService, { namespace }),
+      watches.read(realServerType, readRealServer, { namespace }),
+      watches.read(serviceType, parseService, { ...loadBalancerServices, namespace }),
+      watches.read(directorType, readDirector),
+      watches.read(addressPoolType, readPool),
+      readEvents(watches, namespace, focus?.kind === gatewayType.kind),
+      readLeases(watches, place),
+      place.hasGatewayApi ? readGatewayApi(watches, namespace, focus?.kind) : undefined,
+    ]);
+  return { virtualServices, realServers, services, directors, pools, events, leases, gatewayApi };
+}
+
+/** @param needsAll whether to try all namespaces, whose Ingresses report their problems as events */
+export async function readEvents(watches: Watches, namespace: string | undefined, needsAll: boolean) {
+  const fieldSelector = `reportingComponent=${apiGroup}/controller`;
+  const all = needsAll ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
+  return all?.isKnown === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
+}
+
+async function readLeases(watches: Watches, { controllerNamespace, leaseName }: ControllerPlace) {
+  const read = (namespace: string | undefined) =>
+    watches.read(leaseType, readLease, { namespace, fieldSelector: `metadata.name=${leaseName}` });
+  const found = await read(controllerNamespace);
+  if (!isForbidden(found) || controllerNamespace !== undefined) return found;
+  const usual = await read(usualNamespace);
+  return usual.items.length > 0 ? usual : found;
+}
+
+/** @param focus the kind of the inspected object */
+export async function readGatewayApi(
+  watches: Watches,
+  namespace: string | undefined,
+  focus: string | undefined,
+) {
+  // Objects of any namespace may attach to a Gateway or a ListenerSet.
+  const isOfParent = focus === gatewayType.kind || focus === listenerSetType.kind;
+  const read = async <T>(type: ResourceType, parse: (object: KubeObject) => T, needsAll = isOfParent) => {
+    const all = needsAll ? await watches.read(type, parse, {}) : undefined;
+    return all?.isKnown === true ? all : watches.read(type, parse, { namespace });
+  };
+  const [gateways, classes, routes, listenerSets, ingressClasses] = await Promise.all([
+    watches.read(gatewayType, parseGateway, { namespace }),
+    watches.read(gatewayClassType, parseGatewayClass),
+    Promise.all(routeTypes.map((type) => read(type, readRoute))),
+    read(listenerSetType, parseListenerSet, isOfParent || focus?.endsWith('Route') === true),
+    watches.read(ingressClassType, parseIngressClass),
+  ]);
+  const mayHaveOurs =
+    !ingressClasses.isKnown ||
+    ingressClasses.items.some(({ controller }) => controller === ingressController);
+  const ingresses =
+    mayHaveOurs || focus === ingressType.kind ? await read(ingressType, parseIngress) : undefined;
+  return { gateways, classes, routes, listenerSets, ingressClasses, ingresses };
+}
+
+export function isForbidden({ failure }: Listing<unknown>): boolean {
+  return failure?.kind === 'Forbidden';
+}
+
+/**
+ * Asks discovery, which every user may read. A list would not do, because it is forbidden before it is not found.
+ * @throws LvsError if the API server cannot be used, or lacks our kinds
+ */
+export async function discoverKinds(
+  connection: ClusterConnection,
+  cluster: string,
+): Promise<{ readonly hasGatewayApi: boolean }> {
+  // This reads the credentials first, because a login may take longer than a request is allowed to.
+  await connection.serverAddress();
+  const [isInstalled, hasGatewayApi] = await Promise.all(
+    [apiGroup, gatewayType.group].map((group) => hasGroup(connection, group, cluster)),
+  );
+  if (isInstalled === true) return { hasGatewayApi: hasGatewayApi === true };
+  throw new LvsError(
+    'LVS_KUBE_NOT_FOUND',
+    `lvs-operator is not installed in ${cluster}: it has no API group ${apiGroup}.`,
+    {
+      hint: 'Install the chart, or choose another cluster with --context.',
+    },
+  );
+}
+
+async function hasGroup({ client }: ClusterConnection, group: string, cluster: string): Promise<boolean> {
+  try {
+    await client.transport.request({ method: 'GET', path: `/apis/${group}`, timeoutMs: 15_000 });
+    return true;
+  } catch (cause) {
+    if (!isKubeError(cause)) throw cause;
+    if (cause.code === 'LVS_KUBE_NOT_FOUND') return false;
+    const [what, hint] =
+      cause.code === 'LVS_KUBE_DENIED'
+        ? ['rejects your credentials', 'Log in again.']
+        : ['cannot be reached', 'Check the context, and try "kubectl version".'];
+    throw new LvsError(cause.code, `The API server of ${cluster} ${what}: ${cause.answer}.`, { cause, hint });
+  }
+}

@@ -1,0 +1,168 @@
+import { formatErrorForPeople } from '#base';
+import { fieldsOf, type ClusterConnection, type DirectorPodRecord } from '#cluster';
+import { isKubeError, LineSplitter } from '#kube';
+import type { Gap } from '#overview';
+import { forbiddenGap } from './watches.ts';
+
+export type FeedResult<Stats> = { readonly stats: Stats } | { readonly gap: Gap };
+
+/** A director or an L7 switch. */
+export interface StatsSender<Stats> {
+  /** Such as `Director node-1`. */
+  readonly title: string;
+  /** What is missing without its figures. */
+  readonly about: Pick<Gap, 'subject' | 'director'>;
+  readonly pod: Pick<DirectorPodRecord, 'namespace' | 'name'>;
+  readonly container: string;
+  /** The arguments of `lvs-operator` for one reading. */
+  readonly args: readonly string[];
+  /** @returns undefined if the line is not what was asked for */
+  readonly parse: (line: string) => Stats | undefined;
+}
+
+export interface StatsFeedOptions<Stats> {
+  readonly connection: ClusterConnection;
+  readonly sender: StatsSender<Stats>;
+  /** How long the sender may take for a reading. */
+  readonly timeoutMs: number;
+  /** If undefined, there is one reading. */
+  readonly intervalMs: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** A container runtime may let a program run on after its client has gone, so each stream ends by itself. */
+const streamMs = 60_000;
+/** Each attempt starts a process in the director's pod. */
+const retryMs = 10_000;
+const longestLineBytes = 256 * 1024 * 1024;
+
+/** The newest live figures of one sender, from `lvs-operator stats` in its pod. */
+export class StatsFeed<Stats> {
+  readonly #options: StatsFeedOptions<Stats>;
+  readonly #closed = new AbortController();
+  readonly #first = Promise.withResolvers<void>();
+  #newest: FeedResult<Stats>;
+  #running: Promise<void> | undefined;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: StatsFeedOptions<Stats>) {
+    this.#options = options;
+    this.#newest = this.#gap('NotResponding', 'has not responded yet.');
+  }
+
+  /** Starts the program unless it runs. Waits only for the first result, so that a dead director delays nothing later. */
+  async read(): Promise<FeedResult<Stats>> {
+    if (this.#options.connection.clock.monotonicMs() >= this.#retryAtMs)
+      this.#running ??= this.#run().finally(() => (this.#running = undefined));
+    await this.#first.promise;
+    return this.#newest;
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const gap = await this.#exec();
+    if (gap !== undefined) {
+      this.#newest = gap;
+      this.#retryAtMs = this.#options.connection.clock.monotonicMs() + retryMs;
+    }
+    this.#first.resolve();
+  }
+
+  /** @returns why the program failed. Never rejects. */
+  async #exec(): Promise<{ readonly gap: Gap } | undefined> {
+    const { connection, sender, timeoutMs, intervalMs = 0, signal } = this.#options;
+    const { pod, container } = sender;
+    const silent = new AbortController();
+    let cancel = connection.timers.after(timeoutMs, () => silent.abort());
+    let isUnderstood = false;
+    const splitter = new LineSplitter(longestLineBytes);
+    const onOutput = (chunk: Buffer): void => {
+      for (const line of splitter.push(chunk)) {
+        const stats = line.kind === 'line' ? sender.parse(line.text) : undefined;
+        if (stats === undefined) continue;
+        isUnderstood = true;
+        this.#newest = { stats };
+        this.#first.resolve();
+        cancel();
+        cancel = connection.timers.after(intervalMs + timeoutMs, () => silent.abort());
+      }
+    };
+    try {
+      const { failure } = await connection.exec({
+        namespace: pod.namespace,
+        pod: pod.name,
+        container,
+        command: this.#command(),
+        timeoutMs: 10 * streamMs + intervalMs + timeoutMs,
+        onOutput,
+        signal: AbortSignal.any([silent.signal, this.#closed.signal, signal]),
+      });
+      if (/there is no command "stats"|Unknown option '--connections/.test(failure ?? ''))
+        return this.#gap(
+          'Unsupported',
+          `is too old to send ${sender.about.subject === 'connections' ? 'connections' : 'live figures'}. Upgrade it.`,
+        );
+      if (failure !== undefined)
+        return this.#gap('NotResponding', `does not respond: ${failure.slice(0, 500)}`);
+      return isUnderstood
+        ? undefined
+        : this.#gap(
+            'Unsupported',
+            'sends figures that this version cannot read. Use the version of the cluster.',
+          );
+    } catch (error) {
+      if (this.#closed.signal.aborted || signal.aborted) return undefined;
+      if (silent.signal.aborted)
+        return this.#gap('NotResponding', `did not respond within ${timeoutMs / 1000} s.`);
+      const denial = await findDenial(connection, sender);
+      if (denial !== undefined) return { gap: denial };
+      const why = isKubeError(error) ? error.answer : formatErrorForPeople(error);
+      return this.#gap(
+        'NotResponding',
+        `cannot be asked: ${why}. See why with "kubectl exec -n ${pod.namespace} ${pod.name} -- lvs-operator status".`,
+      );
+    } finally {
+      cancel();
+    }
+  }
+
+  #command(): readonly string[] {
+    const { sender, intervalMs } = this.#options;
+    const stream =
+      intervalMs === undefined
+        ? []
+        : [`--interval=${intervalMs / 1000}`, `--count=${Math.ceil(streamMs / intervalMs) + 1}`];
+    return ['lvs-operator', ...sender.args.toSpliced(1, 0, ...stream)];
+  }
+
+  #gap(reason: Gap['reason'], what: string): { readonly gap: Gap } {
+    const { about, title } = this.#options.sender;
+    return { gap: { ...about, reason, message: `${title} ${what}` } };
+  }
+}
+
+/** A WebSocket does not say why it was rejected. It is opened by GET, and since Kubernetes 1.35 needs `create` too. */
+async function findDenial(
+  { client }: ClusterConnection,
+  { pod: { namespace, name }, about }: StatsSender<unknown>,
+): Promise<Gap | undefined> {
+  const isDenied = async (verb: string): Promise<boolean> => {
+    const resourceAttributes = { verb, resource: 'pods', subresource: 'exec', namespace, name };
+    const review = await client.transport
+      .request({
+        method: 'POST',
+        path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
+        body: { spec: { resourceAttributes } },
+        timeoutMs: 5000,
+      })
+      .catch(() => undefined);
+    return fieldsOf(fieldsOf(review)['status'])['allowed'] === false;
+  };
+  for (const verb of ['get', 'create'])
+    if (await isDenied(verb)) return forbiddenGap(about.subject, { verb, resource: 'pods/exec', namespace });
+  return undefined;
+}

@@ -1,0 +1,51 @@
+import { formatCount, objectKey } from '#base';
+import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '#director';
+import { remedyOf } from '#overview';
+import { error, ok, skipped, warning, type Outcome } from './finding.ts';
+import { readRunningStatus } from './running-status.ts';
+import type { Subject } from './subject.ts';
+
+/** Repeats what the running director knows of its clients, and the warnings of its plan. */
+export function checkClients({ stateDirectory }: Subject): readonly Outcome[] {
+  const { value: status, problem } = readRunningStatus(stateDirectory);
+  if (problem !== undefined) return [skipped(`Whether clients are served is unknown: ${problem}`)];
+  return status === undefined
+    ? [ok('No director runs yet, so no service is proven to serve clients.')]
+    : describeClients(status);
+}
+
+function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly Outcome[] {
+  const faults = [
+    ...conditions
+      .filter(({ reason }) => reason === conntrackFull || reason === notObserved)
+      .map(({ reason, message }) =>
+        (reason === notObserved ? warning : error)(message, remedyOf(reason) ?? ''),
+      ),
+    ...problems
+      .filter(
+        ({ severity, reason, object }) => isEvidenceReason(reason) || (severity === 'warning' && object),
+      )
+      .map(({ severity, object, reason, message }) =>
+        (severity === 'error' ? error : warning)(
+          `${object}: ${message}`,
+          remedyOf(reason) ?? 'Do what the message says.',
+        ),
+      ),
+  ];
+  const well = Map.groupBy(
+    virtualServices.filter(({ reason }) => reason === 'Serving'),
+    ({ provenBy = 'None' }) => provenBy,
+  );
+  const sentence = (proof: 'Traffic' | 'Probe' | 'None', start: string): readonly string[] => {
+    const names = (well.get(proof) ?? []).map(({ object }) => objectKey(object));
+    const more = names.length > 5 ? ` and ${formatCount(names.length - 5, 'other')}` : '';
+    return names.length === 0 ? [] : [`${start}: ${names.slice(0, 5).join(', ')}${more}.`];
+  };
+  const proofs = [
+    ...sentence('Traffic', 'Proven by clients'),
+    ...sentence('Probe', 'Proven by a probe through the VIP'),
+    ...sentence('None', 'Not yet proven'),
+  ];
+  if (proofs.length > 0) return [...faults, ok(proofs.join(' '))];
+  return faults.length > 0 ? faults : [ok('No client is seen to fail.')];
+}

@@ -1,0 +1,15 @@
+import { isTrouble } from '#api';
+import { error, ok, skipped, type Outcome } from './finding.ts';
+import { readRunningStatus } from './running-status.ts';
+import type { Subject } from './subject.ts';
+
+/** Repeats what a running director has observed of the VRRP election, such as a split brain. */
+export function checkElection({ stateDirectory }: Pick<Subject, 'stateDirectory'>): readonly Outcome[] {
+  const { value: status, problem } = readRunningStatus(stateDirectory);
+  if (problem !== undefined) return [skipped(`The state of the election is unknown: ${problem}`)];
+  const owner = status?.conditions.find(({ type }) => type === 'Owner');
+  if (owner === undefined) return [];
+  if (!isTrouble(owner)) return [ok(owner.message)];
+  const remedy = 'Correct that, and compare "lvs-operator status" on all directors.';
+  return [error(`${owner.reason}: ${owner.message}`, remedy)];
+}

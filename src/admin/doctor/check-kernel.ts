@@ -1,0 +1,110 @@
+import { accessSync, constants, existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { schedulerModule, schedulerNames } from '#api';
+import { formatCount } from '#base';
+import { hasOwnerFlag, IpvsClient } from '#ipvs';
+import { loadLibc } from '#netlink';
+import { errnoOf, readText } from '#runtime';
+import { error, ok, skipped, warning, type Outcome } from './finding.ts';
+import { findAbsentModules } from './kernel-modules.ts';
+import { canAdminister, type Subject } from './subject.ts';
+
+/** include/uapi/linux/capability.h */
+const capabilityBits = { CAP_NET_ADMIN: 12, CAP_NET_RAW: 13, CAP_SETGID: 6 };
+
+export const unseenModules = skipped(
+  'The modules of the running kernel were not found.',
+  'In a container, run this command on the host. Otherwise install kmod, or reboot if the kernel was upgraded.',
+);
+
+/** @param release such as `6.1.0-18-amd64` */
+export function checkRelease(release: string): Outcome {
+  const [major = 0, minor = 0] = release.split('.').map((part) => Number.parseInt(part, 10));
+  if (major > 5 || (major === 5 && minor >= 9)) return ok(`Linux ${release}.`);
+  return warning(
+    `Linux ${release}. Before 5.9, a client that reuses its port can wait a second for a connection.`,
+    'Use a newer kernel. lvs-operator is tested with 6.1 and later.',
+  );
+}
+
+/** Only keepalived needs CAP_SETGID, to run its track scripts. */
+export function findMissingCapabilities(hasFailover: boolean): readonly string[] {
+  const bits = /^CapEff:\s+\w*(\w{4})$/m.exec(readText('/proc/self/status') ?? '')?.[1] ?? '0';
+  return Object.entries(capabilityBits)
+    .filter(([name]) => hasFailover || name !== 'CAP_SETGID')
+    .filter(([, bit]) => (Number.parseInt(bits, 16) & (1 << bit)) === 0)
+    .map(([name]) => name);
+}
+
+export function checkCapabilities({ missingCapabilities, isRoot }: Subject): Outcome {
+  if (missingCapabilities.length === 0) return ok('This process has those that a director needs.');
+  const message = `This process lacks ${missingCapabilities.join(' and ')}, which a director needs.`;
+  return isRoot
+    ? error(message, 'Add the capabilities to the container or to the CapabilityBoundingSet of the unit.')
+    : warning(message, 'Run the director by its systemd unit or as root. The L7 switch needs no privileges.');
+}
+
+export function checkIpvs(subject: Subject): Outcome {
+  if (!existsSync('/proc/net/ip_vs')) {
+    const { absent, isKnown, remedy } = findAbsentModules(['ip_vs']);
+    if (absent.length > 0) return error('The kernel cannot load the module ip_vs.', remedy);
+    return isKnown
+      ? ok('The module ip_vs is installed, and not loaded yet.')
+      : error(
+          'IPVS is not loaded, and the modules of the running kernel were not found.',
+          'Run "modprobe ip_vs" on the host. If the kernel was upgraded, reboot first.',
+        );
+  }
+  if (!canAdminister(subject)) return ok('IPVS is loaded.');
+  // This fails where the capability counts only in a user namespace.
+  const client = IpvsClient.open({ libc: loadLibc() });
+  try {
+    const foreign = [...client.observeServices().values()].filter(({ config }) => !hasOwnerFlag(config));
+    if (foreign.length === 0) return ok('IPVS is loaded.');
+    return warning(
+      `IPVS has ${formatCount(foreign.length, 'virtual service')} of another program.`,
+      'A director takes over those that a manifest names, and leaves the others. "lvs-operator plan" shows which.',
+    );
+  } finally {
+    client.close();
+  }
+}
+
+export function checkSchedulers({ resources }: Subject): Outcome {
+  const { absent, isKnown } = findAbsentModules(schedulerNames.map(schedulerModule));
+  const remedyFor = (names: readonly string[]): string =>
+    findAbsentModules(names.map(schedulerModule)).remedy;
+  if (!isKnown) return unseenModules;
+  const missing: readonly string[] = schedulerNames.filter((name) => absent.includes(schedulerModule(name)));
+  const available = `Available: ${schedulerNames.filter((name) => !missing.includes(name)).join(', ') || 'none'}.`;
+  const used = missing.filter((name) =>
+    resources?.virtualServices.some(({ spec }) => spec.scheduler === name),
+  );
+  if (used.length > 0)
+    return error(
+      `The manifests use ${used.join(', ')}, which this kernel lacks. ${available}`,
+      `${remedyFor(used)} Or choose another scheduler.`,
+    );
+  if (missing.includes('wlc'))
+    return warning(
+      `This kernel lacks wlc, the default scheduler. ${available}`,
+      `${remedyFor(['wlc'])} Or set the scheduler of every VirtualService.`,
+    );
+  return ok(missing.length === 0 ? available : `${available} Missing: ${missing.join(', ')}.`);
+}
+
+export function checkSysctls(subject: Subject): Outcome {
+  const { sysctls, sysctlRoot } = subject.configuration;
+  if (sysctls === 'Report') return ok('The configuration leaves them to you.');
+  if (!canAdminister(subject))
+    return skipped(`Only a privileged process can tell whether ${sysctlRoot} is writable.`);
+  try {
+    accessSync(join(sysctlRoot, 'net/ipv4/ip_forward'), constants.W_OK);
+    return ok(`${sysctlRoot} is writable.`);
+  } catch (cause) {
+    return warning(
+      `The sysctls in ${sysctlRoot} cannot be written (${errnoOf(cause)}).`,
+      'Set sysctlRoot to a writable /proc/sys, or set the values that "lvs-operator plan" lists on the host.',
+    );
+  }
+}

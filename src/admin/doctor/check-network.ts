@@ -1,0 +1,80 @@
+import { formatCidr } from '#base';
+import { computeUplinks, findSettingProblems, requireDirectors } from '#director';
+import { findVrrpInterface, rejectStrangers } from '#failover';
+import { openLink, vipAddressProtocol, type ObservedAddress, type ObservedLink } from '#host-network';
+import { checkManagers } from './check-managers.ts';
+import { listForeignProcesses } from './check-programs.ts';
+import { ok, outcomeOf, warning, type Outcome } from './finding.ts';
+import type { Subject } from './subject.ts';
+
+export interface Network {
+  readonly links: readonly ObservedLink[];
+  /** Those of the host itself, without our VIPs. */
+  readonly addresses: readonly ObservedAddress[];
+}
+
+/** Needs no privileges. @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
+export function observeNetwork(): Network {
+  const link = openLink();
+  try {
+    const addresses = link.observeAddresses().filter(({ protocol }) => protocol !== vipAddressProtocol);
+    return { links: link.observeLinks(), addresses };
+  } finally {
+    link.close();
+  }
+}
+
+/** @throws LvsError LVS_LINK_MISSING */
+export function checkUplinks({ configuration }: Subject, { links, addresses }: Network): Outcome {
+  const uplinks = computeUplinks(links, addresses, configuration);
+  if (uplinks.length === 0)
+    return warning(
+      'No interface is up and has a subnet, so no VIP can be announced.',
+      'Configure the network, or list the interfaces under "uplinks" in the director configuration.',
+    );
+  return ok(
+    `${uplinks.map(({ name, subnets }) => `${name} (${subnets.map(formatCidr).join(', ')})`).join(', ')}.`,
+  );
+}
+
+export function checkNetworkManagers(
+  { configuration }: Subject,
+  { links, addresses }: Network,
+): readonly Outcome[] {
+  // Gateway addresses can be on an interface that is no configured uplink.
+  const uplinks = computeUplinks(links, addresses, { ...configuration, uplinks: undefined }).map(
+    ({ name }) => name,
+  );
+  uplinks.push(...(configuration.uplinks ?? []).map((uplink) => uplink.interface));
+  return checkManagers({
+    links,
+    uplinks: [...new Set(uplinks)],
+    processes: listForeignProcesses(),
+    root: '',
+  });
+}
+
+/** @throws LvsError LVS_CONFIG_INVALID */
+export function checkFailover(
+  { configuration, resources }: Subject,
+  { addresses }: Network,
+): readonly Outcome[] {
+  const directors = requireDirectors(configuration);
+  if (directors === undefined) return [ok('Not configured. This director serves alone.')];
+  const vrrpInterface = findVrrpInterface(directors, addresses);
+  const addressPools = resources?.addressPools ?? [];
+  const outcomes = [
+    ok(`VRRP runs on ${vrrpInterface.device}, from ${vrrpInterface.ip}.`),
+    ...findSettingProblems(configuration, { addresses, addressPools, lacksElection: false }).map(
+      ({ where, message }) => warning(message, `Correct ${where} in the director configuration.`),
+    ),
+  ];
+  try {
+    rejectStrangers(directors, vrrpInterface);
+    return outcomes;
+  } catch (thrown) {
+    // Directors in different networks are right if all VIPs are routed.
+    const outcome = outcomeOf(thrown);
+    return [...outcomes, outcome.status === 'ok' ? outcome : { ...outcome, status: 'warning' }];
+  }
+}

@@ -1,0 +1,41 @@
+import type { ScriptSpec } from '#api';
+import { formatCount } from '#base';
+import { dropInFile, findScriptProblem, listDropInLines, readText } from '#runtime';
+import { error, ok, warning, type Outcome } from './finding.ts';
+import { readRunningStatus } from './running-status.ts';
+import type { Subject } from './subject.ts';
+
+export function checkScripts({
+  configuration: { scripts = [] },
+  stateDirectory,
+}: Subject): readonly Outcome[] {
+  if (scripts.length === 0) return [ok('None is declared.')];
+  const outcomes = scripts.flatMap(checkScript);
+  const lines = listDropInLines(scripts);
+  const written = readText(dropInFile);
+  const remedy = `Write this to ${dropInFile}, run "systemctl daemon-reload" and restart the director:\n${lines.join('\n')}`;
+  // An administrator may have opened the sandbox less than we advise. Only the capabilities are always needed.
+  if (written?.includes('CapabilityBoundingSet=') !== true)
+    outcomes.push(
+      warning(
+        "Under systemd, scripts inherit the director's sandbox: they cannot change users, and most files are read-only.",
+        remedy,
+      ),
+    );
+  const isNarrower = written !== undefined && lines.some((line) => !written.includes(line));
+  for (const { reason, message } of readRunningStatus(stateDirectory).value?.problems ?? [])
+    if (reason === 'HookFailed')
+      outcomes.push(
+        warning(
+          message,
+          isNarrower ? `The sandbox may be the cause. ${remedy}` : 'Run the script by hand, as its user.',
+        ),
+      );
+  return outcomes.length > 0 ? outcomes : [ok(`${formatCount(scripts.length, 'script')} can run.`)];
+}
+
+export function checkScript(script: ScriptSpec): Outcome[] {
+  const why = findScriptProblem(script);
+  const remedy = 'It must be an executable that only root and its own user can replace.';
+  return why === undefined ? [] : [error(`The script ${script.name} ${why}.`, remedy)];
+}

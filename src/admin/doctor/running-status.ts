@@ -1,0 +1,13 @@
+import { join } from 'node:path';
+import { statusFormat, type DirectorStatus } from '#director';
+import { findDirectorOf } from '#restart';
+import { readStoredFile } from '#runtime';
+
+/** Returns neither a status nor a problem if no director runs, because the file would then be stale. */
+export function readRunningStatus(stateDirectory: string): {
+  readonly value?: DirectorStatus | undefined;
+  readonly problem?: string | undefined;
+} {
+  if (findDirectorOf(stateDirectory) === undefined) return {};
+  return readStoredFile(join(stateDirectory, 'status.json'), statusFormat, { keepAside: false });
+}

@@ -1,0 +1,17 @@
+import type { DirectorConfiguration } from '#api';
+import type { GroupedResources } from '#manifests';
+
+/** What the checks know about the planned director, and about this process. */
+export interface Subject {
+  readonly configuration: DirectorConfiguration;
+  /** Undefined without readable manifests. */
+  readonly resources: GroupedResources | undefined;
+  readonly stateDirectory: string;
+  readonly isRoot: boolean;
+  /** Those that a director needs and this process lacks. */
+  readonly missingCapabilities: readonly string[];
+}
+
+export function canAdminister({ missingCapabilities }: Subject): boolean {
+  return !missingCapabilities.includes('CAP_NET_ADMIN');
+}

@@ -1,0 +1,43 @@
+/** The probes that a director sends for a new service, each sent once. */
+import type { HealthCheckSpec } from '#api';
+import { isInCidr, type IpAddress, type Timers } from '#base';
+import { computeUplinks } from '#director';
+import { failureReasons, probeOnce, voidReasons, type Target } from '#health';
+import { probeSpecOf } from '#health/pure';
+import { openLink } from '#host-network';
+import type { TrialOptions } from './try-start.ts';
+
+const answerMs = 500;
+
+/** @returns why the server fails the check, or undefined if it passes */
+export async function tryHealthCheck(
+  check: HealthCheckSpec,
+  target: Target,
+  timers: Timers,
+): Promise<string | undefined> {
+  const { ok, spec } = probeSpecOf(check);
+  if (spec === undefined) return ok ? undefined : voidReasons.Misconfigured;
+  const outcome = await probeOnce(spec, target, check.timeoutSeconds * 1000, timers);
+  if (outcome.kind === 'passed') return undefined;
+  if (outcome.kind === 'void') return voidReasons[outcome.reason];
+  return `${failureReasons[outcome.reason]}${outcome.status === undefined ? '' : ` (${outcome.status})`}`;
+}
+
+/** Returns the MAC address of a neighbour that has the VIP. Without privileges, only a known one is found. */
+export async function findHolder(
+  vip: IpAddress,
+  { configuration, timers }: TrialOptions,
+): Promise<string | undefined> {
+  if (configuration.addressCheck === 'Off') return undefined;
+  const link = openLink();
+  try {
+    const bindings = computeUplinks(link.observeLinks(), link.observeAddresses(), configuration)
+      .filter(({ subnets }) => subnets.some((subnet) => isInCidr(vip, subnet)))
+      .map(({ name }) => ({ vip, device: name, announce: true }));
+    link.askForVips(bindings);
+    await new Promise<void>((resolve) => void timers.after(answerMs, resolve));
+    return [...link.answeredVips(bindings).values()][0];
+  } finally {
+    link.close();
+  }
+}

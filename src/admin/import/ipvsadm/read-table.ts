@@ -1,0 +1,232 @@
+import { schedulerTraits } from '#api';
+import { append, greatestCommonDivisor, ipFamily, type IpAddress, type IpFamily } from '#base';
+import type { ImportInput } from '../importer.ts';
+import { dropped, isLoss, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import { readFirewallMarks, type FirewallMarks } from '../table/firewall-marks.ts';
+import {
+  NameResolver,
+  readNetmask,
+  readNumber,
+  readScheduler,
+  readSchedulerFlags,
+  splitEndpoint,
+} from '../table/source-words.ts';
+import type {
+  Table,
+  TableDirector,
+  TableForwarding,
+  TablePort,
+  TableServer,
+  TableService,
+} from '../table/table.ts';
+import { findOption, parseRule, type Option, type Rule } from './parse-rule.ts';
+
+const protocols = { 'tcp-service': 'TCP', 'udp-service': 'UDP', 'sctp-service': 'SCTP' } as const;
+const methods = { gatewaying: 'DR', ipip: 'TUN', masquerading: 'NAT' } as const;
+const checksums = { 'tun-nocsum': 'None', 'tun-csum': 'Checksum', 'tun-remcsum': 'RemoteChecksum' } as const;
+const serviceCommands = ['add-service', 'edit-service', 'delete-service'] as const;
+const serverCommands = ['add-server', 'edit-server', 'delete-server'] as const;
+const otherCommands = ['clear', 'set', 'start-daemon', 'stop-daemon'] as const;
+/** What ipvsadm sets for `-p` without a value. Its manual says 300. */
+const defaultPersistenceSeconds = 360;
+
+type ServiceKey = { readonly family: IpFamily } & (
+  { readonly mark: number } | { readonly ip: IpAddress; readonly port: TablePort }
+);
+
+interface Service {
+  readonly key: ServiceKey;
+  readonly at: Place;
+  readonly rule: Rule;
+  readonly servers: Map<string, TableServer>;
+  /** About the servers whose names are unknown. */
+  readonly lost: Note[];
+}
+
+/** Applies the rules in their order, as `ipvsadm -R` does. @throws LvsError LVS_IMPORT_INVALID */
+export function readIpvsadmTable(input: ImportInput): Table {
+  const marks = readFirewallMarks(input);
+  const reader = new RuleReader(new NameResolver(input.files));
+  let number = 1;
+  for (const written of input.file.text.split(/(?<!\\)\n/)) {
+    const at = { file: input.file.name, line: number };
+    const parts = written.split('\\\n');
+    const line = parts.join('');
+    number += parts.length;
+    const rule = parseRule(line, at);
+    if (rule.size > 0) reader.apply(rule, at);
+  }
+  const notes = [...reader.notes];
+  const services = [...reader.services.values()].flatMap(
+    (service) => readService(service, marks, notes) ?? [],
+  );
+  const hint =
+    'The table has no health checks, and ipvsadm -S omits thresholds. Add healthCheck and upperThreshold.';
+  notes.push(...services.slice(0, 1).map(({ at }) => remark(at, hint)));
+  return { services, director: reader.director, notes };
+}
+
+class RuleReader {
+  readonly services = new Map<string, Service>();
+  readonly notes: Note[] = [];
+  director: TableDirector | undefined;
+  readonly #names: NameResolver;
+
+  constructor(names: NameResolver) {
+    this.#names = names;
+  }
+
+  apply(rule: Rule, at: Place): void {
+    const command = findOption(rule, [...serviceCommands, ...serverCommands, ...otherCommands], at);
+    if (command === undefined) throw sourceError(at, 'the rule has no command, such as -A or -a');
+    if (command === 'clear') this.services.clear();
+    else if (command === 'set') this.director = readTimeouts(rule.get('set') ?? '', at);
+    else if (command === 'start-daemon' || command === 'stop-daemon')
+      this.notes.push(dropped(at, 'The sync daemon. Directors with failover run it themselves.'));
+    else this.#change(command, rule, at);
+  }
+
+  #change(command: Option, rule: Rule, at: Place): void {
+    const key = this.#readKey(rule, at);
+    if (key === undefined) return;
+    const id = JSON.stringify(key);
+    const service = this.services.get(id);
+    if (command === 'add-service') {
+      if (service !== undefined)
+        throw sourceError(at, `line ${service.at.line} has added this service already`);
+      this.services.set(id, { key, at, rule, servers: new Map(), lost: [] });
+    } else if (service === undefined) throw sourceError(at, 'no earlier line adds this service');
+    else if (command === 'edit-service') this.services.set(id, { ...service, at, rule });
+    else if (command === 'delete-service') this.services.delete(id);
+    else this.#changeServer(command, service, rule, at);
+  }
+
+  #changeServer(command: Option, { key, servers, lost }: Service, rule: Rule, at: Place): void {
+    const written = rule.get('real-server');
+    if (written === undefined) throw sourceError(at, 'the rule lacks its real server (-r)');
+    const { host, port } = splitEndpoint(written);
+    const address = this.#names.address(host, key.family, at, lost);
+    if (address === undefined) return;
+    const forwarding = readForwarding(rule, at);
+    const virtualPort = 'port' in key ? key.port.port : 0;
+    // ipvsadm replaces the port of a new DR or TUN server, which cannot differ.
+    const keepsPort =
+      port === undefined || (command !== 'delete-server' && forwarding.method !== 'NAT' && 'port' in key);
+    const number = (name: Option, usual: string): number =>
+      readNumber(rule.get(name) ?? usual, `--${name}`, at);
+    const server = {
+      at,
+      address,
+      port: keepsPort ? virtualPort : this.#names.port(port, at),
+      forwarding,
+      weight: number('weight', '1'),
+      upperThreshold: number('u-threshold', '0'),
+      lowerThreshold: number('l-threshold', '0'),
+    };
+    const id = `${address} ${server.port}`;
+    if (servers.has(id) === (command === 'add-server'))
+      throw sourceError(
+        at,
+        `the service ${servers.has(id) ? 'already has' : 'does not have'} this real server`,
+      );
+    if (command === 'delete-server') servers.delete(id);
+    else servers.set(id, server);
+  }
+
+  /** @returns undefined if the VIP is an unknown name */
+  #readKey(rule: Rule, at: Place): ServiceKey | undefined {
+    const kind = findOption(rule, ['tcp-service', 'udp-service', 'sctp-service', 'fwmark-service'], at);
+    if (kind === undefined)
+      throw sourceError(at, 'the rule lacks its service (-t, -u, --sctp-service or -f)');
+    const written = rule.get(kind) ?? '';
+    const family = rule.has('ipv6') ? 'IPv6' : 'IPv4';
+    if (kind === 'fwmark-service') return { family, mark: readNumber(written, 'a firewall mark', at, 1) };
+    const { host, port = '0' } = splitEndpoint(written);
+    const ip = this.#names.address(host, family, at, this.notes);
+    return (
+      ip && {
+        family: ipFamily(ip),
+        ip,
+        port: { protocol: protocols[kind], port: this.#names.port(port, at) },
+      }
+    );
+  }
+}
+
+/** @param others gets the notes if the service is left out */
+function readService(
+  { key, at, rule, servers, lost }: Service,
+  marks: FirewallMarks,
+  others: Note[],
+): TableService | undefined {
+  const notes = [...lost];
+  const traffic =
+    'mark' in key ? marks.find(key.mark, key.family, at, notes) : { addresses: [key.ip], ports: [key.port] };
+  if (traffic === undefined) {
+    append(others, notes);
+    return undefined;
+  }
+  const scheduler = readScheduler(rule.get('scheduler') ?? 'wlc', at, notes);
+  const [flags, seconds, netmask, engine] = (['sched-flags', 'persistent', 'netmask', 'pe'] as const).map(
+    (name) => rule.get(name),
+  );
+  if (engine !== undefined)
+    notes.push(
+      dropped(at, `The persistence engine ${quote(engine)}. Persistence goes by the client's address.`),
+    );
+  const persistence =
+    seconds === undefined
+      ? undefined
+      : {
+          timeoutSeconds:
+            seconds === '' ? defaultPersistenceSeconds : readNumber(seconds, '--persistent', at, 1),
+          ...(netmask !== undefined && readNetmask(netmask, key.family, at)),
+        };
+  return {
+    at,
+    ...traffic,
+    isGrouped: 'mark' in key,
+    scheduler,
+    schedulerFlags: flags === undefined ? undefined : readSchedulerFlags(flags, scheduler, at, notes),
+    persistence,
+    onePacket: rule.has('ops'),
+    servers: keepBuckets([...servers.values()], scheduler),
+    hasLostServers: lost.some(isLoss),
+    notes,
+  };
+}
+
+/**
+ * A director scales the weights of sh to its 256 buckets, but would reduce a result such as 192:64 to 3:1, which hashes
+ * clients differently. 577:192 has no common divisor, and is scaled to 192:64 again.
+ */
+function keepBuckets(servers: readonly TableServer[], scheduler: string): readonly TableServer[] {
+  const weights = servers.map(({ weight }) => weight);
+  const buckets = weights.reduce((sum, weight) => sum + Math.max(weight, 1), 0);
+  if (buckets !== schedulerTraits(scheduler)?.tableSize || weights.reduce(greatestCommonDivisor, 0) < 2)
+    return servers;
+  const largest = weights.indexOf(Math.max(...weights));
+  return servers.map((server, index) => ({
+    ...server,
+    weight: 3 * server.weight + Number(index === largest),
+  }));
+}
+
+function readForwarding(rule: Rule, at: Place): TableForwarding {
+  const method = methods[findOption(rule, ['gatewaying', 'ipip', 'masquerading'], at) ?? 'gatewaying'];
+  const written = rule.get('tun-type') ?? 'ipip';
+  const type = (['IPIP', 'GUE', 'GRE'] as const).find((one) => one.toLowerCase() === written);
+  if (type === undefined) throw sourceError(at, `--tun-type must be ipip, gue or gre, not ${quote(written)}`);
+  const port =
+    type === 'GUE' ? readNumber(rule.get('tun-port') ?? '', '--tun-port', at, 1, 65535) : undefined;
+  const checksum = checksums[findOption(rule, ['tun-nocsum', 'tun-csum', 'tun-remcsum'], at) ?? 'tun-nocsum'];
+  return { method, tunnel: { type, port, checksum } };
+}
+
+/** 0 leaves a timeout unchanged. */
+function readTimeouts(values: string, at: Place): TableDirector {
+  const [tcpSeconds, tcpFinSeconds, udpSeconds] = values
+    .split(' ')
+    .map((word) => readNumber(word, 'a timeout', at) || undefined);
+  return { at, configuration: { timeouts: { tcpSeconds, tcpFinSeconds, udpSeconds } }, notes: [] };
+}

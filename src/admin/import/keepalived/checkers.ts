@@ -1,0 +1,270 @@
+import type { HealthCheckSpec } from '#api';
+import type { IpAddress } from '#base';
+import type { Written } from '../importer.ts';
+import { changed, remark } from '../notes.ts';
+import { encodePath } from '../table/source-words.ts';
+import type { TableCheck } from '../table/table.ts';
+import type { ScriptReader } from './scripts.ts';
+import { splitValues } from './shell-words.ts';
+import { boolean, integer, leadingInteger, seconds, text, type Reader, type Statement } from './statement.ts';
+
+type Check = Written<HealthCheckSpec>;
+
+type Request = NonNullable<NonNullable<HealthCheckSpec['http']>['additionalRequests']>[number];
+
+const maxRequests = 8;
+
+/** What a checker inherits from its real server, and that from its virtual server. */
+export interface CheckerSettings {
+  readonly scripts: ScriptReader;
+  readonly alpha?: boolean | undefined;
+  readonly delayLoop?: number | undefined;
+  readonly connectTimeout?: number | undefined;
+  readonly retry?: number | undefined;
+  readonly retryDelay?: number | undefined;
+  readonly virtualhost?: string | undefined;
+}
+
+export function readCheckerSettings(block: Statement, inherited: CheckerSettings): CheckerSettings {
+  const isServer = block.keyword.endsWith('_server');
+  const isHttp = block.keyword.endsWith('_GET');
+  return {
+    scripts: inherited.scripts,
+    alpha: block.value('alpha', boolean) ?? inherited.alpha,
+    delayLoop: block.value('delay_loop', seconds) ?? inherited.delayLoop,
+    connectTimeout: block.value('connect_timeout', seconds) ?? inherited.connectTimeout,
+    retry:
+      block.value(isHttp ? ['retry', 'nb_get_retry'] : 'retry', isServer ? integer(1) : leadingInteger(0)) ??
+      inherited.retry,
+    retryDelay: block.value('delay_before_retry', readRetryDelay) ?? inherited.retryDelay,
+    virtualhost: (isServer || isHttp ? block.value('virtualhost', text) : undefined) ?? inherited.virtualhost,
+  };
+}
+
+const readRetryDelay: Reader<number> = (words, line) => (Number(words[0]) === 0 ? 0 : seconds(words, line));
+
+/** A server has one check. The order is by how much each checker proves. */
+const checkers: Readonly<
+  Record<
+    string,
+    (block: Statement, settings: CheckerSettings, server: IpAddress) => Check | string | undefined
+  >
+> = {
+  SSL_GET: readHttp,
+  HTTP_GET: readHttp,
+  MISC_CHECK: (block, { scripts }, server) => scripts.readCheck(block, server),
+  SMTP_CHECK: (block) => ({ smtp: { heloName: block.value('helo_name', text) } }),
+  DNS_CHECK: readDns,
+  UDP_CHECK: readUdp,
+  TCP_CHECK: () => ({ tcp: {} }),
+  PING_CHECK: () => ({ icmp: {} }),
+};
+
+const withoutEquivalent: Readonly<Record<string, string>> = {
+  FILE_CHECK: 'Set state: Drained or the weight of the RealServer instead.',
+  BFD_CHECK: 'The nearest check is icmp.',
+};
+
+/** @param server.port as it is written. Checkers use it even where DR and TUN do not. */
+export function readCheck(
+  block: Statement,
+  server: { readonly address: IpAddress; readonly port: number },
+  settings: CheckerSettings,
+): TableCheck | undefined {
+  let check: TableCheck | undefined;
+  const lost: [Statement, string][] = Object.entries(withoutEquivalent).flatMap(([keyword, advice]) =>
+    block.all(keyword).map((checker): [Statement, string] => [checker, advice]),
+  );
+  for (const checker of Object.keys(checkers).flatMap((keyword) => block.blocks(keyword))) {
+    if (check !== undefined && isImplied(checker, check.spec, server)) {
+      checker.skip('The other check of this server connects to the same port.', remark);
+      continue;
+    }
+    const read = check === undefined ? readChecker(checker, server, settings) : 'A server has one check.';
+    if (typeof read === 'string') lost.push([checker, read]);
+    else if (read !== undefined) check = { at: checker.at, spec: read };
+  }
+  const effect = check === undefined ? ', which now always counts as up' : '';
+  for (const [checker, advice] of lost)
+    checker.skip(`${checker.keyword} of ${server.address}${effect}. ${advice}`);
+  return check;
+}
+
+function isImplied(
+  checker: Statement,
+  { http, https, smtp, port }: Check,
+  server: { readonly port: number },
+): boolean {
+  return (
+    checker.keyword === 'TCP_CHECK' &&
+    (http ?? https ?? smtp) !== undefined &&
+    checker.all('connect_ip').length === 0 &&
+    (checker.value('connect_port', leadingInteger(1, 65535)) ?? server.port) === port
+  );
+}
+
+/** @returns the check, why there is none, or undefined if keepalived has none either */
+function readChecker(
+  checker: Statement,
+  server: { readonly address: IpAddress; readonly port: number },
+  inherited: CheckerSettings,
+): Check | string | undefined {
+  // SMTP_CHECK once had a block for each address.
+  const [host, ...otherHosts] = checker.keyword === 'SMTP_CHECK' ? checker.blocks('host') : [];
+  for (const other of otherHosts) other.skip('A further host. A server has one check.');
+  const connection = <Value>(keyword: string, read: Reader<Value>): Value | undefined =>
+    checker.value(keyword, read) ?? host?.value(keyword, read);
+  const address = connection('connect_ip', ([word], line) => line.address(word)) ?? server.address;
+  if (address !== server.address) return `It probes ${address}, and our checks probe only the server itself.`;
+  const settings = readCheckerSettings(checker, inherited);
+  const probe = checkers[checker.keyword]?.(checker, settings, address);
+  if (typeof probe !== 'object') return probe;
+  const port = connection('connect_port', leadingInteger(1, 65535)) ?? server.port;
+  const interval = settings.delayLoop ?? 60;
+  const retries = settings.retry ?? (probe.script === undefined ? (probe.dns === undefined ? 1 : 3) : 0);
+  const usualDelay = probe.dns === undefined ? (checker.keyword.endsWith('_GET') ? 3 : 1) : interval;
+  const retryDelay = settings.retryDelay ?? usualDelay;
+  return {
+    ...probe,
+    port: (probe.icmp ?? probe.script) === undefined && port > 0 ? port : undefined,
+    intervalSeconds: interval,
+    timeoutSeconds:
+      probe.script === undefined
+        ? (host?.value('connect_timeout', seconds) ?? settings.connectTimeout ?? 5)
+        : (checker.value('misc_timeout', seconds) ?? Math.min(interval, 60)),
+    retryDelaySeconds: retries === 0 || retryDelay === interval ? undefined : retryDelay,
+    successThreshold: countRecoveryIntervals(checker, probe),
+    failureThreshold: retries + 1,
+    flapDamping: false,
+    initialState: settings.alpha === true ? 'Down' : 'Up',
+  };
+}
+
+/** keepalived requests the url that failed, and then each url. Without `fast_recovery`, each takes an interval. */
+function countRecoveryIntervals(checker: Statement, { http, https }: Check): number {
+  const request = http ?? https;
+  if (request === undefined || checker.value('fast_recovery', boolean) === true) return 1;
+  return 2 + (request.additionalRequests?.length ?? 0);
+}
+
+function readHttp(checker: Statement, settings: CheckerSettings): Check | undefined {
+  const urls = checker.blocks('url').flatMap((url) => {
+    const path = url.value('path', text);
+    return path === undefined ? (url.ignore('This url has no path') ?? []) : { url, path };
+  });
+  for (const { url } of urls.splice(maxRequests))
+    url.skip(`A further url. A check has at most ${maxRequests}.`);
+  const requests = urls.map(({ url, path }) => {
+    const statuses = url.all('status_code').flatMap(readStatuses);
+    return {
+      path: encodePath(path),
+      host: url.value('virtualhost', text) ?? settings.virtualhost,
+      statuses: statuses.length > 0 ? [...new Set(statuses)] : ['200-299'],
+      body: readBody(url, checker),
+    };
+  });
+  // A request without a host would get that of the first.
+  const [first, ...others] = requests.toSorted((a, b) => Number(Boolean(a.host)) - Number(Boolean(b.host)));
+  if (first === undefined) return checker.ignore(`This ${checker.keyword} has no url with a path`);
+  const { host } = first;
+  const additionalRequests = others.map((one) => ({
+    ...one,
+    host: one.host === host ? undefined : one.host,
+  }));
+  const http = { ...first, additionalRequests: others.length > 0 ? additionalRequests : undefined };
+  const sendsName = checker.value('enable_sni', boolean) === true;
+  const name = checker.value('sni_name', text) ?? (sendsName ? host?.replace(/:\d+$/, '') : undefined);
+  // keepalived never verifies the certificate of a server.
+  return checker.keyword === 'HTTP_GET'
+    ? { http }
+    : { https: { ...http, tls: { insecureSkipVerify: true, serverName: name } } };
+}
+
+function readBody(url: Statement, checker: Statement): Request['body'] {
+  const md5 = url.value('digest', ([word = '']) => (/^[\da-f]{32}$/i.test(word) ? word : undefined));
+  if (md5 === undefined) {
+    const matches = readPattern(url);
+    return matches === undefined ? undefined : { matches };
+  }
+  for (const line of url.all('regex', 'regex_options', 'regex_no_match'))
+    line.skip(`${line.keyword}. The digest already fixes the whole content.`, remark);
+  // With HTTP/1.0, which keepalived uses by default, no server sends chunks.
+  for (const line of checker.all('http_protocol').filter(({ words }) => words[0] === '1.1'))
+    line.skip(
+      'If the server sends chunks, the digest includes their sizes. Compare it with md5sum of the body.',
+      changed,
+    );
+  return { md5 };
+}
+
+function readStatuses(line: Statement): readonly string[] {
+  const valid = line.words.filter(
+    (word) => /^[1-5]\d\d(?:-[1-5]\d\d)?$/.test(word) && word.slice(0, 3) <= word.slice(-3),
+  );
+  if (valid.length < line.words.length) line.ignore('A status_code is not valid');
+  return valid;
+}
+
+const patternFlags: ReadonlyMap<string, string> = new Map([
+  ['caseless', 'i'],
+  ['dotall', 's'],
+  ['multiline', 'm'],
+  ['ungreedy', 'U'],
+]);
+
+function readPattern(url: Statement): string | undefined {
+  const pattern = url.value('regex', (_words, line) => {
+    const [word, ...others] = splitValues(line) ?? [];
+    return word === '' || others.length > 0 ? undefined : word;
+  });
+  const flags = url.all('regex_options').flatMap(({ words }) => words.map((word) => patternFlags.get(word)));
+  const isInverse = url.all('regex_no_match').length > 0;
+  if (pattern === undefined) return undefined;
+  if (!isInverse && !flags.includes(undefined))
+    return flags.length === 0 ? pattern : `(?${flags.join('')})${pattern}`;
+  const why = isInverse
+    ? 'can only require a match'
+    : `has only the options ${[...patternFlags.keys()].join(', ')}`;
+  return url.all('regex').at(-1)?.skip(`regex. The content is not checked, because body.matches ${why}.`);
+}
+
+const recordTypes = ['A', 'NS', 'CNAME', 'SOA', 'MX', 'TXT', 'AAAA'] as const;
+
+function readDns(checker: Statement): Check {
+  const type = checker.value('type', ([word = ''], line) => {
+    if (!/^(?:RRSIG|DNSKEY)$/i.test(word)) return recordTypes.find((one) => one === word.toUpperCase());
+    return line.skip(`The dns check asks for SOA instead of ${word}.`, changed);
+  });
+  return { dns: { name: checker.value('name', text) ?? '.', type: type ?? 'SOA' } };
+}
+
+function readUdp(checker: Statement): Check {
+  const payload = checker.value('payload', (words) =>
+    words.length > 0 ? readBytes(words, /^[\da-f]+$/i)?.join('') : undefined,
+  );
+  const expected = checker.value('require_reply', (words, line) => {
+    // An x matches any digit. Our check looks for the longest part without one.
+    const parts = readBytes(words, /^[\dxa-f]+$/i)
+      ?.map((byte) => (byte.includes('x') ? ' ' : byte))
+      .join('')
+      .split(' ');
+    const longest = parts?.toSorted((a, b) => b.length - a.length)[0];
+    if (longest === '')
+      return line.skip('require_reply without fixed bytes. A silent server passes until you set udp.expect.');
+    if (parts !== undefined && parts.length > 1)
+      line.notes.push(changed(line.at, 'udp.expect has only the longest part without an x.'));
+    return longest;
+  });
+  return {
+    udp: {
+      payload: payload === undefined ? undefined : { hex: payload },
+      expect: expected === undefined ? undefined : { hex: expected },
+    },
+  };
+}
+
+/** A single digit at the end of a word is a byte of its own. */
+function readBytes(words: readonly string[], valid: RegExp): readonly string[] | undefined {
+  if (!words.every((word) => valid.test(word))) return undefined;
+  return words.flatMap((word) => word.toLowerCase().match(/..?/g) ?? []).map((byte) => byte.padStart(2, '0'));
+}

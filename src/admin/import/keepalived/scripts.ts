@@ -1,0 +1,150 @@
+import type { HealthCheckSpec, HookEvent, HookSpec } from '#api';
+import { tryParseIpAddress, type IpAddress } from '#base';
+import type { ImportInput, Written } from '../importer.ts';
+import { changed, quote, remark } from '../notes.ts';
+import { generalize, ScriptList, type Declared } from '../table/script-list.ts';
+import type { TableService } from '../table/table.ts';
+import { splitValues, splitWords } from './shell-words.ts';
+import type { Statement } from './statement.ts';
+import { createStopFinder } from './stopping-scripts.ts';
+import { TrackingReader } from './tracking.ts';
+import { readPriority } from './vrrp-instances.ts';
+
+type Filter = Omit<Written<HookSpec>, 'script' | 'events'>;
+
+interface CommandOptions {
+  /** User and group. @default those after the command, else those of `script_user` */
+  readonly account?: readonly string[] | undefined;
+  readonly name?: string | undefined;
+  readonly edit?: (command: readonly string[]) => readonly string[];
+}
+
+const vrrpHooks = {
+  notify_master: ['Master'],
+  notify_backup: ['Backup'],
+  notify_fault: ['Fault'],
+  notify_stop: ['Stop'],
+} as const;
+/** keepalived never ends a notify script. This is our longest timeout. */
+const timeoutSeconds = 3600;
+
+/** Reads the keywords that run programs into a `ScriptList`. */
+export class ScriptReader {
+  readonly list: ScriptList;
+  readonly #account: readonly string[];
+  readonly #findStop: ReturnType<typeof createStopFinder>;
+
+  constructor(root: Statement, { target, files }: Pick<ImportInput, 'target' | 'files'>) {
+    this.list = new ScriptList(target);
+    this.#findStop = createStopFinder(files);
+    const written = root.blocks('global_defs').flatMap((block) => block.all('script_user'));
+    const users = files.read('/etc/passwd');
+    const usual = users.ok && /^keepalived_script:/m.test(users.text) ? 'keepalived_script' : 'root';
+    this.#account = written.at(-1)?.words ?? [usual];
+  }
+
+  /** @returns the check, why there is none, or undefined if keepalived has none either */
+  readCheck(checker: Statement, server: IpAddress): Written<HealthCheckSpec> | string | undefined {
+    const [line] = checker.all('misc_path');
+    if (line === undefined) return checker.ignore('This MISC_CHECK has no misc_path');
+    const account = checker.all('user').at(-1)?.words ?? [];
+    const declared = this.#declare(line, { account, edit: (command) => generalize(command, server) });
+    const dynamicWeight = checker.all('misc_dynamic').length > 0 || undefined;
+    return declared.name === undefined ? declared.why : { script: { name: declared.name, dynamicWeight } };
+  }
+
+  /** @param service the first that the block describes, because keepalived runs a script once for a whole group */
+  readServiceHooks(block: Statement, service: Pick<TableService, 'addresses' | 'ports' | 'isGrouped'>): void {
+    const [first] = service.isGrouped === true ? [] : service.ports;
+    const filter = {
+      vip: service.addresses[0],
+      ...(first?.port && { port: first.port, protocol: first.protocol }),
+    };
+    this.#readHooks(block, { quorum_up: ['QuorumUp'], quorum_down: ['QuorumDown'] }, filter);
+    const servers = Map.groupBy(block.blocks('real_server'), (line) => line.address(line.words[0]));
+    for (const [rip, lines] of servers)
+      for (const line of lines) {
+        const ripPort = (lines.length > 1 && line.port(line.words[1])) || undefined;
+        this.#readHooks(
+          line,
+          { notify_up: ['ServerUp'], notify_down: ['ServerDown'] },
+          { ...filter, rip, ripPort },
+        );
+      }
+  }
+
+  /** Reads the notify scripts and tracking of VRRP instances and sync groups. */
+  readVrrp(root: Statement, services: readonly TableService[]): void {
+    const served = new Set(services.flatMap(({ addresses }) => addresses));
+    const instances = root.blocks('vrrp_instance');
+    const groups = instances.length === 0 ? [] : root.blocks('vrrp_sync_group');
+    const tracking = new TrackingReader(root, this.list, (line, block) =>
+      this.#declare(line, { account: block.all('user').at(-1)?.words ?? [], name: block.words[0] }),
+    );
+    const membersOf = (group: Statement): readonly Statement[] => {
+      const names = group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
+      return instances.filter(({ words }) => names.includes(words[0] ?? ''));
+    };
+    for (const block of [...instances, ...groups]) {
+      const isInstance = instances.includes(block);
+      const group = groups.find((one) => membersOf(one).includes(block));
+      const members = isInstance
+        ? [block, ...(group === undefined ? [] : membersOf(group))]
+        : membersOf(block);
+      const addresses = members
+        .flatMap((one) => one.entries('virtual_ipaddress', 'virtual_ipaddress_excluded'))
+        .flatMap(({ keyword }) => tryParseIpAddress(keyword.replace(/\/.*/, '')) ?? []);
+      if (addresses.length === 0) {
+        // Directors elect no master without an address.
+        const why = `The scripts of ${quote(block.words[0] ?? '')}, which has no address.`;
+        for (const line of block.all('notify', 'track_script', ...Object.keys(vrrpHooks))) line.skip(why);
+        continue;
+      }
+      // A gateway address does not select an instance, so the address of a virtual server comes first.
+      const vip = instances.length > 1 ? (addresses.find((ip) => served.has(ip)) ?? addresses[0]) : undefined;
+      this.#readHooks(block, vrrpHooks, { vip });
+      const [kind, priority] = isInstance ? ['INSTANCE', readPriority(block)] : ['GROUP', 0];
+      const more = [kind, block.words[0] ?? '', '$(LVS_STATE)', String(priority)];
+      const events = isInstance ? Object.values(vrrpHooks).flat() : (['Master', 'Backup', 'Fault'] as const);
+      this.#readHooks(block, { notify: events }, { vip }, more);
+      tracking.read({ block, members, group, vip });
+    }
+    tracking.noteUnused();
+  }
+
+  #readHooks(
+    block: Statement,
+    keywords: Readonly<Record<string, readonly HookEvent[]>>,
+    filter: Filter,
+    more: readonly string[] = [],
+  ): void {
+    for (const [keyword, events] of Object.entries(keywords)) {
+      const [line, ...others] = block.all(keyword);
+      if (line === undefined) continue;
+      for (const other of others) other.skip(`keepalived too runs only the first ${keyword}.`, remark);
+      const { rip } = filter;
+      const edit = (command: readonly string[]) => [...(rip ? generalize(command, rip) : command), ...more];
+      const declared = this.#declare(line, { edit });
+      if (declared.name === undefined) line.skip(`${keyword}. ${declared.why}`);
+      else this.list.hooks.push({ script: declared.name, events, ...filter, timeoutSeconds });
+    }
+  }
+
+  /** The first word of the line is the whole command. Words after it are a user and a group, never arguments. */
+  #declare(line: Statement, { account, name, edit = (command) => command }: CommandOptions): Declared {
+    const [text = '', ...after] = splitValues(line) ?? [];
+    // keepalived leaves this well-known port test to the shell.
+    const words = text.startsWith('</dev/') ? ['/bin/bash', '-c', text] : splitWords(text);
+    if (words === undefined || words.length === 0)
+      return { why: 'Its command is empty, or a quote is not closed.' };
+    const own = account ?? after;
+    const [user = 'root', group] = own.length > 0 ? own : this.#account;
+    if (![user, group ?? user].every((word) => /^\w[-\w.]{0,30}\$?$/.test(word)))
+      return {
+        why: 'keepalived reads the words after the program as a user and a group. Quote the whole command.',
+      };
+    const rewrite = this.#findStop(words, line.keyword === 'script' ? 'tracked' : 'other');
+    if (rewrite !== undefined) line.notes.push(changed(line.at, rewrite));
+    return this.list.declare({ at: line.at, command: edit(words), user, group }, name);
+  }
+}

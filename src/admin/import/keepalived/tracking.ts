@@ -1,0 +1,164 @@
+import type { TrackedScriptSpec } from '#api';
+import type { IpAddress } from '#base';
+import type { Written } from '../importer.ts';
+import { changed, remark } from '../notes.ts';
+import type { Declared, ScriptList } from '../table/script-list.ts';
+import { leadingInteger, seconds, text, type Reader, type Statement } from './statement.ts';
+import { readPriority } from './vrrp-instances.ts';
+
+type Tracked = Written<TrackedScriptSpec>;
+
+/** An instance or sync group that tracks something. */
+export interface Tracker {
+  readonly block: Statement;
+  /** The instances that have one master with it, itself included. */
+  readonly members: readonly Statement[];
+  /** The sync group of an instance. */
+  readonly group: Statement | undefined;
+  readonly vip: IpAddress | undefined;
+}
+
+const maxThreshold = 100;
+const maxWeight = 253;
+
+const threshold: Reader<number> = (words, line) => {
+  const count = leadingInteger(1)(words, line);
+  if (count === undefined || count <= maxThreshold) return count;
+  line.notes.push(changed(line.at, `${line.keyword} is ${maxThreshold} instead of ${count}, its maximum.`));
+  return maxThreshold;
+};
+
+/** Reads what VRRP instances track. Processes and interfaces are tested by small commands. */
+export class TrackingReader {
+  readonly #list: ScriptList;
+  readonly #declare: (line: Statement, block: Statement) => Declared;
+  readonly #definitions: readonly Statement[];
+  readonly #used = new Set<Statement>();
+
+  /** @param declare declares the command of a `vrrp_script` */
+  constructor(root: Statement, list: ScriptList, declare: (line: Statement, block: Statement) => Declared) {
+    this.#list = list;
+    this.#declare = declare;
+    this.#definitions = root.blocks('vrrp_script', 'vrrp_track_process');
+  }
+
+  read(tracker: Tracker): void {
+    for (const [keyword, kind] of [
+      ['track_script', 'vrrp_script'],
+      ['track_process', 'vrrp_track_process'],
+    ] as const)
+      for (const entry of tracker.block.entries(keyword)) {
+        const block = this.#definitions.find((one) => one.keyword === kind && one.words[0] === entry.keyword);
+        if (block === undefined) entry.ignore(`No ${kind} has this name`);
+        else this.#readDefined(entry, block, tracker);
+      }
+    for (const entry of tracker.block.entries('track_interface')) this.#readInterface(entry, tracker);
+  }
+
+  noteUnused(): void {
+    for (const block of this.#definitions)
+      if (!this.#used.has(block)) block.ignore(`No vrrp_instance tracks this ${block.keyword}`);
+  }
+
+  #readDefined(entry: Statement, block: Statement, tracker: Tracker): void {
+    const weighting = readWeight([...(block.all('weight').at(-1)?.words ?? [])], entry.words);
+    if (weighting.weight !== 0 && (isOwner(tracker) || isRigid(tracker)))
+      return entry.ignore('This has a weight, in a sync group or with priority 255');
+    this.#used.add(block);
+    const test = block.keyword === 'vrrp_script' ? this.#readScript(block) : this.#readProcess(block);
+    if (test !== undefined) this.#list.tracked.push({ ...test, vip: tracker.vip, ...weighting });
+  }
+
+  #readScript(block: Statement): Tracked | undefined {
+    const [line] = block.all('script');
+    if (line === undefined) return block.ignore('This vrrp_script has no script');
+    const declared = this.#declare(line, block);
+    if (declared.name === undefined) return block.skip(`vrrp_script. ${declared.why}`);
+    const interval = toWhole(block.value('interval', seconds));
+    return {
+      script: declared.name,
+      initiallyFailed: block.all('init_fail').length > 0 || undefined,
+      intervalSeconds: interval,
+      timeoutSeconds: toWhole(block.value('timeout', seconds)) ?? interval ?? 1,
+      successThreshold: block.value('rise', threshold),
+      failureThreshold: block.value('fall', threshold),
+    };
+  }
+
+  #readProcess(block: Statement): Tracked | undefined {
+    const [name = '', ...more] = block.all('process').at(-1)?.words ?? block.words;
+    const conditions = block.all('quorum', 'quorum_max', 'full_command', 'param_match');
+    const isPlain = conditions.every(({ keyword, words }) => keyword === 'quorum' && words[0] === '1');
+    const declared: Declared =
+      isPlain && more.length === 0 && /^\w[-\w]{0,14}$/.test(name)
+        ? this.#list.declare({ at: block.at, command: ['pgrep', '-x', name], user: 'nobody' }, name)
+        : { why: 'Only a plain name is imported. Write a script, and list it in trackedScripts.' };
+    if (declared.name === undefined) return block.skip(`vrrp_track_process. ${declared.why}`);
+    const runs = (keyword: string): number | undefined => {
+      const delay = toWhole(block.value(['delay', keyword], seconds));
+      return delay && Math.min(delay + 1, maxThreshold);
+    };
+    return {
+      script: declared.name,
+      successThreshold: runs('fork_delay'),
+      failureThreshold: runs('terminate_delay'),
+    };
+  }
+
+  #readInterface(entry: Statement, tracker: Tracker): void {
+    const { at, keyword: device, words } = entry;
+    const { weight, reverse } = readWeight([], words);
+    if (weight !== 0 && isOwner(tracker)) return entry.ignore('This has a weight, with priority 255');
+    if (!reverse && tracker.members.some((one) => listDevices(one).includes(device)))
+      return entry.skip('Directors watch the links that have VIPs or gateway addresses.', remark);
+    const command = ['grep', '-qx', '1', `/sys/class/net/${device}/carrier`];
+    const declared = this.#list.declare({ at, command, user: 'nobody' }, `link-${device}`);
+    if (declared.name === undefined) return entry.skip(`track_interface. ${declared.why}`);
+    this.#list.tracked.push({
+      script: declared.name,
+      vip: tracker.vip,
+      weight: isRigid(tracker) ? 0 : weight,
+      reverse,
+    });
+  }
+}
+
+function toWhole(value: number | undefined): number | undefined {
+  return value && Math.min(Math.ceil(value), 3600);
+}
+
+/**
+ * keepalived's `reverse` changes the sign of a weight and keeps its condition, and inverts the result only for weight 0.
+ * @param defined the words after `weight` in the definition
+ * @param listed the words after the name where it is tracked, which take precedence
+ */
+function readWeight(
+  defined: readonly string[],
+  listed: readonly string[],
+): { readonly weight: number; readonly reverse: true | undefined } {
+  const [written = '0'] = [
+    listed[0] === 'weight' ? listed[1] : undefined,
+    /^[-+]?\d+/.exec(defined[0] ?? '')?.[0],
+  ].filter(
+    (word) => word !== undefined && /^[-+]?\d+$/.test(word) && Math.abs(Number(word)) <= maxWeight + 1,
+  );
+  const weight = Math.max(-maxWeight, Math.min(maxWeight, Number(written))) || 0;
+  const isReverse = [...defined, ...listed].findLast((word) => word.endsWith('reverse')) === 'reverse';
+  return isReverse ? { weight: -weight || 0, reverse: true } : { weight, reverse: undefined };
+}
+
+function isOwner({ members }: Tracker): boolean {
+  return members.some((instance) => readPriority(instance) === 255);
+}
+
+/** The members of a sync group ignore their own weights, which could give them different masters. */
+function isRigid({ group }: Tracker): boolean {
+  return group?.all('sync_group_tracking_weight', 'global_tracking').length === 0;
+}
+
+function listDevices(instance: Statement): readonly (string | undefined)[] {
+  const devices = instance
+    .entries('virtual_ipaddress', 'virtual_ipaddress_excluded')
+    .map(({ words }) => words.find((_word, index) => words[index - 1] === 'dev'));
+  return [instance.value('interface', text), ...devices];
+}

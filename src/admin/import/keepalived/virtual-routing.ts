@@ -1,0 +1,73 @@
+import type { VirtualRoutingSpec } from '#api';
+import { ipBits, ipFamily, isInCidr, maskAddress, type IpAddress } from '#base';
+import type { Statement } from './statement.ts';
+
+/** keepalived counts down from here for rules without a priority. */
+const firstRulePriority = 16_384;
+
+type Addresses = Partial<
+  Record<'adoptAddresses' | 'gatewayAddresses' | 'directors', readonly IpAddress[] | undefined>
+>;
+
+/** Reads the prefix lengths of addresses, and `virtual_routes` and `virtual_rules`, which have the syntax of ip(8). */
+export function readVirtualRouting(
+  root: Statement,
+  { adoptAddresses, gatewayAddresses = [], directors = [] }: Addresses,
+): readonly VirtualRoutingSpec[] | undefined {
+  const isKept = new Set(adoptAddresses);
+  const nextPriority = { IPv4: firstRulePriority, IPv6: firstRulePriority };
+  const withPriority = (rule: string): string => {
+    if (/\b(?:preference|order|priority) /.test(rule)) return rule;
+    return `${rule} priority ${nextPriority[/\binet6\b|\b(?:from|to) \S*:/.test(rule) ? 'IPv6' : 'IPv4']--}`;
+  };
+  const listKept = (instance: Statement) =>
+    listAddresses(instance, [...directors, ...gatewayAddresses]).filter(({ vip }) => isKept.has(vip));
+  const specs = root.blocks('vrrp_instance').flatMap((instance): VirtualRoutingSpec[] => {
+    const own = listKept(instance);
+    const vip = (own[0] ?? listPartners(root, instance).flatMap(listKept)[0])?.vip;
+    if (vip === undefined) return [];
+    const routes = readLines(instance, 'route').map((route) => route.replaceAll(/(?<=^| )gw /g, 'via '));
+    const rules = readLines(instance, 'rule').map(withPriority);
+    const first = {
+      ...own[0],
+      vip,
+      ...(routes.length > 0 && { routes }),
+      ...(rules.length > 0 && { rules }),
+    };
+    return [first, ...own.slice(1)].filter((spec) => Object.keys(spec).length > 1);
+  });
+  return specs.length > 0 ? specs : undefined;
+}
+
+/** @param connected addresses in subnets that every director has anyway */
+function listAddresses(instance: Statement, connected: readonly IpAddress[]): readonly VirtualRoutingSpec[] {
+  return instance.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').map((line) => {
+    const vip = line.address(line.keyword);
+    const prefixLength = Number(/\/(\d+)$/.exec(line.keyword)?.[1]);
+    const hasSubnet = prefixLength > 0 && prefixLength < ipBits(ipFamily(vip));
+    if (!hasSubnet || line.words.includes('noprefixroute')) return { vip };
+    const subnet = { address: maskAddress(vip, prefixLength), prefixLength };
+    return connected.some((ip) => isInCidr(ip, subnet)) ? { vip } : { vip, prefixLength };
+  });
+}
+
+/** Lists the instances in the same sync group. */
+function listPartners(root: Statement, { words: [name = ''] }: Statement): readonly Statement[] {
+  const names = root
+    .blocks('vrrp_sync_group')
+    .map((group) => group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]))
+    .find((members) => members.includes(name));
+  return root.blocks('vrrp_instance').filter(({ words }) => names?.includes(words[0] ?? ''));
+}
+
+function readLines(instance: Statement, kind: 'route' | 'rule'): readonly string[] {
+  return instance.entries(`virtual_${kind}s`).flatMap((line) => {
+    const words = [line.keyword, ...line.words].filter((word) => word !== 'no_track');
+    if (words.every((word) => /^[\w:][\w.:/-]*$/.test(word) && !/^(?:or|track_group)$/.test(word)))
+      return words.map((word) => (word === 'default6' ? '::/0' : word)).join(' ');
+    line.skip(
+      `This ${kind} is not in the syntax of ip-${kind}(8). Rewrite it, and list it in virtualRouting.`,
+    );
+    return [];
+  });
+}

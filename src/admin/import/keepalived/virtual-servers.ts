@@ -1,0 +1,313 @@
+import { schedulerNames, type Persistence, type SchedulerFlag, type SchedulerName } from '#api';
+import { ipFamily, ipToBigInt, tryParseIpAddress, type IpFamily } from '#base';
+import type { Written } from '../importer.ts';
+import { changed, dropped, quote, remark, sourceError, type Note } from '../notes.ts';
+import type { FirewallMarks } from '../table/firewall-marks.ts';
+import { describeService } from '../table/fit-service.ts';
+import { settingsKey } from '../table/merge-services.ts';
+import { failedServers } from '../table/running-host.ts';
+import type {
+  TableDestination,
+  TableForwarding,
+  TablePort,
+  TableServer,
+  TableService,
+} from '../table/table.ts';
+import { readCheck, readCheckerSettings } from './checkers.ts';
+import { ipFamilies, readSelector, type Selector } from './groups.ts';
+import type { ScriptReader } from './scripts.ts';
+import { boolean, integer, leadingInteger, text, type Reader, type Statement } from './statement.ts';
+import { takeNotes } from './unread.ts';
+
+const defaultPersistenceSeconds = 360;
+const maxWeight = 2 ** 31 - 1;
+/** Groups multiply addresses by real servers, so a short file could describe any number. */
+const maxEntries = 500_000;
+
+type Traffic = Pick<TableService, 'addresses' | 'ports' | 'isGrouped'>;
+
+/** Reads all virtual servers, with the defaults of keepalived's check_data.c. @throws LvsError LVS_IMPORT_INVALID */
+export function readVirtualServers(
+  root: Statement,
+  marks: FirewallMarks,
+  scripts: ScriptReader,
+): readonly TableService[] {
+  const groups = Map.groupBy(root.blocks('virtual_server_group'), ({ words }) => words[0]);
+  const unused = new Set([...groups.values()].flat());
+  let entries = 0;
+  const count = (line: Statement, selector: Selector, servers: number): Selector => {
+    entries += ('mark' in selector ? 1 : selector.addresses.length) * servers;
+    if (entries > maxEntries)
+      throw sourceError(line.at, `the table has more than ${maxEntries} entries; import it in parts`);
+    return selector;
+  };
+  const services = root.blocks('virtual_server').flatMap((block) => {
+    const servers = block.blocks('real_server').length;
+    const name = `virtual_server ${quote(block.words.join(' '))}`;
+    if (block.words[0] !== 'group') {
+      const selector = count(block, readSelector(block, block.words), servers);
+      if (servers > 0) return readVirtualServer(block, [selector], marks, scripts);
+    }
+    if (servers === 0) return block.ignore(`${name} has no real_server`) ?? [];
+    const [group] = groups.get(block.words[1]) ?? [];
+    if (group?.children?.[0] === undefined)
+      return block.ignore(`${name} names no group with addresses`) ?? [];
+    unused.delete(group);
+    const selectors = group.children.map((line) => {
+      line.state = 'read';
+      return count(line, readSelector(line, [line.keyword, ...line.words]), servers);
+    });
+    return readVirtualServer(block, selectors, marks, scripts);
+  });
+  for (const group of unused) group.skip('No virtual_server uses this virtual_server_group.', remark);
+  return joinDuplicates(services);
+}
+
+function readVirtualServer(
+  block: Statement,
+  selectors: readonly Selector[],
+  marks: FirewallMarks,
+  scripts: ScriptReader,
+): readonly TableService[] {
+  const sourceNat = readFullNat(block);
+  const forwarding = block.value(['lb_kind', 'lvs_method'], readForwarding) ?? { method: 'NAT' };
+  const scheduler =
+    block.value(['lb_algo', 'lvs_sched'], ([word]) => schedulerNames.find((one) => one === word)) ?? 'wlc';
+  const servers = readRealServers(block, forwarding, scripts);
+  const sorryServer = readSorryServer(block, forwarding);
+  const [family = 'IPv4', otherFamily] = new Set(servers.map(({ address }) => ipFamily(address)));
+  const markFamily =
+    block.value('ip_family', ([word]) => ipFamilies.get(word)) ?? (otherFamily ? 'IPv4' : family);
+  const traffic = readTraffic(block, selectors, markFamily, marks);
+  const hasAllPorts = selectors.some((selector) => 'port' in selector && selector.port === 0);
+  const settings = {
+    at: block.at,
+    name: block.value('snmp_name', text) ?? (block.words[0] === 'group' ? block.words[1] : undefined),
+    scheduler,
+    schedulerFlags: readSchedulerFlags(block, scheduler),
+    persistence:
+      readPersistence(block) ?? (hasAllPorts ? { timeoutSeconds: defaultPersistenceSeconds } : undefined),
+    onePacket: block.all('ops').length > 0,
+    sourceNat,
+    deletesFailedServers: servers.some(({ check }) => check !== undefined) && !isInhibited(block),
+    quorum: readQuorum(block, servers, sorryServer !== undefined),
+    servers,
+    sorryServer,
+  };
+  const names = describeService({ addresses: traffic.flatMap(({ addresses }) => addresses) });
+  for (const { at } of block.words[0] === 'group' ? block.all('persistence_granularity') : [])
+    block.notes.push(
+      changed(at, `persistence_granularity now applies to ${names}. keepalived 2.2 ignores it for a group.`),
+    );
+  if (servers.some(({ check }) => check !== undefined)) block.notes.push(remark(block.at, failedServers));
+  if (traffic[0] !== undefined) scripts.readServiceHooks(block, traffic[0]);
+  // Without a service to stand above, the notes are taken with those of the whole file.
+  if (traffic.length === 0) block.state = 'skipped';
+  return traffic.map((one) => ({ ...settings, ...one, notes: takeNotes(block) }));
+}
+
+/** Forks of keepalived have FULLNAT. Our nearest method works wherever that or plain NAT does. */
+function readFullNat(block: Statement): true | undefined {
+  const line = block.all('lb_kind', 'lvs_method').at(-1);
+  if (line === undefined || !/^F(?:ULL)?NAT$/.test(line.words[0] ?? '')) return undefined;
+  line.skip(
+    'FULLNAT becomes sourceNAT. Servers see an address of the director, and get no TOA option.',
+    remark,
+  );
+  return true;
+}
+
+function isInhibited(block: Statement): boolean {
+  const read = (one: Statement): boolean | undefined => one.value('inhibit_on_failure', boolean);
+  const inherited = read(block);
+  return block.blocks('real_server').some((server) => (read(server) ?? inherited) === true);
+}
+
+function readTraffic(
+  block: Statement,
+  selectors: readonly Selector[],
+  family: IpFamily,
+  marks: FirewallMarks,
+): readonly Traffic[] {
+  const written = block.value('protocol', ([word]) =>
+    (['TCP', 'UDP', 'SCTP'] as const).find((one) => one === word?.toUpperCase()),
+  );
+  const plain = selectors.filter((selector) => 'port' in selector);
+  if (written === undefined && plain.length > 0)
+    block.notes.push(
+      remark(block.at, 'Without a protocol, keepalived balances UDP, and so do these manifests.'),
+    );
+  const protocol: TablePort['protocol'] = written ?? 'UDP';
+  const byPort = Map.groupBy(
+    plain.flatMap(({ addresses, port }) => addresses.map((ip) => ({ ip, port }))),
+    ({ ip, port }) => `${ipFamily(ip)} ${port}`,
+  );
+  return [
+    ...Array.from(byPort.values(), (entries) => ({
+      addresses: [...new Set(entries.map(({ ip }) => ip))],
+      ports: [{ protocol, port: entries[0]?.port ?? 0 }],
+    })),
+    ...selectors
+      .filter((selector) => 'mark' in selector)
+      .flatMap((selector) => {
+        const found = marks.find(selector.mark, selector.family ?? family, block.at, block.notes);
+        return found === undefined ? [] : [{ ...found, isGrouped: true }];
+      }),
+  ];
+}
+
+function readRealServers(
+  block: Statement,
+  forwarding: TableForwarding,
+  scripts: ScriptReader,
+): readonly TableServer[] {
+  const settings = readCheckerSettings(block, { scripts });
+  const weight = block.value('weight', leadingInteger(1, maxWeight)) ?? 1;
+  block.all('inhibit_on_failure');
+  const servers = new Map<string, TableServer>();
+  for (const line of block.blocks('real_server')) {
+    const place = { address: line.address(line.words[0]), port: line.port(line.words[1]) };
+    const server = {
+      at: line.at,
+      ...place,
+      forwarding: line.value('lvs_method', readForwarding) ?? forwarding,
+      weight: line.value('weight', leadingInteger(0, maxWeight)) ?? weight,
+      upperThreshold: line.value('uthreshold', leadingInteger(0)),
+      lowerThreshold: line.value('lthreshold', leadingInteger(0)),
+      check: readCheck(line, place, readCheckerSettings(line, settings)),
+    };
+    const key = `${place.address} ${place.port}`;
+    line.all('inhibit_on_failure');
+    if (servers.has(key)) line.ignore(`real_server ${key} is listed again`);
+    else servers.set(key, server);
+  }
+  return [...servers.values()];
+}
+
+function readSorryServer(block: Statement, forwarding: TableForwarding): TableDestination | undefined {
+  const own = block.value('sorry_server_lvs_method', readForwarding);
+  const server = block.value('sorry_server', ([address, port], line) => ({
+    at: line.at,
+    address: line.address(address),
+    port: line.port(port),
+    forwarding: own ?? forwarding,
+  }));
+  for (const line of block.all('sorry_server_inhibit'))
+    line.skip(
+      `Directors list ${server?.address ?? 'a sorry server'} only while it is needed or has connections.`,
+      remark,
+    );
+  return server;
+}
+
+const tunnelTypes = { ipip: 'IPIP', gue: 'GUE', gre: 'GRE' } as const;
+const checksums = { nocsum: 'None', csum: 'Checksum', remcsum: 'RemoteChecksum' } as const;
+
+const readForwarding: Reader<TableForwarding> = ([word, ...options], line) => {
+  const method = (['NAT', 'DR', 'TUN'] as const).find((one) => one === word);
+  if (method !== 'TUN') return method && { method };
+  const after = (name: string): string | undefined =>
+    options.find((_word, index) => options[index - 1] === name);
+  const type = Object.entries(tunnelTypes).find(([name]) => name === (after('type') ?? 'ipip'))?.[1];
+  const checksum = Object.entries(checksums).find(([name]) => options.includes(name))?.[1] ?? 'None';
+  const port = integer(1, 65535)([after('port') ?? ''], line);
+  const fits = type === 'GUE' || checksum === 'None' || (type === 'GRE' && checksum === 'Checksum');
+  if (type !== undefined && fits && (type === 'GUE') === (port !== undefined))
+    return { method, tunnel: { type, port, checksum } };
+  line.skip('The tunnel options are not valid, so keepalived uses IPIP too.', remark);
+  return { method };
+};
+
+function readSchedulerFlags(block: Statement, scheduler: SchedulerName): readonly SchedulerFlag[] {
+  const lines = block.all(
+    'lb_algo',
+    'lvs_sched',
+    'flag-1',
+    'flag-2',
+    'flag-3',
+    'sh-port',
+    'sh-fallback',
+    'mh-port',
+    'mh-fallback',
+  );
+  const flags = lines.flatMap((line, index): SchedulerFlag[] => {
+    const { keyword } = line;
+    if (!keyword.includes('-')) return [];
+    const isNumber = keyword.startsWith('flag-');
+    if (
+      (scheduler !== 'sh' && scheduler !== 'mh') ||
+      keyword === 'flag-3' ||
+      !(isNumber || keyword.startsWith(scheduler))
+    )
+      return (
+        line.skip(`${keyword} of ${quote(block.words.join(' '))} has no effect with ${scheduler}.`, remark) ??
+        []
+      );
+    if (!isNumber && !lines.slice(0, index).some(({ words }) => words[0] === scheduler))
+      return line.ignore(`${keyword} stands before the scheduler`) ?? [];
+    return [`${scheduler}-${/-(?:1|fallback)$/.test(keyword) ? 'fallback' : 'port'}`];
+  });
+  return [...new Set(flags)];
+}
+
+function readPersistence(block: Statement): Written<Persistence> | undefined {
+  // keepalived rejects 0, which many files have, and the effect is what their authors meant.
+  const timeout = block.value('persistence_timeout', (words, line) =>
+    words.length === 0 ? defaultPersistenceSeconds : integer(0, 31 * 24 * 3600)(words, line),
+  );
+  const prefix = block.value('persistence_granularity', readGranularity);
+  if (!timeout && prefix === undefined) return undefined;
+  return { timeoutSeconds: timeout || defaultPersistenceSeconds, ...prefix };
+}
+
+const readGranularity: Reader<Written<Persistence>> = ([word = ''], line) => {
+  const mask = word.includes('.') ? tryParseIpAddress(word) : undefined;
+  const ones = mask && /^(1+)0*$/.exec(ipToBigInt(mask).toString(2).padStart(32, '0'))?.[1];
+  if (ones !== undefined) return { ipv4PrefixLength: ones.length };
+  const length = integer(1, 128)([word], line);
+  return length === undefined ? undefined : { ipv6PrefixLength: length };
+};
+
+function readQuorum(
+  block: Statement,
+  servers: readonly TableServer[],
+  hasSorryServer: boolean,
+): TableService['quorum'] {
+  const total = servers.reduce((sum, { weight }) => sum + weight, 0);
+  const minimum = Math.min(block.value('quorum', leadingInteger(1)) ?? 1, total);
+  const hysteresis = Math.min(block.value('hysteresis', leadingInteger(0)) ?? 0, minimum - 1);
+  if (minimum <= 1) return undefined;
+  if (!hasSorryServer) {
+    const message =
+      'Below the quorum, keepalived refuses all clients. Without a sorryServer, the remaining servers go on serving.';
+    block.notes.push(changed(block.all('quorum').at(-1)?.at ?? block.at, message));
+  }
+  return { minimum, hysteresis, countIn: 'Weight' };
+}
+
+/** The kernel has one service for each address and port, so keepalived adds the servers of a second block to the first. */
+function joinDuplicates(services: readonly TableService[]): readonly TableService[] {
+  const groups = Map.groupBy(services, ({ addresses, ports }) => JSON.stringify([addresses, ports]));
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    if (first === undefined || others.length === 0) return first ?? [];
+    const settingsOf = (one: TableService): string => settingsKey({ ...one, servers: undefined });
+    const notes = others.flatMap((other): Note[] => [
+      ...other.notes,
+      (settingsOf(other) === settingsOf(first) ? remark : dropped)(
+        other.at,
+        `The settings of this virtual_server: ${describeService(other)} already has one for this port, which gets its real servers.`,
+      ),
+    ]);
+    const servers = Map.groupBy(
+      [first, ...others].flatMap((one) => one.servers),
+      settingsKey,
+    );
+    return [
+      {
+        ...first,
+        servers: [...servers.values()].flatMap((equal) => equal.slice(0, 1)),
+        notes: [...first.notes, ...notes],
+      },
+    ];
+  });
+}

@@ -1,0 +1,283 @@
+import { defaultFailover, preferenceId, routedMasterId, type DirectorConfiguration } from '#api';
+import { ipBits, ipFamily, isInCidr, maskAddress, parseCidr, tryParseIpAddress, type IpAddress } from '#base';
+import type { ImportInput, Written } from '../importer.ts';
+import { changed, quote, remark } from '../notes.ts';
+import type { TableService } from '../table/table.ts';
+import { boolean, integer, text, type Reader, type Statement } from './statement.ts';
+
+type Failover = Written<NonNullable<DirectorConfiguration['failover']>>;
+
+interface VrrpAddress {
+  readonly line: Statement;
+  readonly ip: IpAddress;
+  readonly device: string | undefined;
+}
+
+interface Instance {
+  readonly block: Statement;
+  readonly id: number;
+  readonly addresses: readonly VrrpAddress[];
+  readonly priority: number;
+  readonly preempts: boolean;
+  readonly delaySeconds: number;
+}
+
+/** Instances that have one master. The first one sets the priority. */
+type Group = readonly [Instance, ...Instance[]];
+
+export interface ImportedInstances {
+  readonly failover: Failover;
+  /** The addresses of virtual servers. */
+  readonly vips: readonly IpAddress[];
+  readonly floating: readonly IpAddress[];
+}
+
+const maxGateways = 16;
+const maxInstances = 64;
+const linkLocal = parseCidr('fe80::/10');
+
+/** Reads the addresses and priorities of the VRRP instances. The files of all hosts must give the same groups and IDs. */
+export function readInstances(
+  root: Statement,
+  services: readonly TableService[],
+  target: ImportInput['target'],
+): ImportedInstances {
+  const seen = new Set<IpAddress>();
+  const globals = root.blocks('global_defs');
+  const instances = root.blocks('vrrp_instance').map((block) => readInstance(block, seen, globals));
+  const served = new Set(services.flatMap(({ addresses }) => addresses));
+  const addresses = instances.flatMap((instance) => instance.addresses);
+  const unserved = addresses.filter(({ ip }) => !served.has(ip));
+  const natServices = services.filter(({ servers }) =>
+    servers.some(({ forwarding }) => forwarding.method === 'NAT'),
+  );
+  const gateways = selectGateways(unserved, natServices, addresses);
+  const vips = addresses.filter(({ ip }) => !gateways.includes(ip) && !isInCidr(ip, linkLocal));
+  const natVips = natServices.flatMap((service) => service.addresses);
+  const groups = groupInstances(root, instances, gateways, natVips);
+  const [firstId, ...otherIds] = chooseRouterIds(instances, groups.length);
+  const kept = [...vips.map(({ ip }) => ip), ...gateways];
+  if (target === 'cluster') noteCluster(groups);
+  return {
+    vips: vips.flatMap(({ ip }) => (served.has(ip) ? ip : [])),
+    floating: vips.flatMap(({ ip }) => (served.has(ip) ? [] : ip)),
+    failover: {
+      gatewayAddresses: gateways.length > 0 ? gateways : undefined,
+      virtualRouterId: firstId === defaultFailover().virtualRouterId ? undefined : firstId,
+      ...(target === 'files' &&
+        kept.length > 0 && {
+          ...describeElections(groups, otherIds),
+          adoptAddresses: kept,
+          interfaces: listInterfaces(vips),
+        }),
+    },
+  };
+}
+
+const delay: Reader<number> = ([word = '']) =>
+  /^\d*\.?\d+$/.test(word) && Number(word) <= 1000 ? Math.ceil(Number(word)) : undefined;
+
+export function readPriority(instance: Statement): number {
+  return (
+    instance.value('priority', integer(1, 255)) ?? (instance.value('state', text) === 'MASTER' ? 255 : 100)
+  );
+}
+
+/** Notes an instance whose VIPs keepalived closes with its firewall. @returns whether the instance is strict */
+function readStrictMode(block: Statement, globals: readonly Statement[]): boolean {
+  const findGlobal = (keyword: string): Statement | undefined =>
+    globals.flatMap((one) => one.all(keyword)).at(-1);
+  const isStrict = block.value('strict_mode', boolean) ?? findGlobal('vrrp_strict') !== undefined;
+  const isVersion3 = (block.all('version').at(-1) ?? findGlobal('vrrp_version'))?.words[0] === '3';
+  const written = block.all('accept', 'no_accept').at(-1)?.keyword;
+  const accepts = readPriority(block) === 255 || !isStrict || (written === 'accept' && isVersion3);
+  // Up to keepalived 2.0, vrrp_iptables without a chain turned the firewall off.
+  if ((!accepts || written === 'no_accept') && findGlobal('vrrp_iptables')?.words.length !== 0) {
+    const cause = written === 'no_accept' ? 'no_accept' : 'strict mode';
+    const message = `With ${cause}, keepalived drops all packets to these addresses, and directors accept them. If they must answer, remove that setting.`;
+    block.notes.push(changed(block.at, message));
+  }
+  return isStrict;
+}
+
+/** @param seen the addresses of earlier instances, which keep them */
+function readInstance(block: Statement, seen: Set<IpAddress>, globals: readonly Statement[]): Instance {
+  // keepalived clears nopreempt and preempt_delay in an instance that starts as master.
+  const isMaster = block.value('state', text) === 'MASTER';
+  const mayPreempt = block.all('preempt', 'nopreempt').at(-1)?.keyword !== 'nopreempt';
+  const delaySeconds = block.value('preempt_delay', delay) ?? 0;
+  const priority = readPriority(block);
+  const isStrict = readStrictMode(block, globals);
+  const ownDevice = block.value('interface', text);
+  const addresses = block.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').flatMap((line) => {
+    const ip = line.address(line.keyword);
+    const device = line.words.find((_word, index) => line.words[index - 1] === 'dev');
+    noteOptions(line, ip, device);
+    if (seen.has(ip)) return [];
+    seen.add(ip);
+    return { line, ip, device: device ?? ownDevice };
+  });
+  return {
+    block,
+    id: block.value('virtual_router_id', integer(1, 255)) ?? 0,
+    addresses,
+    priority: Math.min(priority, 254),
+    preempts: isMaster || mayPreempt || priority === 255,
+    delaySeconds: isMaster || isStrict ? 0 : delaySeconds,
+  };
+}
+
+function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: string | undefined): void {
+  if (tryParseIpAddress(words[0]?.replace(/\/.*/, '') ?? '') !== undefined)
+    notes.push(
+      remark(at, `The addresses after ${ip} are left out. keepalived too reads one from each line.`),
+    );
+  else if (words.includes('peer'))
+    notes.push(changed(at, `${ip} has no peer. List a route to the peer in virtualRouting.`));
+  else if (words.some((word) => word !== 'dev' && word !== device))
+    notes.push(remark(at, 'Directors add addresses without options such as label, scope or brd.'));
+}
+
+/** An address without a virtual server is a gateway if it is link-local, or in the network of NAT real servers. */
+function selectGateways(
+  unserved: readonly VrrpAddress[],
+  natServices: readonly TableService[],
+  all: readonly VrrpAddress[],
+): readonly IpAddress[] {
+  const servers = natServices.flatMap((service) => service.servers.map(({ address }) => address));
+  const isBesideServer = ({ line, ip }: VrrpAddress): boolean => {
+    const written = Number(/\/(\d+)$/.exec(line.keyword)?.[1] ?? Infinity);
+    const family = ipFamily(ip);
+    const prefixLength = written < ipBits(family) ? written : family === 'IPv4' ? 24 : 64;
+    return servers.some((server) =>
+      isInCidr(server, { address: maskAddress(ip, prefixLength), prefixLength }),
+    );
+  };
+  const candidates = unserved.filter((address) => isInCidr(address.ip, linkLocal) || isBesideServer(address));
+  // Gateway addresses move only together with a VIP.
+  const gateways =
+    candidates.length === all.length ? [] : candidates.slice(0, maxGateways).map(({ ip }) => ip);
+  for (const { line, ip } of unserved)
+    if (isInCidr(ip, linkLocal) && !gateways.includes(ip))
+      line.skip(
+        `${ip}. Directors hold at most ${maxGateways} link-local addresses, and only beside another address.`,
+      );
+  return gateways;
+}
+
+/** Joins the instances of each sync group. The VIPs of NAT services join their gateway, without which they fail. */
+function groupInstances(
+  root: Statement,
+  instances: readonly Instance[],
+  gateways: readonly IpAddress[],
+  natVips: readonly IpAddress[],
+): readonly Group[] {
+  let groups = instances.filter(({ addresses }) => addresses.length > 0).map((instance) => [instance]);
+  const has = (ips: readonly IpAddress[]) => (one: Instance) =>
+    one.addresses.some(({ ip }) => ips.includes(ip));
+  const join = (isMember: (instance: Instance) => boolean): void => {
+    const joined = groups.filter((group) => group.some(isMember));
+    groups = [...groups.filter((group) => !joined.includes(group)), joined.flat()];
+  };
+  for (const group of root.blocks('vrrp_sync_group')) {
+    const names = group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
+    join(({ block }) => names.includes(block.words[0] ?? ''));
+  }
+  const routable = gateways.filter((ip) => !isInCidr(ip, linkLocal));
+  if (groups.filter((group) => group.some(has(routable))).length === 1) {
+    const isMember = has([...routable, ...natVips]);
+    noteOverruled(groups.filter((group) => group.some(isMember)));
+    join(isMember);
+  }
+  return groups
+    .flatMap((group): Group[] => {
+      const [first, ...rest] = group.toSorted((a, b) => a.id - b.id);
+      return first === undefined ? [] : [[first, ...rest]];
+    })
+    .toSorted(([a], [b]) => a.id - b.id);
+}
+
+/** Groups that are joined follow the instance with the lowest ID, which matters if they had other preferences. */
+function noteOverruled(groups: readonly (readonly Instance[])[]): void {
+  const [first, ...others] = groups
+    .flatMap((group) => group.toSorted((a, b) => a.id - b.id).slice(0, 1))
+    .toSorted((a, b) => a.id - b.id);
+  if (first === undefined) return;
+  for (const other of others)
+    if ((['priority', 'preempts', 'delaySeconds'] as const).some((field) => other[field] !== first[field]))
+      noteJoined(other.block, first, 'NAT needs a VIP and its gateway on one director.');
+}
+
+/** The old and the new keepalived run side by side during a migration, so they must not share an ID. */
+function chooseRouterIds(instances: readonly Instance[], groups: number): readonly number[] {
+  const taken = new Set(instances.map(({ id }) => id));
+  const ids: number[] = [];
+  const wanted = Math.min(Math.max(groups, 1), maxInstances + 1);
+  for (let step = 0; step < 255 && ids.length < wanted; step++) {
+    const id = ((defaultFailover().virtualRouterId - 1 + step) % 255) + 1;
+    if (taken.has(id) || taken.has(preferenceId(id))) continue;
+    if (ids.length === 0) taken.add(routedMasterId(id));
+    taken.add(id).add(preferenceId(id));
+    ids.push(id);
+  }
+  for (const line of instances[0]?.block.all('virtual_router_id') ?? [])
+    line.skip(
+      `Directors use virtual router ID ${ids.join(', ')}, so that they can start while this keepalived runs.`,
+      remark,
+    );
+  return ids;
+}
+
+function describeElections([main, ...others]: readonly Group[], ids: readonly number[]): Failover {
+  if (main === undefined) return {};
+  const [first] = main;
+  const preempting = [main, ...others].map(([leader]) => leader).filter(({ preempts }) => preempts);
+  const delaySeconds = Math.max(...preempting.map((one) => one.delaySeconds));
+  for (const { block } of preempting.filter((one) => one.delaySeconds !== delaySeconds))
+    block.notes.push(
+      changed(block.at, `This instance preempts after ${delaySeconds} s, because all have one delay.`),
+    );
+  for (const [{ block }] of others.slice(ids.length))
+    noteJoined(block, first, 'No further instance is possible.');
+  first.block.notes.push(
+    remark(first.block.at, "The priority is this host's. Import the file of each host for that host."),
+  );
+  const instances = others.flatMap((group, index) => {
+    const [{ priority, preempts }] = group;
+    const virtualRouterId = ids[index];
+    const addresses = group.flatMap((one) => one.addresses.map(({ ip }) => ip));
+    return virtualRouterId === undefined
+      ? []
+      : { virtualRouterId, priority, preempt: preempts === first.preempts ? undefined : preempts, addresses };
+  });
+  return {
+    priority: first.priority,
+    preempt: first.preempts ? undefined : false,
+    preemptDelaySeconds: preempting.length === 0 ? undefined : delaySeconds,
+    instances: instances.length === 0 ? undefined : instances,
+  };
+}
+
+/** All directors of a cluster have one configuration, so a pool has to name the preferred ones. */
+function noteCluster([main, ...others]: readonly Group[]): void {
+  if (main === undefined) return;
+  const [first] = main;
+  const message =
+    'A director that returns does not take the VIPs back. For that, set announce.l2.preferredNodes.';
+  if (first.preempts) first.block.notes.push(changed(first.block.at, message));
+  for (const [{ block }] of others)
+    noteJoined(block, first, 'announce.l2.spread or preferredNodes divides them.');
+}
+
+function noteJoined({ at, notes }: Statement, { block }: Instance, advice: string): void {
+  const name = quote(block.words[0] ?? '');
+  notes.push(changed(at, `The addresses of this instance move together with those of ${name}. ${advice}`));
+}
+
+/** The file does not say which subnets the host has, so every VIP is listed. */
+function listInterfaces(vips: readonly VrrpAddress[]): Failover['interfaces'] {
+  const interfaces = [...Map.groupBy(vips, ({ device }) => device)].flatMap(([name, addresses]) =>
+    name === undefined ? [] : { name, addresses: addresses.map(({ ip }) => ip) },
+  );
+  return interfaces.length === 0 ? undefined : interfaces;
+}

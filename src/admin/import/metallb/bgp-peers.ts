@@ -1,0 +1,124 @@
+/** Converts MetalLB's peers, with their BFD profiles, into BGPPeers. */
+import { apiVersion, isLoopbackPeer } from '#api';
+import { tryParseIpAddress } from '#base';
+import type { ImportedObject, ImportResult } from '../importer.ts';
+import { changed, dropped, quote, type Note } from '../notes.ts';
+import { BgpFields } from './bgp-fields.ts';
+import type { MetalConfiguration, NamedSpec } from './configuration.ts';
+import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
+
+/** The namespace of MetalLB's manifests, for objects that name none. */
+const usualNamespace = 'metallb-system';
+/** The chart's default. MetalLB's own namespace is deleted with it. */
+const directorNamespace = 'lvs-directors';
+
+const peerAdvice = {
+  routerID: 'Each director uses its own IPv4 address.',
+  enableGracefulRestart:
+    'Sessions survive a restart of the director process. Other directors cover the rest.',
+  dualStackAddressFamily: 'A session carries one IP family. Add a BGPPeer for the other one.',
+};
+
+export function convertPeers({ peers, bfdProfiles }: MetalConfiguration): ImportResult {
+  const results = peers.map((peer) => convertPeer(peer, bfdProfiles));
+  return {
+    objects: results.flatMap((result) => ('manifest' in result ? result : [])),
+    notes: results.flatMap((result) => ('manifest' in result ? [] : result)),
+  };
+}
+
+function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedObject | Note {
+  const { name, at } = peer;
+  const fields = new BgpFields(peer.spec);
+  const [myAsn, dynamicAsn] = [fields.number('myASN'), fields.get('dynamicASN')];
+  const obstacle = [fields.get('interface'), fields.get('vrf'), dynamicAsn].find(
+    ({ isSet, value }) => isSet && !(value === 'internal' && value === dynamicAsn.value),
+  );
+  if (obstacle !== undefined) {
+    const advice = 'A BGPPeer needs the address and the AS number of a router in the default VRF.';
+    return dropped(obstacle.at, `The peer ${quote(name)}, because of ${quote(obstacle.key)}. ${advice}`);
+  }
+  const notes: Note[] = [];
+  const [port, source] = [fields.number('peerPort'), fields.get('sourceAddress')];
+  const spec = {
+    address: fields.get('peerAddress').value,
+    port: port === 179 ? undefined : port,
+    asn: fields.number('peerASN') ?? (dynamicAsn.isSet ? myAsn : undefined),
+    localASN: fields.number('localASN') ?? myAsn,
+    sourceAddress: source.isSet ? source.text() : undefined,
+    multihop: fields.get('ebgpMultiHop').flag(false) ? 255 : undefined,
+    holdSeconds: fields.seconds('holdTime'),
+    keepaliveSeconds: fields.seconds('keepaliveTime'),
+    connectRetrySeconds: fields.seconds('connectTime'),
+    passwordSecretRef: convertPassword(peer, fields, notes),
+    bfd: convertBfd(fields, profiles, notes),
+    nodeSelector: convertNodes(fields, notes),
+  };
+  if (spec.bfd !== undefined && spec.asn === spec.localASN && spec.multihop === undefined) {
+    const message =
+      'With BFD, this iBGP router must be in a subnet of the directors. Otherwise, set multihop.';
+    notes.push(changed(fields.get('bfdProfile').at, message));
+  }
+  const address = typeof spec.address === 'string' ? tryParseIpAddress(spec.address) : undefined;
+  if (address !== undefined && isLoopbackPeer(address)) {
+    const message =
+      "This peer runs on each director's own host. It must accept the host's address as the next hop.";
+    notes.push(changed(fields.get('peerAddress').at, message));
+  }
+  // MetalLB ignores disableMP.
+  notes.push(...fields.noteRest(peerAdvice, { disableMP: true }));
+  return { manifest: { apiVersion, kind: 'BGPPeer', metadata: { name }, spec }, at, notes };
+}
+
+/** A password is never copied, because the result may go into Git. */
+function convertPassword(peer: NamedSpec, fields: BgpFields, notes: Note[]): object | undefined {
+  const [password, secret] = [fields.get('password'), fields.get('passwordSecret')];
+  const isInSecret = secret.get('name').isSet;
+  if (!isInSecret && !password.isSet) return undefined;
+  const written = secret.get('namespace');
+  const ofMetal = peer.namespace ?? usualNamespace;
+  const origin = written.isSet ? written.text() : ofMetal;
+  const namespace = [ofMetal, usualNamespace].includes(origin) ? directorNamespace : origin;
+  const name = isInSecret ? secret.get('name').text() : `bgp-${peer.name}`;
+  const ofSecret =
+    namespace === origin
+      ? `Keep the Secret ${origin}/${name}`
+      : `Copy the Secret ${origin}/${name} to the namespace ${namespace}`;
+  const step = isInSecret
+    ? ofSecret
+    : `The password is not copied. Put it into the key "password" of a Secret ${namespace}/${name}`;
+  notes.push(
+    changed((isInSecret ? secret : password).at, `${step}, and let directors read it (docs/guides/bgp.md).`),
+  );
+  return { namespace, name };
+}
+
+function convertBfd(peer: BgpFields, profiles: readonly NamedSpec[], notes: Note[]): object | undefined {
+  const reference = peer.get('bfdProfile');
+  if (!reference.isSet) return undefined;
+  const profile = profiles.find(({ name }) => name === reference.text());
+  if (profile === undefined) {
+    const message = `The BFD profile ${quote(reference.text())} is not in this file, so BFD has its defaults.`;
+    notes.push(changed(reference.at, message));
+    return {};
+  }
+  const fields = new BgpFields(profile.spec);
+  const bfd = {
+    receiveMilliseconds: fields.number('receiveInterval'),
+    transmitMilliseconds: fields.number('transmitInterval'),
+    multiplier: fields.number('detectMultiplier'),
+  };
+  // The old ConfigMap has the name among the settings.
+  notes.push(...fields.noteRest({}, { name: profile.name, echoInterval: 50, minimumTtl: 254 }));
+  return bfd;
+}
+
+function convertNodes(fields: BgpFields, notes: Note[]): object | undefined {
+  const field = fields.get('nodeSelectors');
+  if (!field.isSet) return undefined;
+  const selector = uniteSelectors(readSelectors(field));
+  if (selector !== undefined) return selectsAll(selector) ? undefined : selector;
+  const advice = 'A BGPPeer has one selector. Give these nodes a common label, and set nodeSelector.';
+  notes.push(dropped(field.at, `nodeSelectors, so every director connects. ${advice}`));
+  return undefined;
+}

@@ -1,0 +1,117 @@
+import { apiVersion } from '#api';
+import { isInIpRange, tryParseIpAddress, type IpRange } from '#base';
+import type { ImportResult, ImportedObject, Importer } from '../importer.ts';
+import { changed, dropped, formatPlace, quote, remark, sourceError, type Note } from '../notes.ts';
+import { keepValidObjects } from '../valid-objects.ts';
+import { convertPeers } from './bgp-peers.ts';
+import type { MetalConfiguration, MetalPool, MetalService } from './configuration.ts';
+import { convertAddresses } from './pool-addresses.ts';
+import { convertAdmission, noteOrder } from './pool-admission.ts';
+import { convertAnnouncement, isAdvertisedBy } from './pool-announcement.ts';
+import { readConfiguration } from './read-objects.ts';
+
+/** Services need no conversion, because the controller reads MetalLB's annotations. So the result is pools and peers. */
+export const metallbImporter: Importer = {
+  name: 'metallb',
+  reads: 'its objects from "kubectl get -o yaml", or its old ConfigMap',
+  flags: [],
+  convert: ({ file }) => keepValidObjects(convertConfiguration(readConfiguration(file))),
+};
+
+function convertConfiguration(configuration: MetalConfiguration): ImportResult {
+  const { pools, advertisements, services } = configuration;
+  rejectDuplicates(pools);
+  const admissions = pools.map(convertAdmission);
+  const unplaced = Map.groupBy(services.flatMap(holdingsOf), ({ address }) => address);
+  const objects = admissions.map((admission): ImportedObject => {
+    const { pool, namespaces, namespaceSelector, isDefault } = admission;
+    const addresses = convertAddresses(pool);
+    const own = advertisements.filter((advertisement) => isAdvertisedBy(pool, advertisement));
+    const { announce, notes } = convertAnnouncement(pool, addresses.ranges, own, configuration);
+    const sharers = namespacesThatShare(takeHoldings(unplaced, addresses.ranges));
+    const spec = {
+      addresses: addresses.texts,
+      namespaces: namespaces.length > 0 ? namespaces : undefined,
+      namespaceSelector,
+      default: isDefault || undefined,
+      shareAddressesWith: sharers.length > 0 ? sharers : undefined,
+      announce,
+    };
+    return {
+      manifest: { apiVersion, kind: 'AddressPool', metadata: { name: pool.name }, spec },
+      at: pool.at,
+      notes: [
+        ...pool.notes,
+        ...addresses.notes,
+        ...admission.notes,
+        ...noteOrder(admission, admissions),
+        ...notes,
+      ],
+    };
+  });
+  const strays = [...unplaced.values()]
+    .flat()
+    .map(({ address, service: { object, namespace, name } }) =>
+      changed(
+        object.at,
+        `No pool has the address ${quote(address)} of Service ${namespace}/${name}. Add it to one.`,
+      ),
+    );
+  const peers = convertPeers(configuration);
+  return {
+    objects: [...objects, ...peers.objects],
+    notes: [...configuration.notes, ...peers.notes, ...noteAdvertisements(configuration), ...strays],
+  };
+}
+
+function rejectDuplicates(pools: readonly MetalPool[]): void {
+  for (const [name, [first, second]] of Map.groupBy(pools, (pool) => pool.name))
+    if (first !== undefined && second !== undefined)
+      throw sourceError(second.at, `the pool ${quote(name)} is already defined at ${formatPlace(first.at)}`);
+}
+
+function noteAdvertisements({ pools, advertisements }: MetalConfiguration): readonly Note[] {
+  const names = new Set(pools.map(({ name }) => name));
+  const notes = advertisements.flatMap((advertisement) => {
+    const missing = advertisement.pools
+      .filter(({ name }) => !names.has(name))
+      .map(({ name, at }) =>
+        dropped(at, `The pool ${quote(name)} is not in this file. Import them together.`),
+      );
+    const isUnused = missing.length === 0 && !pools.some((pool) => isAdvertisedBy(pool, advertisement));
+    const unused = isUnused
+      ? [dropped(advertisement.at, 'This advertisement selects no pool of this file.')]
+      : [];
+    return [...missing, ...unused, ...advertisement.notes];
+  });
+  const l2 = advertisements.find(({ protocol }) => protocol === 'layer2');
+  const spread = 'One director holds all VIPs. Set announce.l2.spread to spread them, as MetalLB does.';
+  return l2 === undefined ? notes : [...notes, remark(l2.at, spread)];
+}
+
+interface Holding {
+  readonly address: string;
+  readonly service: MetalService;
+}
+
+function holdingsOf(service: MetalService): readonly Holding[] {
+  return service.addresses.map((address) => ({ address, service }));
+}
+
+/** Removes the addresses of these ranges from the map, and returns the holders of each. */
+function takeHoldings(holdings: Map<string, Holding[]>, ranges: readonly IpRange[]): readonly Holding[][] {
+  const taken = [...holdings].filter(([address]) => {
+    const ip = tryParseIpAddress(address);
+    return ip !== undefined && ranges.some((range) => isInIpRange(ip, range));
+  });
+  for (const [address] of taken) holdings.delete(address);
+  return taken.map(([, holders]) => holders);
+}
+
+/** MetalLB lets any namespaces share an address. A pool of ours must name them, or only one would keep it. */
+function namespacesThatShare(holders: readonly Holding[][]): readonly string[] {
+  const shared = holders
+    .map((holdings) => [...new Set(holdings.map(({ service }) => service.namespace))])
+    .filter((namespaces) => namespaces.length > 1);
+  return [...new Set(shared.flat())].toSorted();
+}

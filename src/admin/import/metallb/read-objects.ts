@@ -1,0 +1,190 @@
+/** Reads MetalLB's custom resources, and the Services that come with them. */
+import { apiGroup } from '#api';
+import { formatCount, isRecord } from '#base';
+import type { SourceFile } from '../importer.ts';
+import { changed, dropped, quote, remark, type Note } from '../notes.ts';
+import { readRoute } from './bgp-routes.ts';
+import type { Advertisement, MetalConfiguration, MetalPool, NamedSpec } from './configuration.ts';
+import { readFields, type Field } from './field.ts';
+import {
+  findOldConfiguration,
+  readOldAddressPool,
+  readOldConfiguration,
+  readOldConfigMap,
+} from './read-old-formats.ts';
+import { readSelector, readSelectors } from './selectors.ts';
+
+type Reader = (object: Field, into: MetalConfiguration) => void;
+
+const readers = new Map<string, Reader>([
+  ['IPAddressPool', (object, { pools }) => void pools.push(readPool(object))],
+  ['L2Advertisement', (object, { advertisements }) => void advertisements.push(readL2Advertisement(object))],
+  [
+    'BGPAdvertisement',
+    (object, { advertisements }) => void advertisements.push(readBgpAdvertisement(object)),
+  ],
+  ['BGPPeer', (object, { peers }) => void peers.push(readNamedSpec(object))],
+  ['BFDProfile', (object, { bfdProfiles }) => void bfdProfiles.push(readNamedSpec(object))],
+  ['Community', readCommunities],
+  ['AddressPool', readOldAddressPool],
+]);
+
+/** MetalLB writes these itself. */
+const statusKinds = new Set(['ServiceL2Status', 'ServiceBGPStatus', 'ConfigurationState']);
+
+export function readConfiguration({ name: file, text }: SourceFile): MetalConfiguration {
+  const configuration: MetalConfiguration = {
+    pools: [],
+    advertisements: [],
+    peers: [],
+    bfdProfiles: [],
+    communities: new Map(),
+    services: [],
+    notes: [],
+  };
+  const others: Field[] = [];
+  for (const object of readFields(text, (line) => ({ file, line })).flatMap(unwrapList))
+    if (!readObject(object, text, configuration)) others.push(object);
+  for (const [kind, objects] of Map.groupBy(others, (object) => object.get('kind').text())) {
+    const message = `${formatCount(objects.length, 'object')} of the kind ${quote(kind)}: no configuration of MetalLB.`;
+    configuration.notes.push(...objects.slice(0, 1).map(({ at }) => remark(at, `Skipped ${message}`)));
+  }
+  return configuration;
+}
+
+function unwrapList(document: Field): readonly Field[] {
+  if (document.value === undefined) return [];
+  if (!isRecord(document.value))
+    throw document.error('is no Kubernetes object; give the output of "kubectl get -o yaml"');
+  const kind = document.get('kind').value;
+  return typeof kind === 'string' && kind.endsWith('List') ? document.get('items').items() : [document];
+}
+
+/** @returns false if the object does not configure MetalLB */
+function readObject(object: Field, text: string, into: MetalConfiguration): boolean {
+  const old = findOldConfiguration(object);
+  if (old !== undefined) {
+    readOldConfiguration(old, into);
+    return true;
+  }
+  const kind = object.get('kind').text();
+  const [group] = object.get('apiVersion').text().split('/');
+  if (group === 'v1' && kind === 'Service') return readService(object, into);
+  if (group === 'v1' && kind === 'ConfigMap') return readOldConfigMap(object, text, into);
+  if (group === 'frrk8s.metallb.io' && kind === 'FRRConfiguration') {
+    const message = `${nameObject(object)} stays with frr-k8s. docs/guides/bgp.md has one that announces the VIPs.`;
+    into.notes.push(remark(object.at, message));
+    return true;
+  }
+  if (group !== 'metallb.io' || statusKinds.has(kind)) return false;
+  const reader = readers.get(kind);
+  if (reader === undefined)
+    into.notes.push(dropped(object.at, `${nameObject(object)}. This kind has no equivalent.`));
+  else {
+    reader(object, into);
+    into.notes.push(...object.noteUnknown(['apiVersion', 'kind', 'metadata', 'spec', 'status']));
+  }
+  return true;
+}
+
+function nameObject(object: Field): string {
+  return `${object.get('kind').text()} ${quote(object.get('metadata').get('name').text())}`;
+}
+
+function readPool(object: Field): MetalPool {
+  const [metadata, spec] = [object.get('metadata'), object.get('spec')];
+  return {
+    name: metadata.get('name').text(),
+    at: object.at,
+    labels: metadata.get('labels').textMap(),
+    addresses: spec.get('addresses'),
+    autoAssign: spec.get('autoAssign').flag(true),
+    avoidBuggyIPs: spec.get('avoidBuggyIPs'),
+    allocation: spec.get('serviceAllocation'),
+    notes: spec.noteUnknown(['addresses', 'autoAssign', 'avoidBuggyIPs', 'serviceAllocation']),
+  };
+}
+
+const poolFields = ['ipAddressPools', 'ipAddressPoolSelectors'];
+
+function readPoolSelection(object: Field): Pick<Advertisement, 'at' | 'pools' | 'poolSelectors'> {
+  const spec = object.get('spec');
+  return {
+    at: object.at,
+    pools: spec
+      .get('ipAddressPools')
+      .items()
+      .map((item) => ({ name: item.text(), at: item.at })),
+    poolSelectors: readSelectors(spec.get('ipAddressPoolSelectors')),
+  };
+}
+
+const l2Losses = {
+  interfaces: 'A director announces a VIP on the uplink that has its subnet. Set "uplinks" to choose others.',
+  serviceSelectors: 'All VIPs of a pool are announced. Give the other Services a pool of their own.',
+};
+
+function readL2Advertisement(object: Field): Advertisement {
+  const spec = object.get('spec');
+  const losses = Object.entries(l2Losses).flatMap(([key, advice]): Note[] =>
+    spec.get(key).isSet ? [dropped(spec.get(key).at, `${key}. ${advice}`)] : [],
+  );
+  const known = [...poolFields, 'nodeSelectors', 'preferredNodeSelectors', ...Object.keys(l2Losses)];
+  return {
+    protocol: 'layer2',
+    ...readPoolSelection(object),
+    nodeSelectors: readSelectors(spec.get('nodeSelectors')),
+    preferences: spec
+      .get('preferredNodeSelectors')
+      .items()
+      .map((item) => ({
+        weight: item.get('weight').number(1),
+        selector: readSelector(item.get('preference')),
+      })),
+    routes: [],
+    notes: [...losses, ...spec.noteUnknown(known)],
+  };
+}
+
+function readBgpAdvertisement(object: Field): Advertisement {
+  const { route, notes } = readRoute(object.get('spec'), poolFields);
+  return {
+    protocol: 'bgp',
+    ...readPoolSelection(object),
+    nodeSelectors: [],
+    preferences: [],
+    routes: [route],
+    notes,
+  };
+}
+
+function readNamedSpec(object: Field): NamedSpec {
+  const metadata = object.get('metadata');
+  const namespace = metadata.get('namespace').isSet ? metadata.get('namespace').text() : undefined;
+  return { name: metadata.get('name').text(), namespace, at: object.at, spec: object.get('spec') };
+}
+
+function readCommunities(object: Field, { communities }: MetalConfiguration): void {
+  for (const alias of object.get('spec').get('communities').items())
+    communities.set(alias.get('name').text(), alias.get('value').text());
+}
+
+function readService(object: Field, { services, notes }: MetalConfiguration): boolean {
+  const [metadata, spec] = [object.get('metadata'), object.get('spec')];
+  if (spec.get('type').value !== 'LoadBalancer') return false;
+  const className = spec.get('loadBalancerClass');
+  const annotations = metadata.get('annotations').fields();
+  const hasMetalLB = annotations.some(({ key }) => /^metallb\.(?:io|universe\.tf)\//.test(key));
+  if (className.value === `${apiGroup}/lvs` || (className.isSet && !hasMetalLB)) return false;
+  const name = metadata.get('name').text();
+  const namespace = metadata.get('namespace').isSet ? metadata.get('namespace').text() : 'default';
+  const ingress = object.get('status').get('loadBalancer').get('ingress').items();
+  const addresses = ingress.flatMap((entry) => (entry.get('ip').isSet ? [entry.get('ip').text()] : []));
+  services.push({ namespace, name, object, addresses });
+  if (className.isSet) {
+    const advice =
+      'so services.withoutClass leaves it alone. Move it by itself, as docs/guides/migrate-from-metallb.md shows.';
+    notes.push(changed(className.at, `Service ${namespace}/${name} has a class, ${advice}`));
+  }
+  return true;
+}

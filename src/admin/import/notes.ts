@@ -1,0 +1,53 @@
+import { LvsError } from '#base';
+
+/** A line of a source file, counted from 1. */
+export interface Place {
+  readonly file: string;
+  readonly line: number;
+}
+
+/**
+ * A difference between the source and the manifests. Its texts must not quote anything that may be a password, such as
+ * the arguments of a script. A note that changes the IPVS table names the address of the service or server.
+ */
+export interface Note {
+  readonly at: Place;
+  /**
+   * - dropped: the manifests lack it.
+   * - changed: the manifests have something similar that behaves differently.
+   * - remark: clients notice nothing, so `--strict` accepts it.
+   */
+  readonly kind: 'dropped' | 'changed' | 'remark';
+  /** Whole sentences: what differs, and the nearest thing that we have. */
+  readonly message: string;
+}
+
+export const dropped = (at: Place, message: string): Note => ({ at, kind: 'dropped', message });
+export const changed = (at: Place, message: string): Note => ({ at, kind: 'changed', message });
+export const remark = (at: Place, message: string): Note => ({ at, kind: 'remark', message });
+
+export function isLoss({ kind }: Note): boolean {
+  return kind !== 'remark';
+}
+
+export function formatPlace({ file, line }: Place): string {
+  return `${file}:${line}`;
+}
+
+/** Returns the error for a broken source, in the form `file:line: message`. */
+export function sourceError(at: Place, message: string): LvsError {
+  return new LvsError('LVS_IMPORT_INVALID', escapeControls(`${formatPlace(at)}: ${message}`));
+}
+
+/** Quotes a word of the source for a message. */
+export function quote(word: string): string {
+  return `"${word.length > 60 ? `${word.slice(0, 60)}…` : word}"`;
+}
+
+/** Escapes what could end a YAML comment or control a terminal. */
+export function escapeControls(text: string): string {
+  return text.replaceAll(
+    /[\p{C}\p{Zl}\p{Zp}]/gu,
+    (character) => `\\u${(character.codePointAt(0) ?? 0).toString(16).padStart(4, '0')}`,
+  );
+}

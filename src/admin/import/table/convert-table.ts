@@ -1,0 +1,104 @@
+import { apiVersion, parseResource } from '#api';
+import type { IpAddress } from '#base';
+import { groupResources } from '#manifests';
+import { computeDesiredState, type DesiredState, type DirectorFacts } from '#plan';
+import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
+import { changed } from '../notes.ts';
+import { keepValidObjects, leaveOut, nameOf, withoutUndefined } from '../valid-objects.ts';
+import { noteLocalServers } from './local-servers.ts';
+import { fitService } from './fit-service.ts';
+import { mergeServices } from './merge-services.ts';
+import { createNamer } from './names.ts';
+import { makePoolObjects } from './pool-objects.ts';
+import { adaptToHost, findServedPlace } from './running-host.ts';
+import { makeServiceObjects } from './service-objects.ts';
+import type { Table } from './table.ts';
+import type { FittedChecks } from './fit-check.ts';
+
+/**
+ * Returns the objects that give the same IPVS table, and that `validate` accepts together.
+ * @throws LvsError LVS_IMPORT_INVALID
+ */
+export function convertTable(written: Table, input: ImportInput): ImportResult {
+  const table = adaptToHost(written, input);
+  const vips = Map.groupBy(
+    table.services.flatMap((service) => service.addresses.map((ip) => ({ ip, service }))),
+    ({ ip }) => ip,
+  );
+  const directors = table.director?.configuration.failover?.directors ?? [];
+  const checks: FittedChecks = new Map();
+  const fitted = table.services.map((service) =>
+    noteLocalServers(fitService(service, vips, input.target, checks), directors),
+  );
+  const services = mergeServices(fitted.filter(({ addresses }) => addresses.length > 0));
+  const naming = {
+    // kubectl would use the namespace of its context, which the pool may not allow.
+    namespace: input.target === 'files' && input.namespace === 'default' ? undefined : input.namespace,
+    nameVirtualService: createNamer(),
+    nameRealServer: createNamer(),
+  };
+  const objects = [
+    ...makeConfiguration(table),
+    ...makePoolObjects(services, table, input),
+    ...services.flatMap((service) => makeServiceObjects(service, naming)),
+  ];
+  const notes = [
+    ...table.notes,
+    ...fitted.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
+  ];
+  const result = noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
+  return { ...result, isServedHere: findServedPlace(written, input) !== undefined };
+}
+
+function makeConfiguration({ director }: Table): readonly ImportedObject[] {
+  if (director === undefined) return [];
+  const { at, notes, configuration } = director;
+  return [{ at, notes, manifest: { apiVersion, kind: 'DirectorConfiguration', ...configuration } }];
+}
+
+function listProblems(
+  objects: readonly ImportedObject[],
+  failover?: DirectorFacts['failover'],
+): DesiredState['refusals'] {
+  const parsed = objects.map(({ manifest }) => parseResource(withoutUndefined(manifest)));
+  return computeDesiredState({
+    ...groupResources(parsed.filter((one) => one.ok)),
+    facts: {
+      ownAddresses: [],
+      uplinks: [],
+      unavailableSchedulers: [],
+      reservedCidrs: [],
+      hasPacketRules: true,
+      ...(failover && { failover }),
+    },
+    allocations: { addresses: {}, marks: {} },
+  }).refusals;
+}
+
+/** A director only warns of a floating address that it does not hold, but for its clients the address is gone. */
+function noteUnheldAddresses(
+  { objects, notes }: ImportResult,
+  directors: readonly IpAddress[],
+): ImportResult {
+  const lost = objects
+    .filter(({ manifest }) => manifest.kind === 'AddressPool')
+    .flatMap((pool) =>
+      listProblems([pool], { directors, gatewayAddresses: [], isFromFiles: true })
+        .filter(({ path }) => path[1] === 'floatingAddresses')
+        .map(({ message }) => changed(pool.at, message)),
+    );
+  return { objects, notes: [...notes, ...lost] };
+}
+
+/** Applies the rules that span several objects, such as that a port has one owner. */
+function keepServedObjects(result: ImportResult): ImportResult {
+  const errors = new Map(
+    listProblems(result.objects)
+      .filter(({ severity }) => severity === 'error')
+      .map(({ object, message }) => [nameOf({ kind: object.kind, metadata: object }), message]),
+  );
+  if (errors.size === 0) return result;
+  const rest = leaveOut(result, ({ manifest }) => errors.get(nameOf(manifest)));
+  // The RealServers of a VirtualService that was left out are rejected in the next round.
+  return rest.objects.length < result.objects.length ? keepServedObjects(rest) : rest;
+}

@@ -1,0 +1,250 @@
+import { schedulerTraits, type HealthCheckSpec } from '#api';
+import { ipFamily, type IpAddress } from '#base';
+import { reservedReason } from '#plan';
+import type { ImportInput, Written } from '../importer.ts';
+import { changed, dropped, isLoss, remark, sourceError, type Note } from '../notes.ts';
+import { fitCheck, type FittedChecks } from './fit-check.ts';
+import type { TableDestination, TableForwarding, TablePort, TableServer, TableService } from './table.ts';
+
+const maxWeight = 1000;
+const maxThreshold = 2 ** 31 - 1;
+
+type Role = 'real server' | 'sorry server';
+type ServicesByVip = ReadonlyMap<IpAddress, readonly { readonly service: TableService }[]>;
+
+/** A service that our API can express. It has no port 0, and its servers have a port only if they translate it. */
+export interface FittedService extends Omit<TableService, 'servers'> {
+  readonly servers: readonly FittedServer[];
+}
+
+export interface FittedServer extends Omit<TableServer, 'check'> {
+  readonly healthCheck: Written<HealthCheckSpec> | undefined;
+}
+
+/**
+ * Changes or drops the parts of a service that a director would reject, with a note for each.
+ * @param vips the services of each VIP
+ * @throws LvsError LVS_IMPORT_INVALID if no real server is left
+ */
+export function fitService(
+  service: TableService,
+  vips: ServicesByVip,
+  target: ImportInput['target'],
+  checks: FittedChecks,
+): FittedService {
+  const notes = [...service.notes];
+  const { at } = service;
+  const name = describeService(service);
+  const addresses = service.addresses.filter((ip) => {
+    const why = reservedReason(ip);
+    if (why !== undefined) notes.push(dropped(at, `${ip} ${why}, so it cannot be a VIP.`));
+    return why === undefined;
+  });
+  const hasAllPorts = service.ports.some(({ port }) => port === 0);
+  if (hasAllPorts)
+    notes.push(
+      remark(at, `Port 0 of ${name} becomes a range of ports, which IPVS lists as a firewall mark.`),
+    );
+  const ports = service.ports.flatMap((one) =>
+    one.port === 0 ? listFreePorts(one, addresses, vips) : [one],
+  );
+  const canSplit = service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
+  if (service.onePacket === true && !canSplit)
+    notes.push(dropped(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`));
+
+  const fitted = { ...service, addresses, ports };
+  const seen = new Set<string>();
+  const isUsable = (server: TableDestination, role: Role): boolean => {
+    const key = `${server.address} ${fitDestination(server, fitted).port}`;
+    const why = seen.has(key)
+      ? 'is already a real server of this service'
+      : target === 'files' && isOnOwnVip(server, role, fitted)
+        ? undefined
+        : rejectDestination(server, fitted, vips);
+    seen.add(key);
+    if (why !== undefined) notes.push(dropped(server.at, `The ${role} ${server.address} ${why}.`));
+    // With persistence, the kernel ignores that port too (ip_vs_sched_persist).
+    else if (
+      hasRange(ports) &&
+      server.forwarding.method === 'NAT' &&
+      server.port &&
+      service.persistence === undefined
+    )
+      notes.push(
+        changed(
+          server.at,
+          `${server.address} gets the port of the client instead of ${server.port}, because a range keeps its ports.`,
+        ),
+      );
+    return why === undefined;
+  };
+  const servers = service.servers.filter((server) => isUsable(server, 'real server'));
+  if (servers.length === 0 && addresses.length > 0 && (service.servers.length > 0 || service.hasLostServers))
+    throw describeEmptied(fitted, notes);
+  const sorryServer = target === 'files' ? moveOffLoopback(fitted, notes) : service.sorryServer;
+  const scale = findWeightScale({ ...service, servers }, notes);
+  return {
+    ...fitted,
+    isGrouped: service.isGrouped === true || hasAllPorts,
+    onePacket: service.onePacket === true && canSplit,
+    quorum: scaleQuorum(service.quorum, scale),
+    servers: servers.map((server) => fitServer(server, fitted, { scale, checks }, notes)),
+    sorryServer:
+      sorryServer !== undefined && isUsable(sorryServer, 'sorry server')
+        ? fitDestination(sorryServer, fitted)
+        : undefined,
+    notes,
+  };
+}
+
+function describeEmptied(service: TableService, notes: readonly Note[]): Error {
+  const last = notes.findLast(isLoss);
+  const cause = last === undefined ? '' : ` Line ${last.at.line}: ${last.message}`;
+  return sourceError(
+    service.at,
+    `no real server of ${describeService(service)} can be imported, so its clients would be refused.${cause}`,
+  );
+}
+
+/** With DR, the kernel delivers to any local address alike, and the VIP is the one that every master has. */
+function moveOffLoopback(
+  { sorryServer, addresses: [vip, other] }: TableService,
+  notes: Note[],
+): TableDestination | undefined {
+  if (sorryServer === undefined || vip === undefined || other !== undefined) return sorryServer;
+  const isLocal =
+    reservedReason(sorryServer.address) === 'is loopback' && sorryServer.forwarding.method !== 'NAT';
+  if (!isLocal) return sorryServer;
+  notes.push(
+    remark(
+      sorryServer.at,
+      `The sorry server ${sorryServer.address} becomes ${vip}, which reaches the same program.`,
+    ),
+  );
+  return { ...sorryServer, address: vip, forwarding: { method: 'DR' } };
+}
+
+/** A service on port 0 gets the connections that no other service of its address takes. */
+function listFreePorts(
+  { protocol }: TablePort,
+  addresses: readonly IpAddress[],
+  vips: ServicesByVip,
+): readonly TablePort[] {
+  const taken = addresses
+    .flatMap((ip) => vips.get(ip) ?? [])
+    .flatMap(({ service }) => service.ports.filter((one) => one.protocol === protocol && one.port > 0))
+    .toSorted((a, b) => a.port - b.port);
+  const free: TablePort[] = [];
+  let next = 1;
+  for (const { port, endPort = port } of [...taken, { port: 65536, endPort: undefined }]) {
+    if (port > next) free.push({ protocol, port: next, endPort: port - 1 });
+    next = Math.max(next, endPort + 1);
+  }
+  return free;
+}
+
+/** Names a service in a note. */
+export function describeService({ addresses }: Pick<TableService, 'addresses'>): string {
+  return addresses.length > 3 ? `${addresses[0]} to ${addresses.at(-1)}` : addresses.join(', ');
+}
+
+/** A program of the director may listen on the VIP: a real server on another port, and a sorry server behind DR. */
+function isOnOwnVip(server: TableDestination, role: Role, service: TableService): boolean {
+  if (!service.addresses.includes(server.address)) return false;
+  return role === 'sorry server'
+    ? server.forwarding.method === 'DR'
+    : fitDestination(server, service).port !== undefined;
+}
+
+function rejectDestination(
+  { address, forwarding }: TableDestination,
+  { addresses }: TableService,
+  vips: ServicesByVip,
+): string | undefined {
+  const advice = "For a server on the director, write the director's own address";
+  const reserved = reservedReason(address);
+  if (reserved === 'is loopback') return `${reserved}. ${advice}`;
+  if (vips.has(address)) return `is a VIP. ${advice}`;
+  const hasFamily = addresses.length === 0 || addresses.some((ip) => ipFamily(ip) === ipFamily(address));
+  return (
+    reserved ?? (hasFamily || forwarding.method === 'TUN' ? undefined : 'is not in the IP family of the VIP')
+  );
+}
+
+function fitDestination(
+  { at, address, port, forwarding }: TableDestination,
+  { ports }: TableService,
+): TableDestination {
+  const keepsPort =
+    forwarding.method !== 'NAT' || port === 0 || ports.every((one) => one.port === port) || hasRange(ports);
+  return { at, address, port: keepsPort ? undefined : port, forwarding: fitForwarding(forwarding) };
+}
+
+function hasRange(ports: TableService['ports']): boolean {
+  return ports.some(({ endPort }) => endPort !== undefined);
+}
+
+function fitForwarding({ method, tunnel }: TableForwarding): TableForwarding {
+  if (method !== 'TUN' || (tunnel?.type ?? 'IPIP') === 'IPIP') return { method };
+  const checksum = tunnel?.checksum === 'None' ? undefined : tunnel?.checksum;
+  return { method, tunnel: { type: tunnel?.type, port: tunnel?.port, checksum } };
+}
+
+function fitServer(
+  server: TableServer,
+  service: TableService,
+  { scale, checks }: { readonly scale: number; readonly checks: FittedChecks },
+  notes: Note[],
+): FittedServer {
+  const destination = fitDestination(server, service);
+  const [first, second] = service.ports;
+  const port =
+    destination.port ?? (second === undefined && first?.endPort === undefined ? first?.port : undefined);
+  // A director warns of an HTTP check that only happens to have the port of a UDP service.
+  const isSameProtocol =
+    first?.protocol !== 'UDP' || (server.check?.spec.http ?? server.check?.spec.smtp) === undefined;
+  const upper = Math.min(server.upperThreshold ?? 0, maxThreshold);
+  const lower = Math.min(server.lowerThreshold ?? 0, upper);
+  if (upper !== (server.upperThreshold ?? 0) || lower !== (server.lowerThreshold ?? 0))
+    notes.push(
+      changed(server.at, `The thresholds of ${server.address} are ${upper} (upper) and ${lower} (lower).`),
+    );
+  return {
+    ...destination,
+    weight: scaleWeight(server.weight, scale),
+    upperThreshold: upper || undefined,
+    lowerThreshold: lower || undefined,
+    healthCheck: server.check && fitCheck(server.check, isSameProtocol ? port : undefined, notes, checks),
+  };
+}
+
+function findWeightScale(service: TableService, notes: Note[]): number {
+  const highest = service.servers.reduce((most, { weight }) => Math.max(most, weight), 0);
+  const name = describeService(service);
+  if (schedulerTraits(service.scheduler)?.tableSize !== undefined && highest > 1) {
+    const message = `Directors scale the weights of ${name} to the hash table of sh, so some clients may move once.`;
+    notes.push(remark(service.at, message));
+  }
+  if (highest <= maxWeight) return 1;
+  const scale = maxWeight / highest;
+  // The weights that a script sets are not scaled.
+  const keepsShares = service.servers.every(
+    ({ weight, check }) =>
+      Math.abs(scaleWeight(weight, scale) - weight * scale) <= (weight * scale) / 100 &&
+      check?.spec.script?.dynamicWeight !== true,
+  );
+  const message = `The weights of ${name} are scaled down, so that ${highest} becomes ${maxWeight}.`;
+  notes.push((keepsShares ? remark : changed)(service.at, message));
+  return scale;
+}
+
+function scaleWeight(weight: number, scale: number): number {
+  return weight === 0 ? 0 : Math.max(1, Math.round(weight * scale));
+}
+
+function scaleQuorum(quorum: TableService['quorum'], scale: number): TableService['quorum'] {
+  if (quorum?.countIn !== 'Weight' || quorum.minimum === undefined) return quorum;
+  const minimum = scaleWeight(quorum.minimum, scale);
+  const hysteresis = Math.min(scaleWeight(quorum.hysteresis ?? 0, scale), minimum - 1);
+  return { minimum, countIn: 'Weight', hysteresis: hysteresis || undefined };
+}

@@ -1,0 +1,32 @@
+import { controlPorts } from '#api';
+import type { IpAddress } from '#base';
+import { remark } from '../notes.ts';
+import type { FittedService } from './fit-service.ts';
+import type { TablePort } from './table.ts';
+
+type Range = Omit<TablePort, 'protocol'>;
+
+/** Adds a note about DR and TUN servers that are directors. */
+export function noteLocalServers(service: FittedService, directors: readonly IpAddress[]): FittedService {
+  const direct = service.servers.flatMap(({ address, forwarding }) =>
+    directors.includes(address) && forwarding.method !== 'NAT' ? address : [],
+  );
+  if (direct.length < 2) return service;
+  const message = `The real servers ${direct.join(', ')} are directors. Keep the VIP on lo of each at all times. The master then balances, and the backups serve what it sends them.`;
+  return { ...service, notes: [...service.notes, remark(service.at, message)] };
+}
+
+/** Lists the control ports that servers or their checks use. Any server may be a director, under any of its addresses. */
+export function listControlPorts(services: readonly FittedService[]): readonly number[] {
+  const ranges = services.flatMap(({ servers, sorryServer, ports }) => [
+    ...[...servers, ...(sorryServer === undefined ? [] : [sorryServer])].flatMap(
+      ({ port }): readonly Range[] => (port === undefined ? ports : [{ port }]),
+    ),
+    ...servers.flatMap(({ healthCheck }): readonly Range[] =>
+      healthCheck?.port === undefined ? [] : [{ port: healthCheck.port }],
+    ),
+  ]);
+  return controlPorts.filter((one) =>
+    ranges.some(({ port, endPort = port }) => port <= one && one <= endPort),
+  );
+}

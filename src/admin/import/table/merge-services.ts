@@ -1,0 +1,50 @@
+import { maxAddresses } from '#api';
+import { inParts, ipFamily } from '#base';
+import type { FittedService } from './fit-service.ts';
+
+/** The API server checks the ports of longer lists only in part. */
+const maxMergedPorts = 64;
+
+/**
+ * Joins the services that differ only in their addresses, then those that differ only in their ports, and divides those
+ * with too many addresses. The IPVS table stays the same.
+ */
+export function mergeServices(services: readonly FittedService[]): readonly FittedService[] {
+  return merge(merge(services, 'addresses'), 'ports').flatMap((service) =>
+    inParts(service.addresses, maxAddresses).flatMap((addresses) =>
+      (service.isGrouped === true ? [service.ports] : inParts(service.ports, maxMergedPorts)).map(
+        (ports) => ({
+          ...service,
+          addresses,
+          ports,
+        }),
+      ),
+    ),
+  );
+}
+
+function merge(services: readonly FittedService[], field: 'addresses' | 'ports'): readonly FittedService[] {
+  const groups = Map.groupBy(services, (service) =>
+    service.isGrouped === true
+      ? service
+      : settingsKey({
+          ...service,
+          [field]: undefined,
+          families: [...new Set(service.addresses.map(ipFamily))],
+        }),
+  );
+  return [...groups.values()].flatMap((group) =>
+    group.slice(0, 1).map((first) => ({
+      ...first,
+      [field]: group.flatMap((service): readonly unknown[] => service[field]),
+      notes: group.flatMap(({ notes }) => notes),
+    })),
+  );
+}
+
+/** Equal for values that differ only in where they were written. */
+export function settingsKey(value: unknown): string {
+  return JSON.stringify(value ?? null, (key, field: unknown) =>
+    key === 'at' || key === 'notes' ? undefined : field,
+  );
+}

@@ -1,0 +1,136 @@
+/** What the file does not say, but the host that runs it does. */
+import { ipFamily, ipToBytes, tryParseIpAddress, type IpAddress } from '#base';
+import type { ImportInput, SourceFile } from '../importer.ts';
+import { changed, remark, sourceError, type Note, type Place } from '../notes.ts';
+import type { Table, TableService } from './table.ts';
+
+type Host = Pick<ImportInput, 'files' | 'flags' | 'savePacketRules'>;
+
+function readText({ files }: Pick<Host, 'files'>, path: string): string {
+  const file = files.read(path);
+  return file.ok ? file.text : '';
+}
+
+/** Whether the kernel of this host has an IPVS service for a firewall mark. */
+export function hasMarkService(host: Pick<Host, 'files'>, mark: number): boolean {
+  return readText(host, '/proc/net/ip_vs').includes(`\nFWM  ${toHex(mark, 8)} `);
+}
+
+/** Returns the file of `--iptables`, or else the rules of this host. @throws LvsError LVS_IMPORT_INVALID */
+export function readPacketRules({ flags, files, savePacketRules }: Host): SourceFile | undefined {
+  const name = flags['iptables'];
+  if (name === undefined) {
+    const text = savePacketRules?.();
+    return text === undefined ? undefined : { name: '<iptables-save>', text };
+  }
+  const file = files.read(name);
+  if (!file.ok) throw sourceError({ file: name, line: 1 }, file.message);
+  return { name, text: file.text };
+}
+
+/** Returns the place of something that this host serves now, if there is any. */
+export function findServedPlace(table: Table, host: Host): Place | undefined {
+  const kernel = readText(host, '/proc/net/ip_vs');
+  const local = readText(host, '/proc/net/fib_trie');
+  return (
+    table.services.find((service) => isInKernel(service, kernel))?.at ??
+    (table.floatingAddresses?.some((ip) => local.includes(`-- ${ip}\n`)) ? table.director?.at : undefined)
+  );
+}
+
+/** Adds what the sysctls, NAT rules and sockets of this host mean for the table, if this host serves it. */
+export function adaptToHost(table: Table, host: Host): Table {
+  const at = findServedPlace(table, host);
+  const rules = at === undefined && host.flags['iptables'] === undefined ? undefined : readPacketRules(host);
+  const notes = [...table.notes, ...(rules === undefined ? [] : noteNatRules(rules, table))];
+  const isOn = (sysctl: string): boolean =>
+    at !== undefined && readText(host, `/proc/sys/net/ipv4/vs/${sysctl}`).trim() === '1';
+  if (!isOn('expire_quiescent_template')) notes.push(...table.services.flatMap(noteMovedClients));
+  if (at === undefined) return { ...table, notes };
+  notes.push(
+    rules === undefined
+      ? changed(at, 'The NAT rules of this host cannot be read. Import as root, or pass --iptables.')
+      : remark(at, 'This host runs the configuration, so its sysctls, NAT rules and sockets were read too.'),
+    ...noteListeners(at, table, host),
+  );
+  const cuts = isOn('expire_nodest_conn');
+  const services = table.services.map((service) => {
+    if (!cuts || service.deletesFailedServers !== true) return service;
+    const others = service.notes.filter(({ message }) => message !== failedServers);
+    const note = remark(service.at, 'onFailure is Remove, because this host has expire_nodest_conn=1.');
+    return { ...service, onFailure: 'Remove' as const, notes: [...others, note] };
+  });
+  return { ...table, services, notes };
+}
+
+/** Sources delete a failed server or give it weight 0. By default the kernel keeps its connections either way. */
+export const failedServers =
+  'A failed server has weight 0 until its connections have drained, and then leaves the table. If the host has ' +
+  'expire_nodest_conn=1 to cut them at once, set onFailure: Remove.';
+
+/** By default, the kernel goes on sending persistent clients to a server with weight 0 (ip_vs_check_template). */
+function noteMovedClients({ at, persistence, deletesFailedServers, servers }: TableService): readonly Note[] {
+  if (persistence === undefined || deletesFailedServers === true || !servers.some(({ check }) => check))
+    return [];
+  const message =
+    'Directors send the persistent clients of a failed server to another. Today they stay with it, unless the host has expire_quiescent_template=1.';
+  return [changed(at, message)];
+}
+
+function toHex(value: number, digits: number): string {
+  return value.toString(16).toUpperCase().padStart(digits, '0');
+}
+
+function isInKernel({ addresses, ports, isGrouped }: TableService, kernel: string): boolean {
+  if (isGrouped === true) return kernel.includes('\nFWM  ');
+  const [ip, port] = [addresses[0], ports[0]];
+  if (ip === undefined || port === undefined || kernel === '') return false;
+  const hex = Buffer.from(ipToBytes(ip)).toString('hex');
+  const address = ipFamily(ip) === 'IPv4' ? hex.toUpperCase() : `[${hex.match(/.{4}/g)?.join(':')}]`;
+  return kernel.includes(`\n${port.protocol}  ${address}:${toHex(port.port, 4)} `);
+}
+
+/** DNAT comes before IPVS today. Directors exempt the ports of their services from it. */
+function noteNatRules({ name, text }: SourceFile, { services }: Table): readonly Note[] {
+  return text.split('\n').flatMap((line, index) => {
+    const at = { file: name, line: index + 1 };
+    if (/ -m ipvs .* -j (?:SNAT|MASQUERADE)\b|-m ipvs -j (?:SNAT|MASQUERADE)\b/.test(line))
+      return remark(at, 'This rule keeps working with conntrack=1. forwarding.sourceNAT can replace it.');
+    const ip = tryParseIpAddress(/(?<!!) -d ([^\s/]+)(?:\/(?:32|128))? /.exec(line)?.[1] ?? '');
+    if (ip === undefined || !/ -j (?:DNAT|REDIRECT)\b/.test(line)) return [];
+    const protocol = / -p (\w+)/.exec(line)?.[1]?.toUpperCase();
+    const ranges = (/(?<!!) --dports? ([\d:,]+)/.exec(line)?.[1] ?? '0:65535').split(',');
+    const isServed = ranges.some((range) => {
+      const [first = 0, last = first] = range.split(':').map(Number);
+      return listPorts(services, ip).some(
+        (one) =>
+          (protocol ?? one.protocol) === one.protocol &&
+          (one.port === 0 || (one.port <= last && first <= (one.endPort ?? one.port))),
+      );
+    });
+    const message = `This rule takes packets for a service of ${ip} before IPVS. A director sends them to IPVS instead.`;
+    return isServed ? changed(at, message) : [];
+  });
+}
+
+function listPorts(services: readonly TableService[], ip: IpAddress): TableService['ports'] {
+  return services.flatMap(({ addresses, ports }) => (addresses.includes(ip) ? ports : []));
+}
+
+/** Names the TCP ports on which programs of the host are reached through the VIPs. */
+function noteListeners(at: Place, table: Table, host: Host): readonly Note[] {
+  const vips = [...(table.ownAddresses ?? []), ...(table.floatingAddresses ?? [])];
+  // The kernel prints each 32-bit word of an address in the byte order of the host.
+  const printed = new Set(
+    vips.map((ip) => Buffer.from(ipToBytes(ip)).swap32().toString('hex').toUpperCase()),
+  );
+  const sockets = readText(host, '/proc/net/tcp') + readText(host, '/proc/net/tcp6');
+  const ports = [...sockets.matchAll(/^ *\d+: (\w+):(\w{4}) \S+ 0A /gm)].flatMap(([, ip = '', port = '']) =>
+    /^0+$/.test(ip) || printed.has(ip) ? Number.parseInt(port, 16) : [],
+  );
+  if (vips.length === 0 || ports.length === 0) return [];
+  const listed = [...new Set(ports)].toSorted((a, b) => a - b).join(', ');
+  return [
+    remark(at, `Programs of this host listen on TCP port ${listed}, and stay reachable as they are today.`),
+  ];
+}

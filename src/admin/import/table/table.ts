@@ -1,0 +1,91 @@
+import type {
+  DirectorConfiguration,
+  ForwardingOverride,
+  HealthCheckSpec,
+  Persistence,
+  QuorumSpec,
+  SchedulerFlag,
+  SchedulerName,
+} from '#api';
+import type { IpAddress } from '#base';
+import type { Written } from '../importer.ts';
+import type { Note, Place } from '../notes.ts';
+
+/**
+ * An LVS configuration, whichever program it was written for. It holds what that program would do, with its defaults
+ * applied. `convertTable` omits our defaults, merges equal entries, and writes notes for what our API cannot express.
+ */
+export interface Table {
+  readonly services: readonly TableService[];
+  /**
+   * The VIPs that the directors take over, by VRRP if the configuration has `failover`. Another program keeps all other
+   * VIPs on the host.
+   */
+  readonly ownAddresses?: readonly IpAddress[] | undefined;
+  /** The addresses that fail over without a service. */
+  readonly floatingAddresses?: readonly IpAddress[] | undefined;
+  readonly director?: TableDirector | undefined;
+  readonly notes: readonly Note[];
+}
+
+export interface TableDirector {
+  readonly at: Place;
+  readonly configuration: Written<DirectorConfiguration>;
+  readonly notes: readonly Note[];
+}
+
+/** Every port on every address, with the same real servers. */
+export interface TableService {
+  readonly at: Place;
+  /** Any text that the source names it by. @default made of port and address */
+  readonly name?: string | undefined;
+  readonly addresses: readonly IpAddress[];
+  readonly ports: readonly TablePort[];
+  /** Whether all addresses and ports are one IPVS service, as with a firewall mark. */
+  readonly isGrouped?: boolean | undefined;
+  readonly scheduler: SchedulerName;
+  readonly schedulerFlags?: readonly SchedulerFlag[] | undefined;
+  readonly persistence?: Written<Persistence> | undefined;
+  readonly onePacket?: boolean | undefined;
+  readonly sourceNat?: true | undefined;
+  /** Whether the source deletes a failed server from the table, instead of giving it weight 0. */
+  readonly deletesFailedServers?: boolean | undefined;
+  readonly onFailure?: 'Remove' | undefined;
+  /** Whether the source has real servers that `servers` lacks. */
+  readonly hasLostServers?: boolean | undefined;
+  readonly quorum?: Written<QuorumSpec> | undefined;
+  readonly servers: readonly TableServer[];
+  readonly sorryServer?: TableDestination | undefined;
+  readonly notes: readonly Note[];
+}
+
+export interface TablePort {
+  readonly protocol: 'TCP' | 'UDP' | 'SCTP';
+  /** 0 stands for all ports. */
+  readonly port: number;
+  /** Only in a grouped service. */
+  readonly endPort?: number | undefined;
+}
+
+export interface TableDestination {
+  readonly at: Place;
+  readonly address: IpAddress;
+  /** Undefined or 0 keeps the virtual port. DR and TUN always do. */
+  readonly port?: number | undefined;
+  readonly forwarding: TableForwarding;
+}
+
+export interface TableServer extends TableDestination {
+  readonly weight: number;
+  readonly upperThreshold?: number | undefined;
+  readonly lowerThreshold?: number | undefined;
+  readonly check?: TableCheck | undefined;
+}
+
+export type TableForwarding = Written<ForwardingOverride> & Pick<ForwardingOverride, 'method'>;
+
+export interface TableCheck {
+  readonly at: Place;
+  /** Its times may be fractions or beyond our limits. */
+  readonly spec: Written<HealthCheckSpec>;
+}

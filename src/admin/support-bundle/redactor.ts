@@ -1,0 +1,90 @@
+import { isRecord } from '#base';
+
+const mask = 'REDACTED';
+
+/** Fields that hold names, times or fixed words. Any other text may be a secret, also in a misspelt field. */
+const harmlessField = new RegExp(
+  `^(?:${[
+    'apiVersion|kind|group|uid|names?|namespaces?|type|status|reason|phase|state|since|deadline|image|container',
+    'protocol|scheduler|schedulerFlags|method|deliverTo|portGrouping|family|pool|sharedAs|shareAddressesWith|checksum',
+    'onFailure|through|initialState|weightOf|missingAddresses|ignoredClientFaults|operator|from|mode|statuses|script',
+    'hosts?|hostnames?|interface|netfilter|sysctls|addressCheck|communities|service|realServer|object|version|ports?',
+    String.raw`\w+(?:Name|Namespace|Time|Timestamp|Version|Policy|Type|Mode|Class|Families|File|Folder|Port|Protocol|Affinity)`,
+    String.raw`networking\.lvs-operator\.io/.*`,
+  ].join('|')})$`,
+);
+/** Our own reports, and labels. They are only scrubbed. */
+const harmlessTree = /^(?:status|labels|matchLabels|selector|nodeSelector|resources)$/;
+/** Nothing below these is kept, whatever its name or type. */
+const secretTree =
+  /^(?:data|stringData|binaryData|command|env|send|payload|expect|body|value)$|(?:pass\w*|token|secret|key)$/i;
+const addresses =
+  /^(?:(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f]{0,4}(?::[\da-f]{0,4}){2,7})(?:\/\d{1,3}$|-|$)){1,2}$/i;
+/** Such as /api/v1. A token has long parts. */
+const plainPath = /^(?:\/[a-z._-]{0,12}\d?){1,6}$/;
+
+/** The first group stays. */
+const secretPatterns = [
+  /(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s\\+/=]*/g,
+  /(:\/\/)[^\s/"]+(?=@)/g,
+  /([?&][\w.-]{1,64}=)[^\s&"\\]+/g,
+  /\b((?:Bearer|Basic) )(?!auth|token)[\w.~+/=-]{6,}/g,
+  /((?:password|passwd|token|secret|api[_-]?key)(?:=|\\?": ?\\?"))[^\s"\\]+/gi,
+  /\b()eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
+];
+/** Shorter text would be found everywhere by chance. */
+const shortestSecret = 6;
+const word = new RegExp(`[\\p{L}\\p{N}_+-]{${shortestSecret},}`, 'gu');
+/** Messages cut long values off, so words are compared by their beginnings. */
+const comparedLength = 12;
+
+/** Removes possible secrets from objects, and afterwards from any text that quotes them. */
+export class Redactor {
+  readonly #hidden = new Set<string>();
+  readonly #shown = new Set<string>();
+
+  redact(value: unknown, field = '', isSecret = false): unknown {
+    if (Array.isArray(value)) return value.map((item) => this.redact(item, field, isSecret));
+    if (isRecord(value)) {
+      const fields = Object.entries(value).filter(
+        ([name]) => name !== 'managedFields' && !name.endsWith('/last-applied-configuration'),
+      );
+      return Object.fromEntries(
+        fields.map(([name, item]) => {
+          if (!isSecret && harmlessTree.test(name)) return [name, item];
+          this.#note(name, this.#shown);
+          const isPathMatch = field === 'path' && name === 'value';
+          return [name, this.redact(item, name, isSecret || (secretTree.test(name) && !isPathMatch))];
+        }),
+      );
+    }
+    if (typeof value !== 'string' && !(isSecret && typeof value === 'number')) return value;
+    const text = String(value);
+    const isKept = !isSecret && (harmlessField.test(field) || addresses.test(text) || plainPath.test(text));
+    this.#note(text, isKept ? this.#shown : this.#hidden);
+    if (!isKept && /^[\w+/]+=*$/.test(text)) this.hide(Buffer.from(text, 'base64').toString());
+    return isKept ? text : mask;
+  }
+
+  /** Makes `scrub` remove the words of this text, except those that objects show anyway. */
+  hide(text: string): void {
+    this.#note(text, this.#hidden);
+  }
+
+  scrub(text: string): string {
+    return secretPatterns
+      .reduce((rest, pattern) => rest.replaceAll(pattern, `$1${mask}`), text)
+      .split(/(\\[nrt])/)
+      .map((part) => part.replaceAll(word, (found) => (this.#isHidden(found) ? mask : found)))
+      .join('');
+  }
+
+  #isHidden(found: string): boolean {
+    return this.#hidden.has(found.slice(0, comparedLength)) && !this.#shown.has(found);
+  }
+
+  #note(text: string, words: Set<string>): void {
+    for (const [found] of text.matchAll(word))
+      words.add(words === this.#hidden ? found.slice(0, comparedLength) : found);
+  }
+}

@@ -1,0 +1,57 @@
+/** The connections of the client whose address is in the search field. */
+import { h, type ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { ConnectionList } from '#overview';
+import { el, section, table } from './elements.ts';
+import { joinParts } from './format.ts';
+import { fetchJson } from './poll.ts';
+
+/** Each search costs the directors time, so it waits for the end of typing and is repeated only on request. */
+const typingMs = 500;
+const timeoutMs = 30_000;
+
+export function ClientConnections({ client }: { readonly client: string }): ComponentChildren {
+  const [result, setResult] = useState<ConnectionList | string>('');
+  const [round, setRound] = useState(0);
+  useEffect(() => {
+    const left = new AbortController();
+    const search = async (): Promise<void> => {
+      const found = await fetchJson<ConnectionList>(
+        `connections.json?client=${encodeURIComponent(client)}`,
+        left.signal,
+        timeoutMs,
+      );
+      if (!left.signal.aborted) setResult(found);
+    };
+    setResult('Searching…');
+    const timer = setTimeout(() => void search(), typingMs);
+    return () => {
+      clearTimeout(timer);
+      left.abort();
+    };
+  }, [client, round]);
+  const again = h('button', { class: 'button', onClick: () => setRound(round + 1) }, 'Search again');
+  return section(
+    `Connections from ${client}`,
+    typeof result === 'string' ? el('p.muted', result) : connectionTable(result),
+    el('p', again),
+  );
+}
+
+function connectionTable({ connections, gaps }: ConnectionList): ComponentChildren {
+  return [
+    connections.length === 0
+      ? el('p.muted', 'No connection was found.')
+      : el(
+          'div.card',
+          table(connections, [
+            ['Client', '', ({ client }) => el('code', client)],
+            ['Service', '', ({ virtualService, destination }) => joinParts(virtualService, destination)],
+            ['Real server', '', ({ podName, server }) => joinParts(podName, server)],
+            ['State', '', ({ state }) => state],
+            ['Director', '', ({ director }) => director],
+          ]),
+        ),
+    gaps.map(({ message }) => el('p.note', `Partial: ${message}`)),
+  ];
+}

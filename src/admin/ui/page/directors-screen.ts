@@ -1,0 +1,113 @@
+/** Directors, address pools and events. */
+import type { ComponentChildren } from 'preact';
+import type { ExplainedState } from '#overview';
+import type { View } from '../view.ts';
+import { badge, el, tableSection, type Column } from './elements.ts';
+import { formatAge, formatFigure, formatName, formatSome, joinParts } from './format.ts';
+import { problemsOnTop } from './problems.ts';
+import type { Route } from './route.ts';
+import { sparkline } from './sparklines.ts';
+
+export const stateColumn: Column<ExplainedState> = [
+  'State',
+  'wide',
+  ({ state, reason, message }) => [badge(state), state !== 'Ready' && el('small', message || reason)],
+];
+
+export function directorsScreen(view: View, route: Route): ComponentChildren {
+  return [
+    problemsOnTop(view, route),
+    view.directors.length === 0 && el('div.card.empty', 'No director is listed.'),
+    tableSection('Directors', view.directors, [
+      [
+        'Director',
+        'name',
+        ({ name, address, version, kernelRelease }) => [
+          name,
+          el(
+            'small',
+            joinParts(address !== name && address, version, kernelRelease && `Linux ${kernelRelease}`),
+          ),
+        ],
+      ],
+      stateColumn,
+      [
+        'Role',
+        '',
+        ({ role, isInMaintenance }) => joinParts(role, isInMaintenance && 'in maintenance') || '–',
+      ],
+      [
+        'VIPs held',
+        'wide',
+        ({ addresses }) => el('code', addresses === undefined ? '–' : formatSome(addresses, 3) || 'none'),
+      ],
+      ['Services', 'number', ({ counts }) => formatFigure(counts?.virtualServices)],
+      ['Active', 'number', ({ traffic }) => formatFigure(traffic?.activeConnections)],
+      ['Conn/s', 'number', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],
+      ['', 'picture rates', ({ history }) => sparkline(view, history.rate)],
+    ]),
+    bgpSection(view),
+    tableSection('Address pools', view.pools, [
+      ['Pool', 'name', ({ name, isDefault }) => [name, isDefault && el('small', 'default')]],
+      stateColumn,
+      ['Ranges', 'wide', ({ ranges }) => el('code', formatSome(ranges, 6))],
+      ['Allocated', 'number', ({ allocated }) => formatFigure(allocated)],
+      [
+        'Size',
+        'number',
+        ({ size }) =>
+          Number(size) > 1e12
+            ? `2^${Math.round(Math.log2(Number(size)))}`
+            : formatFigure(size === undefined ? size : Number(size)),
+      ],
+    ]),
+    eventSection(view),
+  ];
+}
+
+function bgpSection({ directors, nowMs }: View): ComponentChildren {
+  const sessions = directors.flatMap(({ name, isResponding, bgpSessions = [] }) =>
+    bgpSessions.map((session) => ({
+      ...session,
+      director: name,
+      ...(!isResponding && { state: 'Unknown' }),
+    })),
+  );
+  return tableSection('BGP sessions', sessions, [
+    ['Peer', 'name', ({ peer, address }) => [peer, el('small', address)]],
+    ['Director', '', ({ director }) => director],
+    [
+      'State',
+      'wide',
+      ({ state, error }) => [
+        badge(state === 'Established' ? 'Ready' : 'NotReady', state),
+        error && el('small', error),
+      ],
+    ],
+    ['Prefixes', 'wide', ({ prefixes }) => el('code', prefixes.slice(0, 3).join(', ') || 'none')],
+    ['Announced', 'number', ({ announced }) => formatFigure(announced)],
+    ['Age', 'number', ({ since }) => formatAge(since, nowMs)],
+  ]);
+}
+
+export function eventSection({ events, nowMs }: View): ComponentChildren {
+  return tableSection('Events', events, [
+    ['Reason', 'name', ({ type, reason }) => (type === 'Warning' ? badge('warning', reason) : reason)],
+    [
+      'Message',
+      'wide',
+      ({ message, object, director, count = 1 }) => [
+        message,
+        el(
+          'small',
+          joinParts(
+            object && `${object.kind} ${formatName(object)}`,
+            director && `on ${director}`,
+            count > 1 && `${count} times`,
+          ),
+        ),
+      ],
+    ],
+    ['Age', 'number', ({ at }) => formatAge(at, nowMs)],
+  ]);
+}

@@ -1,0 +1,142 @@
+/** One service in detail. */
+import { h, type ComponentChildren } from 'preact';
+import type { ExplainedState } from '#overview';
+import type { ServiceView, View } from '../view.ts';
+import { Chart, mostLines } from './chart.ts';
+import { eventSection, stateColumn } from './directors-screen.ts';
+import { badge, el, pager, section, tableSection } from './elements.ts';
+import { formatAge, formatBitRate, formatFigure, formatName, formatSome, joinParts } from './format.ts';
+import { problemsOnTop } from './problems.ts';
+import type { Route } from './route.ts';
+import { namePlaces, serverTable } from './servers.ts';
+
+export function serviceScreen(view: View, route: Route): ComponentChildren {
+  const [service] = view.services.items;
+  if (service === undefined)
+    return el(
+      'div.card.empty',
+      `${route.service} does not exist. `,
+      h('a', { href: '#' }, 'Show all services'),
+    );
+  return [
+    el(
+      'div.heading',
+      el('h1', formatName(service.object)),
+      badge(service.state),
+      el('span.muted', describe(service)),
+    ),
+    problemsOnTop(view, route),
+    facts(service),
+    section(
+      'Real servers',
+      el('div.card.servers', serverTable(view, service, true)),
+      pager(service.servers, route),
+    ),
+    charts(view, service),
+    tableSection('Directors', service.directors, [
+      ['Director', 'name', ({ name }) => name],
+      stateColumn,
+      [
+        'VIPs held',
+        '',
+        ({ addresses }) => el('code', addresses === undefined ? '–' : addresses.join(', ') || 'none'),
+      ],
+      ['Active', 'number', ({ traffic }) => formatFigure(traffic?.activeConnections)],
+      ['Conn/s', 'number', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],
+    ]),
+    tableSection('Listeners', service.listeners, [
+      ['Listener', 'name', ({ name }) => name],
+      stateColumn,
+      ['Port', '', ({ port, hostname }) => joinParts(port, hostname)],
+      ['Routes', 'number', ({ attachedRoutes }) => formatFigure(attachedRoutes)],
+      ['Open', 'number', ({ openConnections }) => formatFigure(openConnections)],
+    ]),
+    tableSection('Routes', service.routes, [
+      ['Route', 'name', ({ object }) => `${object.kind} ${formatName(object)}`],
+      stateColumn,
+      ['Host names', '', ({ hostnames }) => formatSome(hostnames, 5) || 'all'],
+      ['Backends', '', ({ backends }) => formatSome(backends, 5)],
+    ]),
+    tableSection('Conditions', service.conditions, [
+      ['Type', 'name', ({ type }) => type],
+      ['Status', '', ({ status }) => status],
+      ['Reason', 'wide', ({ reason, message }) => [reason, el('small', message)]],
+      ['Age', 'number', ({ lastTransitionTime }) => formatAge(lastTransitionTime, view.nowMs)],
+    ]),
+    eventSection(view),
+  ];
+}
+
+function describe({ state, reason, message }: ExplainedState): string {
+  return state === 'Ready' ? '' : message || reason;
+}
+
+function facts({
+  object,
+  addresses,
+  ports,
+  requested,
+  scheduler,
+  sourceNAT,
+  healthChecks,
+  location,
+  proof,
+}: ServiceView): ComponentChildren {
+  const granted = addresses.map(({ ip, pool }) =>
+    el('div', el('code', ip), pool && el('span.muted', ` pool ${pool}`)),
+  );
+  const rows: [string, ComponentChildren][] = [
+    ['VIPs', granted.length > 0 ? granted : 'none'],
+    ['Ports', formatSome(ports, 20) || 'none'],
+    ['Requested', requested && joinParts(requested.addresses.join(', '), formatSome(requested.ports, 20))],
+    ['Clients', requested?.sourceRanges && formatSome(requested.sourceRanges, 20)],
+    ['If down', requested?.whenUnavailable],
+    ['Scheduler', scheduler],
+    ['SNAT', sourceNAT === true && 'yes'],
+    ['Health check', healthChecks && (formatSome(healthChecks, 3) || 'none')],
+    ['Proven', proof],
+    ['Kind', object.kind],
+    ['File', location],
+  ];
+  return el(
+    'dl.card.facts',
+    rows.map(([title, value]) => value && el('div', el('dt', title), el('dd', value))),
+  );
+}
+
+function charts(view: View, service: ServiceView): ComponentChildren {
+  const { history, servers } = service;
+  if (history.active.every((value) => value === null)) return null;
+  const shown = servers.items.slice(0, mostLines);
+  const placeOf = namePlaces(service);
+  const byServer = (title: string, key: 'rate' | 'active' | 'weight'): ComponentChildren =>
+    h(Chart, {
+      title,
+      view,
+      format: formatFigure,
+      isStepped: key !== 'rate',
+      lines: shown.map((server) => ({
+        label: joinParts(server.address, placeOf(server)),
+        series: server.history[key],
+      })),
+    });
+  const lines = [
+    { label: 'in', series: history.bytesIn },
+    { label: 'out', series: history.bytesOut },
+  ];
+  return section(
+    [
+      'History',
+      servers.total > shown.length && el('span.muted', ` of the first ${shown.length} real servers above`),
+    ],
+    el(
+      'div.charts',
+      shown.length > 0 && [
+        byServer('New connections per second', 'rate'),
+        byServer('Weight', 'weight'),
+        byServer('Active connections', 'active'),
+      ],
+      h(Chart, { title: 'Traffic of the service', view, format: formatBitRate, lines }),
+    ),
+  );
+}

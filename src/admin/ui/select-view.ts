@@ -1,0 +1,222 @@
+/** Cuts one screen out of a reading, so that the work of the browser does not grow with the number of services. */
+import type { ObjectRef } from '#api';
+import { tryParseIpAddress } from '#base';
+import {
+  describeProof,
+  isMeantToServe,
+  type DirectorOverview,
+  type ReportedProblem,
+  type ServerCounts,
+} from '#overview';
+import { windowMs, type History } from './history.ts';
+import type { LiveState } from './live-overview.ts';
+import {
+  compareNames,
+  directorGroup,
+  idOf,
+  parseServerKey,
+  readServerHistory,
+  readTrafficHistory,
+  totalGroup,
+  whole,
+  type ServiceEntry,
+} from './reading.ts';
+import type { Paged, ServerView, ServiceView, View } from './view.ts';
+
+const pageSizes = {
+  cards: 20,
+  table: 50,
+  serversInList: 5,
+  serversInDetail: 50,
+  problems: 25,
+  problemsOnTop: 3,
+};
+const mostEvents = 30;
+/** More services are a table, unless the user chooses. */
+const mostCards = 6;
+
+/** @param query the page's fragment: `service` (an id) or `tab`, `search`, `layout` and `page` */
+export function selectView(state: LiveState, query: URLSearchParams): View {
+  const { reading, history, ...rest } = state;
+  const { overview } = reading;
+  const openId = query.get('service');
+  const words = (query.get('search') ?? '').toLowerCase().split(/\s+/).filter(Boolean);
+  const page = Number(query.get('page'));
+  const all = [...reading.services.values()];
+  const entries = all.filter((entry) =>
+    openId === null ? hasWords(words, () => describeService(entry)) : entry.id === openId,
+  );
+  const ids = new Set(entries.map(({ id }) => id));
+  const isOfEntries = ({ service, object }: Pick<ReportedProblem, 'service' | 'object'>): boolean =>
+    [service, object].some((ref) => ref !== undefined && ids.has(idOf(ref)));
+  const problems = overview.problems.filter(
+    (problem) => isOfEntries(problem) || (openId === null && hasWords(words, () => describeProblem(problem))),
+  );
+  const tab = openId === null ? (query.get('tab') ?? 'services') : 'service';
+  const isOnTop = tab !== 'problems' && tab !== 'service';
+  const asked = query.get('layout') ?? (entries.length > mostCards ? 'table' : 'cards');
+  const layout = asked === 'table' && tab !== 'service' ? 'table' : 'cards';
+  const peers = overview.source.kind === 'Host' ? overview.directors.slice(1) : [];
+  return {
+    ...rest,
+    layout,
+    client: tryParseIpAddress(words.join(' ')),
+    source: overview.source,
+    readAtMs: Date.parse(overview.readAt),
+    windowMs,
+    times: history.times,
+    gaps: overview.gaps,
+    problems: paginate(
+      isOnTop ? varyReasons(problems) : problems,
+      { page: tab === 'problems' ? page : 1, size: isOnTop ? pageSizes.problemsOnTop : pageSizes.problems },
+      (problem) => ({
+        ...problem,
+        serviceId: problem.service && reading.services.get(idOf(problem.service))?.id,
+      }),
+    ),
+    totals: {
+      problems: overview.problems.length,
+      services: all.length,
+      servicesByState: countStates(all.filter(({ service }) => isMeantToServe(service))),
+      servers: sumCounts(all),
+      traffic: reading.traffic,
+      history: readTrafficHistory(history, totalGroup),
+    },
+    directors: overview.directors.map((director) => ({
+      ...director,
+      history: readTrafficHistory(history, directorGroup, director.name),
+    })),
+    pools: overview.pools,
+    services: paginate(
+      tab === 'services' || tab === 'service' ? entries : [],
+      { page, size: pageSizes[layout] },
+      ({ id, service, servers }) =>
+        viewService(
+          { id, service: withPeers(service, peers), servers: layout === 'table' ? new Map() : servers },
+          history,
+          tab === 'service' ? { page } : { words },
+        ),
+    ),
+    events: overview.events
+      .filter((event) => openId === null || isOfEntries(event))
+      .slice(-mostEvents)
+      .toReversed(),
+  };
+}
+
+/** Of the other directors, a host knows only their own state and their VIPs. */
+function withPeers(
+  service: ServiceEntry['service'],
+  peers: readonly DirectorOverview[],
+): ServiceEntry['service'] {
+  const isOwn = (vip: string): boolean => service.addresses.some(({ ip }) => ip === vip);
+  const others = peers.map(({ name, state, reason, message, addresses }) => ({
+    name,
+    state,
+    reason,
+    message,
+    addresses: addresses?.filter(isOwn),
+  }));
+  return { ...service, directors: [...service.directors, ...others] };
+}
+
+/** In the list, few real servers fit: those that match the search come first, then the troubled ones. */
+function viewService(
+  { id, service, servers }: ServiceEntry,
+  history: History,
+  place: { readonly page: number } | { readonly words: readonly string[] },
+): ServiceView {
+  const isDetail = 'page' in place;
+  const gone = isDetail ? history.listNames(id).filter((key) => key !== whole && !servers.has(key)) : [];
+  const rankOf = (key: string): number => {
+    const server = servers.get(key);
+    if (server === undefined) return 4;
+    const text = [server.address, server.podName, server.nodeName].join(' ').toLowerCase();
+    if (!isDetail && place.words.some((word) => text.includes(word))) return 0;
+    return { Failing: 1, Draining: 2, Serving: 3, Idle: 3 }[server.state];
+  };
+  const keys = [...servers.keys(), ...gone]
+    .map((key) => ({ key, rank: rankOf(key) }))
+    .toSorted((a, b) => a.rank - b.rank || compareNames(a.key, b.key));
+  const paging = isDetail
+    ? { page: place.page, size: pageSizes.serversInDetail }
+    : { page: 1, size: pageSizes.serversInList };
+  const { items, ...position } = paginate(keys, paging, ({ key }) => key);
+  const viewServer = (key: string): ServerView => ({
+    ...(servers.get(key) ?? { ...parseServerKey(key), state: 'Gone', reason: 'Gone' }),
+    history: readServerHistory(history, id, key),
+  });
+  return {
+    ...service,
+    id,
+    proof: describeProof(service),
+    history: readTrafficHistory(history, id),
+    // Within a page, a row keeps its place when its state changes.
+    servers: { ...position, items: items.toSorted(compareNames).map(viewServer) },
+  };
+}
+
+/** A page that does not exist becomes the nearest one. */
+function paginate<Item, Shown>(
+  all: readonly Item[],
+  { page: asked, size }: { readonly page: number; readonly size: number },
+  show: (item: Item) => Shown,
+): Paged<Shown> {
+  const page = Math.max(1, Math.min(Math.trunc(asked) || 1, Math.ceil(all.length / size)));
+  const items = all.slice((page - 1) * size, page * size).map(show);
+  return { items, total: all.length, page, pageSize: size };
+}
+
+function hasWords(words: readonly string[], describe: () => readonly (string | undefined)[]): boolean {
+  if (words.length === 0) return true;
+  const text = describe().join(' ').toLowerCase();
+  return words.every((word) => text.includes(word));
+}
+
+function describeService({ id, service, servers }: ServiceEntry): (string | undefined)[] {
+  return [
+    id,
+    service.state,
+    service.reason,
+    ...service.ports,
+    ...service.addresses.flatMap(({ ip, pool }) => [ip, pool]),
+    ...service.directors.map(({ name }) => name),
+    ...(service.listeners ?? []).map(({ hostname }) => hostname),
+    ...(service.routes ?? []).flatMap(({ hostnames }) => hostnames),
+    ...[...servers.values()].flatMap((server) => [
+      server.ipvsService,
+      server.address,
+      server.podName,
+      server.nodeName,
+      server.state,
+    ]),
+  ];
+}
+
+function describeProblem(problem: ReportedProblem): (string | undefined)[] {
+  const name = (ref: ObjectRef | undefined): string | undefined => ref && idOf(ref);
+  const { object, service, reason, message, location, directors = [] } = problem;
+  return [name(object), name(service), reason, message, location, ...directors];
+}
+
+function sumCounts(entries: readonly ServiceEntry[]): ServerCounts {
+  const sum = (key: keyof ServerCounts): number =>
+    entries.reduce((total, { service }) => total + (service.counts?.[key] ?? 0), 0);
+  return { total: sum('total'), serving: sum('serving'), failing: sum('failing'), draining: sum('draining') };
+}
+
+function countStates(entries: readonly ServiceEntry[]): View['totals']['servicesByState'] {
+  const groups = Map.groupBy(entries, ({ service }) => service.state);
+  return Object.fromEntries([...groups].map(([state, { length }]) => [state, length]));
+}
+
+/** The top has different reasons, in the old order, so that one fault with many victims does not hide another. */
+function varyReasons(problems: readonly ReportedProblem[]): readonly ReportedProblem[] {
+  const groups = [...Map.groupBy(problems, ({ reason }) => reason).values()];
+  const varied = [
+    ...groups.flatMap((group) => group.slice(0, 1)),
+    ...groups.flatMap((group) => group.slice(1)),
+  ];
+  const top = new Set(varied.slice(0, pageSizes.problemsOnTop));
+  return [...problems.filter((problem) => top.has(problem)), ...varied.slice(top.size)];
+}

@@ -1,0 +1,94 @@
+/** What the browser gets for one screen. Server and page come from one build, so this is no public format. */
+import type {
+  DirectorOverview,
+  Gap,
+  Overview,
+  OverviewEvent,
+  PoolOverview,
+  ReportedProblem,
+  RealServerOverview,
+  ServerCounts,
+  ServiceOverview,
+  State,
+  Traffic,
+} from '#overview';
+
+/** One value for each of `View.times`; null where it is unknown. */
+export type Series = readonly (number | null)[];
+
+export interface TrafficHistory {
+  readonly rate: Series;
+  readonly active: Series;
+  readonly bytesIn: Series;
+  readonly bytesOut: Series;
+}
+
+export type ServerState = RealServerOverview['state'];
+
+export interface ServerHistory {
+  readonly rate: Series;
+  readonly active: Series;
+  readonly weight: Series;
+  readonly state: readonly (ServerState | null)[];
+}
+
+export interface ServerView extends Omit<RealServerOverview, 'state'> {
+  /** `Gone` is only in the history. */
+  readonly state: ServerState | 'Gone';
+  readonly history: ServerHistory;
+}
+
+export interface ServiceView extends Omit<ServiceOverview, 'realServers'> {
+  /** `KIND/NAMESPACE/NAME` */
+  readonly id: string;
+  /** What has shown that it serves clients. */
+  readonly proof: string | undefined;
+  readonly history: TrafficHistory;
+  readonly servers: Paged<ServerView>;
+}
+
+export interface ProblemView extends ReportedProblem {
+  /** Set if that service exists. */
+  readonly serviceId: string | undefined;
+}
+
+export interface Paged<Item> {
+  readonly items: readonly Item[];
+  readonly total: number;
+  /** From 1. */
+  readonly page: number;
+  readonly pageSize: number;
+}
+
+export interface View {
+  /** Set if the search is an IP address, which may be that of a client. */
+  readonly client?: string | undefined;
+  readonly source: Overview['source'];
+  /** By the clock of the source, as are all times. */
+  readonly nowMs: number;
+  readonly readAtMs: number;
+  readonly intervalMs: number;
+  /** Why the data is out of date, if it is. */
+  readonly staleness: string | undefined;
+  readonly windowMs: number;
+  readonly times: readonly number[];
+  readonly gaps: readonly Gap[];
+  /** Those of the open service, or all that match the search. */
+  readonly problems: Paged<ProblemView>;
+  readonly totals: {
+    readonly problems: number;
+    readonly services: number;
+    readonly servicesByState: Readonly<Partial<Record<State, number>>>;
+    readonly servers: ServerCounts;
+    readonly traffic: Traffic | undefined;
+    readonly history: TrafficHistory;
+  };
+  readonly directors: readonly (DirectorOverview & { readonly history: TrafficHistory })[];
+  readonly pools: readonly PoolOverview[];
+  /** With `table`, the services have no `servers`. */
+  readonly layout: 'cards' | 'table';
+  /** Only the open service, if one is asked for. */
+  readonly services: Paged<ServiceView>;
+  /** The newest comes first. */
+  readonly events: readonly OverviewEvent[];
+}

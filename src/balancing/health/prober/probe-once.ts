@@ -1,0 +1,24 @@
+import { randomInt } from 'node:crypto';
+import type { Timers } from '#base';
+import { loadLibc } from '#netlink';
+import { voided, type ProbeOutcome } from '../policy/outcome.ts';
+import type { ProbeSpec, Target } from '../probe-spec.ts';
+import { EchoSockets } from '../probes/icmp/echo-sockets.ts';
+import { prepareProbe } from '../probes/prepare-probe.ts';
+import { isForbiddenTarget } from '../probes/target-guard.ts';
+
+/** Sends one probe of a check that needs no script or Secret, on this thread. */
+export async function probeOnce(
+  spec: ProbeSpec,
+  target: Target,
+  timeoutMs: number,
+  timers: Timers,
+): Promise<ProbeOutcome> {
+  if (isForbiddenTarget(target.ip)) return voided('TargetForbidden');
+  const echoSockets = new EchoSockets(loadLibc, timers);
+  const chance = (): number => randomInt(2 ** 32) / 2 ** 32;
+  const probe = prepareProbe(spec, { timers, chance, libc: loadLibc, echoSockets });
+  const { promise, resolve } = Promise.withResolvers<ProbeOutcome>();
+  const attempt = probe(target, timeoutMs, resolve);
+  return promise.finally(timers.after(timeoutMs, () => resolve(attempt.abandon())));
+}

@@ -1,0 +1,357 @@
+import type { Timers } from '#base';
+import type { ProbeFunction, Attempt } from '../probes/attempt.ts';
+import type { DropWatch } from './drop-watch.ts';
+import { DueQueue } from './due-queue.ts';
+import { FairShare } from './fair-share.ts';
+import { LagMeter } from './lag-meter.ts';
+import { failed, voided, type ProbeOutcome } from '../policy/outcome.ts';
+import { ProbeStatistics } from './probe-statistics.ts';
+import type { Probe, ProbeSpec } from '../probe-spec.ts';
+import { firstProbeDelayMs, nextProbeAtMs, phaseOf } from './spread.ts';
+import { isForbiddenTarget, isLoopback } from '../probes/target-guard.ts';
+import {
+  firstCheckState,
+  isSuspect,
+  nextCheckState,
+  type CheckState,
+  type Thresholds,
+} from '../policy/verdict.ts';
+import type { ProberCommand, ProberReport } from './worker-protocol.ts';
+
+export interface ProberOptions {
+  /** Monotonic, and the same clock that the reader of the reports uses. */
+  readonly nowMs: () => number;
+  readonly timers: Timers;
+  /** Returns a random number in [0, 1). */
+  readonly chance: () => number;
+  readonly prepare: (spec: ProbeSpec) => ProbeFunction;
+  readonly report: (report: ProberReport) => void;
+  /**
+   * The limit of concurrent probes over all targets.
+   * @default defaultMaxInFlight
+   */
+  readonly maxInFlight?: number | undefined;
+  /** @default every failure counts */
+  readonly drops?: Pick<DropWatch, 'explains'> | undefined;
+  /** For tests. @default false */
+  readonly allowLoopback?: boolean | undefined;
+}
+
+interface CounterState {
+  readonly policy: Thresholds;
+  checkState: CheckState;
+}
+
+interface ProbeState {
+  readonly id: number;
+  /** Each script counts as a tenant, so that one that hangs delays no other check. */
+  readonly tenant: string;
+  readonly places: FairShare<ProbeState>;
+  readonly probe: Probe;
+  readonly phase: number;
+  /** Only one probe at a time runs for each key. The key includes the tenant, so that no tenant can block a target. */
+  readonly targetKey: string;
+  readonly startAttempt: ProbeFunction;
+  readonly isForbidden: boolean;
+  readonly counters: Map<number, CounterState>;
+  /** When the running probe was due, or when the next one is. */
+  dueMs: number;
+  isRemoved: boolean;
+  /** Whether `isHeldUp` applied to the last probe. */
+  wasHeldUp: boolean;
+  running: RunningProbe | undefined;
+}
+
+interface RunningProbe {
+  readonly startMs: number;
+  readonly lagAtStartMs: number;
+  attempt: Attempt | undefined;
+}
+
+interface ScheduledCall {
+  readonly atMs: number;
+  readonly cancel: () => void;
+}
+
+/**
+ * Probing 10,000 unresponsive targets every 5 s with a timeout of 1 s takes 2,000 concurrent probes, each with up to
+ * two connections.
+ */
+const defaultMaxInFlight = 4096;
+/** A process costs far more than a socket. */
+const mostScripts = 128;
+/** How long a changed check state waits for others, so that one message reports them all. */
+const reportDelayMs = 20;
+const statisticsDelayMs = 500;
+/** How long a probe waits while another probe of its target is running. */
+const busyDelayMs = 20;
+/** How long this thread may be blocked during a probe, as a multiple of the timeout. */
+const longestLag = 2;
+
+/**
+ * Runs probes on schedule and turns their outcomes into states. It has a dedicated thread, so that other work in the
+ * process does not delay it. It still measures how long the thread was blocked, and extends the deadlines of running
+ * probes by that time, so an overloaded host detects unresponsive servers later, but does detect them. A probe
+ * that was blocked for more than twice its timeout is void, unless the one before it was blocked like that too.
+ *
+ * Guarantees:
+ * - A probe finishes by its deadline, unless the thread was blocked.
+ * - Only one probe at a time runs for each tenant and target (address, port and mark).
+ * - At most `maxInFlight` probes run at once, and each tenant has its share. Others wait, which is not a failure.
+ * - Nothing is sent to a forbidden address.
+ * - Adding, removing or editing one probe does not change the schedule of others.
+ */
+export class Prober {
+  readonly #options: ProberOptions;
+  readonly #lag: LagMeter;
+  readonly #probes = new Map<number, ProbeState>();
+  readonly #counters = new Map<number, ProbeState>();
+  readonly #due = new DueQueue<ProbeState>();
+  readonly #deadlines = new DueQueue<{ readonly state: ProbeState; readonly running: RunningProbe }>();
+  readonly #busyTargets = new Set<string>();
+  readonly #statistics = new ProbeStatistics();
+  readonly #unreported = new Map<number, CheckState>();
+  #delayMs = 0;
+  #missed = 0;
+  readonly #places: FairShare<ProbeState>;
+  readonly #scriptPlaces = new FairShare<ProbeState>(mostScripts);
+  #wake: ScheduledCall | undefined;
+  #nextReport: ScheduledCall | undefined;
+  #statisticsDueMs = 0;
+  #isClosed = false;
+
+  constructor(options: ProberOptions) {
+    this.#options = options;
+    this.#places = new FairShare(options.maxInFlight ?? defaultMaxInFlight);
+    this.#lag = new LagMeter(options.nowMs, options.timers);
+  }
+
+  get inFlight(): number {
+    return this.#places.running + this.#scriptPlaces.running;
+  }
+
+  update(command: Extract<ProberCommand, { type: 'update' }>): void {
+    for (const id of command.removedCounters) this.#removeCounter(id);
+    for (const id of command.removedProbes) this.#removeProbe(id);
+    const nowMs = this.#options.nowMs();
+    command.addedProbes.forEach(({ id, probe, tenant: namespace = '', ordinal }, index) => {
+      const { target, spec, intervalMs } = probe;
+      const tenant = spec.type === 'script' ? `script ${spec.settings.name}` : namespace;
+      const state: ProbeState = {
+        id,
+        tenant,
+        places: spec.type === 'script' ? this.#scriptPlaces : this.#places,
+        probe,
+        phase: phaseOf(ordinal),
+        targetKey: `${tenant} ${target.ip} ${target.port} ${target.route?.mark ?? ''}`,
+        startAttempt: this.#options.prepare(spec),
+        isForbidden: this.#isForbidden(probe),
+        counters: new Map(),
+        dueMs: nowMs + firstProbeDelayMs(index, command.addedProbes.length, intervalMs),
+        isRemoved: false,
+        wasHeldUp: false,
+        running: undefined,
+      };
+      this.#probes.set(id, state);
+      state.places.join(state);
+      this.#due.push(state.dueMs, state);
+    });
+    for (const { id, probeId, policy, beginning } of command.addedCounters) {
+      const state = this.#probes.get(probeId);
+      if (state === undefined) continue;
+      state.counters.set(id, { policy, checkState: firstCheckState(beginning, nowMs) });
+      this.#counters.set(id, state);
+    }
+    this.#arm();
+  }
+
+  /** Aborts every running probe. Nothing is reported afterwards. */
+  close(): void {
+    this.#isClosed = true;
+    for (const id of this.#probes.keys()) this.#removeProbe(id);
+    this.#wake?.cancel();
+    this.#wake = undefined;
+    this.#nextReport?.cancel();
+    this.#lag.stop();
+  }
+
+  #removeProbe(id: number): void {
+    const state = this.#probes.get(id);
+    if (state === undefined) return;
+    this.#probes.delete(id);
+    this.#statistics.forget(id);
+    for (const counterId of state.counters.keys()) this.#removeCounter(counterId);
+    // #run drops its entry in the queue when it is due.
+    state.isRemoved = true;
+    if (state.running !== undefined) {
+      state.running.attempt?.abandon();
+      this.#release(state);
+    }
+    state.places.quit(state);
+  }
+
+  #removeCounter(id: number): void {
+    this.#counters.get(id)?.counters.delete(id);
+    this.#counters.delete(id);
+    this.#unreported.delete(id);
+  }
+
+  /** Sets the one timer for the next probe and the next deadline. */
+  #arm(): void {
+    if (this.#isClosed) return;
+    // Most probes finish long before their deadline and need no timer.
+    this.#deadlines.dropWhile(({ state, running }) => state.running !== running);
+    const atMs = Math.min(this.#due.nextAtMs ?? Infinity, this.#deadlines.nextAtMs ?? Infinity);
+    if (atMs === Infinity || (this.#wake !== undefined && this.#wake.atMs <= atMs)) return;
+    this.#wake?.cancel();
+    const delayMs = Math.max(1, Math.ceil(atMs - this.#options.nowMs()));
+    const cancel = this.#options.timers.after(delayMs, () => {
+      this.#wake = undefined;
+      this.#run();
+      this.#arm();
+    });
+    this.#wake = { atMs, cancel };
+  }
+
+  #run(): void {
+    const nowMs = this.#options.nowMs();
+    for (let late = this.#deadlines.popDue(nowMs); late !== undefined; late = this.#deadlines.popDue(nowMs)) {
+      if (late.state.running === late.running) this.#expire(late.state, late.running, nowMs);
+    }
+    for (let state = this.#due.popDue(nowMs); state !== undefined; state = this.#due.popDue(nowMs)) {
+      if (state.isRemoved) continue;
+      if (this.#busyTargets.has(state.targetKey)) this.#due.push(nowMs + busyDelayMs, state);
+      else if (state.places.enter(state)) this.#start(state);
+    }
+  }
+
+  #start(state: ProbeState): void {
+    const { probe, targetKey } = state;
+    const startMs = this.#options.nowMs();
+    const running: RunningProbe = {
+      startMs,
+      lagAtStartMs: this.#lag.totalMs,
+      attempt: undefined,
+    };
+    state.running = running;
+    this.#delayMs += Math.max(0, startMs - state.dueMs);
+    this.#busyTargets.add(targetKey);
+    this.#lag.start();
+    if (state.isForbidden) return this.#finish(state, running, voided('TargetForbidden'));
+    const attempt = state.startAttempt(probe.target, probe.timeoutMs, (outcome) =>
+      this.#finish(state, running, outcome),
+    );
+    // The attempt may have finished before it returned.
+    if (state.running !== running) return;
+    running.attempt = attempt;
+    this.#deadlines.push(startMs + probe.timeoutMs, { state, running });
+  }
+
+  #isForbidden({ target }: Probe): boolean {
+    if (this.#options.allowLoopback === true && isLoopback(target.ip)) return false;
+    return isForbiddenTarget(target.ip);
+  }
+
+  #expire(state: ProbeState, running: RunningProbe, nowMs: number): void {
+    const { timeoutMs } = state.probe;
+    const lagMs = this.#lag.totalMs - running.lagAtStartMs;
+    const remainingMs = Math.floor(running.startMs + timeoutMs + lagMs - nowMs);
+    // If every such probe were void, a host that stays overloaded would never take a silent server out.
+    const isVoid = remainingMs > 0 && isHeldUp(state, lagMs) && !state.wasHeldUp;
+    if (remainingMs > 0 && !isVoid) return this.#deadlines.push(nowMs + remainingMs, { state, running });
+    const outcome = running.attempt?.abandon() ?? failed('ConnectFailed');
+    this.#finish(state, running, isVoid ? voided('ProberLate') : outcome);
+  }
+
+  #finish(state: ProbeState, running: RunningProbe, result: ProbeOutcome): void {
+    if (state.running !== running) return;
+    state.wasHeldUp = isHeldUp(state, this.#lag.totalMs - running.lagAtStartMs);
+    this.#release(state);
+    const nowMs = this.#options.nowMs();
+    const isDropped = this.#options.drops?.explains(state.probe.spec.type, result, running.startMs, nowMs);
+    const outcome = isDropped === true ? voided('LocalResources') : result;
+    const sample = { probeId: state.id, atMs: nowMs, latencyMs: nowMs - running.startMs };
+    this.#statistics.add(state.probe.spec.type, outcome, sample);
+    for (const [counterId, counter] of state.counters) {
+      const next = nextCheckState(counter.checkState, outcome, counter.policy, nowMs);
+      if (isWorthReporting(counter.checkState, next)) this.#unreported.set(counterId, next);
+      counter.checkState = next;
+    }
+    this.#scheduleReport(nowMs);
+    state.dueMs = this.#findNextTurn(state, outcome, { startMs: running.startMs, endMs: nowMs });
+    this.#due.push(state.dueMs, state);
+    this.#arm();
+  }
+
+  #findNextTurn(
+    { probe, phase, counters, dueMs }: ProbeState,
+    outcome: ProbeOutcome,
+    last: { readonly startMs: number; readonly endMs: number },
+  ): number {
+    const { intervalMs, timeoutMs, retryDelayMs } = probe;
+    const mayRetry = retryDelayMs !== undefined && outcome.kind === 'failed';
+    if (mayRetry && [...counters.values()].some(({ checkState }) => isSuspect(checkState)))
+      return last.endMs + retryDelayMs;
+    const nextMs = nextProbeAtMs(phase, intervalMs, last, this.#options.chance());
+    // A probe that is allowed to outlast its interval misses no turn by doing so.
+    const allowedMs = timeoutMs > intervalMs ? Math.min(last.endMs - last.startMs, timeoutMs) : 0;
+    this.#missed += turnsBetween(dueMs + allowedMs, nextMs, intervalMs);
+    return nextMs;
+  }
+
+  #release(state: ProbeState): void {
+    state.running = undefined;
+    this.#busyTargets.delete(state.targetKey);
+    const next = state.places.leave(state);
+    if (next !== undefined) this.#due.push(next.dueMs, next);
+    if (this.inFlight === 0) this.#lag.stop();
+  }
+
+  #scheduleReport(nowMs: number): void {
+    if (this.#isClosed) return;
+    const soonMs = nowMs + reportDelayMs;
+    const atMs = this.#unreported.size > 0 ? soonMs : Math.max(soonMs, this.#statisticsDueMs);
+    if (this.#nextReport !== undefined && this.#nextReport.atMs <= atMs) return;
+    this.#nextReport?.cancel();
+    const cancel = this.#options.timers.after(atMs - nowMs, () => this.#report());
+    this.#nextReport = { atMs, cancel };
+  }
+
+  #report(): void {
+    this.#nextReport = undefined;
+    const nowMs = this.#options.nowMs();
+    const checkStates = [...this.#unreported].map(([counterId, checkState]) => ({ counterId, checkState }));
+    this.#unreported.clear();
+    if (nowMs >= this.#statisticsDueMs) {
+      this.#statisticsDueMs = nowMs + statisticsDelayMs;
+      const punctuality = { delayMs: this.#delayMs, missed: this.#missed, heldUpMs: this.#lag.totalMs };
+      this.#options.report({ checkStates, ...this.#statistics.take(), punctuality });
+    } else if (checkStates.length > 0) {
+      this.#options.report({ checkStates, samples: [], totals: undefined });
+    }
+    if (!this.#statistics.isEmpty) this.#scheduleReport(nowMs);
+  }
+}
+
+/** After so long, the server may have given up on the probe. */
+function isHeldUp({ probe }: ProbeState, lagMs: number): boolean {
+  return lagMs > longestLag * probe.timeoutMs;
+}
+
+/** The number of intervals that were skipped between two probes. The added tenth allows for jitter. */
+function turnsBetween(dueMs: number, nextMs: number, intervalMs: number): number {
+  return Math.max(0, Math.floor((nextMs - dueMs) / intervalMs + 0.1) - 1);
+}
+
+/** The main thread needs to know that a probe contradicted the check state, but not how many did. */
+function isWorthReporting(before: CheckState, after: CheckState): boolean {
+  return (
+    before !== after &&
+    (before.isUp !== after.isUp ||
+      before.isProven !== after.isProven ||
+      before.reason !== after.reason ||
+      before.status !== after.status ||
+      before.weight !== after.weight ||
+      isSuspect(before) !== isSuspect(after))
+  );
+}

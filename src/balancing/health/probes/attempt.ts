@@ -1,0 +1,42 @@
+import type { Timers } from '#base';
+import type { Libc } from '#netlink';
+import type { Script } from '#runtime';
+import type { EchoSockets } from './icmp/echo-sockets.ts';
+import { voided, type ProbeOutcome } from '../policy/outcome.ts';
+import type { Target } from '../probe-spec.ts';
+
+/** One running probe. */
+export interface Attempt {
+  /**
+   * Aborts the probe at its deadline and frees its resources. Does nothing if the probe has finished.
+   * @returns the outcome of a timeout at the current stage of the probe
+   */
+  abandon(): ProbeOutcome;
+}
+
+/** Called at most once per attempt, when its resources are freed. */
+export type OutcomeCallback = (outcome: ProbeOutcome) => void;
+
+/**
+ * Starts one probe. The caller aborts it at its deadline with `abandon`, and `timeoutMs` only determines when lost
+ * packets are retransmitted. `onOutcome` may be called before this returns.
+ */
+export type ProbeFunction = (target: Target, timeoutMs: number, onOutcome: OutcomeCallback) => Attempt;
+
+/** What probes need from outside. */
+export interface ProbeEnvironment {
+  readonly timers: Timers;
+  /** Returns a random number in [0, 1). */
+  readonly chance: () => number;
+  /** Loads the C library at the first call. Only marked routes and pings need it. */
+  readonly libc: () => Libc;
+  readonly echoSockets: EchoSockets;
+  /** The programs that checks may run. @default none */
+  readonly scripts?: readonly Script[] | undefined;
+}
+
+/** For a spec that cannot be used, such as one with a certificate that cannot be read. */
+export const misconfiguredProbe: ProbeFunction = (_target, _timeoutMs, onOutcome) => {
+  onOutcome(voided('Misconfigured'));
+  return { abandon: () => voided('Misconfigured') };
+};

@@ -1,0 +1,115 @@
+import type { Agent as HttpAgent } from 'node:http';
+import type { Agent as HttpsAgent } from 'node:https';
+import { isRecord } from '#base';
+import { boundedGet, plainAgent, verifiedAgent } from './bounded-get.ts';
+import { FewAtOnce } from './few-at-once.ts';
+import { loadError } from './load-error.ts';
+
+export interface PrometheusOptions {
+  /** The base URL from a controller flag, such as `http://prometheus.monitoring:9090`. It may have a path. */
+  readonly url: URL;
+  /** Returns the Authorization header. It is called for each query. */
+  readonly authorization?: (() => Promise<string>) | undefined;
+  /** The CA certificates for https, in PEM. */
+  readonly ca?: string | undefined;
+}
+
+/** One sample of an instant vector. */
+export interface PrometheusSample {
+  readonly labels: Readonly<Record<string, unknown>>;
+  readonly timestampMs: number;
+  /** May be NaN or infinite, as PromQL allows. */
+  readonly value: number;
+}
+
+const timeoutMs = 5000;
+/** Two hundred bytes for each of 20,000 pods. */
+const mostBytes = 4 * 1024 * 1024;
+/** Limits concurrent queries, because the users who write them may not see the total load on Prometheus. */
+const mostQueries = 4;
+
+/** Instant queries to one Prometheus, a few at a time. */
+export class PrometheusClient {
+  readonly #options: PrometheusOptions;
+  readonly #agent: HttpAgent | HttpsAgent;
+  readonly #queries = new FewAtOnce(mostQueries);
+
+  constructor(options: PrometheusOptions) {
+    this.#options = options;
+    this.#agent = options.url.protocol === 'https:' ? verifiedAgent(options.ca) : plainAgent();
+  }
+
+  /**
+   * @returns the samples of an instant vector, evaluated now.
+   * @throws LvsError LVS_LOAD_SOURCE, or the signal's reason
+   */
+  query(query: string, signal?: AbortSignal): Promise<readonly PrometheusSample[]> {
+    return this.#queries.run(() => this.#ask(query, signal));
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  async #ask(query: string, signal: AbortSignal | undefined): Promise<readonly PrometheusSample[]> {
+    const { url, authorization } = this.#options;
+    const asked = new URL(`${url.pathname.replace(/\/$/, '')}/api/v1/query`, url);
+    asked.searchParams.set('query', query);
+    asked.searchParams.set('timeout', `${timeoutMs / 1000}s`);
+    const text = await boundedGet({
+      source,
+      url: asked,
+      headers: authorization === undefined ? {} : { authorization: await authorization() },
+      agent: this.#agent,
+      timeoutMs: timeoutMs + 500,
+      mostBytes,
+      explainRejection,
+      signal,
+    });
+    return parseVector(text);
+  }
+}
+
+const source = 'Prometheus';
+
+/**
+ * The reason of a refusal. Only the text of `bad_data` is shown, which is about the query itself. Others may quote
+ * series of other tenants.
+ */
+function explainRejection(text: string): string | undefined {
+  let answer: unknown;
+  try {
+    answer = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  const { errorType, error } = isRecord(answer) ? answer : {};
+  if (errorType === 'bad_data' && typeof error === 'string')
+    return error.replaceAll(/\p{C}+/gu, ' ').slice(0, longestReason);
+  if (errorType === 'timeout') return `the query took more than ${timeoutMs / 1000} s`;
+  return errorType === 'execution' ? 'the query failed; run it in Prometheus to see why' : undefined;
+}
+
+const longestReason = 300;
+
+function parseVector(text: string): readonly PrometheusSample[] {
+  let answer: unknown;
+  try {
+    answer = JSON.parse(text);
+  } catch (cause) {
+    throw loadError(source, 'sent a response that is not JSON', cause);
+  }
+  const data = isRecord(answer) ? answer['data'] : undefined;
+  if (!isRecord(data) || !Array.isArray(data['result']))
+    throw loadError(source, 'sent a response without a result');
+  if (data['resultType'] !== 'vector')
+    throw loadError(
+      source,
+      `has a ${String(data['resultType'])} for the query, and an instant vector is needed`,
+    );
+  return data['result'].flatMap((entry): PrometheusSample[] => {
+    if (!isRecord(entry) || !isRecord(entry['metric']) || !Array.isArray(entry['value'])) return [];
+    const [seconds, value] = entry['value'] as unknown[];
+    return [{ labels: entry['metric'], timestampMs: Number(seconds) * 1000, value: Number(value) }];
+  });
+}

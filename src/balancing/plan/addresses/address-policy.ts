@@ -1,0 +1,236 @@
+import { controlPorts, neverServedPorts } from '#api';
+import { ipFamily, type Cidr, type IpAddress } from '#base';
+import { ipSet, rangeOfCidr } from './ip-set.ts';
+import { embeddedIpv4, reservedNetworks, reservedReason, wasOnceAllowed } from './reserved-addresses.ts';
+import type { ClusterFacts, DirectorFacts, ServedBefore } from '../types.ts';
+
+/** Why an address is rejected: a stable reason and the rest of a sentence about it (`is loopback`). */
+export interface AddressRejection {
+  readonly reason:
+    | 'AddressReserved'
+    | 'AddressOfDirector'
+    | 'AddressOfRouter'
+    | 'AddressOfSubnet'
+    | 'AddressOfNode'
+    | 'AddressOfPodNetwork'
+    | 'AddressOfServiceNetwork'
+    | 'AddressOfApiServer'
+    | 'ControlPort';
+  readonly why: string;
+  /** Set if an earlier release lacked this rule, so that what it already served is exempt. */
+  readonly sparesServed?: boolean;
+}
+
+/**
+ * How an address became a real server. `Static`: a user wrote it. `Pod`: the controller found a pod of the same
+ * namespace with this address, so it may lie in the pod network, or on a node if the pod uses the host network.
+ * `ControlPlane`: a user wrote it, and a pool allows control ports on it, so it may be the API server.
+ */
+export type RealServerOrigin = 'Static' | 'Pod' | 'ControlPlane';
+
+/**
+ * The rules of the host and of the cluster about addresses. Pools have their own rules. An address must pass both, and
+ * these come first.
+ */
+export interface AddressPolicy {
+  checkVip(ip: IpAddress): AddressRejection | undefined;
+  /** Whether no director can serve the address, because another host of the network has it. */
+  isUnservable(ip: IpAddress): boolean;
+  /** Whether a pool may assign the address: no other host has it, and it may be a VIP. */
+  isFree(ip: IpAddress): boolean;
+  /** Networks in which no address may be a VIP, so that a search can skip them. */
+  forbiddenNetworks(): readonly Cidr[];
+  checkRealServer(ip: IpAddress, origin: RealServerOrigin): AddressRejection | undefined;
+  /**
+   * Checks an inclusive port range. A real server that keeps the packet's port is checked for all its virtual ports.
+   * @param vips the VIPs that lead to the server. A port that was already served behind one of them is exempt.
+   * @param allowed the control ports that a pool allows on the server
+   */
+  checkRealServerPort(
+    ip: IpAddress,
+    port: number,
+    endPort: number,
+    vips?: readonly IpAddress[],
+    allowed?: readonly number[],
+  ): AddressRejection | undefined;
+  /** The entries that are allowed only because they were served before. */
+  readonly spared: readonly (ServedBefore & { readonly verdict: AddressRejection })[];
+}
+
+type AddressCheck = (ip: IpAddress) => AddressRejection | undefined;
+
+/** @param isManagedElsewhere whether another program binds a VIP on this host, so that it may already be there */
+export function createAddressPolicy(
+  facts: DirectorFacts,
+  isManagedElsewhere: (ip: IpAddress) => boolean = () => false,
+): AddressPolicy {
+  const { podCidrs, serviceCidrs } = facts.cluster ?? noCluster;
+  const others = new Set<string>(facts.addressesOfOthers);
+  const unservable = new Set<string>(facts.unservableAddresses ?? others);
+  const { checkVip, checkRealServer } = addressRules(facts, isManagedElsewhere);
+  const checkPorts = portRule(facts);
+  const spared = (facts.servedBefore ?? []).flatMap((served) => {
+    const { vip, rip, port } = served;
+    const verdict =
+      rip === undefined
+        ? checkVip(vip)
+        : port === undefined
+          ? checkRealServer(rip, 'Pod')
+          : checkPorts(rip, [port]);
+    return verdict?.sparesServed === true ? [{ ...served, verdict }] : [];
+  });
+  const unlessSpared = (verdict: AddressRejection | undefined, isIt: (served: ServedBefore) => boolean) =>
+    verdict?.sparesServed === true && spared.some(isIt) ? undefined : verdict;
+
+  return {
+    spared,
+    checkVip: (ip) => unlessSpared(checkVip(ip), ({ vip, rip }) => vip === ip && rip === undefined),
+    isUnservable: (ip) => unservable.has(ip),
+    isFree: (ip) =>
+      !others.has(ip) && facts.directReturnAddresses?.includes(ip) !== true && checkVip(ip) === undefined,
+    forbiddenNetworks: () => [...reservedNetworks, ...facts.reservedCidrs, ...podCidrs, ...serviceCidrs],
+    checkRealServer: (ip, origin) =>
+      unlessSpared(checkRealServer(ip, origin), ({ rip, port }) => rip === ip && port === undefined),
+    checkRealServerPort: (ip, first, last, vips = [], allowed = []) => {
+      const isSpared = (port: number): boolean =>
+        spared.some((served) => served.rip === ip && served.port === port && vips.includes(served.vip));
+      return checkPorts(
+        ip,
+        controlPorts.filter(
+          (port) => first <= port && port <= last && !isSpared(port) && !allowed.includes(port),
+        ),
+        vips,
+      );
+    },
+  };
+}
+
+/** The rules without exceptions for what was served before. */
+function addressRules(
+  facts: DirectorFacts,
+  isManagedElsewhere: (ip: IpAddress) => boolean,
+): Pick<AddressPolicy, 'checkVip' | 'checkRealServer'> {
+  const { nodeAddresses, podCidrs, serviceCidrs, apiServerAddresses } = facts.cluster ?? noCluster;
+  const own = new Set<string>(facts.ownAddresses);
+  const nodes = new Set<string>(nodeAddresses);
+  const directReturn = new Set<string>(facts.directReturnAddresses);
+  const routers = new Set<string>(facts.nextHops);
+  const apiServers = new Set<string>(apiServerAddresses);
+  const reservedHere = ipSet(facts.reservedCidrs);
+  const podNetwork = ipSet(podCidrs);
+  const serviceNetwork = ipSet(serviceCidrs);
+  const subnetEnds = new Map(
+    facts.uplinks.flatMap(({ subnets }) => subnets).flatMap((cidr) => endsOfSubnet(cidr)),
+  );
+
+  const checkAny: AddressCheck = (ip) => {
+    if (reservedHere.has(ip)) {
+      return { reason: 'AddressReserved', why: 'lies in the reservedCIDRs of this director' };
+    }
+    if (!serviceNetwork.has(ip)) return undefined;
+    return { reason: 'AddressOfServiceNetwork', why: 'lies in the service network of the cluster' };
+  };
+  const checkOutsidePods: AddressCheck = (ip) =>
+    podNetwork.has(ip)
+      ? { reason: 'AddressOfPodNetwork', why: 'lies in the pod network of the cluster' }
+      : checkAny(ip);
+  const checkStatic: AddressCheck = (ip) =>
+    apiServers.has(ip)
+      ? { reason: 'AddressOfApiServer', why: 'is an address of the API server' }
+      : checkOutsidePods(ip);
+  const checkByOrigin = { Pod: checkAny, Static: checkStatic, ControlPlane: checkOutsidePods };
+  const checkVirtual: AddressCheck = (ip) => {
+    if (own.has(ip) && !isManagedElsewhere(ip) && !directReturn.has(ip)) {
+      return {
+        reason: 'AddressOfDirector',
+        why: 'is already on this host, and no AddressPool with "announce: { none: {} }" allows using it unchanged',
+      };
+    }
+    const verdict: AddressRejection | undefined = nodes.has(ip)
+      ? { reason: 'AddressOfNode', why: 'is an address of a node' }
+      : checkStatic(ip);
+    if (!routers.has(ip)) return verdict;
+    const why = 'is a next hop of this host';
+    return { reason: 'AddressOfRouter', why, sparesServed: verdict === undefined };
+  };
+  const check = (ip: IpAddress, checkHere: AddressCheck): AddressRejection | undefined => {
+    const why = reservedReason(ip);
+    if (why !== undefined)
+      return {
+        reason: 'AddressReserved',
+        why,
+        ...(wasOnceAllowed(ip) && checkHere(ip) === undefined && { sparesServed: true }),
+      };
+    const verdict = checkWithEmbedded(ip, checkHere);
+    if (verdict !== undefined) return verdict;
+    const end = subnetEnds.get(ip);
+    return end === undefined ? undefined : { reason: 'AddressOfSubnet', why: end };
+  };
+
+  return {
+    checkVip: (ip) => check(ip, checkVirtual),
+    checkRealServer: (ip, origin) => check(ip, checkByOrigin[origin]),
+  };
+}
+
+/** Rejects the control ports of this director, of nodes and of the API server. */
+function portRule(
+  facts: DirectorFacts,
+): (ip: IpAddress, ports: readonly number[], vips?: readonly IpAddress[]) => AddressRejection | undefined {
+  const own = new Set<string>(facts.ownAddresses);
+  const nodes = new Set<string>(facts.cluster?.nodeAddresses);
+  const apiServers = new Set<string>(facts.cluster?.apiServerAddresses);
+  return (ip, ports, vips = []) => {
+    const [control] = ports;
+    if (control === undefined) return undefined;
+    return checkWithEmbedded(ip, (host) => {
+      const who =
+        own.has(host) || vips.includes(host)
+          ? 'this director'
+          : nodes.has(host)
+            ? 'a node'
+            : apiServers.has(host)
+              ? 'the API server'
+              : undefined;
+      if (who === undefined) return undefined;
+      const why = `is ${who}, and its port ${control} is a control port of the host or cluster`;
+      return {
+        reason: 'ControlPort',
+        why,
+        sparesServed: !ports.some((port) => neverServedPorts.includes(port)),
+      };
+    });
+  };
+}
+
+const noCluster: ClusterFacts = {
+  nodeAddresses: [],
+  podCidrs: [],
+  serviceCidrs: [],
+  apiServerAddresses: [],
+};
+
+/** Checks an address, and also the IPv4 address that a translator or a tunnel would make of it. */
+function checkWithEmbedded(ip: IpAddress, check: AddressCheck): AddressRejection | undefined {
+  const verdict = check(ip);
+  if (verdict !== undefined || !ip.includes(':')) return verdict;
+  const embedded = embeddedIpv4(ip);
+  const inner = embedded === undefined ? undefined : check(embedded.ip);
+  return embedded === undefined || inner === undefined
+    ? undefined
+    : { ...inner, why: `carries ${embedded.ip} (${embedded.how}), which ${inner.why}` };
+}
+
+/** The addresses of a subnet that no host can have: network and broadcast, or the subnet-router anycast address. */
+export function endsOfSubnet(cidr: Cidr): [string, string][] {
+  const { first, last } = rangeOfCidr(cidr);
+  const text = `${cidr.address}/${cidr.prefixLength}`;
+  if (ipFamily(cidr.address) === 'IPv6') {
+    return cidr.prefixLength >= 127 ? [] : [[first, `is the router anycast address of ${text} (RFC 4291)`]];
+  }
+  if (cidr.prefixLength >= 31) return [];
+  return [
+    [first, `is the network address of ${text}`],
+    [last, `is the broadcast address of ${text}`],
+  ];
+}

@@ -1,0 +1,142 @@
+import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '#api';
+import { emptyMap, isEqualJson, objectKey, withEdits, type Caches, type IpAddress } from '#base';
+import type { AddressRecords } from '../types.ts';
+
+/** Returns `namespace/name`. */
+export function ownerName({ metadata }: VirtualServiceResource): string {
+  return objectKey(metadata);
+}
+
+/** Returns the keys that differ between two parts of the state file. */
+export function listChangedKeys<Value>(
+  before: Readonly<Record<string, Value>>,
+  after: Readonly<Record<string, Value>>,
+): readonly string[] {
+  if (before === after) return [];
+  const changed = Object.keys(after).filter((key) => !isEqualJson(before[key], after[key]));
+  return [...changed, ...Object.keys(before).filter((key) => after[key] === undefined)];
+}
+
+type KeyedRecords = ReadonlyMap<string, VirtualAddressSpec>;
+
+/** The records of the state file as a map, whose edits other steps can follow. */
+export function keyRecords(records: AddressRecords, caches: Caches): KeyedRecords {
+  const slot = caches.slot<{ records: AddressRecords; keyed: KeyedRecords }>(keyRecords);
+  const edits = new Map(listChangedKeys(slot.last?.records ?? {}, records).map((ip) => [ip, records[ip]]));
+  return (slot.last = { records, keyed: withEdits(slot.last?.keyed ?? emptyMap, edits) }).keyed;
+}
+
+/** Returns the same object if the edits change nothing. @param edits undefined deletes a record */
+export function editRecords(
+  records: AddressRecords,
+  edits: ReadonlyMap<string, VirtualAddressSpec | undefined>,
+  caches: Caches,
+): AddressRecords {
+  const changed = new Map([...edits].filter(([ip, record]) => !isEqualJson(records[ip], record)));
+  if (changed.size === 0) return records;
+  const keyed = withEdits(keyRecords(records, caches), changed);
+  const edited: Record<string, VirtualAddressSpec> = {};
+  keyed.forEach((record, ip) => (edited[ip] = record));
+  caches.slot(keyRecords).last = { records: edited, keyed };
+  return edited;
+}
+
+/** An address for a VirtualService, and the AddressPool that contains it. */
+export interface AssignedAddress {
+  readonly ip: IpAddress;
+  /** Undefined if the VirtualService keeps an address that is no longer in any pool that admits its namespace. */
+  readonly pool: string | undefined;
+  /** The AddressPool that the spec names. If it shrinks, the VirtualService keeps the address. */
+  readonly namedPool?: string | undefined;
+}
+
+/** An accepted VirtualService with its addresses. */
+export interface AcceptedAddresses {
+  readonly resource: VirtualServiceResource;
+  readonly addresses: readonly AssignedAddress[];
+}
+
+/**
+ * Adds the accepted addresses to the records. Unchanged entries keep their identity, and so does the result if nothing
+ * changes.
+ * @param keepsFormer whether a VirtualService keeps the record of an address that it no longer requests
+ */
+export function recordAccepted(
+  records: AddressRecords,
+  accepted: readonly AcceptedAddresses[],
+  keepsFormer: boolean,
+): AddressRecords {
+  const changed = new Map<string, VirtualAddressSpec>();
+  for (const { resource, addresses } of accepted) {
+    const { namespace, name } = resource.metadata;
+    for (const { ip, pool, namedPool } of addresses) {
+      const record = changed.get(ip) ?? records[ip];
+      const last = record?.holders.find((holder) => holder.namespace === namespace && holder.name === name);
+      const isOfRecord = namedPool === undefined || namedPool === (record === undefined ? pool : record.pool);
+      const holderPool = isOfRecord ? last?.pool : namedPool;
+      if (
+        last !== undefined &&
+        last.releasedAt === undefined &&
+        last.pool === holderPool &&
+        isSamePorts(last.ports, resource)
+      )
+        continue;
+      const { since, served } = last ?? {};
+      const holder = {
+        namespace,
+        name,
+        ...(since === undefined ? {} : { since }),
+        ...(served === undefined ? {} : { served }),
+        ...(holderPool === undefined ? {} : { pool: holderPool }),
+        ports: portsOf(resource),
+      };
+      const others = record?.holders ?? [];
+      const holders = last === undefined ? others.concat(holder) : others.with(others.indexOf(last), holder);
+      // A spread would give each new record its own hidden class, which makes the ledger slow to serialize.
+      const created = pool === undefined ? { holders } : { pool, holders };
+      changed.set(ip, record === undefined ? created : { ...record, holders });
+    }
+  }
+  const next = changed.size === 0 ? records : { ...records, ...Object.fromEntries(changed) };
+  return keepsFormer ? next : withoutFormer(next, accepted);
+}
+
+function withoutFormer(records: AddressRecords, accepted: readonly AcceptedAddresses[]): AddressRecords {
+  const addresses = new Map(
+    accepted.map(({ resource, addresses: own }) => [ownerName(resource), own.map(({ ip }) => ip)]),
+  );
+  const isFormer = (ip: string, holder: AddressHolder) =>
+    addresses.get(objectKey(holder))?.includes(ip as IpAddress) === false;
+  const entries = Object.entries(records);
+  if (!entries.some(([ip, { holders }]) => holders.some((holder) => isFormer(ip, holder)))) return records;
+  return Object.fromEntries(
+    entries
+      .map(([ip, record]) => {
+        const holders = record.holders.filter((holder) => !isFormer(ip, holder));
+        return [ip, { ...record, holders }] as const;
+      })
+      .filter(([, { holders }]) => holders.length > 0),
+  );
+}
+
+function portsOf({ spec }: VirtualServiceResource): AddressHolder['ports'] {
+  return spec.ports.map(({ name, protocol, port, endPort }) => {
+    const single = name === undefined ? { protocol, port } : { name, protocol, port };
+    return endPort === undefined ? single : { ...single, endPort };
+  });
+}
+
+function isSamePorts(ports: AddressHolder['ports'], { spec }: VirtualServiceResource): boolean {
+  return (
+    ports.length === spec.ports.length &&
+    ports.every((port, i) => {
+      const other = spec.ports[i];
+      return (
+        port.name === other?.name &&
+        port.protocol === other?.protocol &&
+        port.port === other.port &&
+        port.endPort === other.endPort
+      );
+    })
+  );
+}

@@ -1,0 +1,33 @@
+import { objectRefOf, requestedAddresses } from '#api';
+import type { DirectorFacts, ObjectProblem } from '../types.ts';
+import type { AcceptedAddresses } from './address-records.ts';
+import type { Pools } from './pools.ts';
+
+/** Warns of VIPs that cannot move between directors that run from files. */
+export function warnOfFailoverAddresses(
+  { resource, addresses }: AcceptedAddresses,
+  { failover }: Pick<DirectorFacts, 'failover'>,
+  pools: Pick<Pools, 'isManagedElsewhere'>,
+): readonly ObjectProblem[] {
+  if (failover?.isFromFiles !== true) return [];
+  const place = { object: objectRefOf(resource), path: ['spec', 'addresses'] };
+  const named = requestedAddresses(resource.spec).map((request) => request.kind === 'fixed' && request.ip);
+  return addresses.flatMap(({ ip }) => {
+    if (failover.directors.includes(ip) && !pools.isManagedElsewhere(ip))
+      return {
+        ...place,
+        reason: 'AddressOfPeer',
+        message:
+          `${ip} is in failover.directors. A master that adds it no longer hears that director, and both become ` +
+          'masters of all VIPs. Choose another address.',
+      };
+    if (named.includes(ip)) return [];
+    return {
+      ...place,
+      reason: 'AllocatedSeparately',
+      message:
+        `Each director allocates from the pool on its own, so a failover may replace ${ip} or give it to another ` +
+        'service. Write the address of the master as "ip" on all directors.',
+    };
+  });
+}

@@ -1,0 +1,48 @@
+import { objectRefOf, type AddressPoolResource, type ObjectRef } from '#api';
+import type { IpAddress, Problem } from '#base';
+import type { RejectionList } from '../rejections.ts';
+import type { AddressPolicy } from './address-policy.ts';
+import type { Pools } from './pools.ts';
+
+interface Rules {
+  readonly pools: Pick<Pools, 'isManagedElsewhere'>;
+  readonly policy: Pick<AddressPolicy, 'checkVip'>;
+  readonly failover?: { readonly directors: readonly IpAddress[] } | undefined;
+}
+
+/** Returns the floating addresses that the director may hold, each with its pool. The rest of a pool stays in use. */
+export function acceptFloatingAddresses(
+  resources: readonly AddressPoolResource[],
+  rules: Rules,
+  rejections: RejectionList,
+): ReadonlyMap<IpAddress, ObjectRef> {
+  const accepted = new Map<IpAddress, ObjectRef>();
+  for (const pool of resources.toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
+    const object = objectRefOf(pool);
+    for (const [index, ip] of (pool.spec.floatingAddresses ?? []).entries()) {
+      const problem = findProblem(ip, rules);
+      if (problem !== undefined)
+        rejections.warn({ object, path: ['spec', 'floatingAddresses', index], ...problem });
+      else if (!accepted.has(ip)) accepted.set(ip, object);
+    }
+  }
+  return accepted;
+}
+
+function findProblem(ip: IpAddress, { pools, policy, failover }: Rules): Problem | undefined {
+  const verdict = policy.checkVip(ip);
+  if (verdict !== undefined)
+    return { reason: verdict.reason, message: `${ip} ${verdict.why}; it cannot be a floating address.` };
+  if (failover?.directors.includes(ip) === true)
+    return {
+      reason: 'AddressOfPeer',
+      message: `${ip} is an address of a director; it cannot be a floating address.`,
+    };
+  if (!pools.isManagedElsewhere(ip)) return undefined;
+  return {
+    reason: 'AddressOfHost',
+    message:
+      `${ip} does not fail over, because another program has added it to this host, or a pool with announce.none ` +
+      'contains it. Remove it there. To take it over without a gap, list it in failover.adoptAddresses.',
+  };
+}

@@ -1,0 +1,130 @@
+import { ipFamily, isAnyDestination, type IpAddress } from '#base';
+import type { VirtualServiceResource } from '#api';
+import { formatVirtualServiceKey, type IpvsTable, type VirtualServiceKey } from '#ipvs/pure';
+import {
+  interceptMarks,
+  isInterceptMark,
+  isLegacyMark,
+  serviceMark,
+  serviceMarkCount,
+} from '#host-network/pure';
+import type { MarkAllocation } from '../types.ts';
+import { ownerName } from './address-records.ts';
+
+/** Assigns marks. An owner keeps its mark, and a new owner gets the lowest free number. */
+export class MarkAllocator {
+  readonly marks: Record<string, MarkAllocation>;
+  /** The keys of each mark before this reconcile. */
+  readonly #keysOf = new Map<number, string[]>();
+  readonly #used: Set<number>;
+  #lowest = 1;
+
+  constructor(before: Readonly<Record<string, MarkAllocation>>) {
+    // Marks of objects that are gone stay reserved: their services may still drain.
+    this.marks = { ...before };
+    for (const [key, { mark }] of Object.entries(before)) {
+      const keys = this.#keysOf.get(mark);
+      if (keys === undefined) this.#keysOf.set(mark, [key]);
+      else keys.push(key);
+    }
+    this.#used = new Set(this.#keysOf.keys());
+  }
+
+  /**
+   * Allocates one mark for all these addresses. They keep their mark when addresses are added. When an address is
+   * removed, the others get a new mark: the old service drains, and keeps the removed address for its open connections.
+   * @param owner `namespace/name` of the VirtualService.
+   * @returns undefined when all 65,535 marks are in use.
+   */
+  allocate(owner: string, vips: readonly IpAddress[], claims: MarkAllocation['claims']): number | undefined {
+    const keys = new Map(vips.map((vip) => [`${owner} ${vip}`, vip]));
+    const known = [...keys.keys()]
+      .flatMap((key) => this.marks[key]?.mark ?? [])
+      .find((mark) => this.#keysOf.get(mark)?.every((key) => keys.has(key)));
+    const mark = known ?? (vips.some(isAnyDestination) ? this.#lowestToIntercept() : this.#lowestFree());
+    if (mark === undefined) return undefined;
+    for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
+    return mark;
+  }
+
+  /**
+   * Allocates a mark for the director's own packets, which claims no ports of the VIP.
+   * @param name must not have the form `owner vip`
+   */
+  allocateNamed(name: string, vip: IpAddress): number | undefined {
+    const known = this.marks[name]?.mark;
+    const mark = known === undefined || isLegacyMark(known) ? this.#lowestFree() : known;
+    if (mark !== undefined) this.marks[name] = { mark, vip, claims: [] };
+    return mark;
+  }
+
+  #lowestToIntercept(): number | undefined {
+    let mark: number = interceptMarks.first;
+    while (this.#used.has(mark)) mark++;
+    if (!isInterceptMark(mark)) return undefined;
+    this.#used.add(mark);
+    return mark;
+  }
+
+  #lowestFree(): number | undefined {
+    while (this.#used.has(serviceMark(this.#lowest))) this.#lowest++;
+    if (this.#lowest > serviceMarkCount) return undefined;
+    const mark = serviceMark(this.#lowest);
+    this.#used.add(mark);
+    return mark;
+  }
+}
+
+/**
+ * Forgets the legacy marks (version 0.1.0) that can be replaced safely, so that their services get new ones. To IPVS, a
+ * new mark is a new service, so the connections of the old one would be cut when its drain ends. Directors also share
+ * persistence templates by mark, so a persistent service keeps its mark unless it has bits that other programs act on.
+ * @param table the IPVS table with current connection counts
+ */
+export function forgetIdleLegacyMarks(
+  marks: Readonly<Record<string, MarkAllocation>>,
+  virtualServices: readonly VirtualServiceResource[],
+  table: IpvsTable,
+): Readonly<Record<string, MarkAllocation>> {
+  // Once the object is gone, only the mark's record tells which ports of a service must stay open.
+  const owners = new Set(virtualServices.map(ownerName));
+  const kept = Object.entries(marks).filter(([key, { mark, vip }]) => {
+    if (!isLegacyMark(mark) || !owners.has(key.slice(0, key.indexOf(' ')))) return true;
+    const service = table.get(formatVirtualServiceKey({ kind: 'mark', family: ipFamily(vip), mark }));
+    const isPersistent = (service?.config.persistenceTimeoutSeconds ?? 0) > 0;
+    if (isPersistent && (mark & 0xff00) === 0) return true;
+    return [...(service?.realServers.values() ?? [])].some(
+      ({ connections: { active, inactive, persistent } }) => active + inactive + persistent > 0,
+    );
+  });
+  return kept.length === Object.keys(marks).length ? marks : Object.fromEntries(kept);
+}
+
+/** What leads packets to an IPVS service: its VIP, or its mark. */
+export type Entrance = IpAddress | number;
+
+export function entranceOf({ key }: { readonly key: VirtualServiceKey }): Entrance {
+  return key.kind === 'address' ? key.vip : key.mark;
+}
+
+/** Returns a test of whether a VIP leads to any of these entrances. */
+export function leadsTo(
+  entrances: ReadonlyMap<Entrance, unknown>,
+  marks: Readonly<Record<string, MarkAllocation>>,
+): (vip: IpAddress) => boolean {
+  const marked = new Set(Object.values(marks).flatMap(({ mark, vip }) => (entrances.has(mark) ? vip : [])));
+  return (vip) => entrances.has(vip) || marked.has(vip);
+}
+
+/** The VIPs of each mark. */
+export function vipsByMark(
+  marks: Readonly<Record<string, MarkAllocation>>,
+): ReadonlyMap<number, readonly IpAddress[]> {
+  const vips = new Map<number, IpAddress[]>();
+  for (const { mark, vip } of Object.values(marks)) {
+    const known = vips.get(mark);
+    if (known === undefined) vips.set(mark, [vip]);
+    else known.push(vip);
+  }
+  return vips;
+}

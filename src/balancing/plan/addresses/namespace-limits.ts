@@ -1,0 +1,56 @@
+import type { IpAddress } from '#base';
+import type { AddressRecords } from '../types.ts';
+import type { Pool } from './pools.ts';
+
+/**
+ * Counts the addresses of each namespace against `maxAddressesPerNamespace`. An address counts once, for the namespace
+ * that it belongs to, and until it is free again. Otherwise a tenant could empty a pool by creating and deleting.
+ */
+export class NamespaceLimits {
+  readonly #records: AddressRecords;
+  readonly #isEnforced: boolean;
+  #counted: Map<string, Set<IpAddress>> | undefined;
+
+  /** @param isEnforced false if no pool has a limit, or if another process has applied them */
+  constructor(records: AddressRecords, isEnforced: boolean) {
+    this.#records = records;
+    this.#isEnforced = isEnforced;
+  }
+
+  /**
+   * @param ip undefined for any free address
+   * @param change the addresses that the VirtualService has just got, and those that it is about to give up
+   */
+  hasRoom(
+    { maxPerNamespace, addresses }: Pool,
+    namespace: string,
+    ip: IpAddress | undefined,
+    change: Readonly<Record<'gained' | 'left', readonly IpAddress[]>>,
+  ): boolean {
+    if (!this.#isEnforced || maxPerNamespace === undefined) return true;
+    if (ip !== undefined && !this.#isNew(namespace, ip)) return true;
+    const gained = change.gained.filter((one) => this.#isNew(namespace, one));
+    const after = [...this.#of(namespace), ...gained].filter((one) => !change.left.includes(one));
+    return after.filter((one) => addresses.has(one)).length < maxPerNamespace;
+  }
+
+  add(namespace: string, ips: readonly IpAddress[]): void {
+    if (!this.#isEnforced) return;
+    for (const ip of ips) if (this.#isNew(namespace, ip)) this.#of(namespace).add(ip);
+  }
+
+  #isNew(namespace: string, ip: IpAddress): boolean {
+    return this.#records[ip] === undefined && !this.#of(namespace).has(ip);
+  }
+
+  #of(namespace: string): Set<IpAddress> {
+    this.#counted ??= new Map(
+      [...Map.groupBy(Object.entries(this.#records), ([, { holders }]) => holders[0]?.namespace ?? '')].map(
+        ([name, entries]) => [name, new Set(entries.map(([ip]) => ip as IpAddress))],
+      ),
+    );
+    const counted = this.#counted.get(namespace) ?? new Set();
+    this.#counted.set(namespace, counted);
+    return counted;
+  }
+}

@@ -1,0 +1,173 @@
+import {
+  Caches,
+  compareIpAddresses,
+  compareText,
+  ipFamily,
+  ipFromBigInt,
+  ipToBigInt,
+  type Cidr,
+  type IpAddress,
+  type IpFamily,
+  type IpRange,
+} from '#base';
+import { isNamespaceAdmitted, type AddressPoolResource } from '#api';
+import { ipSet, rangeOfCidr, type IpSet } from './ip-set.ts';
+import type { NamespaceLabels } from '../types.ts';
+
+const placingFields = ['spread', 'preferredNodes', 'allowedNodes'] as const;
+
+/** An AddressPool, compiled for lookups. */
+export interface Pool {
+  readonly name: string;
+  readonly isDefault: boolean;
+  readonly addresses: IpSet;
+  /** The addresses that directors hold without a VirtualService. */
+  readonly floating: ReadonlySet<IpAddress>;
+  /** Whether the ports that no VirtualService uses are left to the host (`otherPorts: Host`). */
+  readonly isOpen: boolean;
+  /** Whether another program binds the addresses on the host (`announce.none`). */
+  readonly isManagedElsewhere: boolean;
+  /** Whether every director has the addresses, and routers choose among the directors (`announce.routed`). */
+  readonly isRouted: boolean;
+  /** Whether directors elect an owner for the addresses (`announce.l2`). */
+  readonly isAnnouncedByL2: boolean;
+  /** The field of `announce.l2` that gives the addresses an election of their own, if any. */
+  readonly placedBy: (typeof placingFields)[number] | undefined;
+  /** Namespaces that may share an address with other namespaces. */
+  readonly shareAddressesWith: readonly string[] | undefined;
+  /** How many of the addresses each namespace may have. */
+  readonly maxPerNamespace: number | undefined;
+  readonly intercept: AddressPoolResource['spec']['intercept'];
+  admits(namespace: string): boolean;
+  /**
+   * Addresses of a family in ascending order, from the first range to the last; lazily, as pools may be huge.
+   * @param without networks that are left out
+   */
+  ascending(family: IpFamily, without: readonly Cidr[]): Iterable<IpAddress>;
+}
+
+export interface Pools {
+  /** Sorted by name in code-unit order, so that a namespace gets the same default pool in every reconcile. */
+  readonly list: readonly Pool[];
+  get(name: string): Pool | undefined;
+  /** Whether another program manages the address on the host. One pool that contains it and says so is enough. */
+  isManagedElsewhere(ip: IpAddress): boolean;
+  /**
+   * Whether the address is on every director and announced by none. One pool that contains it and says so is enough.
+   */
+  isRouted(ip: IpAddress): boolean;
+  isAnnouncedByL2(ip: IpAddress): boolean;
+  isFloating(ip: IpAddress): boolean;
+  /** Whether the ports of the address that no VirtualService uses are left to the host. */
+  isOpen(ip: IpAddress): boolean;
+  /** The first pool that holds the address and admits the namespace. */
+  holding(ip: IpAddress, namespace: string): Pool | undefined;
+  /** The networks in which a namespace may have static real servers: those of all pools that admit it. */
+  realServerSet(namespace: string): IpSet;
+  /** The control ports that a namespace may use on a server. */
+  allowedControlPorts(namespace: string, ip: IpAddress): readonly number[];
+}
+
+export function compilePools(
+  resources: readonly AddressPoolResource[],
+  labels: NamespaceLabels | undefined,
+): Pools {
+  const sorted = resources.toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
+  const list = sorted.map((resource) => compilePool(resource, labels));
+  const byName = new Map(list.map((pool) => [pool.name, pool]));
+  const has = (pool: Pool, ip: IpAddress): boolean => pool.addresses.has(ip) || pool.floating.has(ip);
+  const realServerSets = new Map<string, IpSet>();
+  const grants = sorted.flatMap(({ spec: { allowedControlPorts: ports, namespaces, realServerCIDRs } }) =>
+    ports === undefined ? [] : { ports, namespaces, servers: ipSet(realServerCIDRs) },
+  );
+  return {
+    list,
+    get: (name) => byName.get(name),
+    isManagedElsewhere: (ip) =>
+      list.some(({ isManagedElsewhere, addresses }) => isManagedElsewhere && addresses.has(ip)),
+    isRouted: (ip) => list.some((pool) => pool.isRouted && has(pool, ip)),
+    isAnnouncedByL2: (ip) => list.some((pool) => pool.isAnnouncedByL2 && has(pool, ip)),
+    isFloating: (ip) => list.some(({ floating }) => floating.has(ip)),
+    isOpen: (ip) => list.some((pool) => pool.floating.has(ip) || (pool.isOpen && pool.addresses.has(ip))),
+    holding: (ip, namespace) => list.find((pool) => pool.addresses.has(ip) && pool.admits(namespace)),
+    allowedControlPorts: (namespace, ip) =>
+      grants.flatMap(({ ports, namespaces, servers }) =>
+        namespaces.includes(namespace) && servers.has(ip) ? ports : [],
+      ),
+    realServerSet: (namespace) => {
+      const known = realServerSets.get(namespace);
+      if (known !== undefined) return known;
+      const admitting = sorted.filter(({ spec }) =>
+        isNamespaceAdmitted(spec, namespace, labels?.get(namespace)),
+      );
+      const set = ipSet(admitting.flatMap(({ spec }) => spec.realServerCIDRs));
+      realServerSets.set(namespace, set);
+      return set;
+    },
+  };
+}
+
+function compilePool({ metadata, spec }: AddressPoolResource, labels: NamespaceLabels | undefined): Pool {
+  return {
+    name: metadata.name,
+    isDefault: spec.default,
+    addresses: ipSet([], spec.addresses),
+    floating: new Set(spec.floatingAddresses),
+    isOpen: spec.otherPorts === 'Host',
+    isManagedElsewhere: spec.announce?.none !== undefined,
+    isRouted: spec.announce?.routed !== undefined,
+    isAnnouncedByL2: spec.announce?.l2 !== undefined,
+    placedBy: placingFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
+    shareAddressesWith: spec.shareAddressesWith,
+    maxPerNamespace: spec.maxAddressesPerNamespace,
+    intercept: spec.intercept,
+    admits: (namespace) => isNamespaceAdmitted(spec, namespace, labels?.get(namespace)),
+    *ascending(family, without) {
+      const gaps = without
+        .filter(({ address }) => ipFamily(address) === family)
+        .map(rangeOfCidr)
+        .toSorted(compareRanges)
+        .map(({ first, last }) => ({ first: ipToBigInt(first), behind: ipToBigInt(last) + 1n }));
+      const ranges = spec.addresses.filter(({ first }) => ipFamily(first) === family).toSorted(compareRanges);
+      for (const { first, last } of ranges) {
+        const end = ipToBigInt(last);
+        let next = 0;
+        for (let value = ipToBigInt(first); value <= end; value++) {
+          for (let gap = gaps[next]; gap !== undefined && gap.first <= value; gap = gaps[++next])
+            if (gap.behind > value) value = gap.behind;
+          if (value <= end) yield ipFromBigInt(value, family);
+        }
+      }
+    },
+  };
+}
+
+function compareRanges(a: IpRange, b: IpRange): number {
+  return compareIpAddresses(a.first, b.first);
+}
+
+/**
+ * `pool namespace` for every namespace that a selector admits, sorted. Everything that depends on namespace labels
+ * compares this list, so a label that changes no admission changes nothing.
+ */
+export function selectorAdmissions(
+  pools: readonly AddressPoolResource[],
+  labels: NamespaceLabels | undefined,
+  caches = new Caches(),
+): readonly string[] {
+  return labels === undefined ? [] : caches.memo(listAdmissions, labels, { pools });
+}
+
+function listAdmissions(
+  labels: NamespaceLabels,
+  { pools }: { readonly pools: readonly AddressPoolResource[] },
+): readonly string[] {
+  const admissions = pools.flatMap(({ metadata, spec }) =>
+    spec.namespaceSelector === undefined
+      ? []
+      : [...labels]
+          .filter(([namespace, of]) => isNamespaceAdmitted(spec, namespace, of))
+          .map(([namespace]) => `${metadata.name} ${namespace}`),
+  );
+  return admissions.toSorted(compareText);
+}

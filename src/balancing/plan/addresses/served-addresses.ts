@@ -1,0 +1,228 @@
+import { ipFamily, objectKey, type IpAddress } from '#base';
+import {
+  controlPorts,
+  requestedAddresses,
+  virtualServiceKeyOf,
+  type AddressHolder,
+  type AddressRequest,
+  type RealServerResource,
+  type VirtualServiceResource,
+} from '#api';
+import type { ObservedVirtualService } from '#ipvs/pure';
+import { compareByAge } from '../age.ts';
+import {
+  hasOwnerFlag,
+  type AddressRecords,
+  type DesiredStateInput,
+  type DirectorFacts,
+  type ObservedState,
+  type ServedBefore,
+} from '../types.ts';
+import { ownerName } from './address-records.ts';
+import { compilePools } from './pools.ts';
+import { wasOnceAllowed } from './reserved-addresses.ts';
+
+type Port = Pick<AddressHolder['ports'][number], 'protocol' | 'port' | 'endPort'>;
+
+/** The ports and real servers of our kernel services on one address. */
+interface ServedAddress {
+  readonly ip: IpAddress;
+  readonly ports: Port[];
+  readonly realServers: Set<IpAddress>;
+}
+
+interface Match {
+  readonly resource: VirtualServiceResource;
+  readonly address: ServedAddress;
+  /** The similarity of ports and real servers, from 0 to 2 (identical). */
+  readonly likeness: number;
+}
+
+/**
+ * Rebuilds the records of a lost or damaged state file from the kernel, as far as possible. A VirtualService without a
+ * recorded address gets the one that it names, or else the one on which its ports lead to its real servers. It thus
+ * keeps that address even if no pool would assign it now.
+ */
+export function recallServedAddresses(
+  records: AddressRecords,
+  {
+    virtualServices,
+    realServers,
+    addressPools,
+    namespaceLabels,
+  }: Pick<DesiredStateInput, 'virtualServices' | 'realServers' | 'addressPools' | 'namespaceLabels'>,
+  observed: Pick<ObservedState, 'table' | 'packetRules'>,
+): AddressRecords {
+  const recorded = new Set(Object.values(records).flatMap(({ holders }) => holders.map(objectKey)));
+  const open = new Map(
+    virtualServices
+      .filter((resource) => !recorded.has(ownerName(resource)))
+      .map((resource) => [resource, requestedAddresses(resource.spec)]),
+  );
+  if (open.size === 0) return records;
+  const named = new Set(virtualServices.flatMap(namedAddresses));
+  const served = listServed(observed).filter(({ ip }) => records[ip] === undefined);
+  const pools = compilePools(addressPools, namespaceLabels);
+  const isOfPool = (
+    { pool }: AddressRequest,
+    { metadata }: VirtualServiceResource,
+    ip: IpAddress,
+  ): boolean =>
+    pool === undefined
+      ? pools.holding(ip, metadata.namespace)?.isDefault === true
+      : pools.get(pool)?.addresses.has(ip) === true;
+  const matches = findMatches([...open.keys()], realServers, served).map((match) => {
+    const { resource, address } = match;
+    const isInPool = open.get(resource)?.some((request) => isOfPool(request, resource, address.ip)) === true;
+    return { ...match, isInPool };
+  });
+  // Among equal matches, the one that the pools would assign wins.
+  matches.sort((a, b) => b.likeness - a.likeness || Number(b.isInPool) - Number(a.isInPool));
+  const recalled: Record<string, AddressRecords[string]> = {};
+  for (const { resource, address } of matches) {
+    const { ip } = address;
+    const requests = open.get(resource) ?? [];
+    const pooled = requests.filter(({ kind, family }) => kind === 'pool' && family === ipFamily(ip));
+    const request = named.has(ip)
+      ? requests.find((candidate) => candidate.kind === 'fixed' && candidate.ip === ip)
+      : (pooled.find((candidate) => isOfPool(candidate, resource, ip)) ?? pooled[0]);
+    const others = recalled[ip]?.holders ?? [];
+    const ports = address.ports.filter(
+      (port) =>
+        resource.spec.ports.some((own) => isSamePort(own, port)) &&
+        !others.some((other) => other.ports.some((taken) => isSamePort(taken, port))),
+    );
+    if (request === undefined || ports.length === 0 || (others.length > 0 && request.kind === 'pool'))
+      continue;
+    open.set(
+      resource,
+      requests.filter((other) => other !== request),
+    );
+    const { namespace, name } = resource.metadata;
+    const pool = request.pool ?? pools.holding(ip, namespace)?.name;
+    recalled[ip] = {
+      ...(pool === undefined ? {} : { pool }),
+      ...recalled[ip],
+      holders: [...others, { namespace, name, served: true, ports }],
+    };
+  }
+  return Object.keys(recalled).length === 0 ? records : { ...records, ...recalled };
+}
+
+/** Marks the records of addresses that are on the host as served, so that their VirtualServices keep them. */
+export function noteServedAddresses(
+  records: AddressRecords,
+  addressesOfHost: readonly { readonly ip: IpAddress }[],
+): AddressRecords {
+  const present = new Set<string>(addressesOfHost.map(({ ip }) => ip));
+  const changed = Object.entries(records).flatMap(([ip, record]) =>
+    present.has(ip) && record.holders.some(({ served }) => served !== true)
+      ? [[ip, { ...record, holders: record.holders.map((holder) => ({ ...holder, served: true })) }] as const]
+      : [],
+  );
+  return changed.length === 0 ? records : { ...records, ...Object.fromEntries(changed) };
+}
+
+/**
+ * Lists our kernel entries that may violate a rule that an earlier release did not have. The kernel proves that they
+ * were served before, because no user object can create such an entry now. Usually there are none.
+ */
+export function listServedBefore(
+  observed: Pick<ObservedState, 'table' | 'packetRules' | 'addresses'> & Pick<DirectorFacts, 'nextHops'>,
+): readonly ServedBefore[] {
+  const found = new Map<string, ServedBefore>();
+  const add = (served: ServedBefore): void => void found.set(JSON.stringify(served), served);
+  forEachServed(observed, (vip, { port, endPort = port }, { realServers }) => {
+    const isRouter =
+      observed.nextHops?.includes(vip) === true && observed.addresses.some(({ ip }) => ip === vip);
+    if (isRouter || wasOnceAllowed(vip)) add({ vip });
+    for (const { key } of realServers.values()) {
+      if (wasOnceAllowed(key.rip)) add({ vip, rip: key.rip });
+      // Port 0 keeps the port of the packet.
+      const first = key.port === 0 ? port : key.port;
+      const last = key.port === 0 ? endPort : key.port;
+      for (const control of controlPorts)
+        if (first <= control && control <= last) add({ vip, rip: key.rip, port: control });
+    }
+  });
+  return [...found.values()];
+}
+
+/** Counts the real server entries of our services. */
+export function countServerEntries({ table }: Pick<ObservedState, 'table'>): number {
+  let entries = 0;
+  for (const { config, realServers } of table.values()) if (hasOwnerFlag(config)) entries += realServers.size;
+  return entries;
+}
+
+export function namedAddresses({ spec }: VirtualServiceResource): readonly IpAddress[] {
+  return (spec.addresses ?? []).flatMap(({ ip }) => ip ?? []);
+}
+
+/** Returns the candidate addresses of each VirtualService, oldest VirtualService first. */
+function findMatches(
+  virtualServices: readonly VirtualServiceResource[],
+  realServers: readonly RealServerResource[],
+  served: readonly ServedAddress[],
+): readonly Match[] {
+  const serversOf = Map.groupBy(realServers, virtualServiceKeyOf);
+  const byServer = new Map<IpAddress | undefined, ServedAddress[]>();
+  for (const address of served) {
+    const keys = address.realServers.size === 0 ? [undefined] : address.realServers;
+    for (const rip of keys) byServer.set(rip, [...(byServer.get(rip) ?? []), address]);
+  }
+  return virtualServices
+    .toSorted(compareByAge)
+    .flatMap((resource) => {
+      const own = (serversOf.get(ownerName(resource)) ?? []).flatMap(({ spec }) => spec.addresses ?? []);
+      const named = namedAddresses(resource);
+      const near = new Set([
+        ...(own.length === 0 ? [undefined] : own).flatMap((rip) => byServer.get(rip) ?? []),
+        ...served.filter(({ ip }) => named.includes(ip)),
+      ]);
+      return [...near].map((address) => ({
+        resource,
+        address,
+        likeness:
+          shareOf(resource.spec.ports, address.ports, isSamePort) +
+          shareOf(own, [...address.realServers], (a, b) => a === b),
+      }));
+    })
+    .filter(({ resource, address }) => shareOf(resource.spec.ports, address.ports, isSamePort) > 0);
+}
+
+/** Returns the size of the intersection of two lists as a fraction of their union. */
+function shareOf<A, B>(a: readonly A[], b: readonly B[], isSame: (a: A, b: B) => boolean): number {
+  const shared = a.filter((one) => b.some((other) => isSame(one, other))).length;
+  return shared === 0 ? 0 : shared / (a.length + b.length - shared);
+}
+
+function isSamePort(a: Port, b: Port): boolean {
+  return a.protocol === b.protocol && a.port === b.port && (a.endPort ?? a.port) === (b.endPort ?? b.port);
+}
+
+/** Groups our kernel services by address. */
+function listServed(observed: Pick<ObservedState, 'table' | 'packetRules'>): readonly ServedAddress[] {
+  const served = new Map<IpAddress, ServedAddress>();
+  forEachServed(observed, (ip, port, { realServers }) => {
+    const address = served.get(ip) ?? { ip, ports: [], realServers: new Set<IpAddress>() };
+    served.set(ip, address);
+    address.ports.push(port);
+    for (const { key } of realServers.values()) address.realServers.add(key.rip);
+  });
+  return [...served.values()];
+}
+
+/** The address and ports of a mark service are read from the iptables rules. */
+function forEachServed(
+  { table, packetRules }: Pick<ObservedState, 'table' | 'packetRules'>,
+  add: (ip: IpAddress, port: Port, service: ObservedVirtualService) => void,
+): void {
+  for (const service of table.values()) {
+    const { key, config } = service;
+    if (!hasOwnerFlag(config)) continue;
+    if (key.kind === 'address') add(key.vip, { protocol: key.protocol, port: key.port }, service);
+    for (const { vip, mark, protocol, port, endPort } of packetRules?.claims ?? [])
+      if (key.kind === 'mark' && key.mark === mark) add(vip, { protocol, port, endPort }, service);
+  }
+}

@@ -1,0 +1,388 @@
+import { ipFamily, objectKey, type IpAddress, type IpFamily } from '#base';
+import {
+  objectRefOf,
+  requestedAddresses,
+  type AddressRequest,
+  type FieldPath,
+  type VirtualServiceResource,
+} from '#api';
+import type { AddressPolicy } from './address-policy.ts';
+import { ownerName, type AssignedAddress } from './address-records.ts';
+import { matchRequests, recordedByOwner, type RecordedAddress } from './match-requests.ts';
+import { NamespaceLimits } from './namespace-limits.ts';
+import type { Pool, Pools } from './pools.ts';
+import type { RejectionList } from '../rejections.ts';
+import type { AddressRecords, DesiredStateInput, ObjectProblem } from '../types.ts';
+import { SharedAddresses } from './shared-addresses.ts';
+
+export interface VipAllocationInput {
+  /** Oldest first. */
+  readonly virtualServices: readonly VirtualServiceResource[];
+  readonly pools: Pools;
+  readonly policy: AddressPolicy;
+  readonly records: AddressRecords;
+  readonly releases: DesiredStateInput['releases'];
+  readonly claims: DesiredStateInput['addressClaims'];
+  readonly otherAddresses?: DesiredStateInput['otherAddresses'];
+  /** Whether this process applies the limits of pools. In a cluster, the controller alone does. */
+  readonly appliesLimits: boolean;
+  /** The real server addresses, which a pool must not assign. Called only when something is allocated. */
+  readonly realServerAddresses: () => ReadonlySet<string>;
+  readonly refusals: RejectionList;
+}
+
+/**
+ * Returns the VIPs of each VirtualService, in the order of its requests. Rejected VirtualServices are omitted.
+ *
+ * A recorded address stays with its VirtualService, regardless of the pools, until the spec requests another. A new
+ * address must be in a pool that admits the namespace: it is the one that the spec names, or the lowest free one.
+ */
+export function allocateVips(
+  input: VipAllocationInput,
+): ReadonlyMap<VirtualServiceResource, readonly AssignedAddress[]> {
+  const allocator = new VipAllocator(input);
+  const vips = new Map<VirtualServiceResource, readonly AssignedAddress[]>();
+  for (const resource of input.virtualServices) {
+    const assigned = allocator.assign(resource);
+    if (assigned !== undefined) vips.set(resource, assigned);
+  }
+  return vips;
+}
+
+/** The path of a request. If the spec omits `addresses`, it is the path of that field, without an index. */
+function requestPath(resource: VirtualServiceResource, index: number): FieldPath {
+  return resource.spec.addresses === undefined ? ['spec', 'addresses'] : ['spec', 'addresses', index];
+}
+
+/** Ends a search after this many rejected addresses, because a pool may hold too many to check one by one. */
+const rejectedAddressesMax = 65_536;
+
+/** Whether the namespace may have this address of a pool, or with undefined, any new one. */
+type HasRoom = (pool: Pool, ip: IpAddress | undefined) => boolean;
+
+class VipAllocator {
+  readonly #input: VipAllocationInput;
+  /** Addresses that specs and owners claim and may use, and those assigned in this run. */
+  readonly #taken = new Set<string>();
+  readonly #limits: NamespaceLimits;
+  readonly #recorded: ReadonlyMap<string, readonly RecordedAddress[]>;
+  /**
+   * The search in progress for each pool and family. Thousands of new VirtualServices may need an address at once, so
+   * each resumes where the last one stopped.
+   */
+  readonly #searches = new Map<string, Generator<IpAddress, undefined>>();
+  /** Messages by pools and family: thousands of VirtualServices may wait for the same pool. */
+  readonly #exhausted = new Map<string, string>();
+  #realServers: ReadonlySet<string> | undefined;
+  readonly #shared: SharedAddresses;
+  /** Why the current VirtualService does not get an address. */
+  #problems: ObjectProblem[] = [];
+  /** The addresses that pools have chosen for the current VirtualService alone. */
+  #chosen: IpAddress[] = [];
+
+  constructor(input: VipAllocationInput) {
+    this.#input = input;
+    const { virtualServices, records, pools, claims, appliesLimits } = input;
+    const hasLimits = pools.list.some(({ maxPerNamespace }) => maxPerNamespace !== undefined);
+    this.#limits = new NamespaceLimits(records, appliesLimits && hasLimits);
+    this.#recorded = recordedByOwner(records);
+    for (const { namespace, ips } of claims?.reserved ?? []) this.#reserve(namespace, ips);
+    for (const { metadata, spec } of virtualServices)
+      this.#reserve(metadata.namespace, spec.addresses?.flatMap(({ ip }) => ip ?? []) ?? []);
+    this.#shared = new SharedAddresses(
+      virtualServices,
+      (resource) => this.#recordedFor(resource),
+      (resource) => claims?.members[ownerName(resource)] !== undefined,
+    );
+  }
+
+  /**
+   * Keeps the addresses that one object claims from being chosen for others. A tenant can claim anything, so only what
+   * a pool would grant counts, and nothing if that exceeds a limit.
+   */
+  #reserve(namespace: string, ips: readonly IpAddress[]): void {
+    const gained: IpAddress[] = [];
+    for (const ip of ips) {
+      const admitting = this.#input.pools.list.filter(
+        (pool) => pool.addresses.has(ip) && pool.admits(namespace),
+      );
+      if (admitting.length === 0) continue;
+      if (!admitting.some((pool) => this.#limits.hasRoom(pool, namespace, ip, { gained, left: [] }))) return;
+      gained.push(ip);
+    }
+    this.#limits.add(namespace, gained);
+    for (const ip of gained) this.#taken.add(ip);
+  }
+
+  assign(resource: VirtualServiceResource): readonly AssignedAddress[] | undefined {
+    const { refusals, claims } = this.#input;
+    this.#problems = [];
+    this.#chosen = [];
+    const why = claims?.waiting[ownerName(resource)];
+    const assigned =
+      why === undefined ? this.#assignAll(resource) : this.#reject(resource, 0, 'AddressNotFree', why);
+    const isServed = assigned !== undefined && assigned.length > 0;
+    const ips = isServed ? assigned.map(({ ip }) => ip) : [];
+    this.#limits.add(resource.metadata.namespace, ips);
+    for (const ip of ips) this.#taken.add(ip);
+    if (!isServed && this.#chosen.length > 0) {
+      // Otherwise rejected VirtualServices could empty a pool.
+      for (const ip of this.#chosen) this.#taken.delete(ip);
+      this.#searches.clear();
+    }
+    for (const problem of this.#problems)
+      if (isServed) refusals.warn(problem);
+      else refusals.reject(problem);
+    return isServed ? assigned : undefined;
+  }
+
+  /** The recorded addresses that satisfy the requests, by index. */
+  #recordedFor(resource: VirtualServiceResource): ReadonlyMap<number, IpAddress> {
+    const requests = requestedAddresses(resource.spec);
+    const { pools, claims } = this.#input;
+    const owner = ownerName(resource);
+    // A released address needs a pool like a new one, unless its Service has never stopped having it.
+    const recorded = (this.#recorded.get(owner) ?? []).filter(
+      ({ ip, isReleased }) =>
+        !isReleased ||
+        pools.holding(ip, resource.metadata.namespace) !== undefined ||
+        claims?.published[owner]?.includes(ip) === true,
+    );
+    const kept = matchRequests(requests, recorded, pools);
+    return new Map(
+      [...kept].filter(([index, ip]) => requests[index]?.kind === 'fixed' || !this.#isLost(resource, ip)),
+    );
+  }
+
+  /** @returns undefined if a required address is missing */
+  #assignAll(resource: VirtualServiceResource): readonly AssignedAddress[] | undefined {
+    const recorded = this.#recordedFor(resource);
+    const assigned: AssignedAddress[] = [];
+    const hasRoom: HasRoom = (pool, ip) =>
+      pool.maxPerNamespace === undefined ||
+      this.#limits.hasRoom(pool, resource.metadata.namespace, ip, {
+        gained: assigned.map((address) => address.ip),
+        left: this.#leftBy(resource, recorded),
+      });
+    for (const [index, request] of requestedAddresses(resource.spec).entries()) {
+      const own = recorded.get(index);
+      // The first member of a group gets an address from the pool. The others request that address as if they named it.
+      const shared = this.#shared.find(resource, request) ?? own;
+      const asked = shared === undefined ? request : ({ ...request, kind: 'fixed', ip: shared } as const);
+      const address =
+        own !== undefined && shared === own
+          ? this.#keep(resource, index, own)
+          : asked.kind === 'fixed'
+            ? this.#assignFixed(resource, index, asked, hasRoom)
+            : this.#assignFromPool(resource, index, asked, hasRoom);
+      const canBeLeftOut = own === undefined && request.kind === 'pool';
+      if (address === undefined && canBeLeftOut && resource.spec.missingAddresses === 'LeaveOut') continue;
+      if (address === undefined) return undefined;
+      this.#shared.add(resource, request, address.ip);
+      if (assigned.some((other) => other.ip === address.ip)) {
+        const message = `${address.ip} is already an address of this VirtualService.`;
+        return this.#reject(resource, index, 'AddressDuplicate', message);
+      }
+      assigned.push(request.pool === undefined ? address : { ...address, namedPool: request.pool });
+    }
+    return assigned;
+  }
+
+  /** The addresses that a VirtualService has alone, and gives up once its spec is accepted. */
+  #leftBy(resource: VirtualServiceResource, kept: ReadonlyMap<number, IpAddress>): readonly IpAddress[] {
+    const staying = [...kept.values()];
+    return (this.#recorded.get(ownerName(resource)) ?? [])
+      .filter(({ ip, isReleased }) => !isReleased && this.#input.records[ip]?.holders.length === 1)
+      .flatMap(({ ip }) => (staying.includes(ip) ? [] : ip));
+  }
+
+  /**
+   * Whether an address that a pool assigned before it was probed belongs to another host, and has never been served.
+   */
+  #isLost(resource: VirtualServiceResource, ip: IpAddress): boolean {
+    if (!this.#input.policy.isUnservable(ip)) return false;
+    const owner = ownerName(resource);
+    return this.#input.records[ip]?.holders.find((holder) => objectKey(holder) === owner)?.served !== true;
+  }
+
+  /** Keeps a recorded address. If the policy now forbids it, it is not served, and no other address replaces it. */
+  #keep(resource: VirtualServiceResource, index: number, ip: IpAddress): AssignedAddress | undefined {
+    if (this.#isForbidden(resource, index, ip)) return undefined;
+    const pool = this.#input.pools.holding(ip, resource.metadata.namespace);
+    if (pool === undefined) {
+      this.#input.refusals.warn({
+        object: objectRefOf(resource),
+        path: requestPath(resource, index),
+        reason: 'OutsidePool',
+        message:
+          `No AddressPool that admits namespace ${resource.metadata.namespace} holds ${ip} any more. ` +
+          'The VirtualService keeps it until it is deleted or requests another address.',
+      });
+    }
+    return { ip, pool: pool?.name };
+  }
+
+  #assignFixed(
+    resource: VirtualServiceResource,
+    index: number,
+    { ip, pool: poolName }: AddressRequest & { kind: 'fixed' },
+    hasRoom: HasRoom,
+  ): AssignedAddress | undefined {
+    if (this.#isForbidden(resource, index, ip)) return undefined;
+    const { namespace } = resource.metadata;
+    if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
+    const holding = this.#input.pools.list.filter(
+      ({ name, addresses }) => (poolName === undefined || name === poolName) && addresses.has(ip),
+    );
+    const admitting = holding.filter((pool) => pool.admits(namespace));
+    const open = admitting.find((pool) => hasRoom(pool, ip));
+    if (open !== undefined) return { ip, pool: open.name };
+    if (admitting.length > 0) return this.#rejectOverLimit(resource, index, admitting);
+    if (holding.length > 0) {
+      return this.#reject(
+        resource,
+        index,
+        'NamespaceNotAdmitted',
+        `${ip} belongs to AddressPool ${holding.map(({ name }) => name).join(', ')}, which does not admit namespace ` +
+          `${namespace}; let the pool's namespaces or namespaceSelector admit it, or choose another address.`,
+      );
+    }
+    return this.#reject(
+      resource,
+      index,
+      'AddressNotInPool',
+      poolName === undefined
+        ? `${ip} lies in no AddressPool; add it to a pool that admits namespace ${namespace}.`
+        : `${ip} does not lie in AddressPool ${poolName}; add it there or choose another address.`,
+    );
+  }
+
+  #assignFromPool(
+    resource: VirtualServiceResource,
+    index: number,
+    { family, pool: poolName, sharedAs }: AddressRequest & { kind: 'pool' },
+    hasRoom: HasRoom,
+  ): AssignedAddress | undefined {
+    const { pools } = this.#input;
+    const { namespace } = resource.metadata;
+    if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
+    const candidates =
+      poolName === undefined
+        ? pools.list.filter((pool) => pool.isDefault && pool.admits(namespace))
+        : pools.list.filter(({ name }) => name === poolName);
+    if (candidates.length === 0) {
+      return this.#reject(
+        resource,
+        index,
+        'NoDefaultPool',
+        `No AddressPool with default: true admits namespace ${namespace}; create one, or name an address or a pool.`,
+      );
+    }
+    const open = candidates.filter((pool) => hasRoom(pool, undefined));
+    const free = this.#lowestFree(open, family);
+    if (free === undefined && open.length < candidates.length)
+      return this.#rejectOverLimit(
+        resource,
+        index,
+        candidates.filter((pool) => !open.includes(pool)),
+      );
+    if (free === undefined) {
+      return this.#reject(resource, index, 'PoolExhausted', this.#describeExhausted(candidates, family));
+    }
+    this.#taken.add(free.ip);
+    if (sharedAs === undefined) this.#chosen.push(free.ip);
+    return free;
+  }
+
+  #lowestFree(candidates: readonly Pool[], family: IpFamily): AssignedAddress | undefined {
+    for (const pool of candidates) {
+      const key = `${pool.name} ${family}`;
+      const search = this.#searches.get(key) ?? this.#freeAddresses(pool, family);
+      this.#searches.set(key, search);
+      for (let next = search.next(); next.done !== true; next = search.next())
+        if (!this.#taken.has(next.value)) return { ip: next.value, pool: pool.name };
+    }
+    return undefined;
+  }
+
+  *#freeAddresses(pool: Pool, family: IpFamily): Generator<IpAddress, undefined> {
+    const { policy } = this.#input;
+    let refused = 0;
+    for (const ip of pool.ascending(family, policy.forbiddenNetworks())) {
+      if (this.#isInUse(ip)) continue;
+      if (policy.isFree(ip)) yield ip;
+      else if (++refused === rejectedAddressesMax) return;
+    }
+  }
+
+  #isInUse(ip: IpAddress): boolean {
+    const { records, releases, otherAddresses } = this.#input;
+    if (otherAddresses?.has(ip) === true) return true;
+    this.#realServers ??= this.#input.realServerAddresses();
+    return records[ip] !== undefined || releases?.has(ip) === true || this.#realServers.has(ip);
+  }
+
+  /** Whether the named pool exists and admits the namespace. Otherwise the request is rejected. */
+  #hasPool(resource: VirtualServiceResource, index: number, name: string): boolean {
+    const pool = this.#input.pools.get(name);
+    const { namespace } = resource.metadata;
+    if (pool === undefined) {
+      this.#reject(resource, index, 'PoolNotFound', `There is no AddressPool ${name}.`, 'pool');
+      return false;
+    }
+    if (!pool.admits(namespace)) {
+      const message = `AddressPool ${name} does not admit namespace ${namespace}; let its namespaces or namespaceSelector admit it.`;
+      this.#reject(resource, index, 'NamespaceNotAdmitted', message, 'pool');
+      return false;
+    }
+    return true;
+  }
+
+  #isForbidden(resource: VirtualServiceResource, index: number, ip: IpAddress): boolean {
+    const verdict = this.#input.policy.checkVip(ip);
+    if (verdict === undefined) return false;
+    this.#reject(resource, index, verdict.reason, `${ip} ${verdict.why}; it cannot be a virtual address.`);
+    return true;
+  }
+
+  #rejectOverLimit(resource: VirtualServiceResource, index: number, pools: readonly Pool[]): undefined {
+    const limits = pools.map(({ name, maxPerNamespace }) => `${maxPerNamespace} of AddressPool ${name}`);
+    const message =
+      `Namespace ${resource.metadata.namespace} may have no more addresses than ${limits.join(' and ')}. ` +
+      'A released address counts until it is free. Share an address, or raise maxAddressesPerNamespace.';
+    return this.#reject(resource, index, 'NamespaceLimitReached', message);
+  }
+
+  #describeExhausted(candidates: readonly Pool[], family: IpFamily): string {
+    const names = candidates.map(({ name }) => name).join(', ');
+    const known = this.#exhausted.get(`${names} ${family}`);
+    if (known !== undefined) return known;
+    const released = [...(this.#input.releases ?? [])].filter(
+      ([ip]) =>
+        ipFamily(ip as IpAddress) === family &&
+        candidates.some(({ addresses }) => addresses.has(ip as IpAddress)),
+    );
+    const [[, why] = []] = released;
+    const text =
+      `AddressPool ${names} has no free ${family} address; add addresses to it.` +
+      (why === undefined ? '' : ` Released but not free yet: ${released.length}. ${why}`);
+    this.#exhausted.set(`${names} ${family}`, text);
+    return text;
+  }
+
+  #reject(
+    resource: VirtualServiceResource,
+    index: number,
+    reason: string,
+    message: string,
+    field?: string,
+  ): undefined {
+    const path = requestPath(resource, index);
+    this.#problems.push({
+      object: objectRefOf(resource),
+      path: field === undefined ? path : [...path, field],
+      reason,
+      message,
+    });
+  }
+}

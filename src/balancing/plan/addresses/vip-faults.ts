@@ -1,0 +1,35 @@
+import { formatObjectRef } from '#api';
+import type { IpAddress } from '#base';
+import type { DesiredState, Rejection } from '../types.ts';
+import { vipsByMark } from './mark-allocation.ts';
+
+/** Why clients may not reach a VIP although the kernel has its services. */
+export interface VipFault extends Pick<Rejection, 'severity' | 'reason' | 'message'> {
+  readonly ip: IpAddress;
+}
+
+/** Reports each fault for the VirtualServices on its VIP, which stay in the kernel, and for the pool of a floating one. */
+export function reportVipFaults(
+  desired: Pick<DesiredState, 'services' | 'allocations' | 'acceptedServices'>,
+  faults: readonly VipFault[],
+): readonly Rejection[] {
+  if (faults.length === 0) return [];
+  const byVip = Map.groupBy(faults, ({ ip }) => ip);
+  const vipsOfMark = vipsByMark(desired.allocations.marks);
+  const refusals = new Map<string, Rejection>();
+  for (const { key, owner, isForProbes } of desired.services.values()) {
+    if (isForProbes === true) continue;
+    const vips = key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []);
+    for (const { ip, ...fault } of vips.flatMap((vip) => byVip.get(vip) ?? []))
+      refusals.set(`${formatObjectRef(owner)} ${ip} ${fault.reason}`, {
+        object: owner,
+        path: ['spec', 'addresses'],
+        ...fault,
+      });
+  }
+  const ofPools = faults.flatMap(({ ip, ...fault }) => {
+    const object = desired.acceptedServices.floating.get(ip);
+    return object === undefined ? [] : { object, path: ['spec', 'floatingAddresses'], ...fault };
+  });
+  return [...refusals.values(), ...ofPools];
+}

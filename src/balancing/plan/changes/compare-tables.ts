@@ -1,0 +1,53 @@
+import { inOrderOf, listEdits, type Caches } from '#base';
+import { hasOwnerFlag, type IpvsTable, type ObservedVirtualService } from '#ipvs/pure';
+import type { DesiredState, DesiredVirtualService } from '../types.ts';
+import { isUpToDate } from './service-diff.ts';
+
+/** Where the desired services and the kernel's table differ. */
+export interface TableComparison {
+  /** The keys of the desired services that the kernel lacks or has in another form, in their order. */
+  readonly outdated: readonly string[];
+  /** The keys of our services that are no longer desired, in the order of the table. */
+  readonly leftover: readonly string[];
+  /** The keys of all services that are ours or are about to be, sorted. */
+  readonly owned: readonly string[];
+}
+
+type Desired = DesiredVirtualService | undefined;
+type Observed = ObservedVirtualService | undefined;
+
+export function compareTables(
+  services: DesiredState['services'],
+  table: IpvsTable,
+  caches: Caches,
+): TableComparison {
+  return {
+    outdated: inOrderOf(services, caches.join(ifOutdated, [services, table])),
+    leftover: inOrderOf(table, caches.join(ifLeftover, [services, table])),
+    owned: caches.memo(sortKeys, caches.join(ifOwned, [services, table]), {}),
+  };
+}
+
+function ifOutdated(desired: Desired, there: Observed): true | undefined {
+  return desired && (there === undefined || !isUpToDate(there, desired) || undefined);
+}
+
+/**
+ * Only the flag in the kernel proves ownership: after a reboot, another program may have created a service that our
+ * state file still lists.
+ */
+function ifLeftover(desired: Desired, there: Observed): true | undefined {
+  return there && ((desired === undefined && hasOwnerFlag(there.config)) || undefined);
+}
+
+const ifOwned = (desired: Desired, there: Observed) => desired !== undefined || ifLeftover(desired, there);
+
+/** Starts from the last result, because a list that is nearly sorted takes linear time. */
+function sortKeys(map: ReadonlyMap<string, unknown>, _: object, caches: Caches): readonly string[] {
+  const slot = caches.slot<{ map: typeof map; keys: readonly string[] }>(sortKeys);
+  const edits = listEdits(slot.last?.map, map);
+  const added = edits.filter(({ was }) => was === undefined).map(({ key }) => key);
+  const { keys = [] } = slot.last ?? {};
+  const kept = added.length === edits.length ? keys : keys.filter((key) => map.has(key));
+  return (slot.last = { map, keys: kept.concat(added).toSorted() }).keys;
+}

@@ -1,0 +1,91 @@
+import { emptyMap, isSameList, listEdits, type Caches, type IpAddress } from '#base';
+import {
+  editPacketRules,
+  emptyPacketRules,
+  joinAddressRules,
+  listChangedAddresses,
+  rulesOfVip,
+  splitByAddress,
+  type AddressRules,
+  type PacketRules,
+} from '#host-network/pure';
+import type { IpvsTable } from '#ipvs/pure';
+import { collectNatAnswers } from '../host/nat-answers.ts';
+import { pairServices } from '../host/service-pairs.ts';
+import type { Allocations, DesiredState, RuleSources } from '../types.ts';
+import { findLeftovers, withLeftovers, type Leftovers } from './leftover-rules.ts';
+
+interface DesiredRulesInput extends RuleSources {
+  readonly services: DesiredState['services'];
+  /** The kernel's whole table. */
+  readonly table: IpvsTable;
+  /** Our VIPs that are still bound where they are not wanted. */
+  readonly stray: readonly IpAddress[];
+  readonly inForce: PacketRules | undefined;
+  readonly marks: Allocations['marks'];
+}
+
+/** All that the rules of an address follow from. */
+interface Sources extends RuleSources {
+  readonly leftovers: ReadonlyMap<string, Leftovers>;
+  readonly answers: ReturnType<typeof collectNatAnswers>;
+  readonly stray: ReadonlySet<IpAddress>;
+  readonly inForce: PacketRules;
+}
+
+/** Computes the iptables rules of a reconcile, for the addresses whose sources have changed since the last one. */
+export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
+  const { parts, host, inForce = emptyPacketRules } = input;
+  const pairs = pairServices(input, caches);
+  const leftovers = caches.map(findLeftovers, pairs);
+  const isForwardDenied = host.acceptIn?.some((chain) => chain.endsWith('FORWARD')) === true;
+  const answers = collectNatAnswers(isForwardDenied ? pairs : emptyMap, caches);
+  const sources = { parts, host, leftovers, answers, stray: new Set(input.stray), inForce };
+  const [partsOf, leftoversOf] = [caches.index(vipsOfPart, parts), caches.index(vipsOfLeftovers, leftovers)];
+
+  const slot = caches.slot<Sources & { readonly rules: PacketRules }>(computeDesiredRules);
+  const last = isSameList(slot.last?.host.acceptIn, host.acceptIn) ? slot.last : undefined;
+  const copied = last === undefined ? [] : listChangedAddresses(last.inForce, inForce);
+  const affected = new Set([
+    ...listAffected(last, sources),
+    ...copied.filter((vip) => leftoversOf.has(vip) || sources.stray.has(vip)),
+  ]);
+  const split = new Map<string, ReadonlyMap<IpAddress, AddressRules>>();
+  const rulesOf = (vip: IpAddress): AddressRules => {
+    const wanted = (partsOf.get(vip) ?? []).map((key) => {
+      if (!split.has(key)) split.set(key, splitByAddress(parts.get(key) ?? {}));
+      return split.get(key)?.get(vip) ?? {};
+    });
+    return withLeftovers(joinAddressRules([...wanted, { answers: answers.get(vip) ?? [] }]), {
+      vip,
+      leftovers: (leftoversOf.get(vip) ?? []).flatMap((key) => leftovers.get(key) ?? []),
+      isStray: sources.stray.has(vip),
+      inForce: rulesOfVip(inForce, vip),
+    });
+  };
+  caches.visits.count += affected.size;
+  const edits = new Map([...affected].map((vip) => [vip, rulesOf(vip)]));
+  slot.last = { ...sources, rules: editPacketRules(last?.rules ?? emptyPacketRules, host, edits) };
+  return slot.last.rules;
+}
+
+function listAffected(last: Sources | undefined, now: Sources): readonly IpAddress[] {
+  return [
+    ...listEdits(last?.parts, now.parts).flatMap(({ was, is }) => [was, is].flatMap(vipsOfPart)),
+    ...listEdits(last?.leftovers, now.leftovers).flatMap(({ was, is }) => [was, is].flatMap(vipsOfLeftovers)),
+    ...listEdits(last?.answers, now.answers).flatMap(({ was, is }) => (is ?? was)?.[0]?.network ?? []),
+    ...[...now.stray, ...(last?.stray ?? [])].filter((vip) => now.stray.has(vip) !== last?.stray.has(vip)),
+  ];
+}
+
+function vipsOfPart({
+  vips = [],
+  claims = [],
+  sourceVips = [],
+}: Partial<AddressRules> = {}): readonly IpAddress[] {
+  return [...vips, ...sourceVips, ...claims.map(({ vip }) => vip)];
+}
+
+function vipsOfLeftovers(leftovers: Leftovers | undefined): readonly IpAddress[] {
+  return leftovers?.spans.map(({ vip }) => vip) ?? [];
+}

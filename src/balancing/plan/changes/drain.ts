@@ -1,0 +1,113 @@
+import type { ConnectionCounts, RealServerConfig, VirtualServiceKey } from '#ipvs/pure';
+import type { Allocations, DrainRecord, DrainSettings } from '../types.ts';
+
+/** The API defaults, used for a real server if its VirtualService is gone and this process has never seen it. */
+export const defaultDrainSettings: DrainSettings = { timeoutMs: 300_000, settleMs: 120_000, udpMs: 0 };
+
+/** How often connection counts are read during a drain. */
+export const drainRecheckMs = 1000;
+
+export interface DrainStart {
+  readonly service: string;
+  readonly realServer: string;
+  readonly reason: DrainRecord['reason'];
+  readonly settings: DrainSettings;
+  /** The deadline of the endpoint itself, for example the end of a pod's grace period. */
+  readonly ownDeadlineMs: number | undefined;
+  /** UDP flows never close, so only the deadline ends the drain of a UDP server. */
+  readonly isUdp: boolean;
+  readonly nowMs: number;
+}
+
+/**
+ * Creates or continues the record of a draining real server. A record from an earlier reconcile, or from before a
+ * restart, keeps its start. Its deadline moves only when the settings or the endpoint's own deadline have changed.
+ */
+export function drainRecord(start: DrainStart, before: DrainRecord | undefined): DrainRecord {
+  const { service, realServer, reason, settings, nowMs } = start;
+  const sinceMs = before?.sinceMs ?? nowMs;
+  const ownDeadlineMs = start.ownDeadlineMs ?? before?.ownDeadlineMs;
+  return {
+    service,
+    realServer,
+    sinceMs,
+    deadlineMs: drainDeadlineMs(start, sinceMs, ownDeadlineMs),
+    idleSinceMs: before?.idleSinceMs,
+    settings,
+    ...(ownDeadlineMs === undefined ? {} : { ownDeadlineMs }),
+    reason,
+  };
+}
+
+/**
+ * An endpoint's own deadline (the end of a pod's grace period) takes precedence: cutting connections earlier is
+ * needless, and afterwards the pod is gone. All other endpoints get the drain timeout of the VirtualService. UDP
+ * servers get `udpMs`, capped by their own deadline.
+ */
+function drainDeadlineMs(
+  { settings, isUdp }: Pick<DrainStart, 'settings' | 'isUdp'>,
+  sinceMs: number,
+  ownDeadlineMs: number | undefined,
+): number {
+  const deadlineMs = ownDeadlineMs ?? sinceMs + settings.timeoutMs;
+  return isUdp ? Math.min(sinceMs + settings.udpMs, ownDeadlineMs ?? Infinity) : deadlineMs;
+}
+
+/** Shifts a drain after the wall clock was set forward by `byMs`. */
+export function moveDrain(record: DrainRecord, byMs: number): DrainRecord {
+  const { sinceMs, deadlineMs, idleSinceMs, ownDeadlineMs } = record;
+  return {
+    ...record,
+    sinceMs: sinceMs + byMs,
+    deadlineMs: ownDeadlineMs === undefined ? deadlineMs + byMs : deadlineMs,
+    idleSinceMs: idleSinceMs === undefined ? undefined : idleSinceMs + byMs,
+  };
+}
+
+/** Why a drain has ended. */
+export type DrainEnd = 'Drained' | 'DrainDeadline';
+
+export interface DrainStep {
+  readonly record: DrainRecord;
+  readonly end: DrainEnd | undefined;
+}
+
+/**
+ * Updates the record of a draining real server from its current connections. The drain ends when the deadline has
+ * passed, when no connection is left, or when the server has had no active connection for the settle time. The kernel
+ * counts a half-closed transfer as inactive although it may still move data, so inactive connections prolong the drain
+ * by that time. Persistence templates count only if the server keeps its clients. Otherwise the kernel has chosen
+ * another server for them (ip_vs_check_template).
+ *
+ * Counts end a drain only if the server already had weight 0 when they were read. Otherwise a new connection may be on
+ * its way.
+ */
+export function stepDrain(
+  record: DrainRecord,
+  observed: { readonly config: Pick<RealServerConfig, 'weight'>; readonly connections: ConnectionCounts },
+  nowMs: number,
+  keepsClients = false,
+): DrainStep {
+  const { active, inactive, persistent } = observed.connections;
+  const isQuiesced = observed.config.weight === 0;
+  const idleSinceMs = active === 0 && isQuiesced ? (record.idleSinceMs ?? nowMs) : undefined;
+  const next = idleSinceMs === record.idleSinceMs ? record : { ...record, idleSinceMs };
+  const isAwaited = keepsClients && persistent > 0;
+  if (isQuiesced && active + inactive === 0 && !isAwaited) return { record: next, end: 'Drained' };
+  if (!isAwaited && idleSinceMs !== undefined && nowMs - idleSinceMs >= record.settings.settleMs) {
+    return { record: next, end: 'Drained' };
+  }
+  return { record: next, end: nowMs >= record.deadlineMs ? 'DrainDeadline' : undefined };
+}
+
+/** When the drain has to be checked again. */
+export function nextDrainCheckMs(record: DrainRecord, nowMs: number): number {
+  return Math.min(nowMs + drainRecheckMs, Math.max(record.deadlineMs, nowMs));
+}
+
+/** Whether a service carries only UDP. For a mark service, the ports that the mark was allocated for decide. */
+export function isUdpService(key: VirtualServiceKey, marks: Allocations['marks']): boolean {
+  if (key.kind === 'address') return key.protocol === 'UDP';
+  const allocation = Object.values(marks).find(({ mark }) => mark === key.mark);
+  return allocation !== undefined && allocation.claims.every(({ protocol }) => protocol === 'UDP');
+}

@@ -1,0 +1,69 @@
+import type { AddressHolder, VirtualAddressSpec } from '#api';
+import { flatten, ipFamily, isSameInputs, objectKey, type Caches, type IpAddress } from '#base';
+import { formatVirtualServiceKey, type VirtualServiceKey } from '#ipvs/pure';
+import { editRecords, keyRecords } from '../addresses/address-records.ts';
+import type { AddressRecords, Allocations, ChangesInput } from '../types.ts';
+import type { VipOwnership } from './ownership.ts';
+
+/**
+ * Returns the allocations that the state file keeps. An existing VirtualService keeps all its addresses and marks, even
+ * if it is rejected. A deleted one keeps its addresses while they drain, and its mark while the mark service is in the
+ * kernel, so it gets them back if it is recreated in that time.
+ */
+export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches: Caches): Allocations {
+  const { desired, observed, isComplete } = input;
+  if (!isComplete) return desired.allocations;
+  const services = caches.join(ifMarked, [desired.services, observed.table]);
+  const kept = {
+    addresses: forgetDrained(input, vips, caches),
+    marks: caches.memo(keepUsedMarks, desired.allocations.marks, { services }),
+  };
+  return isSameInputs(kept, desired.allocations) ? desired.allocations : kept;
+}
+
+type Service = { readonly key: VirtualServiceKey } | undefined;
+
+const ifMarked = (desired: Service, there: Service) => (desired ?? there)?.key.kind === 'mark' || undefined;
+
+function keepUsedMarks(
+  marks: Allocations['marks'],
+  { services }: { readonly services: ReadonlyMap<string, unknown> },
+): Allocations['marks'] {
+  const entries = Object.entries(marks);
+  const kept = entries.filter(([, { mark, vip }]) =>
+    services.has(formatVirtualServiceKey({ kind: 'mark', family: ipFamily(vip), mark })),
+  );
+  return kept.length === entries.length ? marks : Object.fromEntries(kept);
+}
+
+function forgetDrained(
+  { desired, observed }: ChangesInput,
+  { stray, desiredVips }: VipOwnership,
+  caches: Caches,
+): AddressRecords {
+  const records = desired.allocations.addresses;
+  const held = caches.index(holdersOf, keyRecords(records, caches));
+  const unserved = caches.join(unlessServed, [held, desired.acceptedServices.drafts]);
+  if (unserved.size === 0) return records;
+  const rejected = new Set(
+    desired.refusals.flatMap(({ object }) => (object.kind === 'VirtualService' ? objectKey(object) : [])),
+  );
+  const exists = (name: string) => !unserved.has(name) || rejected.has(name);
+  const draining = new Set(stray.map(({ vip }) => vip).filter((vip) => !desiredVips.has(vip)));
+  const isDraining = (vip: IpAddress, { ports }: AddressHolder) =>
+    draining.has(vip) ||
+    ports.some(({ protocol, port }) => {
+      const service = formatVirtualServiceKey({ kind: 'address', protocol, vip, port });
+      return observed.table.has(service) && !desired.services.has(service);
+    });
+  const edits = flatten(unserved).map((ip) => {
+    const { holders: all = [] } = records[ip] ?? {};
+    const holders = all.filter((one) => exists(objectKey(one)) || isDraining(ip as IpAddress, one));
+    return [ip, holders.length === 0 ? undefined : { ...records[ip], holders }] as const;
+  });
+  return editRecords(records, new Map(edits), caches);
+}
+
+const holdersOf = ({ holders }: VirtualAddressSpec) => holders.map(objectKey);
+const unlessServed = (ips: readonly string[] | undefined, draft: unknown) =>
+  draft === undefined ? ips : undefined;

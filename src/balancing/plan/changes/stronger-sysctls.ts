@@ -1,0 +1,43 @@
+import { expireNodestConnPath, type SysctlProfile } from '#host-network/pure';
+
+/** By path, such as `net/ipv4/vs/conntrack`. */
+export type SysctlValues = Readonly<Record<string, string>>;
+
+const dropEntryPath = 'net/ipv4/vs/drop_entry';
+/** The director itself raises these for a while. */
+const raisedByDirector: ReadonlySet<string> = new Set([expireNodestConnPath, dropEntryPath]);
+
+/**
+ * Leaves out the sysctls that the administrator has set to more than the services need, so that they are not lowered.
+ * @param before the values before a director first wrote them. They tell its own value after a crash from the
+ * administrator's.
+ */
+export function withoutStrongerSysctls(
+  profile: SysctlProfile,
+  observed: SysctlProfile,
+  before: SysctlValues,
+): SysctlProfile {
+  const needed = [...profile].filter(([path, value]) => {
+    const now = observed.get(path);
+    if (now === undefined || now === value || !isStronger(path, now, value)) return true;
+    return raisedByDirector.has(path) && (before[path] ?? now) !== now;
+  });
+  return needed.length === profile.size ? profile : new Map(needed);
+}
+
+/** Whether a value does all that the needed one does (ipvs-sysctl.rst, ip-sysctl.rst). */
+function isStronger(path: string, value: string, needed: string): boolean {
+  switch (path.slice(path.lastIndexOf('/') + 1)) {
+    case 'expire_nodest_conn':
+    case 'drop_entry':
+    case 'drop_packet':
+    case 'secure_tcp':
+    case 'amemthresh':
+      return Number(value) > Number(needed);
+    case 'arp_ignore':
+      // 2 also requires a sender in the same subnet, and 8 never replies. 3 replies for the addresses of other devices.
+      return value === '2' || value === '8';
+    default:
+      return false;
+  }
+}

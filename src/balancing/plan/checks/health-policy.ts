@@ -1,0 +1,54 @@
+import { isIntercepting, type QuorumSpec, type VirtualServiceSpec } from '#api';
+import { defaultQuorum, type QuorumPolicy } from '#health/pure';
+import type { HealthPolicy, DesiredVirtualService } from '../types.ts';
+
+/**
+ * Nodes install their rules for a new VIP or port within about a second. Until then they send its packets back, and
+ * their health check does not show it.
+ */
+const nodeRulesMs = 3000;
+
+/** For services without health settings. */
+export const defaultHealthPolicy: HealthPolicy = {
+  onFailure: 'Quiesce',
+  quorum: defaultQuorum,
+  hasOwnQuorum: false,
+  expectedUp: undefined,
+  panicThresholdPercent: 0,
+  slowStartMs: undefined,
+  startDelayMs: undefined,
+};
+
+/** The health settings of a VirtualService, except the check itself. */
+export function healthPolicyOf(spec: VirtualServiceSpec): HealthPolicy {
+  const { onFailure, quorum, panicThresholdPercent, slowStart } = spec;
+  return {
+    onFailure,
+    quorum: quorumOf(quorum),
+    hasOwnQuorum: quorum !== undefined,
+    expectedUp: spec.expectedUp,
+    panicThresholdPercent,
+    slowStartMs: slowStart === undefined ? undefined : slowStart.durationSeconds * 1000,
+    ...(isIntercepting(spec) && spec.whenUnavailable !== 'Refuse' && { hasBypass: true }),
+    startDelayMs: spec.forwarding.deliverTo === 'Node' ? nodeRulesMs : undefined,
+  };
+}
+
+/** @param spec if undefined, the quorum is one server */
+export function quorumOf(spec: QuorumSpec | undefined): QuorumPolicy {
+  if (spec === undefined) return defaultQuorum;
+  const { minimum, minimumPercent, countIn, hysteresis } = spec;
+  return {
+    countIn,
+    isPercent: minimumPercent !== undefined,
+    minimum: minimumPercent ?? minimum ?? 1,
+    hysteresis,
+  };
+}
+
+/** Whether health can change anything about a service. */
+export function needsHealth({ policy, realServers }: DesiredVirtualService): boolean {
+  if ((policy.slowStartMs ?? policy.startDelayMs) !== undefined || policy.hasOwnQuorum) return true;
+  for (const { check, isSorry } of realServers.values()) if (check !== undefined || isSorry) return true;
+  return false;
+}

@@ -1,0 +1,308 @@
+import {
+  Caches,
+  compareText,
+  ipFamily,
+  isEqualJson,
+  isInCidr,
+  isSameMap,
+  type Cidr,
+  type IpAddress,
+  type IpFamily,
+} from '#base';
+import {
+  formatRealServerKey,
+  formatVirtualServiceKey,
+  type IpvsTable,
+  type RealServerConfig,
+  type VirtualServiceKey,
+} from '#ipvs/pure';
+import { isLegacyMark, type SysctlProfile } from '#host-network/pure';
+import { defaultHealthPolicy } from './health-policy.ts';
+import { MarkAllocator } from '../addresses/mark-allocation.ts';
+import { RejectionList } from '../rejections.ts';
+import {
+  ownerFlag,
+  type Allocations,
+  type DesiredRealServer,
+  type DesiredState,
+  type DesiredVirtualService,
+  type DirectorFacts,
+  type MarkAllocation,
+  type ServerCheck,
+  type Uplink,
+} from '../types.ts';
+
+/**
+ * Probes through a virtual service. With DR and TUN, only a probe that goes to the VIP and is forwarded by
+ * the kernel shows whether the server has the VIP, and whether its tunnel works. So each such server gets a
+ * mark service that contains only this server, and its probes carry the mark:
+ *
+ *      probe: DIP → VIP, with a mark ─► mark service with one real server ─DR/TUN─► real server ─► reply: VIP → DIP
+ *
+ * The source must be an address of the director (DIP). The reply comes back to it; with the VIP on both sides no
+ * packet would leave this host. The source of the reply is the VIP, which is one of our own addresses. IPv4 drops such
+ * packets as forged unless the uplink has `accept_local`.
+ */
+
+/**
+ * Adds the probe services to the desired state, and routes the checks through them. Returns the input if no check needs
+ * one.
+ */
+export function addProbeServices(
+  desired: DesiredState,
+  facts: DirectorFacts,
+  caches = new Caches(),
+): DesiredState {
+  const probed = caches.map(ifProbedThrough, desired.services);
+  if (probed.size === 0) return desired;
+  const sources = caches.keep(ProbeSources, new ProbeSources(facts), isEqualJson);
+  const { services, marks, uplinks, warnings } = caches.memo(routeServices, probed, {
+    sources,
+    marks: desired.allocations.marks,
+  });
+  return {
+    ...desired,
+    services: caches.join(preferRouted, [desired.services, services]),
+    allocations: marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all },
+    sysctls: caches.keep(acceptLocal, acceptLocal(desired.sysctls, uplinks), isSameMap),
+    refusals: [...desired.refusals, ...warnings],
+  };
+}
+
+const preferRouted = (service?: DesiredVirtualService, routed?: DesiredVirtualService) => routed ?? service;
+
+/** Services with the same address and forwarding share a route and its mark, so they are routed together. */
+function routeServices(
+  probed: DesiredState['services'],
+  { sources, marks: known }: Pick<RouteInputs, 'sources'> & Pick<Allocations, 'marks'>,
+  caches: Caches,
+) {
+  const marks = new ProbeMarks(known);
+  const routed = sortByKey(probed).map(([key, service]) => {
+    const own = caches
+      .memo(nameRoutes, service, { sources })
+      .map((route) => route && marks.get(route.name, route.vip));
+    return [key, caches.memo(routeService, service, { sources, marks: own })] as const;
+  });
+  return {
+    services: new Map([
+      ...routed.map(([key, { service }]) => [key, service] as const),
+      ...routed.flatMap(([, { probeServices }]) => probeServices),
+    ]),
+    marks,
+    uplinks: new Set(routed.flatMap(([, { uplinks }]) => uplinks)),
+    warnings: routed.flatMap(([, { warnings }]) => warnings),
+  };
+}
+
+/** New marks must not depend on the order in which the services have appeared. */
+export function sortByKey(services: DesiredState['services']): readonly [string, DesiredVirtualService][] {
+  return [...services].toSorted(([a], [b]) => compareText(a, b));
+}
+
+function nameRoutes({ realServers }: DesiredVirtualService, { sources }: Pick<RouteInputs, 'sources'>) {
+  return [...realServers.values()].map((server) => {
+    const vip = isProbedThrough(server) ? server.check?.probe.target.ip : undefined;
+    const hasRoute = vip !== undefined && sources.nearest(server.key.rip, ipFamily(vip)) !== undefined;
+    return hasRoute ? { name: nameProbeRoute(vip, server), vip } : undefined;
+  });
+}
+
+/**
+ * Whether the kernel has the mark service and the rules for a probe. Without them, another real server could respond.
+ */
+export function hasProbeRoute({ probe }: Pick<ServerCheck, 'probe'>, table: Pick<IpvsTable, 'get'>): boolean {
+  const { ip, route } = probe.target;
+  if (route === undefined) return true;
+  const key = formatVirtualServiceKey({ kind: 'mark', family: ipFamily(ip), mark: route.mark });
+  return (table.get(key)?.realServers.size ?? 0) > 0;
+}
+
+function ifProbedThrough(service: DesiredVirtualService): DesiredVirtualService | undefined {
+  return [...service.realServers.values()].some(isProbedThrough) ? service : undefined;
+}
+
+function isProbedThrough({ check }: DesiredRealServer): boolean {
+  return check?.goesThroughService === true;
+}
+
+/** How the probes of one real server reach it. */
+interface ProbeRoute {
+  readonly key: Extract<VirtualServiceKey, { kind: 'mark' }>;
+  readonly source: IpAddress;
+  readonly uplink: string;
+}
+
+/** A desired service with checks that use their routes, and what the routes need. */
+interface RoutedService {
+  readonly service: DesiredVirtualService;
+  readonly probeServices: readonly (readonly [string, DesiredVirtualService])[];
+  /** Uplinks on which IPv4 responses arrive. */
+  readonly uplinks: readonly string[];
+  readonly warnings: DesiredState['refusals'];
+}
+
+interface RouteInputs {
+  readonly sources: ProbeSources;
+  /** The mark for each real server, in their order. */
+  readonly marks: readonly (number | undefined)[];
+}
+
+function routeService(service: DesiredVirtualService, { sources, marks }: RouteInputs): RoutedService {
+  const warnings = new RejectionList();
+  const routes: ProbeRoute[] = [];
+  const probeServices: (readonly [string, DesiredVirtualService])[] = [];
+  const realServers = new Map<string, DesiredRealServer>();
+  for (const [index, [serverKey, server]] of [...service.realServers].entries()) {
+    if (!isProbedThrough(server)) {
+      realServers.set(serverKey, server);
+      continue;
+    }
+    const route = findRoute(server, { sources, mark: marks[index] }, warnings);
+    const check = server.check && route && routedCheck(server.check, route);
+    realServers.set(serverKey, { ...server, check });
+    if (route === undefined) continue;
+    routes.push(route);
+    probeServices.push([formatVirtualServiceKey(route.key), probeService(server, service, route.key)]);
+  }
+  const uplinks = routes.filter(({ key }) => key.family === 'IPv4').map(({ uplink }) => uplink);
+  return {
+    service: { ...service, realServers },
+    probeServices,
+    uplinks: [...new Set(uplinks)],
+    warnings: warnings.list,
+  };
+}
+
+/** Returns undefined, and records a warning with the reason, if there is no route. */
+function findRoute(
+  server: DesiredRealServer,
+  { sources, mark }: { readonly sources: ProbeSources; readonly mark: number | undefined },
+  warnings: RejectionList,
+): ProbeRoute | undefined {
+  const { rip } = server.key;
+  const vip = server.check?.probe.target.ip ?? rip;
+  const family = ipFamily(vip);
+  const warn = (reason: string, what: string): undefined => {
+    warnings.warn({
+      object: server.owner,
+      path: ['spec'],
+      reason,
+      message: `${rip} cannot be probed through its virtual service: this director ${what}. It counts as up.`,
+      endpoint: rip,
+    });
+  };
+  const start = sources.nearest(rip, family);
+  if (start === undefined) return warn('NoProbeSource', `has no ${family} address to send probes from`);
+  if (mark === undefined) return warn('MarksExhausted', 'has no firewall mark left for its probes');
+  return { key: { kind: 'mark', family, mark }, source: start.source, uplink: start.uplink.name };
+}
+
+export function nameProbeRoute(vip: IpAddress, { key, config }: DesiredRealServer): string {
+  return `probe ${vip} ${key.rip} ${describeForwarding(config)}`;
+}
+
+/** The recorded marks, and new ones for new routes. */
+export class ProbeMarks {
+  readonly #known: Readonly<Record<string, MarkAllocation>>;
+  #allocator: MarkAllocator | undefined;
+
+  constructor(known: Readonly<Record<string, MarkAllocation>>) {
+    this.#known = known;
+  }
+
+  get all(): Readonly<Record<string, MarkAllocation>> {
+    return this.#allocator?.marks ?? this.#known;
+  }
+
+  /** Whether every mark was already recorded. */
+  get isRemembered(): boolean {
+    return this.#allocator === undefined;
+  }
+
+  /** Returns the mark of a route, or undefined if all marks are in use. */
+  get(name: string, vip: IpAddress): number | undefined {
+    const known = this.#known[name];
+    // A probe has no connection to lose, so a legacy mark (version 0.1.0) is replaced at once.
+    if (known !== undefined && !isLegacyMark(known.mark)) return known.mark;
+    this.#allocator ??= new MarkAllocator(this.#known);
+    return this.#allocator.allocateNamed(name, vip);
+  }
+}
+
+interface ProbeSource {
+  readonly source: IpAddress;
+  readonly uplink: Uplink;
+}
+
+/** The addresses of the director that can be the source of a probe. */
+export class ProbeSources {
+  readonly all: readonly (ProbeSource & { readonly subnets: readonly Cidr[] })[];
+
+  constructor({ ownAddresses, uplinks }: DirectorFacts) {
+    this.all = uplinks.flatMap((uplink) =>
+      ownAddresses.flatMap((source) => {
+        const subnets = uplink.subnets.filter((subnet) => isInCidr(source, subnet));
+        return subnets.length === 0 ? [] : [{ source, uplink, subnets }];
+      }),
+    );
+  }
+
+  /** An address in the network of the real server, or else in any network. */
+  nearest(rip: IpAddress, family: IpFamily): ProbeSource | undefined {
+    const candidates = this.all.filter(({ source }) => ipFamily(source) === family);
+    return candidates.find(({ subnets }) => subnets.some((subnet) => isInCidr(rip, subnet))) ?? candidates[0];
+  }
+}
+
+function describeForwarding({ forwarding, tunnel }: RealServerConfig): string {
+  return tunnel === undefined ? forwarding : `${forwarding} ${tunnel.type} ${tunnel.port} ${tunnel.checksum}`;
+}
+
+function routedCheck(check: ServerCheck, { key: { mark }, source }: ProbeRoute): ServerCheck {
+  return { ...check, probe: { ...check.probe, target: { ...check.probe.target, route: { mark, source } } } };
+}
+
+/** A service with one server. The weight of the RealServer does not matter here. */
+export function probeService(
+  server: DesiredRealServer,
+  { owner }: DesiredVirtualService,
+  key: ProbeRoute['key'],
+): DesiredVirtualService {
+  // In a mark service, port 0 keeps the destination port of the probe.
+  const inside = { rip: server.key.rip, port: 0 };
+  const config = { ...server.config, weight: 1, upperThreshold: 0, lowerThreshold: 0 };
+  const only: DesiredRealServer = {
+    ...server,
+    key: inside,
+    config,
+    isDrained: false,
+    keepsClients: false,
+    drainDeadlineMs: undefined,
+    lastResort: undefined,
+    configuredWeight: 1,
+    check: undefined,
+    isSorry: false,
+  };
+  return {
+    key,
+    config: {
+      scheduler: 'rr',
+      flags: ownerFlag,
+      persistenceTimeoutSeconds: 0,
+      persistencePrefixLength: key.family === 'IPv4' ? 32 : 128,
+      persistenceEngine: undefined,
+    },
+    owner,
+    drain: { timeoutMs: 0, settleMs: 0, udpMs: 0 },
+    policy: defaultHealthPolicy,
+    isForProbes: true,
+    realServers: new Map([[formatRealServerKey(inside), only]]),
+  };
+}
+
+function acceptLocal(sysctls: SysctlProfile, uplinks: ReadonlySet<string>): SysctlProfile {
+  if (uplinks.size === 0) return sysctls;
+  const names = [...uplinks].toSorted();
+  return new Map([...sysctls, ...names.map((name) => [`net/ipv4/conf/${name}/accept_local`, '1'] as const)]);
+}

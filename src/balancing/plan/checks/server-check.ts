@@ -1,0 +1,90 @@
+import { formatFieldPath, type FieldError, type FieldPath, type HealthCheckSpec, type ObjectRef } from '#api';
+import { Caches, type IpAddress } from '#base';
+import { probeSpecOf } from '#health/pure';
+import type { ObjectProblem, ServerCheck } from '../types.ts';
+
+/** A problem as a sentence about the field at `path` of its object. */
+export function checkMessage(path: FieldPath, message: string): string {
+  return `${formatFieldPath(path)}: ${message}.`;
+}
+
+/** Returns why a check cannot run, or undefined if it can. */
+export function checkProblem(spec: HealthCheckSpec): FieldError | undefined {
+  const result = probeSpecOf(spec);
+  return result.ok || result.spec !== undefined ? undefined : { path: result.path, message: result.message };
+}
+
+/** Like `checkProblem`, and also refuses a script that this host may not run. */
+export function checkProblemOnHost(
+  spec: HealthCheckSpec,
+  { hasCluster, scripts }: { readonly hasCluster: boolean; readonly scripts?: readonly string[] | undefined },
+): FieldError | undefined {
+  if (spec.script === undefined) return checkProblem(spec);
+  if (hasCluster)
+    return { path: ['script'], message: 'no object of a cluster can run a program; use another check' };
+  const { name } = spec.script;
+  if (scripts?.includes(name) !== false) return undefined;
+  const message = `the director configuration has no script ${name}; add it to scripts, and restart the director`;
+  return { path: ['script', 'name'], message };
+}
+
+/** Warns about a check that runs but that no server can pass. A sorry server or panic mode can still serve. */
+export function warnOfCheck(
+  object: ObjectRef,
+  at: FieldPath,
+  spec: HealthCheckSpec | undefined,
+): ObjectProblem | undefined {
+  const problem = spec && probeSpecOf(spec);
+  if (problem === undefined || problem.ok) return undefined;
+  const path = [...at, ...problem.path];
+  const message = `${checkMessage(path, problem.message)} Until then no real server passes this check.`;
+  return { object, path, reason: 'HealthCheckInvalid', message };
+}
+
+/** How long a kube-proxy restart may take. Meanwhile its rules stay in the kernel, but its health port is closed. */
+const nodeRejectionMs = 30_000;
+
+/**
+ * Returns the check of one real server, or undefined if it has none.
+ * @param at.port port that the server listens on
+ * @param at.askedPort port of the probe. @default that of the spec, else `port`
+ * @param at.vip address of the service, for probes that go through it
+ * @param at.isNode whether the target is a node, which is probed for ready pods
+ */
+export function serverCheck(
+  spec: HealthCheckSpec,
+  at: {
+    readonly rip: IpAddress;
+    readonly port: number;
+    readonly vip: IpAddress;
+    readonly askedPort?: number | undefined;
+    readonly isNode?: boolean;
+  },
+  caches = new Caches(),
+): ServerCheck | undefined {
+  const { probeSpec, policy, nodePolicy } = caches.memo(compileCheck, spec, {});
+  if (probeSpec === undefined) return undefined;
+  const { rip, vip, askedPort = spec.port ?? at.port, isNode = false } = at;
+  const isThrough = spec.through === 'virtualService';
+  return {
+    probe: {
+      target: { ip: isThrough ? vip : rip, port: probeSpec.type === 'icmp' ? 0 : askedPort },
+      spec: probeSpec,
+      intervalMs: spec.intervalSeconds * 1000,
+      timeoutMs: spec.timeoutSeconds * 1000,
+      ...(spec.retryDelaySeconds !== undefined && { retryDelayMs: spec.retryDelaySeconds * 1000 }),
+    },
+    policy: isNode ? nodePolicy : policy,
+    initialState: spec.initialState,
+    isDamped: spec.flapDamping !== false,
+    goesThroughService: isThrough,
+  };
+}
+
+/** The parts that all servers of a check share. The prober prepares each probe spec once. */
+function compileCheck(spec: HealthCheckSpec) {
+  const { intervalSeconds, successThreshold, failureThreshold } = spec;
+  const policy = { successThreshold, failureThreshold };
+  const refusalThreshold = Math.max(failureThreshold, Math.ceil(nodeRejectionMs / (intervalSeconds * 1000)));
+  return { probeSpec: probeSpecOf(spec).spec, policy, nodePolicy: { ...policy, refusalThreshold } };
+}

@@ -1,0 +1,142 @@
+import { Caches, ipFamily, unreachable, type IpAddress, type IpFamily } from '#base';
+import { tlsReferences, type Probe, type ProbeSpec } from '#health/pure';
+import { formatVirtualServiceKey, virtualServiceFamily, type Protocol } from '#ipvs/pure';
+import type {
+  Allocations,
+  DesiredRealServer,
+  DesiredState,
+  DesiredVirtualService,
+  DirectorFacts,
+  VipProbe,
+} from '../types.ts';
+import { nameProbeRoute, ProbeMarks, probeService, ProbeSources, sortByKey } from './probe-services.ts';
+import { isInterceptMark } from '#host-network/pure';
+
+/** Each needs a mark and a service in the kernel. Traffic alone speaks for further servers. */
+const mostProbes = 256;
+
+/**
+ * Adds a probe through the VIP for each DR or TUN server that is checked at its own address. These probes only
+ * report, so they are left out wherever they would need a change of the host, or could fail while clients are served.
+ */
+export function addVipProbes(
+  desired: DesiredState,
+  facts: DirectorFacts,
+  caches = new Caches(),
+): DesiredState {
+  const families = (['IPv4', 'IPv6'] as const).filter((family) => canReceiveReplies(family, facts));
+  const candidates = caches.map(ifCandidate, desired.services, { families });
+  const { services, marks, vipProbes } = caches.memo(chooseProbes, candidates, {
+    facts,
+    marks: desired.allocations.marks,
+  });
+  if (vipProbes.length === 0) return desired;
+  const allocations = marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all };
+  return {
+    ...desired,
+    services: caches.join(preferDesired, [desired.services, services]),
+    allocations,
+    vipProbes,
+  };
+}
+
+const preferDesired = (service?: DesiredVirtualService, forProbes?: DesiredVirtualService) =>
+  service ?? forProbes;
+
+function chooseProbes(
+  candidates: DesiredState['services'],
+  { facts, marks: known }: { readonly facts: DirectorFacts } & Pick<Allocations, 'marks'>,
+) {
+  const marks = new ProbeMarks(known);
+  const sources = new ProbeSources(facts);
+  // A server that is a director would balance the probe again.
+  const directors = new Set([...facts.ownAddresses, ...(facts.otherDirectors ?? [])]);
+  const services = new Map<string, DesiredVirtualService>();
+  const vipProbes: VipProbe[] = [];
+  for (const [serviceKey, service] of sortByKey(candidates)) {
+    const family = virtualServiceFamily(service.key);
+    if (vipProbes.length === mostProbes) break;
+    for (const [realServer, server] of service.realServers) {
+      const probe = vipProbes.length < mostProbes ? probeOf(server) : undefined;
+      if (probe === undefined || directors.has(server.key.rip)) continue;
+      const vip = findVip(service, probe, known);
+      const start = sources.nearest(server.key.rip, family);
+      if (vip === undefined || start === undefined) continue;
+      if (family === 'IPv4' && facts.uplinksAcceptingLocal?.includes(start.uplink.name) !== true) continue;
+      const mark = marks.get(nameProbeRoute(vip, server), vip);
+      if (mark === undefined) continue;
+      const key = { kind: 'mark', family, mark } as const;
+      const name = formatVirtualServiceKey(key);
+      if (!services.has(name)) services.set(name, probeService(server, service, key));
+      const target = { ip: vip, port: probe.target.port, route: { mark, source: start.source } };
+      vipProbes.push({ service: serviceKey, realServer, probe: { ...probe, target } });
+    }
+  }
+  return { services, marks, vipProbes };
+}
+
+/** The replies come from the VIP, which IPv4 takes for forged, and which a stateful firewall does not expect. */
+function canReceiveReplies(family: IpFamily, facts: DirectorFacts): boolean {
+  if (facts.denyingChains?.includes(`${family} INPUT`) === true) return false;
+  if (facts.stateRules?.some((rule) => rule !== 'TestsNew') === true) return false;
+  return family === 'IPv6' || (facts.uplinksAcceptingLocal ?? []).length > 0;
+}
+
+function ifCandidate(
+  service: DesiredVirtualService,
+  _key: string,
+  { families }: { readonly families: readonly IpFamily[] },
+): DesiredVirtualService | undefined {
+  return families.includes(virtualServiceFamily(service.key)) &&
+    [...service.realServers.values()].some(probeOf)
+    ? service
+    : undefined;
+}
+
+/** With NAT, a probe from the director would not take the return path of clients, and so would prove nothing. */
+function probeOf({ config, check, members, isDrained }: DesiredRealServer): Probe | undefined {
+  if (config.forwarding === 'NAT' || members !== undefined || isDrained) return undefined;
+  if (check === undefined || check.goesThroughService) return undefined;
+  return tlsReferences(check.probe.spec.tls) === undefined ? check.probe : undefined;
+}
+
+/** Returns undefined unless the check uses a port of the service. Another one need not listen on the VIP. */
+function findVip(
+  { key }: DesiredVirtualService,
+  { target, spec }: Probe,
+  marks: Allocations['marks'],
+): IpAddress | undefined {
+  const protocol = protocolOf(spec);
+  if (key.kind === 'address')
+    return key.protocol === protocol && key.port === target.port ? key.vip : undefined;
+  if (isInterceptMark(key.mark)) return undefined;
+  return Object.values(marks).find(
+    ({ mark, vip, claims }) =>
+      mark === key.mark &&
+      ipFamily(vip) === key.family &&
+      claims.some(
+        (one) => one.protocol === protocol && one.port <= target.port && target.port <= one.endPort,
+      ),
+  )?.vip;
+}
+
+/** Returns undefined for a check that passes without a response of the application. */
+function protocolOf(spec: ProbeSpec): Protocol | undefined {
+  switch (spec.type) {
+    case 'icmp':
+    case 'script':
+      return undefined;
+    case 'udp':
+      return spec.settings.expect === undefined ? undefined : 'UDP';
+    case 'dns':
+      return spec.settings.transport;
+    case 'tcp':
+    case 'http':
+    case 'https':
+    case 'grpc':
+    case 'smtp':
+      return 'TCP';
+    default:
+      return unreachable(spec);
+  }
+}

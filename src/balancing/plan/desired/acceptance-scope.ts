@@ -1,0 +1,101 @@
+import {
+  isIntercepting,
+  requestedAddresses,
+  type VirtualAddressSpec,
+  type VirtualServiceResource,
+} from '#api';
+import { append, objectKey, type Caches } from '#base';
+import { keyRecords } from '../addresses/address-records.ts';
+import { namedAddresses } from '../addresses/served-addresses.ts';
+import { maxServices } from '../services/service-limit.ts';
+import type { PlanInput } from '../types.ts';
+import type { HostRules } from './host-rules.ts';
+
+/** VirtualServices, by `namespace/name`, with all addresses that they name or have on record. */
+export interface Scope {
+  readonly names: ReadonlySet<string>;
+  readonly addresses: ReadonlySet<string>;
+}
+
+/** A scope is closed at this size, so that other work can run before the next. */
+const scopeSize = 200;
+
+/**
+ * Whether the decision for one VirtualService can depend on any other, because addresses are chosen or a limit is
+ * near. A director in a cluster chooses none: it verifies those that the controller has chosen.
+ */
+export function isDecidedAsWhole(
+  { virtualServices, releases }: PlanInput,
+  { pools, hasCluster }: HostRules,
+  caches: Caches,
+): boolean {
+  return (
+    releases !== undefined ||
+    (!hasCluster && pools.list.some(({ maxPerNamespace }) => maxPerNamespace !== undefined)) ||
+    caches.sum(needsChoice, virtualServices) > 0 ||
+    caches.sum(countPairs, virtualServices) > maxServices.perTenant
+  );
+}
+
+const needsChoice = ({ spec }: VirtualServiceResource): boolean =>
+  requestedAddresses(spec).some(({ kind }) => kind === 'pool');
+
+const countPairs = ({ spec }: VirtualServiceResource): number =>
+  (spec.addresses?.length ?? 0) * spec.ports.length;
+
+/** What a VirtualService can compete for. */
+export function listTies(resource: VirtualServiceResource | undefined): readonly string[] {
+  if (resource === undefined) return [];
+  return isIntercepting(resource.spec) ? ['networks'] : namedAddresses(resource);
+}
+
+/** Ties VirtualServices to each other by their addresses. */
+export class AddressTies {
+  /** The VirtualServices that have each address on record, in the state file or in the cluster. */
+  readonly #holders: ReadonlyMap<string, readonly string[]>;
+  readonly #held: ReadonlyMap<string, readonly string[]>;
+  readonly #claimants: ReadonlyMap<string, readonly string[]>;
+  readonly #services: PlanInput['virtualServices'];
+
+  constructor({ virtualServices, addressRecords, allocations }: PlanInput, caches: Caches) {
+    this.#services = virtualServices;
+    this.#holders = caches.join(listHolders, [keyRecords(allocations.addresses, caches), addressRecords]);
+    this.#held = caches.index(namesOfHolders, this.#holders);
+    this.#claimants = caches.index(listTies, virtualServices);
+  }
+
+  usersOf(address: string): readonly string[] {
+    return [...(this.#claimants.get(address) ?? []), ...(this.#holders.get(address) ?? [])];
+  }
+
+  /** Divides these VirtualServices, and all that are tied to them, into scopes that do not affect each other. */
+  *listScopes(changed: Iterable<string>): Generator<Scope> {
+    const seen = new Set<string>();
+    let scope = { names: new Set<string>(), addresses: new Set<string>() };
+    for (const first of changed) {
+      const queue = [first];
+      for (const name of queue) {
+        if (seen.has(name)) continue;
+        seen.add(name);
+        scope.names.add(name);
+        for (const address of [...listTies(this.#services.get(name)), ...(this.#held.get(name) ?? [])]) {
+          if (!scope.addresses.has(address)) append(queue, this.usersOf(address));
+          scope.addresses.add(address);
+        }
+      }
+      if (scope.names.size < scopeSize) continue;
+      yield scope;
+      scope = { names: new Set(), addresses: new Set() };
+    }
+    if (scope.names.size > 0) yield scope;
+  }
+}
+
+function listHolders(
+  own: VirtualAddressSpec | undefined,
+  ofCluster: VirtualAddressSpec | undefined,
+): readonly string[] {
+  return [...(own?.holders ?? []), ...(ofCluster?.holders ?? [])].map(objectKey);
+}
+
+const namesOfHolders = (names: readonly string[]): readonly string[] => names;

@@ -1,0 +1,233 @@
+import type { VirtualAddressSpec, VirtualServiceResource } from '#api';
+import {
+  emptyMap,
+  flatten,
+  isEqualJson,
+  isSameInputs,
+  isSameList,
+  keepIfEqual,
+  listEdits,
+  objectKey,
+  withEdits,
+  type Caches,
+  type IpAddress,
+  type Sliced,
+} from '#base';
+import type { VipBinding } from '#host-network/pure';
+import { editRecords, listChangedKeys } from '../addresses/address-records.ts';
+import { acceptFloatingAddresses } from '../addresses/floating-addresses.ts';
+import { namedAddresses } from '../addresses/served-addresses.ts';
+import { listUnannounced, placeServedVip, placeVip } from '../addresses/vip-placement.ts';
+import { poolNeedsCluster } from '../needs-cluster.ts';
+import { RejectionList } from '../rejections.ts';
+import type {
+  AcceptedServices,
+  AddressRecords,
+  DirectorFacts,
+  PlanInput,
+  Rejection,
+  VirtualServiceDraft,
+} from '../types.ts';
+import { AddressTies, isDecidedAsWhole, listTies, type Scope } from './acceptance-scope.ts';
+import { accept, listServerAddresses, warnOf } from './accepted-services.ts';
+import { findAffected, listMentions } from './host-changes.ts';
+import type { HostRules } from './host-rules.ts';
+import { listInterceptions } from '../host/interceptions.ts';
+
+/** The decisions about all VirtualServices, and what they were made from. */
+interface Decisions extends Pick<AcceptedServices, 'drafts' | 'poolNames' | 'allocations'> {
+  readonly input: PlanInput;
+  readonly rules: HostRules;
+  readonly isWhole: boolean;
+  /** Only for the VirtualServices that have any. */
+  readonly rejections: ReadonlyMap<string, readonly Rejection[]>;
+  /** Set if a pool has searched for a free address, and had to skip these. */
+  readonly serverAddresses: readonly IpAddress[] | undefined;
+}
+
+/** Decides again for the VirtualServices that a change touches, and places their VIPs on the host. */
+export function* acceptServices(
+  input: PlanInput,
+  rules: HostRules,
+  caches: Caches,
+): Sliced<AcceptedServices> {
+  const slot = caches.slot<Decisions>(decide);
+  const { drafts, poolNames, rejections, allocations } = (slot.last = yield* decide(
+    input,
+    rules,
+    slot.last,
+    caches,
+  ));
+  const ofPools = new RejectionList();
+  if (!rules.hasCluster) warnOf(input.addressPools.map(poolNeedsCluster), ofPools);
+  const floating = caches.keep(
+    acceptFloatingAddresses,
+    acceptFloatingAddresses(input.addressPools, rules, ofPools),
+    (a, b) => isEqualJson([...a], [...b]),
+  );
+  const vips = caches.tally(vipsOf, drafts);
+  const { uplinks, knownUplinks, defaultDevices } = input.facts;
+  const network = caches.keep(placeVip, { uplinks, knownUplinks, defaultDevices }, isEqualJson);
+  const placed = caches.map(place, caches.join(useOfVip, [vips, floating]), {
+    network,
+    pools: rules.placement,
+  });
+  return caches.keep(acceptServices, {
+    drafts,
+    vips,
+    poolNames,
+    bindings: caches.memo(flatten<VipBinding>, placed, {}),
+    floating,
+    unannounced: [...caches.map(findUnannounced, placed, { pools: rules.placement }).values()],
+    interceptions: listInterceptions({ drafts, poolNames }, input, caches),
+    refusals: [...caches.keep(poolNeedsCluster, ofPools.list, isEqualJson), ...flatten(rejections)],
+    allocations,
+  });
+}
+
+function* decide(
+  input: PlanInput,
+  rules: HostRules,
+  last: Decisions | undefined,
+  caches: Caches,
+): Sliced<Decisions> {
+  const isWhole = isDecidedAsWhole(input, rules, caches);
+  const scopes = findScopes({ input, rules, isWhole }, last, caches);
+  if (last !== undefined && scopes === undefined) return { ...last, input, rules };
+  let { drafts = emptyMap, poolNames = emptyMap, rejections = emptyMap } = last ?? {};
+  let { marks } = input.allocations;
+  let serverAddresses: readonly IpAddress[] | undefined;
+  const records = new Map<string, VirtualAddressSpec | undefined>();
+  for (const { names, addresses } of scopes ?? []) {
+    const decided = accept(rules, {
+      ...input,
+      virtualServices: [...names].flatMap((name) => input.virtualServices.get(name) ?? []),
+      allocations: { addresses: pick(addresses, (ip) => input.allocations.addresses[ip]), marks },
+      addressRecords: pick(addresses, (ip) => input.addressRecords.get(ip)),
+      serverAddresses: () => (serverAddresses = listServerAddresses(input, rules.pools)),
+    });
+    drafts = replace(drafts, names, decided.drafts, (a, b) => a.resource === b.resource && isEqualJson(a, b));
+    poolNames = replace(poolNames, names, decided.poolNames);
+    rejections = replace(
+      rejections,
+      names,
+      Map.groupBy(decided.refusals, ({ object }) => objectKey(object)),
+    );
+    marks = keepIfEqual(marks, decided.allocations.marks);
+    for (const ip of [...addresses, ...Object.keys(decided.allocations.addresses)])
+      records.set(ip, decided.allocations.addresses[ip]);
+    caches.visits.count += names.size;
+    yield;
+  }
+  const edited = { addresses: editRecords(input.allocations.addresses, records, caches), marks };
+  const unrecorded = last?.allocations === input.allocations ? undefined : last?.allocations;
+  const allocations = isSameInputs(input.allocations, edited)
+    ? input.allocations
+    : keepIfEqual(unrecorded, edited);
+  return { input, rules, isWhole, drafts, poolNames, rejections, allocations, serverAddresses };
+}
+
+/** @returns undefined if the last decisions stand */
+function findScopes(
+  { input, rules, isWhole }: Pick<Decisions, 'input' | 'rules' | 'isWhole'>,
+  last: Decisions | undefined,
+  caches: Caches,
+): Iterable<Scope> | undefined {
+  const { virtualServices, addressRecords, allocations, resync = [] } = input;
+  const edits = listEdits(last?.input.virtualServices, virtualServices);
+  const isSame =
+    last?.rules === rules && edits.length === 0 && isSameInputs(inputsOf(last.input), inputsOf(input));
+  if (last === undefined || last.isWhole || isWhole) {
+    const skipped = last?.serverAddresses;
+    if (isSame && (skipped === undefined || isSameList(skipped, listServerAddresses(input, rules.pools))))
+      return undefined;
+    const names = new Set([...virtualServices.keys(), ...(last?.input.virtualServices.keys() ?? [])]);
+    return [{ names, addresses: new Set([...Object.keys(allocations.addresses), ...addressRecords.keys()]) }];
+  }
+  if (isSame && resync.length === 0) return undefined;
+  const ties = new AddressTies(input, caches);
+  const addresses = [
+    ...edits.flatMap(({ was }) => listTies(was)),
+    ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
+    // The state file normally has what the last decisions have allocated.
+    ...listChangedKeys(last.allocations.addresses, allocations.addresses),
+  ];
+  return ties.listScopes([
+    ...edits.map(({ key }) => key),
+    ...addresses.flatMap((ip) => ties.usersOf(ip)),
+    ...listChangedKeys(last.allocations.marks, allocations.marks).flatMap((key) => key.split(' ', 1)),
+    ...(allocations === last.input.allocations ? [] : caches.map(findError, last.rejections).keys()),
+    ...(findAffected(last.rules, rules, caches.index(mentionsOf, virtualServices)) ?? virtualServices.keys()),
+    ...resync,
+  ]);
+}
+
+function inputsOf({
+  addressRecords,
+  allocations,
+  releases,
+  addressClaims,
+  otherAddresses,
+}: PlanInput): object {
+  return { addressRecords, allocations, releases, addressClaims, otherAddresses };
+}
+
+/** New allocations can free a mark, or change who is named as the winner of a conflict. */
+const findError = (rejections: readonly Rejection[]) =>
+  rejections.find(({ severity }) => severity === 'error');
+
+const mentionsOf = (resource: VirtualServiceResource) => listMentions(resource, namedAddresses(resource));
+
+function pick(
+  addresses: Iterable<string>,
+  recordOf: (ip: string) => VirtualAddressSpec | undefined,
+): AddressRecords {
+  const records: Record<string, VirtualAddressSpec> = {};
+  for (const ip of addresses) {
+    const record = recordOf(ip);
+    if (record !== undefined) records[ip] = record;
+  }
+  return records;
+}
+
+/** Replaces the entries of a scope. Equal ones keep their identity. */
+function replace<Value>(
+  all: ReadonlyMap<string, Value>,
+  names: Iterable<string>,
+  decided: ReadonlyMap<string, Value>,
+  isEqual: (a: Value, b: Value) => boolean = isEqualJson,
+): ReadonlyMap<string, Value> {
+  const edits = new Map<string, Value | undefined>(decided);
+  for (const name of names) {
+    const [was, is] = [all.get(name), decided.get(name)];
+    edits.set(name, was !== undefined && is !== undefined && isEqual(was, is) ? was : is);
+  }
+  return withEdits(all, edits);
+}
+
+const vipsOf = ({ vips }: VirtualServiceDraft): readonly IpAddress[] => vips;
+
+const useOfVip = (served: IpAddress | undefined) => (served === undefined ? 'Floating' : 'Served');
+
+interface Placing {
+  readonly network: Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;
+  readonly pools: HostRules['placement'];
+}
+
+function place(
+  use: 'Floating' | 'Served',
+  vip: IpAddress,
+  { network, pools }: Placing,
+  last: readonly VipBinding[] | undefined,
+): readonly VipBinding[] {
+  if (use === 'Floating') return keepIfEqual(last, [placeVip(vip, network, pools)]);
+  return keepIfEqual(last, pools.isManagedElsewhere(vip) ? [] : placeServedVip(vip, network, pools));
+}
+
+function findUnannounced(
+  bindings: readonly VipBinding[],
+  _vip: IpAddress,
+  { pools }: Pick<Placing, 'pools'>,
+): IpAddress | undefined {
+  return listUnannounced(bindings, pools)[0];
+}

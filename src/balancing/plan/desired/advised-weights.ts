@@ -1,0 +1,43 @@
+import { Caches, withEdits } from '#base';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
+
+/** The weights that a standalone director has computed for one VirtualService, in the unit of the kernel. */
+export interface AdvisedWeights {
+  readonly byAddress: ReadonlyMap<string, number>;
+  /** The kernel weight for a configured weight of 1. It keeps the share of refused clients as configured. */
+  readonly scale: number;
+}
+
+/**
+ * Replaces the configured weights by computed ones. Weight 0 stays 0, and sorry servers stay as they are. A service
+ * keeps its identity while its weights do.
+ *
+ * @param advice by the name of the IPVS service
+ */
+export function applyAdvisedWeights(
+  declared: DesiredState,
+  advice: ReadonlyMap<string, AdvisedWeights>,
+  caches = new Caches(),
+): DesiredState {
+  const services = new Map<string, DesiredVirtualService>();
+  for (const [name, weights] of advice) {
+    const service = declared.services.get(name);
+    if (service !== undefined) services.set(name, caches.memo(reweigh, service, weights));
+  }
+  return { ...declared, services: withEdits(declared.services, services) };
+}
+
+function reweigh(
+  service: DesiredVirtualService,
+  { byAddress, scale }: AdvisedWeights,
+): DesiredVirtualService {
+  const realServers = new Map<string, DesiredRealServer>();
+  // The computed weights include `weightOf` already.
+  for (const [name, { hasGroupWeight: _divided, ...server }] of service.realServers) {
+    const { key, config, configuredWeight, isSorry, refuses } = server;
+    const advised = refuses ? Math.max(1, Math.round(configuredWeight * scale)) : byAddress.get(key.rip);
+    const weight = isSorry || config.weight === 0 ? config.weight : (advised ?? config.weight);
+    realServers.set(name, { ...server, config: { ...config, weight } });
+  }
+  return { ...service, realServers };
+}

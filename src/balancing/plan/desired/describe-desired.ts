@@ -1,0 +1,179 @@
+import { objectKey, type IpAddress, type ObjectKey } from '#base';
+import { formatObjectRef, type ObjectRef, type VirtualPort, type VirtualServiceResource } from '#api';
+import type { DesiredState, DesiredVirtualService, Rejection, VirtualServiceDraft } from '../types.ts';
+
+/** The desired state by object, for statuses. Maps are keyed by `namespace/name`. */
+export interface DesiredSummary {
+  readonly virtualServices: ReadonlyMap<string, VirtualServiceSummary>;
+  readonly realServers: ReadonlyMap<string, RealServerSummary>;
+}
+
+export interface VirtualServiceSummary {
+  /** The version in effect, which is an older one if the newest is rejected; undefined if it is not served. */
+  readonly resource: VirtualServiceResource | undefined;
+  /** `pool` is undefined if the address is no longer in any pool that admits the namespace. */
+  readonly vips: readonly { readonly ip: IpAddress; readonly pool: string | undefined }[];
+  readonly ports: readonly VirtualPort[];
+  /** Errors and warnings about the object itself. */
+  readonly refusals: readonly Rejection[];
+  readonly counts: EndpointCounts;
+  /** The weights of its servers that are up. */
+  readonly weights: ReadonlySet<number>;
+}
+
+export interface RealServerSummary {
+  /** Endpoints that serve or drain, by address. Rejected ones are in `refusals`. */
+  readonly endpoints: ReadonlyMap<IpAddress, EndpointState>;
+  readonly refusals: readonly Rejection[];
+  readonly counts: EndpointCounts;
+  /** The weights of serving endpoints that differ from the configured one. 0 means down on every port. */
+  readonly changedWeights: Readonly<Record<string, number>>;
+}
+
+/** @param server the result of `formatRealServerKey` */
+export type IsDown = (realServer: ObjectKey, server: string) => boolean;
+
+/** `Idle` means in the kernel with a configured weight of 0. A last resort counts as `Serving`. */
+export type EndpointState = 'Serving' | 'Draining' | 'Idle';
+
+/** Counts endpoints, not kernel entries: an endpoint that serves three ports counts once. */
+export interface EndpointCounts {
+  readonly realServers: number;
+  readonly serving: number;
+  readonly draining: number;
+}
+
+/** Summarizes each object of the desired state. */
+export function describeDesired(desired: DesiredState, isDown: IsDown = () => false): DesiredSummary {
+  const refusals = Map.groupBy(desired.refusals, ({ object }) => formatObjectRef(object));
+  const rejectionsOf: RejectionsOf = (ref) =>
+    (refusals.size === 0 ? undefined : refusals.get(formatObjectRef(ref))) ?? noRejections;
+  const { drafts, poolNames } = desired.acceptedServices;
+  const virtualServices = new Map<string, VirtualServiceSummary>();
+  const realServers = new Map<string, RealServerSummary>();
+  for (const [name, draft] of drafts) {
+    const services = draft.services.map(({ key, service }) => desired.services.get(key) ?? service);
+    const described = describe(
+      draft,
+      poolNames.get(name) ?? [],
+      statesByOwner(services, isDown),
+      rejectionsOf,
+    );
+    virtualServices.set(name, described.virtualService);
+    for (const [realServer, summary] of described.realServers) realServers.set(realServer, summary);
+  }
+  for (const resource of desired.accepted.realServers) {
+    const name = objectKey(resource.metadata);
+    if (!realServers.has(name)) realServers.set(name, withoutEndpoints);
+  }
+  for (const list of refusals.values()) {
+    const [first] = list;
+    if (first === undefined) continue;
+    const name = objectKey(first.object);
+    if (first.object.kind === 'VirtualService' && !virtualServices.has(name)) {
+      virtualServices.set(name, { ...notServed, refusals: list });
+    }
+    const realServer =
+      first.object.kind === 'RealServer' ? (realServers.get(name) ?? withoutEndpoints) : undefined;
+    if (realServer?.counts === noEndpoints) realServers.set(name, { ...withoutEndpoints, refusals: list });
+  }
+  return { virtualServices, realServers };
+}
+
+const noRejections: readonly Rejection[] = [];
+const noEndpoints: EndpointCounts = { realServers: 0, serving: 0, draining: 0 };
+const notServed = {
+  resource: undefined,
+  vips: [],
+  ports: [],
+  counts: noEndpoints,
+  weights: new Set<number>(),
+} as const;
+const withoutEndpoints: RealServerSummary = {
+  endpoints: new Map(),
+  refusals: noRejections,
+  counts: noEndpoints,
+  changedWeights: {},
+};
+
+type RejectionsOf = (object: ObjectRef) => readonly Rejection[];
+
+interface Described {
+  readonly virtualService: VirtualServiceSummary;
+  readonly realServers: ReadonlyMap<string, RealServerSummary>;
+}
+
+interface OwnedStates {
+  readonly owner: ObjectRef;
+  readonly endpoints: Map<IpAddress, EndpointState>;
+  /** For each serving endpoint, the highest weight on any port. */
+  readonly weights: Map<IpAddress, { readonly weight: number; readonly configuredWeight: number }>;
+}
+
+/** The endpoints that each RealServer has in a VirtualService, by the name of the RealServer. */
+function statesByOwner(
+  services: readonly DesiredVirtualService[],
+  isDown: IsDown,
+): ReadonlyMap<string, OwnedStates> {
+  const states = new Map<string, OwnedStates>();
+  for (const { realServers } of services) {
+    for (const [id, { key, config, configuredWeight, isDrained, isSorry, refuses, owner }] of realServers) {
+      if (isSorry || refuses) continue;
+      const name = objectKey(owner);
+      let owned = states.get(name);
+      if (owned === undefined)
+        states.set(name, (owned = { owner, endpoints: new Map(), weights: new Map() }));
+      if (config.weight > 0) owned.endpoints.set(key.rip, 'Serving');
+      else if (!owned.endpoints.has(key.rip)) owned.endpoints.set(key.rip, isDrained ? 'Draining' : 'Idle');
+      const weight = Math.max(isDown(name, id) ? 0 : config.weight, owned.weights.get(key.rip)?.weight ?? 0);
+      if (config.weight > 0) owned.weights.set(key.rip, { weight, configuredWeight });
+    }
+  }
+  return states;
+}
+
+function describe(
+  draft: VirtualServiceDraft,
+  pools: readonly (string | undefined)[],
+  states: ReadonlyMap<string, OwnedStates>,
+  rejectionsOf: RejectionsOf,
+): Described {
+  const realServers = new Map<string, RealServerSummary>();
+  const all = new Map<IpAddress, EndpointState>();
+  const allWeights = new Set<number>();
+  for (const [name, { owner, endpoints, weights }] of states) {
+    const changedWeights: Record<string, number> = {};
+    for (const [ip, { weight, configuredWeight }] of weights) {
+      if (weight > 0) allWeights.add(weight);
+      if (weight !== configuredWeight) changedWeights[ip] = weight;
+    }
+    realServers.set(name, {
+      endpoints,
+      refusals: rejectionsOf(owner),
+      counts: countOf(endpoints),
+      changedWeights,
+    });
+    for (const [ip, state] of endpoints) if (state === 'Serving' || !all.has(ip)) all.set(ip, state);
+  }
+  return {
+    virtualService: {
+      resource: draft.resource,
+      vips: draft.vips.map((ip, index) => ({ ip, pool: pools[index] })),
+      ports: draft.resource.spec.ports,
+      refusals: rejectionsOf(draft.owner),
+      counts: countOf(all),
+      weights: allWeights,
+    },
+    realServers,
+  };
+}
+
+function countOf(endpoints: ReadonlyMap<IpAddress, EndpointState>): EndpointCounts {
+  let serving = 0;
+  let draining = 0;
+  for (const state of endpoints.values()) {
+    if (state === 'Serving') serving++;
+    else if (state === 'Draining') draining++;
+  }
+  return { realServers: endpoints.size, serving, draining };
+}

@@ -1,0 +1,72 @@
+import type { Caches, IpAddress } from '#base';
+import { createAddressPolicy } from '../addresses/address-policy.ts';
+import { compilePools, selectorAdmissions, type Pools } from '../addresses/pools.ts';
+import { computeNodePaths, isNear } from '../host/node-paths.ts';
+import { hasCluster } from '../needs-cluster.ts';
+import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { DirectorFacts, PlanInput } from '../types.ts';
+
+/** What follows from the facts and the pools alone. */
+export interface HostRules extends Omit<RealServerRules, 'vips' | 'caches'>, HostPools {
+  readonly facts: DirectorFacts;
+  /** The result of `selectorAdmissions`. */
+  readonly admissions: readonly string[];
+}
+
+interface HostPools {
+  /** Addresses that another program has added to the host. They are left alone, and never assigned automatically. */
+  readonly additional: ReadonlySet<IpAddress>;
+  /** What the pools say about an address, whoever uses it. */
+  readonly placement: Pick<Pools, 'isManagedElsewhere' | 'isRouted' | 'isAnnouncedByL2' | 'isOpen'>;
+}
+
+type PoolInputs = Pick<PlanInput, 'addressPools' | 'namespaceLabels'>;
+
+export function hostRulesOf({ facts, addressPools, namespaceLabels }: PlanInput, caches: Caches): HostRules {
+  const ofHost = caches.keep(compileHostPools, {
+    addressPools,
+    additionalAddresses: facts.additionalAddresses,
+  });
+  const hostPools = caches.memo(compileHostPools, ofHost, {});
+  return caches.memo(computeHostRules, facts, { addressPools, namespaceLabels, ...hostPools });
+}
+
+function compileHostPools({
+  addressPools,
+  additionalAddresses,
+}: PoolInputs & Pick<DirectorFacts, 'additionalAddresses'>): HostPools {
+  const pools = compilePools(addressPools, undefined);
+  const additional = new Set(additionalAddresses?.filter((ip) => !pools.isManagedElsewhere(ip)));
+  const isManagedElsewhere = (ip: IpAddress): boolean => additional.has(ip) || pools.isManagedElsewhere(ip);
+  return { additional, placement: { ...pools, isManagedElsewhere } };
+}
+
+function computeHostRules(
+  facts: DirectorFacts,
+  { addressPools, namespaceLabels, additional, placement }: PoolInputs & HostPools,
+  caches: Caches,
+): HostRules {
+  const pools: Pools = {
+    ...compilePools(addressPools, namespaceLabels),
+    isManagedElsewhere: (ip) => placement.isManagedElsewhere(ip),
+  };
+  const policy = createAddressPolicy(facts, (ip) => pools.isManagedElsewhere(ip));
+  return {
+    facts,
+    admissions: selectorAdmissions(addressPools, namespaceLabels, caches),
+    pools,
+    placement,
+    additional,
+    policy: { ...policy, isFree: (ip) => !additional.has(ip) && !pools.isFloating(ip) && policy.isFree(ip) },
+    hasCluster: hasCluster(facts),
+    scripts: facts.scripts,
+    ownAddresses: new Set<string>(facts.ownAddresses),
+    otherDirectors: facts.otherDirectors && new Set<string>(facts.otherDirectors),
+    failover: facts.failover,
+    vrrpRole: facts.vrrpRole,
+    nodes: facts.cluster?.nodes,
+    nodeAddresses: new Set<string>(facts.cluster?.nodeAddresses),
+    nodePaths: computeNodePaths(facts),
+    isNear: (ip) => isNear(ip, facts),
+  };
+}

@@ -1,0 +1,136 @@
+import {
+  formatObjectRef,
+  isIntercepting,
+  objectRefOf,
+  requestedAddresses,
+  type RealServerResource,
+  type VirtualServiceResource,
+} from '#api';
+import { Caches, ipFamily, isEqualJson, objectKey, parseCidr, withEdits, type Sliced } from '#base';
+import { hasCluster } from '../needs-cluster.ts';
+import type { DesiredState, PlanInput, Rejection } from '../types.ts';
+
+/**
+ * Replaces a rejected object with its last accepted version, so that a typo does not stop a working service. That
+ * version is validated again against the current pools and facts, so a revoked permission stays revoked. A deleted
+ * object does not fall back, because its deletion is intended.
+ */
+export function* keepLastAccepted(
+  input: PlanInput,
+  compute: (input: PlanInput, caches: Caches) => Sliced<DesiredState>,
+  caches: Caches,
+): Sliced<DesiredState> {
+  let answer = yield* compute(input, caches);
+  // Each round has its own caches, so that a lasting mistake is no edit in the next reconcile.
+  const slot = caches.slot<readonly Caches[]>(keepLastAccepted);
+  const [known, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
+  slot.last = undefined;
+  const replaced = new Map<string, readonly Rejection[]>();
+  let current = input;
+  // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
+  // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
+  while (rounds.length < maxRounds) {
+    const older = fallBack(current, answer.refusals, replaced, caches);
+    if (older === undefined) break;
+    const own = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
+    rounds.push(own);
+    answer = yield* compute((current = older), own);
+  }
+  slot.last = rounds;
+  if (replaced.size === 0) return answer;
+  return {
+    ...answer,
+    refusals: caches.keep(mergeRejections, mergeRejections(answer.refusals, replaced), isEqualJson),
+  };
+}
+
+const maxRounds = 4;
+
+/**
+ * Whether a version of an object is rejected. An error in one endpoint does not reject it, and a RealServer is served
+ * again when its VirtualService is.
+ */
+function isOfVersion({ severity, reason, endpoint }: Rejection): boolean {
+  return severity === 'error' && reason !== 'VirtualServiceNotAccepted' && endpoint === undefined;
+}
+
+/**
+ * Puts the older versions of rejected objects into the input, and their errors into `replaced`.
+ * @returns undefined if no further object has one
+ */
+function fallBack(
+  input: PlanInput,
+  rejections: readonly Rejection[],
+  replaced: Map<string, readonly Rejection[]>,
+  caches: Caches,
+): PlanInput | undefined {
+  const { lastAccepted, facts } = input;
+  if (lastAccepted === undefined) return undefined;
+  const count = replaced.size;
+  const restore = <Kind extends VirtualServiceResource | RealServerResource>(
+    kind: Kind['kind'],
+    [present, last]: readonly [ReadonlyMap<string, Kind>, ReadonlyMap<string, Kind>],
+    adapt = (_newest: Kind, older: Kind) => older,
+  ): ReadonlyMap<string, Kind> => {
+    const edits = new Map<string, Kind>();
+    const errors = rejections.filter((one) => one.object.kind === kind && isOfVersion(one));
+    for (const [name, own] of Map.groupBy(errors, ({ object }) => objectKey(object))) {
+      const [newest, older] = [present.get(name), last.get(name)];
+      if (newest === undefined || older === undefined || older === newest) continue;
+      const ref = formatObjectRef(objectRefOf(newest));
+      if (replaced.has(ref)) continue;
+      replaced.set(ref, own);
+      edits.set(name, adapt(newest, older));
+    }
+    return withEdits(present, edits);
+  };
+  const services = [input.virtualServices, lastAccepted.virtualServices] as const;
+  const virtualServices = restore('VirtualService', services, (newest, older) =>
+    hasCluster(facts) ? caches.memo(withRangesOf, newest, older) : older,
+  );
+  const realServers = restore('RealServer', [input.realServers, lastAccepted.realServers]);
+  return replaced.size === count ? undefined : { ...input, virtualServices, realServers };
+}
+
+const noClient = { IPv4: parseCidr('0.0.0.0/32'), IPv6: parseCidr('::/128') };
+
+/**
+ * Gives an older version the newest source ranges, so that a mistake elsewhere does not leave a service open. A family
+ * without a range admits no client. Ranges that were removed stay, because that may be part of the mistake.
+ */
+function withRangesOf(
+  { spec }: VirtualServiceResource,
+  older: VirtualServiceResource,
+): VirtualServiceResource {
+  // The ranges of networks select clients, and lock nobody out.
+  if (spec.sourceRanges.length === 0 || isIntercepting(older.spec)) return older;
+  const families = new Set(requestedAddresses(older.spec).map(({ family }) => family));
+  const fitting = spec.sourceRanges.filter(({ address }) => families.has(ipFamily(address)));
+  const closed = [...families].filter(
+    (family) => !fitting.some(({ address }) => ipFamily(address) === family),
+  );
+  const sourceRanges = [...fitting, ...closed.map((family) => noClient[family])];
+  return isEqualJson(sourceRanges, older.spec.sourceRanges)
+    ? older
+    : { ...older, spec: { ...older.spec, sourceRanges } };
+}
+
+/** Adds the errors of the new versions, with a note where the old version still serves. */
+function mergeRejections(
+  final: readonly Rejection[],
+  replaced: ReadonlyMap<string, readonly Rejection[]>,
+): readonly Rejection[] {
+  const rejectedNow = new Set(
+    final
+      .filter(({ severity, endpoint }) => severity === 'error' && endpoint === undefined)
+      .map(({ object }) => formatObjectRef(object)),
+  );
+  const complaints = [...replaced].flatMap(([ref, refusals]) =>
+    refusals.map((rejection) =>
+      rejectedNow.has(ref)
+        ? rejection
+        : { ...rejection, message: `${rejection.message} Until then the previous version stays in effect.` },
+    ),
+  );
+  return [...final.filter(({ object }) => !replaced.has(formatObjectRef(object))), ...complaints];
+}

@@ -1,0 +1,145 @@
+import { ipFamily, type IpAddress } from '#base';
+import { objectRefOf, type RealServerResource, type VirtualServiceResource } from '#api';
+import { warnOfCheck } from '../checks/server-check.ts';
+import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
+import { enterRealServers } from '../real-servers/enter-real-servers.ts';
+import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
+import { enterLastResorts } from '../real-servers/last-resort.ts';
+import type { ServiceGroup } from '../real-servers/group-real-servers.ts';
+import { breakCircles } from '../host/circles.ts';
+import { warnOfOnePacketAnswers } from '../host/one-packet-answers.ts';
+import { warnOfOwnNetwork } from '../host/own-network.ts';
+import { warnOfReturnPath } from '../host/return-path.ts';
+import type { RealServerRules } from '../real-servers/server-maker.ts';
+import { RejectionList } from '../rejections.ts';
+import { shareWeights } from '../real-servers/share-weights.ts';
+import { enterSorryServers } from '../real-servers/sorry-server.ts';
+import { staticSlices } from '../real-servers/static-slices.ts';
+import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
+import type { DesiredVirtualService, Rejection, Uplink, VirtualServiceDraft } from '../types.ts';
+
+/** A VirtualService with its real servers, and everything that follows from them. */
+export interface ServedVirtualService {
+  /** With `formatVirtualServiceKey`. */
+  readonly services: readonly (readonly [string, DesiredVirtualService])[];
+  /** The RealServer objects that are served. */
+  readonly served: readonly RealServerResource[];
+  readonly rejections: readonly Rejection[];
+  readonly packetRules: PacketRulesPart;
+  readonly needs: ForwardingNeeds;
+}
+
+export interface ServeRules extends RealServerRules {
+  /** Whether a controller has resolved the endpoints. */
+  readonly hasSlices: boolean;
+  readonly uplinks: readonly Uplink[];
+}
+
+/** Real servers of different VirtualServices do not affect each other, so each VirtualService is computed alone. */
+export function serveVirtualService(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
+  const { draft: template, realServers } = input;
+  const { hasSlices, uplinks } = rules;
+  // A group that `limitServerEntries` has cut has its slices already.
+  const slices = hasSlices || input.slices.length > 0 ? input.slices : realServers.flatMap(staticSlices);
+  const draft = {
+    ...template,
+    services: template.services.map((part) => ({
+      ...part,
+      service: { ...part.service, realServers: new Map(part.service.realServers) },
+    })),
+  };
+  const refusals = new RejectionList();
+  const served = enterRealServers(draft, { realServers, slices }, rules, refusals);
+  for (const resource of served) {
+    const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
+    if (finding !== undefined) refusals.warn(finding);
+  }
+  const hasSourceNat = usesSourceNat(draft.resource, served);
+  const warnings = new RejectionList();
+  breakCircles(draft, rules, warnings);
+  for (const { service } of draft.services) enterLastResorts(service.realServers);
+  for (const { service } of draft.services) shareWeights(service.config.scheduler, service.realServers);
+  enterSorryServers(draft, rules, warnings);
+  warnOfTunnelMtu(draft, uplinks, warnings);
+  warnOfOnePacketAnswers(draft, warnings);
+  if (!hasSourceNat) {
+    warnOfReturnPath(draft, rules, uplinks, warnings);
+    warnOfOwnNetwork(draft, rules, uplinks, warnings);
+  }
+  warnOfSpared(draft, rules, warnings);
+  return {
+    services: draft.services.map(({ key, service }) => [key, service]),
+    served,
+    rejections: [...refusals.list, ...warnings.list],
+    packetRules: computePacketRulesPart(draft, { uplinks, hasSourceNat, ownAddresses: rules.ownAddresses }),
+    needs: computeForwardingNeeds(draft, hasSourceNat),
+  };
+}
+
+function warnOfSpared(
+  draft: VirtualServiceDraft,
+  { policy }: RealServerRules,
+  refusals: RejectionList,
+): void {
+  const hasServer = (rip: IpAddress): boolean =>
+    draft.services.some(({ service }) =>
+      [...service.realServers.values()].some(({ key }) => key.rip === rip),
+    );
+  for (const { vip, rip, verdict } of policy.spared) {
+    if (!draft.vips.includes(vip) || (rip !== undefined && !hasServer(rip))) continue;
+    refusals.warn({
+      object: draft.owner,
+      path: ['spec'],
+      reason: verdict.reason,
+      message:
+        `${rip ?? vip} ${verdict.why}. This director continues because an earlier release has served it, ` +
+        'but a new director refuses it. Choose another address or port.',
+    });
+  }
+}
+
+/** The size of a full packet from an ordinary Ethernet client. */
+const ordinaryMtu = 1500;
+
+function warnOfTunnelMtu(
+  draft: VirtualServiceDraft,
+  uplinks: readonly Uplink[],
+  refusals: RejectionList,
+): void {
+  const mtu = smallestTunnelMtu(draft.services, uplinks);
+  if (mtu === undefined || mtu >= ordinaryMtu) return;
+  // Intercepted IPv4 packets are fragmented instead.
+  if (draft.vips.length === 0 && draft.services.every(({ family }) => family === 'IPv4')) return;
+  const hasUdp = draft.resource.spec.ports.some(({ protocol }) => protocol !== 'TCP');
+  // Nodes tell TCP clients the smaller size themselves (`lvs-operator node-tunnel`).
+  if (isDeliveredToNodes(draft.resource.spec) && !hasUdp) return;
+  const family = draft.services.some(({ vip }) => ipFamily(vip) === 'IPv6') ? 'IPv6' : 'IPv4';
+  refusals.warn({
+    object: draft.owner,
+    path: ['spec', 'forwarding', 'method'],
+    reason: 'TunnelMtu',
+    message:
+      `Packets above ${mtu} bytes do not fit the tunnel to the real servers, and clients are asked to send smaller ones ` +
+      `(ICMP). Give the network between director and real servers an MTU of ${ordinaryMtu + (ordinaryMtu - mtu)}, or ` +
+      `let the real servers announce an MSS of ${mtu - (family === 'IPv6' ? 60 : 40)} at most` +
+      `${hasUdp ? '; UDP applications have to send smaller datagrams' : ''}.`,
+  });
+}
+
+/**
+ * Whether packets to the real servers get SNAT. If `sourceNAT` is not set, the kind of the servers decides. Static
+ * servers route their replies through the director, as NAT requires. Pods would reply to clients directly, from an
+ * address that the client does not know. The decision depends on the RealServers, not on their current endpoints, so
+ * that iptables rules do not change with every pod.
+ * @param served the RealServers of the VirtualService
+ */
+function usesSourceNat(
+  { spec: { forwarding } }: VirtualServiceResource,
+  served: readonly RealServerResource[],
+): boolean {
+  if (forwarding.method !== 'NAT') return false;
+  return (
+    forwarding.sourceNAT ??
+    served.some(({ spec }) => spec.podSelector !== undefined || spec.serviceRef !== undefined)
+  );
+}

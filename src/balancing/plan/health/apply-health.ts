@@ -1,0 +1,166 @@
+import { Caches, emptyMap, listEdits, objectKey, withEdits } from '#base';
+import { detectIsolation, mayBeNetworkFault, type CheckState, type ServiceView } from '#health/pure';
+import { needsHealth } from '../checks/health-policy.ts';
+import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
+import { evaluateService } from './evaluate-service.ts';
+import type { DesiredState, DesiredVirtualService } from '../types.ts';
+
+export const noHealthMemory: HealthMemory = {
+  services: new Map(),
+  isolation: undefined,
+  isolatedUntilMs: undefined,
+};
+
+export interface HealthInput {
+  /** The desired state as the objects describe it. */
+  readonly desired: DesiredState;
+  readonly view: HealthView;
+  readonly memory: HealthMemory;
+  /** The services with a check state that has changed since the last call with these caches. @default all */
+  readonly changed?: ReadonlySet<string> | undefined;
+  /** The current time, on the clock of the check states. */
+  readonly nowMs: number;
+}
+
+export interface AppliedHealth {
+  /** The desired state with health applied. It is the input object if no service has health settings. */
+  readonly desired: DesiredState;
+  readonly memory: HealthMemory;
+  /** When the result changes without a new probe, on the clock of the check states; undefined if never. */
+  readonly wakeAtMs: number | undefined;
+}
+
+/**
+ * Applies health to the desired state: failing servers get weight 0 or are removed, sorry servers replace them, and
+ * slow start raises weights after a recovery. Unchanged parts keep their identity from the last result.
+ */
+export function applyHealth(input: HealthInput, caches = new Caches()): AppliedHealth {
+  const { desired, view, memory, changed, nowMs } = input;
+  const isolation = detectIsolation({
+    ...countFailing(input, caches),
+    isUplinkDown: view.isUplinkDown,
+    wasIsolated: memory.isolation !== undefined,
+  });
+  const isIsolated = isolation !== undefined;
+  const isMoved = isolation !== memory.isolation;
+  const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
+  const timed = caches.map(wakeOf, memory.services);
+  const keys = new Set([
+    ...caches.join(ifEdited, [desired.services, memory.services]).keys(),
+    ...((isMoved ? undefined : changed) ?? memory.services.keys()),
+    ...[...timed].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
+  ]);
+  const edits = new Map<string, ServiceHealth | undefined>();
+  for (const key of keys) {
+    const [service, before] = [desired.services.get(key), memory.services.get(key)];
+    if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
+    else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs }))
+      edits.set(key, evaluateService({ key, service, view, isolation, isolatedUntilMs, nowMs, before }));
+  }
+  caches.visits.count += keys.size;
+  const services = withEdits(memory.services, edits);
+  const effective = caches.join(effectiveOf, [desired.services, services]);
+  const wakeAtMs = [...caches.map(wakeOf, services).values()].reduce((a, b) => Math.min(a, b), Infinity);
+  return {
+    desired: services.size === 0 ? desired : caches.keep(applyHealth, { ...desired, services: effective }),
+    memory:
+      services === memory.services && isolation === memory.isolation
+        ? memory
+        : { services, isolation, isolatedUntilMs },
+    wakeAtMs: wakeAtMs === Infinity ? undefined : wakeAtMs,
+  };
+}
+
+function ifEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
+  return (health === undefined ? service && needsHealth(service) : health.base !== service) || undefined;
+}
+
+const wakeOf = ({ wakeAtMs }: ServiceHealth) => wakeAtMs;
+const effectiveOf = (service?: DesiredVirtualService, health?: ServiceHealth) => health?.effective ?? service;
+
+/** Whether evaluating the service again would give the same result. */
+function isUnchanged(
+  before: ServiceHealth,
+  now: {
+    readonly service: DesiredVirtualService;
+    readonly view: HealthView;
+    readonly nowMs: number;
+  },
+): boolean {
+  if (before.base !== now.service) return false;
+  if (before.wakeAtMs !== undefined && now.nowMs >= before.wakeAtMs) return false;
+  for (const { entry, checkState } of before.servers.values()) {
+    if (checkState === undefined) continue;
+    const current = now.view.stateOf(entry);
+    if (current !== checkState && (current === undefined || !isSameCheckState(current, checkState)))
+      return false;
+  }
+  return true;
+}
+
+/** Ignores probe results that contradict the check state: they count only once there are enough in a row. */
+function isSameCheckState(a: CheckState, b: CheckState): boolean {
+  return (
+    a.isUp === b.isUp &&
+    a.isProven === b.isProven &&
+    a.reason === b.reason &&
+    a.weight === b.weight &&
+    a.sinceMs === b.sinceMs
+  );
+}
+
+/** Input for `detectIsolation`: the servers that count as up, and whether their last probe got a response. */
+function countFailing(
+  { desired, view, memory, changed }: HealthInput,
+  caches: Caches,
+): {
+  readonly services: readonly ServiceView[];
+  readonly failingHosts: number;
+} {
+  const slot = caches.slot<Pick<HealthInput, 'desired' | 'memory'> & { counts: ReadonlyMap<string, Counts> }>(
+    countFailing,
+  );
+  const { last } = slot;
+  const edited = [
+    ...listEdits(last?.desired.services, desired.services),
+    ...listEdits(last?.memory.services, memory.services),
+  ];
+  const edits = [...edited.map(({ key }) => key), ...(changed ?? memory.services.keys())].map((key) => {
+    const [service, health] = [desired.services.get(key), memory.services.get(key)];
+    return [key, service && health && viewService(service, health, view)] as const;
+  });
+  const counts = withEdits(last?.counts ?? emptyMap, new Map(edits));
+  slot.last = { desired, memory, counts };
+  const failingHosts = caches.tally(hostsOf, counts).size;
+  return { services: failingHosts === 0 ? [] : joinPorts(counts.values()), failingHosts };
+}
+
+/** The ports of a VirtualService fail together, so they are no independent evidence. */
+function joinPorts(counts: Iterable<Counts>): readonly ServiceView[] {
+  return Array.from(Map.groupBy(counts, ({ owner }) => owner).values(), (ports) =>
+    ports.reduce((a, b) => ({ ...a, serving: a.serving + b.serving, failing: a.failing + b.failing })),
+  );
+}
+
+interface Counts extends ServiceView {
+  readonly owner: string;
+  /** The addresses of the failing servers. */
+  readonly hosts: readonly string[];
+}
+
+const hostsOf = ({ hosts }: Counts) => hosts;
+
+function viewService(service: DesiredVirtualService, { servers }: ServiceHealth, view: HealthView): Counts {
+  let serving = 0;
+  const hosts: string[] = [];
+  for (const [serverKey, { entry, isUp, isCutOff, checkState: last }] of servers) {
+    if (!(isUp || isCutOff) || last === undefined || service.policy.hasBypass) continue;
+    const checkState = view.stateOf(entry);
+    const server = service.realServers.get(serverKey);
+    if (checkState === undefined || server?.check === undefined) continue;
+    serving++;
+    if (mayBeNetworkFault(server.check.probe.spec.type, checkState.reason)) hosts.push(server.key.rip);
+  }
+  const { namespace = '', name } = service.owner;
+  return { tenant: namespace, owner: objectKey({ namespace, name }), serving, failing: hosts.length, hosts };
+}

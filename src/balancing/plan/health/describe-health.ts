@@ -1,0 +1,154 @@
+import { formatObjectRef } from '#api';
+import { describeCheck, describeResult, type FailureReason } from '#health/pure';
+import type { HealthMemory, ServerHealth, ServiceHealth } from './health-types.ts';
+import type { DesiredRealServer } from '../types.ts';
+
+/** A real server that should get clients and does not, with the reason. */
+export interface FailingServer {
+  /** The result of `formatVirtualServiceKey`. */
+  readonly service: string;
+  /** The result of `formatRealServerKey`. */
+  readonly realServer: string;
+  /** `RealServer namespace/name`; for a sorry server, its VirtualService. */
+  readonly object: string;
+  /**
+   * `NotAskedYet` means that no probe has completed yet. `Flapping` means that the server passes now, but has failed
+   * too often to get clients yet.
+   */
+  readonly reason: FailureReason | 'NotAskedYet' | 'Flapping';
+  /** The result of `describeFailure`. */
+  readonly cause: string | undefined;
+  /** Whether the tenant may see the cause. For any other address, it would let a tenant explore the network. */
+  readonly isOwnPod: boolean;
+  /** Since when it fails, on the clock of the check states. */
+  readonly sinceMs: number;
+}
+
+/** The state of a service with failing servers. */
+export type ServiceTrouble =
+  /** Some servers are down, and the others are enough for the quorum. */
+  | 'Degraded'
+  | 'QuorumLost'
+  /** The quorum is lost, and the sorry server responds. */
+  | 'SorryServer'
+  /** So few servers are up that health is ignored. */
+  | 'HealthIgnored'
+  | 'NoneUp';
+
+export interface TroubledService {
+  readonly service: string;
+  /** `VirtualService namespace/name` */
+  readonly object: string;
+  readonly trouble: ServiceTrouble;
+  /** Why the first failing pod of the tenant fails, such as `10.1.0.5:80 fails GET /: 404, expected 200-399`. */
+  readonly cause?: string;
+  readonly up: number;
+  readonly total: number;
+}
+
+/** A RealServer with addresses that fail on this director. */
+export interface TroubledRealServer {
+  readonly object: string;
+  readonly failing: number;
+  readonly total: number;
+}
+
+/** Lists only the exceptions: healthy services and servers are omitted. */
+export interface HealthSummary {
+  readonly failing: readonly FailingServer[];
+  readonly services: readonly TroubledService[];
+  readonly realServers: readonly TroubledRealServer[];
+  /** The number of real servers that are checked. */
+  readonly checked: number;
+}
+
+export function describeHealth({ services }: HealthMemory): HealthSummary {
+  const failing: FailingServer[] = [];
+  const troubled: TroubledService[] = [];
+  const addresses = new Map<string, { readonly all: Set<string>; readonly down: Set<string> }>();
+  let checked = 0;
+  for (const [service, health] of services) {
+    let example: string | undefined;
+    for (const [key, server] of health.base.realServers) {
+      const known = health.servers.get(key);
+      if (server.check === undefined || known === undefined) continue;
+      checked++;
+      if (!isWanted(server)) continue;
+      const object = formatObjectRef(server.owner);
+      const isWell = known.isUp || health.standbys.has(key);
+      if (!server.isSorry) noteAddress(addresses, object, server.key.rip, isWell);
+      if (isWell) continue;
+      const cause = describeFailure(server, known);
+      const isOwnPod = server.checksOwnPod === true && server.owner.namespace === health.base.owner.namespace;
+      if (isOwnPod && cause !== undefined) example ??= `${key} fails ${cause}`;
+      failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(known) });
+    }
+    const trouble = troubleOf(health);
+    if (trouble === undefined) continue;
+    troubled.push({
+      service,
+      object: formatObjectRef(health.base.owner),
+      trouble,
+      ...health.counts,
+      ...(example !== undefined && { cause: example }),
+    });
+  }
+  return {
+    failing,
+    services: troubled,
+    realServers: [...addresses].flatMap(([object, { all, down }]) =>
+      down.size === 0 ? [] : [{ object, failing: down.size, total: all.size }],
+    ),
+    checked,
+  };
+}
+
+/** Returns the check of a server and its result, such as `GET /healthz: 404, expected 200-399`, unless it passes. */
+export function describeFailure(server: DesiredRealServer, { checkState }: ServerHealth): string | undefined {
+  if (server.check === undefined || checkState?.reason === undefined || checkState.isUp) return undefined;
+  return `${describeServerCheck(server)}: ${describeResult(server.check.probe.spec, checkState.reason, checkState.status)}`;
+}
+
+/** Names the check of a server, and where it goes unless that is the server's own address and port. */
+export function describeServerCheck({ key, check }: DesiredRealServer): string | undefined {
+  if (check === undefined) return undefined;
+  const { spec, target } = check.probe;
+  const port = target.port === 0 || target.port === key.port ? '' : ` on port ${target.port}`;
+  return `${describeCheck(spec)}${port}${check.goesThroughService ? ' through the VIP' : ''}`;
+}
+
+/** Whether a failure matters. It does not for a server that drains or has weight 0. */
+function isWanted({ config, isSorry }: DesiredRealServer): boolean {
+  return isSorry || config.weight > 0;
+}
+
+function noteAddress(
+  addresses: Map<string, { readonly all: Set<string>; readonly down: Set<string> }>,
+  object: string,
+  rip: string,
+  isUp: boolean,
+): void {
+  let sets = addresses.get(object);
+  if (sets === undefined) addresses.set(object, (sets = { all: new Set(), down: new Set() }));
+  sets.all.add(rip);
+  if (!isUp) sets.down.add(rip);
+}
+
+function reasonOf({
+  checkState,
+  heldUntilMs,
+  flaps,
+}: ServerHealth): Pick<FailingServer, 'reason' | 'sinceMs'> {
+  const sinceMs = flaps.fallsMs.at(-1) ?? checkState?.sinceMs ?? 0;
+  if (heldUntilMs !== undefined) return { reason: 'Flapping', sinceMs };
+  return { reason: checkState?.reason ?? 'NotAskedYet', sinceMs };
+}
+
+function troubleOf(health: ServiceHealth): ServiceTrouble | undefined {
+  const { up, total } = health.counts;
+  if (health.isPanicking) return 'HealthIgnored';
+  if (health.isSorryServing) return 'SorryServer';
+  if (total > 0 && up === 0) return 'NoneUp';
+  if (total > 0 && !health.isQuorumMet) return 'QuorumLost';
+  return up < total ? 'Degraded' : undefined;
+}

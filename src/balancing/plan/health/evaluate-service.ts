@@ -1,0 +1,315 @@
+import {
+  dampCheckState,
+  endHold,
+  isDeclined,
+  isPanicking,
+  isQuorumMet,
+  mayBeNetworkFault,
+  newFlapHistory,
+  rampWeight,
+} from '#health/pure';
+import { isSameRealServerConfig } from '#ipvs/pure';
+import { formatEntry } from '../format-entry.ts';
+import { enterLastResorts } from '../real-servers/last-resort.ts';
+import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
+import type { ServerHealth, ServiceHealth } from './health-types.ts';
+import { findGrace, findReachedSince, type GraceInput } from './isolation-grace.ts';
+import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
+
+export interface ServiceHealthInput extends GraceInput {
+  readonly before: ServiceHealth | undefined;
+}
+
+/**
+ * Applies the check states to one service, in this order:
+ * 1. Each server gets its own check state, unless isolation explains its silence, or it flaps and is not needed.
+ * 2. If too few servers are up, all count as up (panic threshold).
+ * 3. The quorum decides between the servers and the sorry server.
+ * 4. Slow start reduces the weight of servers that have just recovered.
+ * 5. If no server takes clients, last resorts do.
+ */
+export function evaluateService(input: ServiceHealthInput): ServiceHealth {
+  const { service, before, nowMs } = input;
+  const { policy } = service;
+  const servers = new Map<string, ServerHealth>();
+  const reachedSinceMs = findReachedSince(input);
+  for (const [key, server] of service.realServers)
+    servers.set(key, evaluateServer(key, server, input, reachedSinceMs));
+  releaseNeeded(servers, input);
+  const members = listMembers(service, servers);
+  const up = members.filter(({ isUp }) => isUp).length;
+  const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
+  const panics = isPanicking(policy.panicThresholdPercent, up, members.length);
+  const isQuorate = isQuorumMet(
+    policy.quorum,
+    panics ? members.map((member) => ({ ...member, isUp: true })) : members,
+    before?.isQuorumMet,
+  );
+  const isSorryServing =
+    !isQuorate &&
+    [...service.realServers].some(([key, { isSorry }]) => isSorry && servers.get(key)?.isUp === true);
+  const startsAtMs = findStart(input, up > 0);
+  const hasStarted = startsAtMs === undefined;
+  const isUp = (key: string): boolean => hasStarted && (panics || (servers.get(key)?.isUp ?? true));
+  const times: number[] = hasStarted || startsAtMs === Infinity ? [] : [startsAtMs];
+  const effectiveServers = new Map<string, DesiredRealServer>();
+  for (const [key, server] of withSharedWeights(service, isUp)) {
+    const health = servers.get(key);
+    for (const atMs of [health?.heldUntilMs, health?.graceUntilMs])
+      if (atMs !== undefined && atMs !== Infinity) times.push(atMs);
+    const { effective, nextStepAtMs } = effectiveServerOf({
+      server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : server,
+      service,
+      isUp: isUp(key),
+      isSorryServing,
+      health,
+      nowMs,
+    });
+    if (nextStepAtMs !== undefined) times.push(nextStepAtMs);
+    effectiveServers.set(key, effective);
+  }
+  if (
+    enterLastResorts(effectiveServers, (key) => hasStarted && servers.get(key)?.isUp !== false) &&
+    hasGroups(effectiveServers)
+  )
+    shareWeights(service.config.scheduler, effectiveServers);
+  for (const [key, effective] of effectiveServers) {
+    const last = before?.effective.realServers.get(key);
+    if (last !== undefined && isSameDesiredServer(last, effective)) effectiveServers.set(key, last);
+  }
+  return {
+    base: service,
+    effective: sameService(service, effectiveServers, before?.effective),
+    servers,
+    counts: { up, total: members.length - standbys.size },
+    standbys,
+    isQuorumMet: isQuorate,
+    isPanicking: panics,
+    isSorryServing,
+    startsAtMs,
+    wakeAtMs: times.length === 0 ? undefined : Math.min(...times),
+  };
+}
+
+interface Member {
+  readonly key: string;
+  readonly isUp: boolean;
+  readonly configuredWeight: number;
+}
+
+function listMembers(
+  { realServers }: DesiredVirtualService,
+  servers: ReadonlyMap<string, ServerHealth>,
+): readonly Member[] {
+  return [...realServers].flatMap(([key, server]) =>
+    isMember(server)
+      ? [
+          {
+            key,
+            isUp: servers.get(key)?.isUp ?? true,
+            configuredWeight: servers.get(key)?.checkState?.weight ?? server.configuredWeight,
+          },
+        ]
+      : [],
+  );
+}
+
+/** Ends flap damping while no server is up or the quorum is lost, because a server that flaps is better than none. */
+function releaseNeeded(
+  servers: Map<string, ServerHealth>,
+  { service, before, nowMs }: ServiceHealthInput,
+): void {
+  if ([...servers.values()].every(({ heldUntilMs }) => heldUntilMs === undefined)) return;
+  const members = listMembers(service, servers);
+  if (members.some(({ isUp }) => isUp) && isQuorumMet(service.policy.quorum, members, before?.isQuorumMet))
+    return;
+  for (const [key, held] of servers) {
+    if (held.heldUntilMs === undefined) continue;
+    servers.set(key, {
+      ...held,
+      flaps: endHold(held.flaps),
+      isUp: true,
+      heldUntilMs: undefined,
+      upSinceMs: nowMs,
+    });
+  }
+}
+
+const noStandbys: ReadonlySet<string> = new Set();
+
+function findStandbys(
+  members: readonly Member[],
+  servers: ReadonlyMap<string, ServerHealth>,
+  isAsExpected: boolean,
+): ReadonlySet<string> {
+  if (!isAsExpected) return noStandbys;
+  const declining = members.filter(
+    ({ key, isUp }) => !isUp && isDeclined(servers.get(key)?.checkState?.reason),
+  );
+  return new Set(declining.map(({ key }) => key));
+}
+
+/**
+ * Returns when the servers of a new service start to get clients, or undefined if they do now. A service that the
+ * kernel already serves is not new, unless its earlier servers needed no delay. The delay begins when the first server
+ * is up; until then the result is Infinity.
+ */
+function findStart(
+  { key, service, view, nowMs, before }: ServiceHealthInput,
+  isAnyUp: boolean,
+): number | undefined {
+  const { policy, realServers } = service;
+  const isKnown = (): boolean =>
+    [...realServers.keys()].some((server) => (view.weightOf(key, server) ?? 0) > 0);
+  const isNew =
+    before === undefined
+      ? !isKnown()
+      : before.startsAtMs !== undefined || before.base.policy.startDelayMs === undefined;
+  if (policy.startDelayMs === undefined || !isNew) return undefined;
+  if (!isAnyUp) return Infinity;
+  const { startsAtMs = Infinity } = before ?? {};
+  if (startsAtMs === Infinity) return nowMs + policy.startDelayMs;
+  return nowMs >= startsAtMs ? undefined : startsAtMs;
+}
+
+/** The servers, with the weight of each group divided among those of its servers that are up. */
+function withSharedWeights(
+  { config, realServers }: DesiredVirtualService,
+  isUp: (key: string) => boolean,
+): ReadonlyMap<string, DesiredRealServer> {
+  if (!hasGroups(realServers)) return realServers;
+  const up = new Map([...realServers].filter(([key]) => isUp(key)));
+  shareWeights(config.scheduler, up);
+  return new Map([...realServers].map(([key, server]) => [key, up.get(key) ?? server]));
+}
+
+const maxKernelWeight = 65_535;
+
+/** The weight from a script replaces the configured one. Later steps, such as the buckets of `sh`, keep their factor. */
+function withScriptWeight(server: DesiredRealServer, wanted: number | undefined): DesiredRealServer {
+  if (wanted === undefined || !isMember(server)) return server;
+  const scaled = Math.round((server.config.weight * wanted) / server.configuredWeight);
+  const weight = wanted === 0 ? 0 : Math.min(Math.max(scaled, 1), maxKernelWeight);
+  return { ...server, config: { ...server.config, weight } };
+}
+
+/** Whether a server should get clients according to its object. Only these servers count for the quorum. */
+export function isMember({ config, isSorry, refuses }: DesiredRealServer): boolean {
+  return config.weight > 0 && !isSorry && refuses !== true;
+}
+
+function evaluateServer(
+  serverKey: string,
+  server: DesiredRealServer,
+  input: ServiceHealthInput,
+  reachedSinceMs: number,
+): ServerHealth {
+  const { key, service, view, isolation, nowMs, before } = input;
+  const { check } = server;
+  // A server counts as new when its check restarts, so a node that has pods again carries no earlier failures.
+  const isNew = before?.base.realServers.get(serverKey)?.check === undefined && server.check !== undefined;
+  const known = isNew ? undefined : before?.servers.get(serverKey);
+  const entry = formatEntry(key, serverKey);
+  const checkState = server.check === undefined ? undefined : view.stateOf(entry);
+  const isPassing = checkState?.isUp ?? true;
+  const flaps = known?.flaps ?? newFlapHistory(isPassing);
+  const isSilent =
+    check !== undefined &&
+    checkState?.isUp === false &&
+    service.policy.hasBypass !== true &&
+    mayBeNetworkFault(check.probe.spec.type, checkState.reason);
+  const isCutOff = isSilent && isolation !== undefined && (flaps.isUp || known?.isCutOff === true);
+  const graceUntilMs =
+    isSilent && flaps.isUp
+      ? findGrace(check, Math.max(checkState.sinceMs, reachedSinceMs), input)
+      : undefined;
+  const { history, isUp, heldUntilMs } = dampCheckState(
+    // Without earlier failures, a server that passes is never held.
+    isPassing && server.check?.isDamped === false ? newFlapHistory(flaps.isUp) : flaps,
+    isPassing || graceUntilMs !== undefined,
+    nowMs,
+  );
+  const hasRisen = isUp && known?.isUp === false;
+  const upSinceMs = hasRisen ? nowMs : (known?.upSinceMs ?? firstUpSinceMs(serverKey, server, input));
+  return { entry, checkState, flaps: history, isUp, isCutOff, heldUntilMs, graceUntilMs, upSinceMs };
+}
+
+/**
+ * Returns when slow start began for a server that this process sees for the first time. A server that already has its
+ * full weight in the kernel keeps it.
+ */
+function firstUpSinceMs(
+  serverKey: string,
+  { config }: DesiredRealServer,
+  { key, service, view, nowMs }: ServiceHealthInput,
+): number {
+  const weight = view.weightOf(key, serverKey);
+  if (weight === undefined || weight === 0) return nowMs;
+  if (weight >= config.weight) return -Infinity;
+  return nowMs - (service.policy.slowStartMs ?? 0) * (weight / config.weight);
+}
+
+interface EffectiveServerInput {
+  readonly server: DesiredRealServer;
+  readonly service: DesiredVirtualService;
+  readonly isUp: boolean;
+  readonly isSorryServing: boolean;
+  readonly health: ServerHealth | undefined;
+  readonly nowMs: number;
+}
+
+function effectiveServerOf(input: EffectiveServerInput): {
+  readonly effective: DesiredRealServer;
+  readonly nextStepAtMs: number | undefined;
+} {
+  const { server, service, isUp, isSorryServing, health, nowMs } = input;
+  const { slowStartMs, onFailure } = service.policy;
+  const still = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
+  if (server.isSorry) return still(isSorryServing ? { ...server, isDrained: false } : quiesce(server, true));
+  if (!isUp && (server.keepsClients || server.config.weight > 0)) {
+    const effective = quiesce(server, true);
+    // The deadline lies in the past, so the next change deletes the server with its connections.
+    return still(onFailure === 'Remove' ? { ...effective, drainDeadlineMs: 0 } : effective);
+  }
+  if (server.config.weight === 0) return still(server);
+  if (isSorryServing) return still(quiesce(server, server.isDrained));
+  if (slowStartMs === undefined) return still(server);
+  const { weight, nextStepAtMs } = rampWeight(
+    server.config.weight,
+    health?.upSinceMs ?? -Infinity,
+    slowStartMs,
+    nowMs,
+  );
+  return { effective: { ...server, config: { ...server.config, weight } }, nextStepAtMs };
+}
+
+function quiesce(server: DesiredRealServer, isDrained: boolean): DesiredRealServer {
+  return { ...server, config: { ...server.config, weight: 0 }, isDrained, keepsClients: false };
+}
+
+function isSameDesiredServer(a: DesiredRealServer, b: DesiredRealServer): boolean {
+  return (
+    a.key === b.key &&
+    a.owner === b.owner &&
+    a.check === b.check &&
+    a.isDrained === b.isDrained &&
+    a.keepsClients === b.keepsClients &&
+    a.drainDeadlineMs === b.drainDeadlineMs &&
+    isSameRealServerConfig(a.config, b.config)
+  );
+}
+
+/** Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal. */
+function sameService(
+  base: DesiredVirtualService,
+  effectiveServers: ReadonlyMap<string, DesiredRealServer>,
+  last: DesiredVirtualService | undefined,
+): DesiredVirtualService {
+  const isSame = (other: DesiredVirtualService) =>
+    other.realServers.size === effectiveServers.size &&
+    [...effectiveServers].every(([key, effective]) => other.realServers.get(key) === effective);
+  if (isSame(base)) return base;
+  if (last !== undefined && last.config === base.config && last.drain === base.drain && isSame(last))
+    return last;
+  return { ...base, realServers: effectiveServers };
+}

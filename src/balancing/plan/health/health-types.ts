@@ -1,0 +1,61 @@
+import type { FlapHistory, Isolation, CheckState } from '#health/pure';
+import type { DesiredVirtualService } from '../types.ts';
+
+/** What the prober and the kernel report about the servers. */
+export interface HealthView {
+  /** Returns the check state of an entry (`formatEntry`), or undefined if it has no check. */
+  stateOf(entry: string): CheckState | undefined;
+  /** The present weight in the kernel, for a server that this process sees for the first time. */
+  weightOf(service: string, server: string): number | undefined;
+  /** Whether every uplink is down, so that no probe can leave the host. */
+  readonly isUplinkDown: boolean;
+}
+
+/** The state that one reconcile keeps for the next. It is lost when the process exits. */
+export interface HealthMemory {
+  /** By `formatVirtualServiceKey`. Only services with health settings. */
+  readonly services: ReadonlyMap<string, ServiceHealth>;
+  /** Why the director counts as isolated; undefined if it is not isolated. */
+  readonly isolation: Isolation | undefined;
+  /** When the last isolation ended; undefined if it continues or there was none. */
+  readonly isolatedUntilMs: number | undefined;
+}
+
+/** The health of one service. Times are on the clock of the check states. */
+export interface ServiceHealth {
+  /** The service as the objects describe it. */
+  readonly base: DesiredVirtualService;
+  /** The service as the kernel should have it. */
+  readonly effective: DesiredVirtualService;
+  /** By `formatRealServerKey`. */
+  readonly servers: ReadonlyMap<string, ServerHealth>;
+  /** Counts the servers that should get clients according to their objects, without standbys. */
+  readonly counts: { readonly up: number; readonly total: number };
+  /** The keys of the servers that decline their check while `expectedUp` others pass it, such as replicas. */
+  readonly standbys: ReadonlySet<string>;
+  readonly isQuorumMet: boolean;
+  readonly isPanicking: boolean;
+  readonly isSorryServing: boolean;
+  /** No server gets clients before this time. Undefined if there is no delay, and Infinity while no server is up. */
+  readonly startsAtMs: number | undefined;
+  /** When the result changes without a new probe; undefined if never. */
+  readonly wakeAtMs: number | undefined;
+}
+
+export interface ServerHealth {
+  /** `formatEntry` of the server. Each change of health looks up all servers, and a new string would be hashed again. */
+  readonly entry: string;
+  /** Undefined if the server has no check. */
+  readonly checkState: CheckState | undefined;
+  readonly flaps: FlapHistory;
+  /** The effective state: after flap damping and `graceUntilMs`. */
+  readonly isUp: boolean;
+  /** It has fallen silent during the present isolation, and remains evidence of that even after it has gone down. */
+  readonly isCutOff: boolean;
+  /** The server passes its check, but has failed so often that it gets no clients before this time. */
+  readonly heldUntilMs: number | undefined;
+  /** The server is silent, but stays up until this time, because this director is or was isolated. May be Infinity. */
+  readonly graceUntilMs: number | undefined;
+  /** When its slow start began. */
+  readonly upSinceMs: number;
+}

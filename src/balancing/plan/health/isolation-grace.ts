@@ -1,0 +1,42 @@
+/** How long a silent server stays in use because this director is, or was, isolated. */
+import { isSuspect, longestTurnMs } from '#health/pure';
+import { formatEntry } from '../format-entry.ts';
+import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
+import type { HealthMemory, HealthView } from './health-types.ts';
+
+export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUntilMs'> {
+  /** The result of `formatVirtualServiceKey`. */
+  readonly key: string;
+  readonly service: DesiredVirtualService;
+  readonly view: HealthView;
+  /** The current time, on the clock of the check states. */
+  readonly nowMs: number;
+}
+
+/** Returns since when an isolated director has had a passing server that could take the clients, or Infinity. */
+export function findReachedSince({ key, service, view, isolation }: GraceInput): number {
+  let sinceMs = Infinity;
+  if (isolation !== 'MostServersFail') return sinceMs;
+  for (const [serverKey, { config, isSorry }] of service.realServers) {
+    const state = config.weight > 0 && !isSorry ? view.stateOf(formatEntry(key, serverKey)) : undefined;
+    if (state?.isUp === true && state.isProven && !isSuspect(state))
+      sinceMs = Math.min(sinceMs, state.sinceMs);
+  }
+  return sinceMs;
+}
+
+/**
+ * Returns until when a silent server stays up, or undefined if it goes down. When a network returns, its servers do not
+ * all pass at the same moment, so each gets the time for `successThreshold` probes.
+ * @param outdoneSinceMs since when it has been failing while another server of its service passes, or Infinity
+ */
+export function findGrace(
+  { policy, probe }: NonNullable<DesiredRealServer['check']>,
+  outdoneSinceMs: number,
+  { isolation, isolatedUntilMs = -Infinity, nowMs }: GraceInput,
+): number | undefined {
+  const startMs = isolation === undefined ? isolatedUntilMs : outdoneSinceMs;
+  // One more interval, because a probe may have been lost in transit.
+  const untilMs = startMs + (policy.successThreshold + 1) * longestTurnMs(probe) + probe.timeoutMs;
+  return nowMs < untilMs ? untilMs : undefined;
+}

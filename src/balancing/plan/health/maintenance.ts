@@ -1,0 +1,83 @@
+import { Caches } from '#base';
+import type { IpvsTable, ObservedRealServer, ObservedVirtualService } from '#ipvs/pure';
+import { routedVipDevice } from '#host-network/pure';
+import { formatEntry } from '../format-entry.ts';
+import { isScheduledAlike } from '../services/scheduled-alike.ts';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
+
+/**
+ * Returns the desired state of a director in maintenance: every real server has weight 0, so new clients have to use
+ * another director. Services, addresses and iptables rules stay, and no real server is removed. Draining real servers
+ * continue to drain, last resorts included. Probes still reach their servers.
+ */
+export function quiesceDirector(desired: DesiredState, caches = new Caches()): DesiredState {
+  return caches.keep(quiesceDirector, { ...desired, services: caches.map(quiesceService, desired.services) });
+}
+
+/**
+ * Whether the connections of a service survive on any director that routers send them to, because every director picks
+ * the same real server. With NAT they do not, because the replies would come to this director.
+ */
+export function isServedAnywhere(
+  { key, config, realServers }: DesiredVirtualService,
+  { vips }: DesiredState,
+): boolean {
+  return (
+    key.kind === 'address' &&
+    isScheduledAlike({ key, config }) &&
+    vips.some(({ vip, device }) => vip === key.vip && device === routedVipDevice) &&
+    [...realServers.values()].every((server) => server.config.forwarding !== 'NAT')
+  );
+}
+
+function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
+  if (service.isForProbes === true) return service;
+  const realServers = new Map([...service.realServers].map(([key, server]) => [key, quiesceServer(server)]));
+  return { ...service, realServers };
+}
+
+function quiesceServer(server: DesiredRealServer): DesiredRealServer {
+  // Persistence is dropped, so that returning clients move to another director.
+  if (server.config.weight === 0) return server.keepsClients ? { ...server, keepsClients: false } : server;
+  const config = { ...server.config, weight: 0 };
+  const isLeaving = server.isDrained || server.lastResort !== undefined;
+  return isLeaving ? { ...server, config, isDrained: true } : { ...server, config, isInMaintenance: true };
+}
+
+/**
+ * Returns the table as it would be without maintenance, from which the caller reads which servers are healthy. A server
+ * with weight 0 that was not already draining gets the weight from its object.
+ *
+ * @param desired the desired state as the objects describe it
+ * @param isLeaving whether the state file has a drain for an entry (`formatEntry`)
+ */
+export function tableWithoutMaintenance(
+  table: IpvsTable,
+  desired: DesiredState,
+  isLeaving: (entry: string) => boolean,
+): Pick<IpvsTable, 'get'> {
+  const known = new Map<string, ObservedVirtualService>();
+  return {
+    get(key) {
+      const [service, wanted] = [table.get(key), desired.services.get(key)];
+      if (service !== undefined && wanted !== undefined && !known.has(key))
+        known.set(key, withWeights(key, service, wanted, isLeaving));
+      return known.get(key) ?? service;
+    },
+  };
+}
+
+function withWeights(
+  key: string,
+  service: ObservedVirtualService,
+  desiredService: DesiredVirtualService,
+  isLeaving: (entry: string) => boolean,
+): ObservedVirtualService {
+  const realServers = new Map<string, ObservedRealServer>();
+  for (const [serverKey, there] of service.realServers) {
+    const weight = desiredService.realServers.get(serverKey)?.config.weight ?? 0;
+    const isHeldBack = there.config.weight === 0 && weight > 0 && !isLeaving(formatEntry(key, serverKey));
+    realServers.set(serverKey, isHeldBack ? { ...there, config: { ...there.config, weight } } : there);
+  }
+  return { ...service, realServers };
+}

@@ -1,0 +1,115 @@
+import { Caches, emptyMap, keepIfEqual, type IpAddress } from '#base';
+import { longestTurnMs } from '#health/pure';
+import { entranceOf, vipsByMark, type Entrance } from '../addresses/mark-allocation.ts';
+import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
+import { isMember } from './evaluate-service.ts';
+import type { HealthMemory, ServiceHealth } from './health-types.ts';
+
+interface Reach {
+  readonly name: string;
+  readonly vips: readonly IpAddress[];
+  readonly isLost: boolean;
+  readonly hasFallback: boolean;
+  readonly intervalMs: number;
+  readonly detectionMs: number;
+}
+
+interface ReachRules {
+  /**
+   * Whether other directors may have other objects. If not, a service without real servers has none anywhere, and is
+   * omitted.
+   */
+  readonly hasOwnObjects: boolean;
+  /** Returns the link to a real server if it is down, which shows without a health check. */
+  readonly deadLinkTo: (rip: IpAddress) => string | undefined;
+}
+
+type OwnReach = Omit<Reach, 'name' | 'vips'> & { readonly entrance: Entrance };
+
+/**
+ * Tells for each virtual service whether this director has a working real server, for the election.
+ * @param declared the desired state as the objects describe it
+ * @param unrouted the services without a route to any server
+ */
+export function listServiceReach(
+  declared: DesiredState,
+  health: HealthMemory,
+  rules: ReachRules,
+  caches = new Caches(),
+  unrouted: ReadonlyMap<string, true> = emptyMap,
+): readonly Reach[] {
+  const services = caches.join(reachOf, [declared.services, health.services], rules);
+  return caches.memo(withVips, services, { marks: declared.allocations.marks, unrouted });
+}
+
+function reachOf(
+  service: DesiredVirtualService | undefined,
+  health: ServiceHealth | undefined,
+  { hasOwnObjects, deadLinkTo }: ReachRules,
+  last: OwnReach | undefined,
+): OwnReach | undefined {
+  if (service === undefined || service.isForProbes === true) return undefined;
+  const members = [...service.realServers.values()].filter(isMember);
+  if (members.length === 0 && !hasOwnObjects) return undefined;
+  const { counts, isSorryServing = false, isPanicking = false } = health ?? {};
+  const check = members.find((server) => server.check !== undefined)?.check;
+  const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
+  return keepIfEqual(last, {
+    entrance: entranceOf(service),
+    isLost: counts?.up === 0 || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
+    hasFallback: isSorryServing || isPanicking || service.policy.hasBypass === true,
+    intervalMs,
+    detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
+  });
+}
+
+function withVips(
+  services: ReadonlyMap<string, OwnReach>,
+  { marks, unrouted }: Pick<Allocations, 'marks'> & { readonly unrouted: ReadonlyMap<string, true> },
+): readonly Reach[] {
+  const vipsOfMark = vipsByMark(marks);
+  const list: Reach[] = [];
+  services.forEach(({ entrance, isLost, hasFallback, intervalMs, detectionMs }, name) => {
+    const vips = typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance];
+    list.push({ name, vips, isLost: isLost || unrouted.has(name), hasFallback, intervalMs, detectionMs });
+  });
+  return list;
+}
+
+/** Returns the longest interval of the health checks behind each VIP that has any. */
+export function listCheckIntervals({ services, allocations }: DesiredState): ReadonlyMap<IpAddress, number> {
+  const vipsOfMark = vipsByMark(allocations.marks);
+  const intervals = new Map<IpAddress, number>();
+  for (const service of services.values()) {
+    const [check, entrance] = [checkOf(service), entranceOf(service)];
+    if (check === undefined) continue;
+    for (const vip of typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance])
+      intervals.set(vip, Math.max(intervals.get(vip) ?? 0, longestTurnMs(check.probe)));
+  }
+  return intervals;
+}
+
+/**
+ * Returns the services that the director's isolation puts in doubt. If only one of several namespaces has health
+ * checks, its failures say nothing about the others.
+ */
+export function listIsolatedServices(
+  health: HealthMemory,
+  { services }: Pick<DesiredState, 'services'>,
+): 'All' | ReadonlyMap<string, true> {
+  if (health.isolation !== 'MostServersFail') return health.isolation === undefined ? emptyMap : 'All';
+  const witnesses = [...health.services].filter(
+    ([, { base, servers }]) =>
+      base.policy.hasBypass !== true &&
+      [...servers.values()].some(({ isUp, checkState }) => isUp && checkState !== undefined),
+  );
+  const namespaces = new Set(witnesses.map(([, { base }]) => base.owner.namespace));
+  const isGeneral =
+    namespaces.size > 1 || [...services.values()].every(({ owner }) => namespaces.has(owner.namespace));
+  return isGeneral ? 'All' : new Map(witnesses.map(([key]) => [key, true]));
+}
+
+function checkOf({ realServers }: DesiredVirtualService) {
+  for (const { check } of realServers.values()) if (check !== undefined) return check;
+  return undefined;
+}

@@ -1,0 +1,142 @@
+import type { AddressPoolResource } from '#api';
+import { Caches, emptyMap, type IpAddress } from '#base';
+import { routedVipDevice, withdrawnVipDevice, type VipBinding } from '#host-network/pure';
+import { ipSet } from '../addresses/ip-set.ts';
+import { entranceOf, leadsTo, type Entrance } from '../addresses/mark-allocation.ts';
+import type { AcceptedServices, Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
+
+/**
+ * Returns the desired state with these VIPs taken off `lvs0`. BGP speakers announce the addresses on `lvs0`, so routers
+ * then send clients to other directors. Packets that still arrive are served.
+ * @param lost the VIPs to withdraw; undefined withdraws all
+ */
+export function withdrawRoutedVips(
+  desired: DesiredState,
+  lost?: ReadonlySet<IpAddress>,
+  caches = new Caches(),
+): DesiredState {
+  if (lost?.size === 0 || !hasRoutedVips(desired)) return desired;
+  return caches.memo(withVips, desired, {
+    vips: caches.memo(withdraw, desired.vips, { lost: lost && [...lost] }),
+  });
+}
+
+const withVips = (desired: DesiredState, { vips }: Pick<DesiredState, 'vips'>): DesiredState => ({
+  ...desired,
+  vips,
+});
+
+function withdraw(
+  vips: readonly VipBinding[],
+  { lost }: { readonly lost: readonly IpAddress[] | undefined },
+  caches: Caches,
+): readonly VipBinding[] {
+  const set = lost && new Set(lost);
+  return vips.map((binding) =>
+    binding.device === routedVipDevice && set?.has(binding.vip) !== false
+      ? caches.memo(moveAway, binding, {})
+      : binding,
+  );
+}
+
+const moveAway = (binding: VipBinding): VipBinding => ({ ...binding, device: withdrawnVipDevice });
+
+export function hasRoutedVips({ vips }: Pick<DesiredState, 'vips'>): boolean {
+  return vips.some(({ device }) => device === routedVipDevice);
+}
+
+/** Returns the VIPs desired on `lvs0`, without the withdrawn ones, or undefined if the director has no routed VIP. */
+export function listRoutedVips({ vips }: Pick<DesiredState, 'vips'>): readonly IpAddress[] | undefined {
+  const routed = vips.filter(({ device }) => device === routedVipDevice || device === withdrawnVipDevice);
+  return routed.length === 0
+    ? undefined
+    : routed.filter(({ device }) => device === routedVipDevice).map(({ vip }) => vip);
+}
+
+/**
+ * Returns the routed VIPs for which all real servers fail on this director. Another director may still reach them.
+ * @param declared the desired state as the objects describe it
+ * @param effective the desired state after health checks
+ * @param unreached the services whose servers are out of reach although they count as up
+ */
+export function findLostVips(
+  declared: DesiredState,
+  effective: DesiredState,
+  caches = new Caches(),
+  unreached: ReadonlyMap<string, true> = emptyMap,
+): ReadonlySet<IpAddress> {
+  if (!hasRoutedVips(declared)) return new Set();
+  const checked = caches.join(ifExpected, [declared.services, effective.services]);
+  const expected = caches.join(emptyIfUnreached, [checked, unreached]);
+  const [down, up] = [caches.tally(entranceIfDown, expected), caches.tally(entranceIfUp, expected)];
+  return caches.memo(listLost, down, { up, vips: declared.vips, marks: declared.allocations.marks });
+}
+
+function ifExpected(declared?: DesiredVirtualService, effective?: DesiredVirtualService) {
+  return declared !== undefined && declared.isForProbes !== true && takesClients(declared)
+    ? effective
+    : undefined;
+}
+
+function emptyIfUnreached(
+  service?: DesiredVirtualService,
+  isUnreached?: true,
+): DesiredVirtualService | undefined {
+  return service && isUnreached ? { ...service, realServers: emptyMap } : service;
+}
+
+const entranceIfUp = (service: DesiredVirtualService) => (takesClients(service) ? [entranceOf(service)] : []);
+const entranceIfDown = (service: DesiredVirtualService) =>
+  takesClients(service) ? [] : [entranceOf(service)];
+
+type Entrances = ReadonlyMap<Entrance, unknown>;
+type Serving = { readonly up: Entrances } & Pick<DesiredState, 'vips'> & Pick<Allocations, 'marks'>;
+
+function listLost(down: Entrances, { up, vips, marks }: Serving): ReadonlySet<IpAddress> {
+  if (down.size === 0) return new Set();
+  const [isDown, isUp] = [leadsTo(down, marks), leadsTo(up, marks)];
+  return new Set(
+    vips
+      .filter(({ vip, device }) => device === routedVipDevice && isDown(vip) && !isUp(vip))
+      .map(({ vip }) => vip),
+  );
+}
+
+/**
+ * Withdraws the VIPs without a working real server, in the pools that ask for it. A floating address stays, because a
+ * program of the host may serve it.
+ * @param effective the desired state after health checks
+ */
+export function withdrawUnservedVips(effective: DesiredState, caches = new Caches()): DesiredState {
+  const { accepted, acceptedServices, allocations, services, vips } = effective;
+  const pools = accepted.addressPools.filter(({ spec }) => spec.announce?.routed?.withdrawWithoutServers);
+  if (pools.length === 0) return effective;
+  const inputs = { up: caches.tally(entranceIfServed, services), vips, marks: allocations.marks, pools };
+  return withdrawRoutedVips(effective, caches.memo(listUnserved, acceptedServices.floating, inputs), caches);
+}
+
+function entranceIfServed(service: DesiredVirtualService): readonly Entrance[] {
+  const isServed = [...service.realServers.values()].some(
+    ({ config, refuses }) => config.weight > 0 && refuses !== true,
+  );
+  return isServed && service.isForProbes !== true ? [entranceOf(service)] : [];
+}
+
+function listUnserved(
+  floating: AcceptedServices['floating'],
+  { up, vips, marks, pools }: Serving & { readonly pools: readonly AddressPoolResource[] },
+): ReadonlySet<IpAddress> {
+  const asked = ipSet(
+    [],
+    pools.flatMap(({ spec }) => spec.addresses),
+  );
+  const isUp = leadsTo(up, marks);
+  return new Set(
+    vips.map(({ vip }) => vip).filter((vip) => !isUp(vip) && !floating.has(vip) && asked.has(vip)),
+  );
+}
+
+function takesClients({ realServers }: DesiredVirtualService): boolean {
+  for (const { config } of realServers.values()) if (config.weight > 0) return true;
+  return false;
+}

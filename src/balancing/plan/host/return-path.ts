@@ -1,0 +1,103 @@
+import { ipFamily, isInCidr, parseCidr, type IpAddress, type Problem } from '#base';
+import { findUplink } from '#host-network/pure';
+import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { RejectionList } from '../rejections.ts';
+import type { Uplink, VirtualServiceDraft } from '../types.ts';
+
+type Rules = Pick<RealServerRules, 'pools' | 'ownAddresses' | 'failover'>;
+
+const linkLocal = parseCidr('fe80::/10');
+const otherMethods = 'sourceNAT: true, DR or TUN';
+
+/**
+ * Without SNAT, a NAT response reaches its client only through the director that translated the request. Real servers
+ * have one gateway, so this warns wherever a request can arrive at another director. Call it for services without SNAT.
+ */
+export function warnOfReturnPath(
+  draft: VirtualServiceDraft,
+  rules: Rules,
+  uplinks: readonly Uplink[],
+  refusals: RejectionList,
+): void {
+  const rips = draft.services.flatMap(({ service }) =>
+    [...service.realServers.values()].flatMap(({ key, config }) =>
+      config.forwarding === 'NAT' && !rules.ownAddresses.has(key.rip) ? [key.rip] : [],
+    ),
+  );
+  // A program that moves a VIP may move a gateway address too.
+  const vips = draft.vips.filter((vip) => !rules.pools.isManagedElsewhere(vip));
+  if (rips.length === 0 || vips.length === 0) return;
+  const finding =
+    findSpread(vips, rules) ?? findStrayRoute(vips, rips, rules, uplinks) ?? findOtherInstance(vips, rules);
+  if (finding !== undefined) refusals.warn({ object: draft.owner, path: ['spec', 'forwarding'], ...finding });
+}
+
+function findSpread(vips: readonly IpAddress[], { pools }: Rules): Problem | undefined {
+  for (const { name, placedBy, addresses } of pools.list) {
+    const vip = vips.find((ip) => addresses.has(ip));
+    if (placedBy === undefined || vip === undefined) continue;
+    return {
+      reason: 'GatewayElsewhere',
+      message:
+        `With announce.l2.${placedBy} in the AddressPool ${name}, ${vip} can be on another director than the real ` +
+        `servers' gateway, and NAT clients then get no response. Use ${otherMethods}, or a pool without ${placedBy}.`,
+    };
+  }
+  return undefined;
+}
+
+function findOtherInstance(vips: readonly IpAddress[], { failover }: Rules): Problem | undefined {
+  const { instances = [], gatewayAddresses = [] } = failover ?? {};
+  const instanceOf = (ip: IpAddress): number => instances.findIndex((addresses) => addresses.includes(ip));
+  const withGateway = new Set(gatewayAddresses.map(instanceOf));
+  const vip = vips.find((ip) => withGateway.size > 0 && !withGateway.has(instanceOf(ip)));
+  if (vip === undefined) return undefined;
+  return {
+    reason: 'GatewayElsewhere',
+    message:
+      `${vip} is in a VRRP instance without a gateway address, so NAT clients get no response while another director ` +
+      `has the real servers' gateway. Put both into one of failover.instances, or use ${otherMethods}.`,
+  };
+}
+
+function findStrayRoute(
+  vips: readonly IpAddress[],
+  rips: readonly IpAddress[],
+  { pools, failover }: Rules,
+  uplinks: readonly Uplink[],
+): Problem | undefined {
+  if (failover === undefined) return undefined;
+  const { gatewayAddresses, isFromFiles } = failover;
+  const routed = vips.find(
+    (vip) =>
+      pools.isRouted(vip) ||
+      (!pools.isAnnouncedByL2(vip) && uplinks.length > 0 && findUplink(vip, uplinks) === undefined),
+  );
+  if (routed === undefined && !isFromFiles && !vips.some((vip) => pools.isAnnouncedByL2(vip)))
+    return undefined;
+  const stranded = rips.find((rip) => !gatewayAddresses.some((gateway) => canUse(rip, gateway, uplinks)));
+  if (stranded !== undefined)
+    return {
+      reason: 'NoMovingGateway',
+      message:
+        `failover.gatewayAddresses has no gateway for the real server ${stranded}, so NAT clients get a response ` +
+        'only while they reach the director that it uses as gateway. List an unused address of its subnet there ' +
+        `and make that its default gateway, or use ${otherMethods}.`,
+    };
+  // The real servers need one address of a family, so a second one can be the routers' next hop.
+  if (routed === undefined || gatewayAddresses.filter((ip) => ipFamily(ip) === ipFamily(routed)).length > 1)
+    return undefined;
+  return {
+    reason: 'GatewayElsewhere',
+    message:
+      `${routed} is routed to every director, but NAT clients get a response only from the one with the real ` +
+      `servers' gateway. Route it to a second address of failover.gatewayAddresses, or use ${otherMethods}.`,
+  };
+}
+
+/** Whether the responses of a real server can pass this gateway. Behind a router, any subnet of the host will do. */
+function canUse(rip: IpAddress, gateway: IpAddress, uplinks: readonly Uplink[]): boolean {
+  if (ipFamily(gateway) !== ipFamily(rip)) return false;
+  const uplink = findUplink(rip, uplinks);
+  return uplink === undefined || isInCidr(gateway, linkLocal) || findUplink(gateway, uplinks) === uplink;
+}

@@ -1,0 +1,114 @@
+import { ipFamily, isInCidr, type IpAddress } from '#base';
+import { routedVipDevice, type SysctlNeeds, type VipBinding } from '#host-network/pure';
+import type { DirectorFacts, VirtualServiceDraft } from '../types.ts';
+import { isIntercepting } from '#api';
+
+/** What one VirtualService needs from the host. */
+export type ForwardingNeeds = Omit<
+  SysctlNeeds,
+  | 'hasRoutedHash'
+  | 'hasRoutedRelay'
+  | 'filtersForwarding'
+  | 'isConntrackDemanded'
+  | 'isFlooded'
+  | 'reservedPages'
+  | 'synchronizesConnections'
+  | 'hasRoutedIpv4Vips'
+  | 'uplinks'
+> & {
+  /** The VIPs with the scheduler `mh`, which chooses the same real server on every director. */
+  readonly hashedVips: readonly IpAddress[];
+};
+
+export function computeForwardingNeeds(
+  { resource, services }: VirtualServiceDraft,
+  hasSourceNat: boolean,
+): ForwardingNeeds {
+  const { method } = resource.spec.forwarding;
+  const nat = { IPv4: false, IPv6: false };
+  const hasInterception = isIntercepting(resource.spec);
+  let hasTunnel = false;
+  let hasDirectRouting = false;
+  for (const { service, family } of services) {
+    // The method of the VirtualService counts even without real servers, so that the host is ready for the first one.
+    const methods = new Set<string>([method]);
+    for (const { config } of service.realServers.values()) methods.add(config.forwarding);
+    nat[family] ||= methods.has('NAT');
+    hasTunnel ||= methods.has('TUN');
+    hasDirectRouting ||= methods.has('DR');
+  }
+  return {
+    hasServices: services.length > 0,
+    hasIpv4Nat: nat.IPv4,
+    hasIpv6Nat: nat.IPv6,
+    hasTunnel,
+    hasDirectRouting,
+    hasSourceNat,
+    hasInterception,
+    hasInterceptionTunnel: hasInterception && hasTunnel && services.some(({ family }) => family === 'IPv4'),
+    hashedVips:
+      resource.spec.scheduler === 'mh' ? services.flatMap(({ claims }) => claims.map(({ vip }) => vip)) : [],
+    hasSctpPaths: services.some(
+      ({ claims, ports }) =>
+        claims.length > ports.length && claims.some(({ protocol }) => protocol === 'SCTP'),
+    ),
+  };
+}
+
+type Flag = Exclude<keyof ForwardingNeeds, 'hashedVips'>;
+
+/** Lists the flags that are set and the hashed VIPs, for a counted set. */
+export function listNeeds({ hashedVips, ...flags }: ForwardingNeeds): readonly (Flag | IpAddress)[] {
+  return [...(Object.keys(flags) as Flag[]).filter((name) => flags[name]), ...hashedVips];
+}
+
+export type AllNeeds = ReadonlyMap<Flag | IpAddress, unknown>;
+
+/** What all services together need from the host. */
+export function joinSysctlNeeds(
+  needs: AllNeeds,
+  bindings: readonly VipBinding[],
+  facts: DirectorFacts,
+): SysctlNeeds {
+  return {
+    hasServices: needs.has('hasServices'),
+    hasIpv4Nat: needs.has('hasIpv4Nat'),
+    hasIpv6Nat: needs.has('hasIpv6Nat'),
+    hasTunnel: needs.has('hasTunnel'),
+    hasDirectRouting: needs.has('hasDirectRouting'),
+    hasSourceNat: needs.has('hasSourceNat'),
+    hasInterception: needs.has('hasInterception'),
+    hasInterceptionTunnel: needs.has('hasInterceptionTunnel'),
+    filtersForwarding:
+      facts.hasOtherFirewall === true ||
+      facts.denyingChains?.some((chain) => chain.endsWith('FORWARD')) === true,
+    isConntrackDemanded: isConntrackDemanded(needs, facts),
+    isFlooded: facts.isFlooded === true,
+    reservedPages: facts.reservedPages,
+    synchronizesConnections: facts.synchronizesConnections === true,
+    hasSctpPaths: needs.has('hasSctpPaths'),
+    hasRoutedHash: bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip)),
+    hasRoutedRelay:
+      isRelayComplete(facts) &&
+      bindings.some(({ device, isDual }) => device === routedVipDevice && isDual !== true),
+    hasRoutedIpv4Vips: bindings.some(
+      ({ vip, device }) => device === routedVipDevice && ipFamily(vip) === 'IPv4',
+    ),
+    uplinks: facts.uplinks.map(({ name }) => name),
+  };
+}
+
+function isRelayComplete({ failover, relay, uplinks }: DirectorFacts): boolean {
+  const isOnLink = (ip: IpAddress) => uplinks.some(({ subnets }) => subnets.some((one) => isInCidr(ip, one)));
+  if (failover === undefined) return false;
+  return relay === 'AcrossSubnets' || (relay === 'WithinSubnet' && failover.directors.every(isOnLink));
+}
+
+/** Whether the firewall admits some service's packets only if conntrack keeps the connections of IPVS. */
+function isConntrackDemanded(needs: AllNeeds, { stateRules = [] }: DirectorFacts): boolean {
+  if (stateRules.includes('AdmitsOnlyNew')) return true;
+  return (
+    (needs.has('hasIpv4Nat') || needs.has('hasIpv6Nat')) &&
+    (stateRules.includes('DropsInvalid') || stateRules.includes('NativeDropsInvalid'))
+  );
+}

@@ -1,0 +1,153 @@
+import { compareText } from '#base';
+import { objectRefOf, type RealServerResource, type RealServerSliceResource } from '#api';
+import { compareByAge } from '../age.ts';
+import type { ObjectProblem, ServiceDraft, VirtualServiceDraft } from '../types.ts';
+import { joinRealServer, pathOf } from './real-server-join.ts';
+import type { RealServerEntry, RealServerRules } from './server-maker.ts';
+import type { RejectionList } from '../rejections.ts';
+
+/** The RealServers of one VirtualService. */
+export interface RealServerGroup {
+  readonly realServers: readonly RealServerResource[];
+  readonly slices: readonly RealServerSliceResource[];
+}
+
+/** Limits the errors reported for a RealServer with thousands of invalid endpoints. */
+export const endpointRejectionsMax = 50;
+
+/** An endpoint for a kernel service, and the RealServer that it belongs to. */
+interface Candidate {
+  readonly entry: RealServerEntry;
+  readonly resource: RealServerResource;
+}
+
+/**
+ * Adds the real servers of one VirtualService to its kernel services.
+ *
+ * Two RealServers may briefly have the same endpoint: a label change moves a pod from one to the other, and their
+ * slices are written one after the other. The RealServer in which the endpoint is Serving gets it, otherwise the older
+ * one, so a pod that moves never loses its weight. The other RealServer gets an error only if the endpoint serves in
+ * both.
+ *
+ * @returns the RealServer objects that are served, at least in part.
+ */
+export function enterRealServers(
+  draft: VirtualServiceDraft,
+  { realServers, slices }: RealServerGroup,
+  rules: RealServerRules,
+  refusals: RejectionList,
+): readonly RealServerResource[] {
+  const places = new Map<ServiceDraft, Map<string, Candidate>>(
+    draft.services.map((service) => [service, new Map<string, Candidate>()]),
+  );
+  const displaced: Candidate[] = [];
+  const problemsOf = new Map<RealServerResource, ObjectProblem[]>();
+  const slicesOf = Map.groupBy(slices, ({ spec }) => spec.realServerName);
+  for (const resource of realServers) {
+    const { entries, findings, warning } = joinRealServer(
+      resource,
+      draft,
+      slicesOf.get(resource.metadata.name) ?? [],
+      rules,
+    );
+    problemsOf.set(resource, [...findings]);
+    if (warning !== undefined) refusals.warn(warning);
+    for (const entry of entries) {
+      const place = places.get(entry.service);
+      const candidate = { entry, resource };
+      const holder = place?.get(entry.key);
+      if (holder !== undefined && compareCandidates(holder, candidate) <= 0) {
+        displaced.push(candidate);
+        continue;
+      }
+      if (holder !== undefined) displaced.push(holder);
+      place?.set(entry.key, candidate);
+    }
+  }
+  for (const [{ service }, place] of places) {
+    for (const [key, { entry }] of place) service.realServers.set(key, entry.realServer);
+  }
+  for (const { entry, resource } of displaced) {
+    const winner = places.get(entry.service)?.get(entry.key);
+    if (winner === undefined || winner.resource === resource) continue;
+    if (entry.realServer.isDrained || winner.entry.realServer.isDrained) continue;
+    if (resource.spec.refuse !== undefined) {
+      problemsOf.get(resource)?.push({
+        object: objectRefOf(resource),
+        path: ['spec', 'refuse'],
+        reason: 'Conflicted',
+        message:
+          `RealServer ${winner.resource.metadata.name} refuses clients of the same port already; give it the weight of ` +
+          'both, and delete this one.',
+      });
+      continue;
+    }
+    problemsOf.get(resource)?.push({
+      object: objectRefOf(resource),
+      path: pathOf(resource.spec, entry.realServer.key.rip),
+      reason: 'Conflicted',
+      message:
+        `${entry.key} behind ${entry.service.key} already belongs to RealServer ${winner.resource.metadata.name}; ` +
+        'list it in one RealServer.',
+      endpoint: entry.realServer.key.rip,
+    });
+  }
+  const entered = new Set(
+    [...places.values()].flatMap((place) => [...place.values()]).map(({ resource }) => resource),
+  );
+  return realServers.filter((resource) => {
+    const findings = problemsOf.get(resource) ?? [];
+    const isBadVersion = !rules.hasCluster && !entered.has(resource);
+    return reportProblems(resource, isBadVersion ? findings.map(ofWholeObject) : findings, refusals);
+  });
+}
+
+/**
+ * In a file, an object lists its own addresses. If all of them are rejected, the whole object is rejected, so that its
+ * last accepted version stays in effect. In a cluster the addresses come from the controller, not from a version of the
+ * object.
+ */
+function ofWholeObject({ endpoint: _all, ...finding }: ObjectProblem): ObjectProblem {
+  return finding;
+}
+
+/** Orders serving before draining, then by age of the RealServer, then by slice name, so that the order is stable. */
+function compareCandidates(a: Candidate, b: Candidate): number {
+  return (
+    Number(a.entry.realServer.isDrained) - Number(b.entry.realServer.isDrained) ||
+    compareByAge(a.resource, b.resource) ||
+    compareText(a.entry.sliceName, b.entry.sliceName)
+  );
+}
+
+/**
+ * Reports each finding once, up to `endpointRejectionsMax`.
+ * @returns whether the RealServer is served, at least in part
+ */
+function reportProblems(
+  resource: RealServerResource,
+  findings: ObjectProblem[],
+  refusals: RejectionList,
+): boolean {
+  const reported = new Set<string>();
+  let more = 0;
+  let isServed = true;
+  for (const finding of findings) {
+    // The same finding recurs for every port and every slice.
+    const text = `${finding.reason} ${finding.message}`;
+    if (reported.has(text)) continue;
+    isServed &&= finding.endpoint !== undefined;
+    if (reported.size < endpointRejectionsMax) refusals.reject(finding);
+    else more++;
+    reported.add(text);
+  }
+  if (more > 0) {
+    refusals.warn({
+      object: objectRefOf(resource),
+      path: ['spec'],
+      reason: 'MoreEndpointsRefused',
+      message: `${more} more endpoints of this RealServer are refused.`,
+    });
+  }
+  return isServed;
+}

@@ -1,0 +1,207 @@
+import { objectRefOf, type RealServerResource, type RealServerSliceResource } from '#api';
+import {
+  append,
+  compareText,
+  formatNumber,
+  ipFamily,
+  objectKey,
+  withEdits,
+  type Caches,
+  type IpAddress,
+  type IpFamily,
+} from '#base';
+import { compareByAge } from '../age.ts';
+import type { RejectionList } from '../rejections.ts';
+import type { VirtualServiceDraft } from '../types.ts';
+import type { RealServerGroup } from './enter-real-servers.ts';
+import { staticSlices } from './static-slices.ts';
+import type { ServiceGroup } from './group-real-servers.ts';
+
+/** Each server has one entry in the kernel for each VIP and port. The limit is chosen for processes of 1 GiB. */
+export const maxServerEntries = 200_000;
+
+type Groups = ReadonlyMap<string, ServiceGroup>;
+
+/**
+ * Leaves out the servers beyond the limit, before their entries are computed. The entries are shared fairly: first
+ * among namespaces, then among their VirtualServices. Only the largest lose servers, and those are the newest.
+ * @param options.hasSlices whether a controller has resolved the endpoints
+ * @param options.entriesBefore what the kernel had when the process started. An earlier release had no limit
+ */
+export function limitServerEntries(
+  groups: Groups,
+  { hasSlices, entriesBefore }: { readonly hasSlices: boolean; readonly entriesBefore: number },
+  refusals: RejectionList,
+  caches: Caches,
+): Groups {
+  if (caches.sum(upperBound, groups) <= maxServerEntries) return groups;
+  const byName = caches.map(demandOf, groups, { hasSlices });
+  const total = caches.sum(countEntries, byName);
+  if (total <= maxServerEntries) return groups;
+  const demands = [...byName.values()];
+  const limit = Math.max(maxServerEntries, entriesBefore);
+  const namespaces = [...Map.groupBy(demands, ({ draft }) => draft.owner.namespace).values()];
+  const totals = namespaces.map((own) => sum(own.map(({ entries }) => entries)));
+  const perNamespace = fairShare(totals, limit);
+  const limited = new Map<string, ServiceGroup>();
+  for (const own of namespaces) {
+    const share = fairShare(
+      own.map(({ entries }) => entries),
+      perNamespace,
+    );
+    for (const demand of own.filter((one) => one.entries > share)) {
+      const { draft, entries } = demand;
+      const cause =
+        `VirtualService ${draft.owner.name} needs ${formatNumber(entries)} IPVS entries (VIPs × ports × servers), and ` +
+        `its share of a director's ${formatNumber(limit)} is ${formatNumber(share)}; ${remedy}`;
+      limited.set(objectKey(draft.owner), cutGroup(demand, { share, cause, hasSlices }, refusals));
+    }
+  }
+
+  if (total > maxServerEntries && total <= limit) {
+    const { draft } = demands.reduce((a, b) => (b.entries > a.entries ? b : a));
+    const message =
+      `All services together need ${formatNumber(total)} IPVS entries. This director continues because an earlier ` +
+      `release has served them, but a new director serves ${formatNumber(maxServerEntries)}; ${remedy}`;
+    refusals.warn({ object: draft.owner, path: ['spec'], reason: 'TooManyEntries', message });
+  }
+  return withEdits(groups, limited);
+}
+
+const countEntries = ({ entries }: Demand): number => entries;
+
+const remedy = 'use fewer VIPs, ports or servers, or portGrouping: Together.';
+
+/** A quick estimate that spares nearly all directors the exact count. */
+function upperBound({ draft, realServers, slices }: ServiceGroup): number {
+  let servers = 0;
+  for (const { spec } of realServers) servers += spec.addresses?.length ?? 1;
+  for (const { spec } of slices) servers += spec.endpoints.length;
+  return draft.services.length * servers;
+}
+
+/** Returns the largest share with which all demands, each cut down to it, fit into the capacity. */
+function fairShare(demands: readonly number[], capacity: number): number {
+  let left = capacity;
+  for (const [index, demand] of demands.toSorted((a, b) => a - b).entries()) {
+    const share = Math.floor(left / (demands.length - index));
+    if (demand > share) return share;
+    left -= demand;
+  }
+  return Infinity;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}
+
+/** A RealServer with its endpoints, and the number of entries that each of them takes. */
+interface Member {
+  readonly resource: RealServerResource;
+  readonly slices: readonly RealServerSliceResource[];
+  readonly addresses: readonly IpAddress[];
+  entriesOf(address: IpAddress): number;
+  readonly entries: number;
+}
+
+interface Demand {
+  readonly draft: VirtualServiceDraft;
+  readonly members: readonly Member[];
+  readonly entries: number;
+  /** The last result of `cutGroup`, which must keep its identity to be cached. */
+  cut?: { readonly count: number; readonly group: ServiceGroup };
+}
+
+function demandOf(
+  { draft, ...group }: ServiceGroup,
+  _name: string,
+  { hasSlices }: { readonly hasSlices: boolean },
+): Demand {
+  const whole = hasSlices ? group : { ...group, slices: group.realServers.flatMap(staticSlices) };
+  const members = membersOf(draft, whole).toSorted((a, b) => compareByAge(a.resource, b.resource));
+  return { draft, members, entries: sum(members.map(({ entries }) => entries)) };
+}
+
+function membersOf(
+  { services, resource: virtualService }: VirtualServiceDraft,
+  group: RealServerGroup,
+): readonly Member[] {
+  const slicesOf = Map.groupBy(group.slices, ({ spec }) => spec.realServerName);
+  const counts = new Map<string, number>();
+  const count = (key: string) => counts.set(key, (counts.get(key) ?? 0) + 1);
+  for (const { family, ports } of services) {
+    count(`${family} `);
+    for (const { name } of ports) if (name !== undefined) count(`${family} ${name}`);
+  }
+  return group.realServers.map((resource) => {
+    const { virtualServiceRef, forwarding, refuse } = resource.spec;
+    const slices = (slicesOf.get(resource.metadata.name) ?? []).toSorted((a, b) =>
+      compareText(a.metadata.name, b.metadata.name),
+    );
+    const addresses = slices.flatMap(({ spec }) => spec.endpoints.map(({ address }) => address));
+    const servicesOf = (family: IpFamily) => counts.get(`${family} ${virtualServiceRef?.port ?? ''}`) ?? 0;
+    const all = servicesOf('IPv4') + servicesOf('IPv6');
+    // Under TUN, servers of one family join the services of both.
+    const joinsAll =
+      (forwarding ?? virtualService.spec.forwarding).method === 'TUN' &&
+      new Set(addresses.map(ipFamily)).size === 1;
+    const entriesOf = (address: IpAddress) => (joinsAll ? all : servicesOf(ipFamily(address)));
+    return {
+      resource,
+      slices,
+      addresses,
+      entriesOf,
+      entries: refuse === undefined ? sum(addresses.map(entriesOf)) : all,
+    };
+  });
+}
+
+function cutGroup(
+  demand: Demand,
+  {
+    share,
+    cause,
+    hasSlices,
+  }: { readonly share: number; readonly cause: string; readonly hasSlices: boolean },
+  refusals: RejectionList,
+): ServiceGroup {
+  const realServers: RealServerResource[] = [];
+  const slices: RealServerSliceResource[] = [];
+  let left = share;
+  for (const member of demand.members) {
+    const { resource, addresses, entries } = member;
+    const isWhole = entries <= Math.max(0, left);
+    const fitting = isWhole
+      ? addresses.length
+      : Math.max(
+          0,
+          addresses.findIndex((address) => (left -= member.entriesOf(address)) < 0),
+        );
+    left = isWhole ? left - entries : 0;
+    if (isWhole || fitting > 0) realServers.push(resource);
+    append(slices, firstEndpoints(member.slices, fitting));
+    if (isWhole) continue;
+    const served =
+      fitting === 0 ? 'It is not served' : `Only ${fitting} of its ${addresses.length} servers are served`;
+    // From files, an error of the whole object restores its last accepted version. Slices have no such version.
+    const endpoint = hasSlices && fitting > 0 ? addresses[fitting] : undefined;
+    const finding = { object: objectRefOf(resource), path: ['spec'], reason: 'TooManyEntries' };
+    refusals.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
+  }
+  const count = realServers.length + sum(slices.map(({ spec }) => spec.endpoints.length));
+  if (demand.cut?.count !== count)
+    demand.cut = { count, group: { draft: demand.draft, realServers, slices } };
+  return demand.cut.group;
+}
+
+function firstEndpoints(
+  slices: readonly RealServerSliceResource[],
+  count: number,
+): readonly RealServerSliceResource[] {
+  let left = count;
+  return slices.flatMap((slice) => {
+    const endpoints = slice.spec.endpoints.slice(0, left);
+    left -= endpoints.length;
+    return endpoints.length === 0 ? [] : { ...slice, spec: { ...slice.spec, endpoints } };
+  });
+}

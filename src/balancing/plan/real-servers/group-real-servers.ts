@@ -1,0 +1,112 @@
+import {
+  objectRefOf,
+  virtualServiceKeyOf,
+  type RealServerResource,
+  type RealServerSliceResource,
+  type VirtualServiceResource,
+} from '#api';
+import { emptyMap, isSameList, objectKey, type Caches } from '#base';
+import type { RealServerGroup } from './enter-real-servers.ts';
+import type { PlanInput, Rejection, VirtualServiceDraft } from '../types.ts';
+import { isGenerated } from './generated-server.ts';
+
+/** An accepted VirtualService with its RealServers. */
+export interface ServiceGroup extends RealServerGroup {
+  readonly draft: VirtualServiceDraft;
+}
+
+/** By `namespace/name` of the VirtualService. */
+export interface RealServerGroups {
+  readonly groups: ReadonlyMap<string, ServiceGroup>;
+  /** The errors of RealServers that have no VirtualService. */
+  readonly unmatched: ReadonlyMap<string, readonly Rejection[]>;
+}
+
+/**
+ * Groups RealServers with their slices by VirtualService. A slice without its RealServer or VirtualService is ignored:
+ * each kind has its own watch, so the missing object may arrive later.
+ */
+export function groupRealServers(
+  drafts: ReadonlyMap<string, VirtualServiceDraft>,
+  input: PlanInput,
+  caches: Caches,
+): RealServerGroups {
+  const { virtualServices, pendingVirtualServices, unreadableVirtualServices: unreadable = [] } = input;
+  const servers = caches.map(sortServers, caches.group(virtualServiceKeyOf, input.realServers), {
+    order: input.serverOrder,
+  });
+  const slices = caches.group(serviceOfSlice, input.realServerSlices ?? emptyMap);
+  const orphans = caches.join(unlessPending, [
+    caches.join(unlessServed, [servers, drafts]),
+    pendingVirtualServices,
+  ]);
+  return {
+    groups: caches.join(withDraft, [drafts, caches.join(withSlices, [servers, slices])]),
+    unmatched: caches.join(rejectOrphans, [orphans, virtualServices], { unreadable }),
+  };
+}
+
+type Servers = readonly RealServerResource[] | undefined;
+
+function sortServers(
+  servers: readonly RealServerResource[],
+  _name: string,
+  { order }: { readonly order: PlanInput['serverOrder'] },
+  last: Servers,
+): Servers {
+  const placeOf = ({ metadata }: RealServerResource): number => order?.get(objectKey(metadata)) ?? 0;
+  const sorted = servers.length === 1 ? servers : servers.toSorted((a, b) => placeOf(a) - placeOf(b));
+  return isSameList(last, sorted) ? last : sorted;
+}
+
+/** After a RealServer has moved, its slices name the old VirtualService until the controller rewrites them. */
+function serviceOfSlice({ metadata: { namespace }, spec }: RealServerSliceResource): string {
+  return objectKey({ namespace, name: spec.virtualServiceName });
+}
+
+function withSlices(
+  realServers: Servers,
+  slices: readonly RealServerSliceResource[] = [],
+): RealServerGroup | undefined {
+  const names = new Set(realServers?.map(({ metadata }) => metadata.name));
+  return realServers && { realServers, slices: slices.filter(({ spec }) => names.has(spec.realServerName)) };
+}
+
+function withDraft(
+  draft: VirtualServiceDraft | undefined,
+  group: RealServerGroup | undefined,
+): ServiceGroup | undefined {
+  return draft && { draft, realServers: group?.realServers ?? [], slices: group?.slices ?? [] };
+}
+
+const unlessServed = (servers: Servers, draft: unknown): Servers =>
+  draft === undefined ? servers : undefined;
+const unlessPending = (servers: Servers, pending: unknown): Servers =>
+  pending === undefined ? servers : undefined;
+
+/** Reports why RealServers have no VirtualService, unless both are generated. */
+function rejectOrphans(
+  servers: Servers,
+  service: VirtualServiceResource | undefined,
+  { unreadable }: { readonly unreadable: readonly string[] },
+): readonly Rejection[] | undefined {
+  return servers
+    ?.filter((resource) => !isGenerated(resource))
+    .map((resource) => {
+      const exists = service !== undefined || unreadable.includes(virtualServiceKeyOf(resource) ?? '');
+      const name = resource.spec.virtualServiceRef?.name ?? '';
+      return { ...missingVirtualService(resource, name, exists), severity: 'error' };
+    });
+}
+
+function missingVirtualService(resource: RealServerResource, name: string, exists: boolean) {
+  return {
+    object: objectRefOf(resource),
+    path: ['spec', 'virtualServiceRef', 'name'],
+    reason: exists ? 'VirtualServiceNotAccepted' : 'VirtualServiceNotFound',
+    message: exists
+      ? `VirtualService ${name} is not served, so its real servers are not either; see its own message.`
+      : `There is no VirtualService ${name} in namespace ${resource.metadata.namespace}; create it, ` +
+        'or correct the name.',
+  };
+}

@@ -1,0 +1,124 @@
+import { ipFamily, type IpAddress } from '#base';
+import type { Endpoint, VirtualServiceSpec } from '#api';
+import type { ForwardingMethod, RealServerConfig } from '#ipvs/pure';
+import type { NodePaths } from '#host-network/pure';
+import type { ClusterFacts, DesiredRealServer, Rejection } from '../types.ts';
+
+/**
+ * With `deliverTo: Node`, the real servers are the nodes of the endpoints. The Service rules on a node forward the
+ * packets, which are still addressed to the VIP, to one of its pods.
+ */
+export function isDeliveredToNodes({ forwarding }: Pick<VirtualServiceSpec, 'forwarding'>): boolean {
+  return forwarding.deliverTo === 'Node';
+}
+
+interface NodeRules {
+  readonly nodes: ClusterFacts['nodes'];
+  readonly nodePaths: NodePaths | undefined;
+  readonly isNear: (ip: IpAddress) => boolean;
+  readonly ownAddresses: ReadonlySet<string>;
+}
+
+/** Where packets for an endpoint go. */
+export interface Destination {
+  /** The real server address in IPVS. */
+  readonly rip: IpAddress;
+  /** The host that health checks probe. */
+  readonly host: IpAddress;
+  /** Whether DR is used regardless of the VirtualService's method. @default false */
+  readonly isDirect?: boolean | undefined;
+}
+
+/** Where a director reaches the node of an endpoint. */
+export function findNode(
+  { address, nodeName = '' }: Endpoint,
+  method: ForwardingMethod,
+  { nodes = {}, nodePaths, isNear, ownAddresses }: NodeRules,
+): Destination | Pick<Rejection, 'reason' | 'message'> {
+  const reject = (reason: string, message: string) => ({ reason, message: `${address} ${message}` });
+  const node = Object.hasOwn(nodes, nodeName) ? nodes[nodeName] : undefined;
+  if (node === undefined) {
+    return reject(
+      'NodeUnknown',
+      'has no known node, and packets go to the nodes of pods; use deliverTo: Endpoint, ' +
+        'or in a Service externalTrafficPolicy: Cluster.',
+    );
+  }
+  const family = ipFamily(address);
+  // Nodes decapsulate only IPv6 in IPv6 and IPv4 in IPv4 (`lvs-operator node-tunnel`).
+  const hosts = node.addresses.filter((each) => ipFamily(each) === family);
+  // Some nodes also have an address in another network, such as one for storage.
+  const host = hosts.find(isNear) ?? hosts[0];
+  if (host === undefined)
+    return reject('NodeAddressMissing', `is on node ${nodeName}, which has no internal ${family} address.`);
+  const isOwn = ownAddresses.has(host);
+  const path = nodePaths?.nodes.find(({ hardwareAddress }) => hardwareAddress === node.path?.hardwareAddress);
+  const rip = path?.addresses.find((each) => ipFamily(each) === family);
+  if (rip !== undefined && (isOwn || method === 'DR')) return { rip, host, isDirect: true };
+  if (method === 'DR' && !isNear(host)) {
+    const why = "outside the director's subnets, so DR cannot reach it; use forwarding TUN";
+    return reject('NodeOutOfReach', `is on node ${nodeName}, whose address ${host} is ${why}.`);
+  }
+  // IPVS on that director would schedule the packet again. A controller has no own addresses, and leaves this check to
+  // the directors.
+  if (isOwn || (method === 'DR' && node.path !== undefined && ownAddresses.size > 0)) {
+    const why = 'this director has no path to pods of directors (it needs a macvlan device on its uplink)';
+    return reject('NodeIsDirector', `is on director ${nodeName}, and ${why}; clients get other pods.`);
+  }
+  return { rip: host, host };
+}
+
+export function withDirectRouting(server: DesiredRealServer): DesiredRealServer {
+  const direct = (config: RealServerConfig): RealServerConfig => ({
+    ...config,
+    forwarding: 'DR',
+    tunnel: undefined,
+  });
+  return {
+    ...server,
+    config: direct(server.config),
+    lastResort: server.lastResort && direct(server.lastResort),
+  };
+}
+
+/** Merges the real servers of a node's endpoints into one real server for the node. */
+export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredRealServer {
+  const [first] = endpoints;
+  if (first === undefined) throw new Error('a node has endpoints');
+  const serving = endpoints.filter(({ isDrained }) => !isDrained);
+  if (serving.length > 0) {
+    return {
+      ...first,
+      config: sumConfigs(serving.map(({ config }) => config)),
+      isDrained: false,
+      keepsClients: false,
+      drainDeadlineMs: undefined,
+      lastResort: undefined,
+      configuredWeight: serving.reduce((sum, { configuredWeight }) => sum + configuredWeight, 0),
+      members: serving.length,
+    };
+  }
+  const resorts = endpoints.flatMap(({ lastResort }) => lastResort ?? []);
+  const deadlines = endpoints.map(({ drainDeadlineMs }) => drainDeadlineMs ?? Infinity);
+  const deadlineMs = Math.max(...deadlines);
+  return {
+    ...first,
+    drainDeadlineMs: deadlineMs === Infinity ? undefined : deadlineMs,
+    lastResort: resorts.length === 0 ? undefined : sumConfigs(resorts),
+    members: endpoints.length,
+    // The node's health port would report that it has no ready pod, so its last resorts would never serve.
+    check: undefined,
+  };
+}
+
+function sumConfigs(configs: readonly RealServerConfig[]): RealServerConfig {
+  const sum = (field: 'weight' | 'upperThreshold' | 'lowerThreshold'): number =>
+    configs.reduce((total, config) => total + config[field], 0);
+  const [first] = configs as readonly [RealServerConfig, ...RealServerConfig[]];
+  return {
+    ...first,
+    weight: sum('weight'),
+    upperThreshold: sum('upperThreshold'),
+    lowerThreshold: sum('lowerThreshold'),
+  };
+}

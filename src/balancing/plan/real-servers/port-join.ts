@@ -1,0 +1,114 @@
+import type { FieldProblem, RealServerSpec, VirtualPort } from '#api';
+import type { ForwardingMethod } from '#ipvs/pure';
+
+/** A virtual port and the port that a RealServer serves it on. */
+export interface JoinedPort {
+  readonly virtual: VirtualPort;
+  readonly port: number;
+}
+
+export type PortJoin =
+  | { readonly kind: 'joined'; readonly ports: readonly JoinedPort[] }
+  | { readonly kind: 'refused'; readonly problem: FieldProblem };
+
+/**
+ * Matches the ports of a RealServer with the virtual ports, by name. A RealServer without ports uses the virtual ports.
+ * A single unnamed port matches the only virtual port. A RealServer with ports serves only those that it lists.
+ * @param method with `Node`, packets go to the virtual port of a node, which knows the ports of its pods
+ */
+export function joinPorts(
+  ports: RealServerSpec['ports'],
+  virtualPorts: readonly VirtualPort[],
+  method: ForwardingMethod | 'Node',
+  { isCache = false }: { readonly isCache?: boolean } = {},
+): PortJoin {
+  if (ports.length === 0) {
+    return { kind: 'joined', ports: virtualPorts.map((virtual) => ({ virtual, port: virtual.port })) };
+  }
+  const joined: JoinedPort[] = [];
+  for (const [index, { name, port }] of ports.entries()) {
+    const virtual = findVirtualPort(name, virtualPorts);
+    if (virtual === undefined)
+      return refused(index, 'name', 'PortNotFound', portNotFoundMessage(name, virtualPorts));
+    if (method === 'Node') {
+      joined.push({ virtual, port: virtual.port });
+      continue;
+    }
+    if (method !== 'NAT' && port !== virtual.port) {
+      return refused(
+        index,
+        'port',
+        'PortMismatch',
+        `${port} differs from the virtual port ${virtual.port}, and ${method} delivers packets unchanged; ` +
+          (isCache
+            ? `leave the port out, and redirect ${virtual.port} to ${port} on the cache.`
+            : `let the real server listen on ${virtual.port}, or use NAT.`),
+      );
+    }
+    if (virtual.endPort !== undefined && port !== virtual.port) {
+      return refused(
+        index,
+        'port',
+        'PortMismatch',
+        `${port} differs from ${virtual.port}, where the range ${virtual.port}-${virtual.endPort} begins; ranges keep their ports.`,
+      );
+    }
+    joined.push({ virtual, port });
+  }
+  return { kind: 'joined', ports: joined };
+}
+
+/**
+ * The real-server port of a service that groups all virtual ports (a mark service). The kernel has a single port per
+ * real server there; 0 keeps the port of the packet.
+ */
+export function joinPortsTogether(
+  joined: readonly JoinedPort[],
+  virtualPorts: readonly VirtualPort[],
+): { readonly port: number } | { readonly problem: FieldProblem } {
+  const missing = virtualPorts.find((virtual) => !joined.some((join) => join.virtual === virtual));
+  if (missing !== undefined) {
+    const message =
+      `The list lacks ${describe(missing)}; with portGrouping Together every real server serves every port. ` +
+      'Add it, or leave ports out.';
+    return { problem: { path: ['spec', 'ports'], reason: 'PortMissing', message } };
+  }
+  if (joined.every(({ virtual, port }) => virtual.port === port)) return { port: 0 };
+  const ports = new Set(joined.map(({ port }) => port));
+  const [only] = ports;
+  if (
+    ports.size === 1 &&
+    only !== undefined &&
+    joined.every(({ virtual }) => virtual.endPort === undefined)
+  ) {
+    return { port: only };
+  }
+  const message =
+    'Several virtual ports are mapped to several other ports, which one service for all ports cannot do; ' +
+    'keep the virtual ports, map all to one, or use portGrouping Separate.';
+  return { problem: { path: ['spec', 'ports'], reason: 'PortRemapImpossible', message } };
+}
+
+function findVirtualPort(
+  name: string | undefined,
+  virtualPorts: readonly VirtualPort[],
+): VirtualPort | undefined {
+  if (name === undefined) return virtualPorts.length === 1 ? virtualPorts[0] : undefined;
+  return virtualPorts.find((virtual) => virtual.name === name);
+}
+
+export function portNotFoundMessage(name: string | undefined, virtualPorts: readonly VirtualPort[]): string {
+  const known = virtualPorts.map(describe).join(', ');
+  return name === undefined
+    ? `The port needs a name, because the VirtualService has several ports: ${known}.`
+    : `The VirtualService has no port named ${name}; it has ${known}.`;
+}
+
+function describe({ name, protocol, port, endPort }: VirtualPort): string {
+  const range = endPort === undefined ? `${port}` : `${port}-${endPort}`;
+  return name === undefined ? `${range}/${protocol} (without a name)` : `${name} (${range}/${protocol})`;
+}
+
+function refused(index: number, field: string, reason: string, message: string): PortJoin {
+  return { kind: 'refused', problem: { path: ['spec', 'ports', index, field], reason, message } };
+}

@@ -1,0 +1,325 @@
+import { ipFamily, type IpAddress } from '#base';
+import {
+  isIntercepting,
+  objectRefOf,
+  type Endpoint,
+  type FieldPath,
+  type RealServerResource,
+  type RealServerSliceResource,
+  type RealServerSpec,
+} from '#api';
+import { formatRealServerKey } from '#ipvs/pure';
+import { realServerNeedsCluster } from '../needs-cluster.ts';
+import { isGenerated } from './generated-server.ts';
+import { mayProbeNode, warnOfNodeCheck } from './node-checks.ts';
+import { findNode, isDeliveredToNodes, joinOnNode, type Destination } from './node-delivery.ts';
+import { joinPorts, joinPortsTogether, portNotFoundMessage, type JoinedPort } from './port-join.ts';
+import { checkMessage, checkProblemOnHost } from '../checks/server-check.ts';
+import { rejectRejectingServer, rejectingEntries } from './refusing-server.ts';
+import {
+  ServerMaker,
+  servedPorts,
+  type JoinContext,
+  type RealServerEntry,
+  type RealServerRules,
+} from './server-maker.ts';
+import { describeServerRejection, rejectServer } from './server-policy.ts';
+import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
+import { rejectCacheAddress, rejectCacheSettings } from './intercept-servers.ts';
+
+/** The entries that a RealServer object adds to kernel services, and the parts of it that are rejected. */
+export interface RealServerJoin {
+  readonly entries: readonly RealServerEntry[];
+  readonly findings: readonly ObjectProblem[];
+  readonly warning?: ObjectProblem | undefined;
+}
+
+/**
+ * Joins one RealServer object to the services of its VirtualService.
+ *
+ * Each endpoint is validated separately, and a rejected one does not affect the others. An error in the object itself
+ * (its check, its ports) rejects all of them.
+ *
+ * NAT and DR join addresses to VIPs of the same family. TUN can carry either family in the other, so a RealServer
+ * without an address of a VIP's family joins it with the addresses that it has.
+ */
+export function joinRealServer(
+  resource: RealServerResource,
+  virtualService: VirtualServiceDraft,
+  slices: readonly RealServerSliceResource[],
+  rules: RealServerRules,
+): RealServerJoin {
+  const context: JoinContext = {
+    resource,
+    owner: objectRefOf(resource),
+    virtualService,
+    method: resource.spec.forwarding?.method ?? virtualService.resource.spec.forwarding.method,
+    isToNodes: isDeliveredToNodes(virtualService.resource.spec),
+    healthCheck: resource.spec.healthCheck ?? virtualService.resource.spec.healthCheck,
+    rules,
+  };
+  const asCache = rejectCacheSettings(virtualService.resource.spec, resource.spec);
+  const rejection =
+    (asCache && { object: context.owner, path: ['spec'], ...asCache }) ??
+    (rules.hasCluster ? undefined : realServerNeedsCluster(resource)) ??
+    rejectVirtualPort(context) ??
+    (resource.spec.refuse === undefined
+      ? (rejectOwnCheck(context) ?? rejectThroughNat(context))
+      : rejectRejectingServer(context));
+  const isReported = ({ reason }: ObjectProblem): boolean =>
+    reason !== 'PortNotFound' || !isGenerated(resource);
+  if (rejection !== undefined) return { entries: [], findings: [rejection].filter(isReported) };
+  if (resource.spec.refuse !== undefined) return { entries: rejectingEntries(context), findings: [] };
+  const findings: ObjectProblem[] = [];
+  const admitted: AdmittedSlice[] = [];
+  for (const slice of slices) {
+    const admission = admitSlice(slice, context);
+    findings.push(...admission.findings.filter(isReported));
+    if (admission.admitted !== undefined) admitted.push(admission.admitted);
+  }
+  const isUnchecked =
+    context.isToNodes &&
+    admitted.some(({ endpoints }) =>
+      endpoints.some(({ endpoint, host }) => !mayProbeNode(endpoint, host, context)),
+    );
+  if (!isUnchecked) return { entries: enterServices(admitted, context), findings };
+  const entries = enterServices(admitted, { ...context, healthCheck: undefined });
+  return { entries, findings, warning: warnOfNodeCheck(context) };
+}
+
+function rejectVirtualPort(context: JoinContext): ObjectProblem | undefined {
+  const { resource, owner, virtualService } = context;
+  const port = resource.spec.virtualServiceRef?.port;
+  if (port === undefined) return undefined;
+  const { ports, portGrouping } = virtualService.resource.spec;
+  const path = ['spec', 'virtualServiceRef', 'port'];
+  if (servedPorts(context).length === 0)
+    return { object: owner, path, reason: 'PortNotFound', message: portNotFoundMessage(port, ports) };
+  if (portGrouping === 'Separate') return undefined;
+  const message =
+    'With portGrouping Together every real server serves every port; remove virtualServiceRef.port.';
+  return { object: owner, path, reason: 'PortMissing', message };
+}
+
+/** An endpoint, and where its packets go: to itself or to its node. */
+interface EndpointWithDestination extends Destination {
+  readonly endpoint: Endpoint;
+}
+
+/** A slice with matched ports and the endpoints that may serve. */
+interface AdmittedSlice {
+  readonly slice: RealServerSliceResource;
+  readonly ports: readonly JoinedPort[];
+  /** The port in a mark service, where 0 keeps every virtual port. Undefined if each port has its own service. */
+  readonly togetherPort: number | undefined;
+  readonly endpoints: readonly EndpointWithDestination[];
+}
+
+/** Validates addresses before ports, because a forbidden address is the more important error. */
+function admitSlice(
+  slice: RealServerSliceResource,
+  context: JoinContext,
+): { readonly admitted: AdmittedSlice | undefined; readonly findings: readonly ObjectProblem[] } {
+  const { resource, owner, virtualService, method, isToNodes } = context;
+  const virtualPorts = servedPorts(context);
+  const findings: ObjectProblem[] = [];
+  const endpoints: EndpointWithDestination[] = [];
+  for (const endpoint of slice.spec.endpoints) {
+    const { address } = endpoint;
+    const destination =
+      validateEndpoint(endpoint, context) ??
+      rejectCacheAddress(virtualService.resource.spec, address, context.rules) ??
+      (isToNodes ? findNode(endpoint, method, context.rules) : { rip: address, host: address });
+    if ('rip' in destination) endpoints.push({ endpoint, ...destination });
+    else
+      findings.push({
+        object: owner,
+        path: pathOf(resource.spec, address),
+        endpoint: address,
+        ...destination,
+      });
+  }
+  const reject = ({ path, reason, message }: Pick<ObjectProblem, 'path' | 'reason' | 'message'>) => ({
+    admitted: undefined,
+    findings: [...findings, { object: owner, path, reason, message }],
+  });
+  const isCache = isIntercepting(virtualService.resource.spec);
+  const join = joinPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, { isCache });
+  if (join.kind === 'refused') return reject(join.problem);
+  const { ports } = join;
+  const isTogether = virtualService.resource.spec.portGrouping === 'Together';
+  const together = isTogether ? joinPortsTogether(ports, virtualPorts) : undefined;
+  if (together !== undefined && 'problem' in together) return reject(together.problem);
+  const togetherPort = together?.port;
+
+  const allowed = endpoints.filter(({ endpoint: { address }, host }) => {
+    const finding =
+      // A node does not have the VIP, so its own programs get none of these packets.
+      (isToNodes ? undefined : validateControlPorts(host, ports, togetherPort, context)) ??
+      validateHealthCheckPort(host, context);
+    if (finding !== undefined)
+      findings.push({ object: owner, endpoint: address, reason: 'ControlPort', ...finding });
+    return finding === undefined;
+  });
+  return { admitted: { slice, ports, togetherPort, endpoints: allowed }, findings };
+}
+
+/** The field of the RealServer that led to an endpoint. */
+export function pathOf({ addresses, podSelector }: RealServerSpec, address: IpAddress): FieldPath {
+  if (addresses === undefined) return ['spec', podSelector === undefined ? 'serviceRef' : 'podSelector'];
+  const index = addresses.indexOf(address);
+  return index < 0 ? ['spec', 'addresses'] : ['spec', 'addresses', index];
+}
+
+/** Rejects an invalid check in the RealServer itself. An inherited check is validated with the VirtualService. */
+function rejectOwnCheck({ resource, owner, rules }: JoinContext): ObjectProblem | undefined {
+  const { healthCheck } = resource.spec;
+  const problem = healthCheck === undefined ? undefined : checkProblemOnHost(healthCheck, rules);
+  if (problem === undefined) return undefined;
+  const path = ['spec', 'healthCheck', ...problem.path];
+  return { object: owner, path, reason: 'HealthCheckInvalid', message: checkMessage(path, problem.message) };
+}
+
+/** Under NAT a real server never sees the VIP, so a probe through the VIP would test nothing more. */
+function rejectThroughNat({
+  resource,
+  owner,
+  method,
+  healthCheck,
+  virtualService,
+}: JoinContext): ObjectProblem | undefined {
+  if (healthCheck?.through !== 'virtualService' || method !== 'NAT') return undefined;
+  const isOwn = resource.spec.healthCheck !== undefined;
+  const subject = isOwn ? 'healthCheck' : `the healthCheck of VirtualService ${virtualService.owner.name}`;
+  return {
+    object: owner,
+    path: isOwn ? ['spec', 'healthCheck', 'through'] : ['spec'],
+    reason: 'HealthCheckThroughNat',
+    message:
+      `${subject} goes through the virtual service. That tests something only under DR and TUN, and these servers use ` +
+      'NAT; use through: realServer.',
+  };
+}
+
+/**
+ * A check may use only ports that a RealServer could send clients to, so it reveals nothing new about the network to
+ * its author.
+ */
+function validateHealthCheckPort(
+  ip: IpAddress,
+  { resource, healthCheck, virtualService, rules: { policy, pools } }: JoinContext,
+): Pick<ObjectProblem, 'path' | 'message'> | undefined {
+  const port = healthCheck?.port;
+  const allowed = pools.allowedControlPorts(resource.metadata.namespace, ip);
+  const verdict =
+    port === undefined ? undefined : policy.checkRealServerPort(ip, port, port, virtualService.vips, allowed);
+  if (verdict === undefined) return undefined;
+  const isOwn = resource.spec.healthCheck !== undefined;
+  return {
+    path: isOwn ? ['spec', 'healthCheck', 'port'] : ['spec'],
+    message: `${ip} ${verdict.why}; a health check cannot use it.`,
+  };
+}
+
+function validateEndpoint(
+  { address: ip, podUID }: Endpoint,
+  context: JoinContext,
+): Pick<ObjectProblem, 'reason' | 'message'> | undefined {
+  const { resource, virtualService, method, isToNodes } = context;
+  const rules = isOnOwnVip(ip, context) ? { ...context.rules, vips: new Set<IpAddress>() } : context.rules;
+  const { namespace } = resource.metadata;
+  // The ports are checked once they are joined.
+  const rejection = rejectServer({ address: ip, namespace, isPod: podUID !== undefined, ports: [] }, rules);
+  if (rejection !== undefined)
+    return { reason: rejection.reason, message: describeServerRejection(ip, rejection, 'real server') };
+  const family = ipFamily(ip);
+  if (
+    (method === 'TUN' && !isToNodes) ||
+    virtualService.services.some((service) => service.family === family)
+  )
+    return undefined;
+  return {
+    reason: 'AddressFamilyMismatch',
+    message:
+      `${ip} is ${family} and VirtualService ${virtualService.owner.name} has no ${family} address; ` +
+      (isToNodes
+        ? 'a node delivers packets only to pods of the same family.'
+        : `${method} cannot cross families, only TUN can.`),
+  };
+}
+
+/** Whether a server is a program of the director that listens on another port of the VIP. That is no loop. */
+function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, rules }: JoinContext): boolean {
+  if (rules.hasCluster || method !== 'NAT' || !virtualService.vips.includes(ip)) return false;
+  const { ports: virtual } = virtualService.resource.spec;
+  const isVirtual = (own: unknown): boolean =>
+    typeof own !== 'number' || virtual.some(({ port, endPort = port }) => port <= own && own <= endPort);
+  return (
+    resource.spec.ports?.every(({ port }) => !isVirtual(port)) === true && resource.spec.ports.length > 0
+  );
+}
+
+function validateControlPorts(
+  ip: IpAddress,
+  ports: readonly JoinedPort[],
+  togetherPort: number | undefined,
+  { resource, virtualService, rules: { policy, pools } }: JoinContext,
+): Pick<ObjectProblem, 'path' | 'message'> | undefined {
+  const allowed = pools.allowedControlPorts(resource.metadata.namespace, ip);
+  for (const { virtual, port } of ports) {
+    const first = togetherPort === undefined || togetherPort === 0 ? port : togetherPort;
+    const length = (virtual.endPort ?? virtual.port) - virtual.port;
+    const verdict = policy.checkRealServerPort(ip, first, first + length, virtualService.vips, allowed);
+    if (verdict !== undefined) {
+      const message = `${ip} ${verdict.why}; it cannot be served through a virtual address, unless an AddressPool lists it in allowedControlPorts.`;
+      return { path: ['spec', 'ports'], message };
+    }
+  }
+  return undefined;
+}
+
+function enterServices(admitted: readonly AdmittedSlice[], context: JoinContext): readonly RealServerEntry[] {
+  const { virtualService, method, isToNodes } = context;
+  const entries: RealServerEntry[] = [];
+  const servers = new ServerMaker(context);
+  for (const service of virtualService.services) {
+    const hasOwnFamily = admitted.some(({ endpoints }) =>
+      endpoints.some(({ endpoint }) => ipFamily(endpoint.address) === service.family),
+    );
+    const takesAny = method === 'TUN' && !hasOwnFamily && !isToNodes;
+    for (const { slice, ports, togetherPort, endpoints } of admitted) {
+      const port = togetherPort ?? ports.find(({ virtual }) => virtual === service.ports[0])?.port;
+      if (port === undefined) continue;
+      for (const { endpoint, rip, ...destination } of endpoints) {
+        if (!takesAny && ipFamily(endpoint.address) !== service.family) continue;
+        const key = { rip, port };
+        entries.push({
+          service,
+          key: formatRealServerKey(key),
+          realServer: servers.make(key, endpoint, {
+            ...destination,
+            port: checkedPort(port, ports),
+            vip: service.vip,
+          }),
+          sliceName: slice.metadata.name,
+        });
+      }
+    }
+  }
+  return isToNodes ? joinOnNodes(entries) : entries;
+}
+
+/** Merges the entries that have the same node in the same service. */
+function joinOnNodes(entries: readonly RealServerEntry[]): RealServerEntry[] {
+  const nodes = Map.groupBy(entries, ({ service, key }) => `${service.key} ${key}`);
+  return [...nodes.values()].flatMap((list) => {
+    const [first] = list;
+    const realServer = joinOnNode(list.map((entry) => entry.realServer));
+    return first === undefined ? [] : [{ ...first, realServer }];
+  });
+}
+
+/** Port 0 keeps all virtual ports of a mark service, so the check uses the first one. */
+function checkedPort(port: number, ports: readonly JoinedPort[]): number {
+  return port === 0 ? (ports[0]?.port ?? 0) : port;
+}

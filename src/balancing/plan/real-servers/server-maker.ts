@@ -1,0 +1,165 @@
+import {
+  drainsAddress,
+  hasAdvisedWeights,
+  type Endpoint,
+  type HealthCheckSpec,
+  type ObjectRef,
+  type RealServerResource,
+  type VirtualPort,
+} from '#api';
+import type { Caches, IpAddress } from '#base';
+import type { ForwardingMethod, RealServerConfig } from '#ipvs/pure';
+import type { AddressPolicy } from '../addresses/address-policy.ts';
+import type { Pools } from '../addresses/pools.ts';
+import { serverCheck } from '../checks/server-check.ts';
+import type { NodePaths } from '#host-network/pure';
+import type {
+  ClusterFacts,
+  DesiredRealServer,
+  DirectorFacts,
+  ServiceDraft,
+  VirtualServiceDraft,
+} from '../types.ts';
+import { effectiveWeightOf } from './effective-weight.ts';
+import { withDirectRouting, type Destination } from './node-delivery.ts';
+import { forwardingConfig } from './server-config.ts';
+
+export interface RealServerRules {
+  readonly pools: Pools;
+  readonly policy: AddressPolicy;
+  /** All VIPs. Packets to a real server with one of these addresses would never leave the director. */
+  readonly vips: { has(ip: IpAddress): boolean };
+  readonly caches: Caches;
+  readonly hasCluster: boolean;
+  readonly scripts?: DirectorFacts['scripts'];
+  /** Addresses of the host itself. */
+  readonly ownAddresses: ReadonlySet<string>;
+  /** Other directors, which may schedule a packet a second time; undefined if unknown. */
+  readonly otherDirectors: ReadonlySet<string> | undefined;
+  readonly failover: DirectorFacts['failover'];
+  readonly vrrpRole?: DirectorFacts['vrrpRole'];
+  readonly nodes: ClusterFacts['nodes'];
+  readonly nodeAddresses: ReadonlySet<string>;
+  readonly nodePaths: NodePaths | undefined;
+  /** Whether an address is reachable without a router. */
+  readonly isNear: (ip: IpAddress) => boolean;
+}
+
+/** A RealServer and the VirtualService that it belongs to. */
+export interface JoinContext {
+  readonly resource: RealServerResource;
+  readonly owner: ObjectRef;
+  readonly virtualService: VirtualServiceDraft;
+  readonly method: ForwardingMethod;
+  /** Whether the VirtualService has `deliverTo: Node`. */
+  readonly isToNodes: boolean;
+  /** The RealServer's own check, or else that of the VirtualService, if any. */
+  readonly healthCheck: HealthCheckSpec | undefined;
+  readonly rules: RealServerRules;
+}
+
+export interface RealServerEntry {
+  readonly service: ServiceDraft;
+  /** The result of `formatRealServerKey`. */
+  readonly key: string;
+  readonly realServer: DesiredRealServer;
+  /** The name of the entry's slice; empty if it has none. */
+  readonly sliceName: string;
+}
+
+/** The virtual ports that the RealServer serves. */
+export function servedPorts({ resource, virtualService }: JoinContext): readonly VirtualPort[] {
+  const { ports } = virtualService.resource.spec;
+  const name = resource.spec.virtualServiceRef?.port;
+  return name === undefined ? ports : ports.filter((virtual) => virtual.name === name);
+}
+
+/** The target of the health check. */
+interface AskedServer extends Partial<Omit<Destination, 'rip'>> {
+  readonly port: number;
+  readonly vip: IpAddress;
+}
+
+/** Creates the real servers of one RealServer object. Equal ones share one configuration object. */
+export class ServerMaker {
+  readonly #context: JoinContext;
+  readonly #configs = new Map<number, RealServerConfig>();
+
+  constructor(context: JoinContext) {
+    this.#context = context;
+  }
+
+  make(
+    key: DesiredRealServer['key'],
+    endpoint: Endpoint,
+    { isDirect, host = key.rip, ...asked }: AskedServer,
+  ): DesiredRealServer {
+    const { owner, resource, healthCheck, isToNodes: isNode, rules } = this.#context;
+    // A pod on the host network does not own its address.
+    const isPod = !isNode && endpoint.podUID !== undefined && !rules.nodeAddresses.has(host);
+    const { phase, deadline, lastResort } = endpoint;
+    const isEnding = phase === 'Draining';
+    const weight = effectiveWeight(this.#context, endpoint);
+    const isDrainedByName = drainsAddress(resource.spec, endpoint.address);
+    const isDrained = isDrainedByName || isEnding;
+    const config = this.#config(isDrained ? 0 : weight);
+    const isLastResort = lastResort === true && !isDrainedByName && weight > 0;
+    const server: DesiredRealServer = {
+      key,
+      config,
+      isDrained,
+      keepsClients: isDrainedByName && !isEnding,
+      drainDeadlineMs: isEnding && deadline !== undefined ? Date.parse(deadline) : undefined,
+      lastResort: isLastResort ? this.#config(weight) : undefined,
+      configuredWeight: resource.spec.weight,
+      ...(hasGroupWeight(this.#context) ? { hasGroupWeight: true } : {}),
+      check:
+        healthCheck === undefined
+          ? undefined
+          : serverCheck(healthCheck, { rip: host, isNode, ...asked }, rules.caches),
+      ...(healthCheck !== undefined && isPod ? { checksOwnPod: true } : {}),
+      isSorry: false,
+      owner,
+    };
+    return isDirect === true ? withDirectRouting(server) : server;
+  }
+
+  #config(weight: number): RealServerConfig {
+    const known = this.#configs.get(weight);
+    if (known !== undefined) return known;
+    const config = realServerConfig(this.#context, weight);
+    this.#configs.set(weight, config);
+    return config;
+  }
+}
+
+/**
+ * The weight of the RealServer, or the one that the controller computed from the load. A configured 0 always wins, so
+ * that it takes effect at once, even while the controller is down.
+ */
+function effectiveWeight(
+  { resource: { spec }, virtualService: { resource }, rules }: JoinContext,
+  { weight = spec.weight, advisedWeight = weight }: Endpoint,
+): number {
+  if (spec.weight === 0) return 0;
+  if (!rules.hasCluster || !hasAdvisedWeights(resource.spec)) return spec.weight;
+  return effectiveWeightOf(resource.spec.scheduler, advisedWeight);
+}
+
+/** If weights follow the load, the controller has taken `weightOf` into account already. */
+function hasGroupWeight({ resource, virtualService, rules }: JoinContext): boolean {
+  const isFromController = rules.hasCluster && hasAdvisedWeights(virtualService.resource.spec);
+  return resource.spec.weightOf === 'Group' && !isFromController;
+}
+
+function realServerConfig(
+  { resource: { spec }, virtualService }: JoinContext,
+  weight: number,
+): RealServerConfig {
+  return {
+    ...forwardingConfig(spec.forwarding, virtualService.resource.spec.forwarding),
+    weight,
+    upperThreshold: spec.upperThreshold,
+    lowerThreshold: spec.lowerThreshold,
+  };
+}

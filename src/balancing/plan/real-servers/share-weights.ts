@@ -1,0 +1,104 @@
+import { schedulerTraits } from '#api';
+import { areWeightsShared, sharedWeights } from './effective-weight.ts';
+import type { DesiredRealServer } from '../types.ts';
+
+/**
+ * Sets the weights that depend on the other real servers of the service: those of RealServers with `weightOf: Group`,
+ * and all weights under schedulers with a fixed-size table. Servers with weight 0 are left out.
+ *
+ * @param realServers by `formatRealServerKey`; entries are replaced if their weight changes
+ */
+export function shareWeights(scheduler: string, realServers: Map<string, DesiredRealServer>): void {
+  if (!areWeightsShared(scheduler) && !hasGroups(realServers)) return;
+  // Sorted by key, so that the remainder of a division goes to the same server whatever the order of the objects.
+  const servers = [...realServers].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  const weights = sharedWeights(
+    scheduler,
+    groupWeights(
+      scheduler,
+      servers.map(([, server]) => server),
+    ),
+  );
+  for (const [index, [key, server]] of servers.entries()) {
+    const weight = weights[index];
+    if (weight === undefined || weight === server.config.weight) continue;
+    realServers.set(key, { ...server, config: { ...server.config, weight } });
+  }
+}
+
+/** Whether the weight of a server depends on how many others its RealServer has. */
+export function hasGroups(realServers: ReadonlyMap<string, DesiredRealServer>): boolean {
+  for (const { hasGroupWeight } of realServers.values()) if (hasGroupWeight === true) return true;
+  return false;
+}
+
+/**
+ * Divides the weight of each group by the number of its servers that take clients. If weights are shares, the result
+ * consists of small integers. If they are connection limits, each server gets its part of the limit.
+ */
+function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]): readonly number[] {
+  const unchanged = servers.map(({ config }) => config.weight);
+  const serving = servers.filter(({ config }) => config.weight > 0);
+  if (!serving.some(({ hasGroupWeight }) => hasGroupWeight)) return unchanged;
+  const sizes = new Map<string, number>();
+  for (const { owner, members = 1 } of serving) sizes.set(owner.name, (sizes.get(owner.name) ?? 0) + members);
+  const divide = ({ configuredWeight, hasGroupWeight, owner }: DesiredRealServer): number =>
+    hasGroupWeight === true ? configuredWeight / (sizes.get(owner.name) ?? 1) : configuredWeight;
+  const reading = schedulerTraits(scheduler)?.weight;
+  let weights: Iterator<number>;
+  if (reading === 'Share' || reading === 'Turns' || reading === 'Buckets') {
+    const shares = serving.map((server) => ({ share: divide(server), group: server.owner.name }));
+    weights = smallWholeWeights(shares).values();
+  } else if (reading === 'Limit' || reading === 'Overload') {
+    weights = serving.map((server) => Math.max(1, Math.round(divide(server)))).values();
+  } else return unchanged;
+  return unchanged.map((weight) => (weight > 0 ? (weights.next().value as number) : 0));
+}
+
+/** How far a group may miss its share: as a fraction of all connections, and as a fraction of that share. */
+const allowedError = { ofAll: 0.01, ofShare: 0.1 };
+/** The largest multiplier tried. At this value the error is already below 1 in 64 for each server. */
+const mostSteps = 32;
+
+/**
+ * Returns the smallest integer weights that give each group its share. `wrr` serves the highest weights first, and its
+ * round is as long as the sum of the weights. With 4901:901 the first group got all of 500 connections; with 11:2 it
+ * got the intended 70 percent.
+ *
+ * @param servers the exact share of each server, above 0
+ */
+function smallWholeWeights(
+  servers: readonly { readonly share: number; readonly group: string }[],
+): readonly number[] {
+  const smallest = Math.min(...servers.map(({ share }) => share));
+  const desired = partsOf(servers, ({ share }) => share);
+  let best: { readonly weights: readonly number[]; readonly error: number } | undefined;
+  for (let step = 1; step <= mostSteps; step++) {
+    const weights = servers.map(({ share }) => Math.max(1, Math.round((share / smallest) * step)));
+    const got = partsOf(servers, (_server, index) => weights[index] ?? 0);
+    const error = Math.max(
+      ...[...desired].map(([group, part]) => {
+        const allowed = Math.min(allowedError.ofAll, allowedError.ofShare * part);
+        return Math.abs((got.get(group) ?? 0) - part) / allowed;
+      }),
+    );
+    if (best === undefined || error < best.error) best = { weights, error };
+    if (error <= 1) break;
+  }
+  return best?.weights ?? [];
+}
+
+/** Returns each group's fraction of the total. */
+function partsOf<Server extends { readonly group: string }>(
+  servers: readonly Server[],
+  sizeOf: (server: Server, index: number) => number,
+): ReadonlyMap<string, number> {
+  const sizes = new Map<string, number>();
+  let sum = 0;
+  for (const [index, server] of servers.entries()) {
+    const size = sizeOf(server, index);
+    sum += size;
+    sizes.set(server.group, (sizes.get(server.group) ?? 0) + size);
+  }
+  return new Map([...sizes].map(([group, size]) => [group, size / sum]));
+}

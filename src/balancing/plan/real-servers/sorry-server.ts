@@ -1,0 +1,212 @@
+import { ipFamily, type IpAddress } from '#base';
+import { objectRefOf, type FieldPath, type SorryServerSpec, type VirtualServiceResource } from '#api';
+import { formatRealServerKey } from '#ipvs/pure';
+import type { RejectionList } from '../rejections.ts';
+import { serverCheck } from '../checks/server-check.ts';
+import { forwardingConfig } from './server-config.ts';
+import type { RealServerRules } from './server-maker.ts';
+import {
+  describeServerRejection,
+  listIfOpen,
+  rejectServer,
+  type ServerCandidate,
+  type ServerRules,
+} from './server-policy.ts';
+import type { DesiredRealServer, ObjectProblem, ServiceDraft, VirtualServiceDraft } from '../types.ts';
+
+/** All sorry servers of a service get the same share. */
+const sorryWeight = 1;
+
+/** Returns the first error in the sorry server of a VirtualService, if any. */
+export function rejectSorryServer(
+  resource: VirtualServiceResource,
+  vips: readonly IpAddress[],
+  { pools, policy }: ServerRules,
+): ObjectProblem | undefined {
+  const { sorryServer, forwarding, ports } = resource.spec;
+  if (sorryServer === undefined) return undefined;
+  const reject = (path: FieldPath, reason: string, message: string): ObjectProblem => ({
+    object: objectRefOf(resource),
+    path: ['spec', 'sorryServer', ...path],
+    reason,
+    message,
+  });
+  const { port, healthCheck } = sorryServer;
+  const { forwarding: method } = forwardingConfig(sorryServer.forwarding, forwarding);
+  const stray = ports.find((virtual) => port !== undefined && (virtual.port !== port || virtual.endPort));
+  if (port !== undefined && stray !== undefined && (method !== 'NAT' || stray.endPort !== undefined)) {
+    const why = method === 'NAT' ? 'ranges keep their ports' : `${method} delivers packets unchanged`;
+    return reject(
+      ['port'],
+      'PortMismatch',
+      `${port} differs from the virtual port ${stray.port}, and ${why}.`,
+    );
+  }
+  if ((healthCheck ?? resource.spec.healthCheck)?.through === 'virtualService' && method === 'NAT') {
+    const message =
+      'The check of the sorry server goes through the virtual service. That tests something only under DR and TUN, and ' +
+      'this server uses NAT; give it a healthCheck of its own.';
+    return reject(
+      healthCheck === undefined ? [] : ['healthCheck', 'through'],
+      'HealthCheckThroughNat',
+      message,
+    );
+  }
+  for (const [index, ip] of sorryServer.addresses.entries()) {
+    const path = ['addresses', index];
+    const loops = new Set(isOnOwnVip(ip, resource) ? [] : vips);
+    const verdict = rejectServer(candidateOf(ip, resource), { pools, policy, vips: loops });
+    if (verdict !== undefined) {
+      const hint = isLoopback(ip)
+        ? ' For a sorry server on the director itself, write an address of its network.'
+        : '';
+      return reject(path, verdict.reason, describeServerRejection(ip, verdict, 'sorry server') + hint);
+    }
+    const asked = healthCheck?.port;
+    const askedVerdict =
+      asked === undefined
+        ? undefined
+        : policy.checkRealServerPort(
+            ip,
+            asked,
+            asked,
+            listIfOpen(ip, pools),
+            pools.allowedControlPorts(resource.metadata.namespace, ip),
+          );
+    if (askedVerdict !== undefined)
+      return reject(
+        ['healthCheck', 'port'],
+        askedVerdict.reason,
+        `${ip} ${askedVerdict.why}; a health check cannot probe it there.`,
+      );
+    if (method !== 'TUN' && !vips.some((vip) => ipFamily(vip) === ipFamily(ip))) {
+      return reject(
+        path,
+        'AddressFamilyMismatch',
+        `${ip} is ${ipFamily(ip)} and there is no ${ipFamily(ip)} address; ${method} cannot cross families, only TUN can.`,
+      );
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Whether the sorry server is a program of the director that has the VIP. With DR, the kernel delivers its packets
+ * locally. A probe would be scheduled like a client, so it must have none.
+ */
+function isOnOwnVip(ip: IpAddress, { spec }: VirtualServiceResource): boolean {
+  const check = spec.sorryServer?.healthCheck ?? spec.healthCheck;
+  return (
+    forwardingConfig(spec.sorryServer?.forwarding, spec.forwarding).forwarding === 'DR' &&
+    (check === undefined || check.none !== undefined) &&
+    spec.addresses?.some((address) => address.ip === ip) === true
+  );
+}
+
+function candidateOf(address: IpAddress, { metadata, spec }: VirtualServiceResource): ServerCandidate {
+  const own = spec.sorryServer?.port;
+  const ports = spec.ports.map(({ port, endPort }) => ({
+    port: own ?? port,
+    endPort: own ?? endPort ?? port,
+  }));
+  return { address, namespace: metadata.namespace, isPod: false, ports };
+}
+
+/**
+ * Adds the sorry servers to the services. They are drained until they are needed. One that is the VIP of another
+ * VirtualService is only left out, because no object may cause the rejection of another.
+ */
+export function enterSorryServers(
+  { resource, owner, services }: VirtualServiceDraft,
+  rules: RealServerRules,
+  refusals: RejectionList,
+): void {
+  const { sorryServer } = resource.spec;
+  if (sorryServer === undefined) return;
+  const addresses = sorryServer.addresses.filter((ip, index) => {
+    const own = isOnOwnVip(ip, resource) && { vips: new Set<IpAddress>() };
+    const rejection = rejectServer(candidateOf(ip, resource), { ...rules, ...own });
+    if (rejection === undefined) return true;
+    // A program on the host may listen on an address of the host, and earlier releases have served that.
+    const isKept = rules.pools.isManagedElsewhere(ip);
+    refusals.warn({
+      object: owner,
+      path: ['spec', 'sorryServer', 'addresses', index],
+      reason: rejection.reason,
+      message: isKept
+        ? `${ip} ${rejection.why}; as a sorry server it reaches only a program on the director itself.`
+        : `${describeServerRejection(ip, rejection, 'sorry server')} It is left out; choose another address.`,
+    });
+    return isKept;
+  });
+  for (const service of services) {
+    for (const ip of addressesFor(service, { ...sorryServer, addresses }, resource)) {
+      const server = sorryServerOf(service, ip, { ...resource.spec, sorryServer }, rules);
+      const key = formatRealServerKey(server.key);
+      if (service.service.realServers.has(key)) {
+        refusals.warn({
+          object: owner,
+          path: ['spec', 'sorryServer', 'addresses', sorryServer.addresses.indexOf(ip)],
+          reason: 'SorryServerIsRealServer',
+          message:
+            `${key} is already a real server of ${service.key}, so it cannot be its sorry server too. To keep using ` +
+            'real servers that fail their checks when too few are up, set panicThresholdPercent.',
+        });
+      } else service.service.realServers.set(key, server);
+    }
+  }
+}
+
+/** The addresses of the VIP's family. If there are none, TUN uses the others. */
+function addressesFor(
+  { family }: ServiceDraft,
+  { addresses, forwarding }: SorryServerSpec,
+  { spec }: VirtualServiceResource,
+): readonly IpAddress[] {
+  const own = addresses.filter((ip) => ipFamily(ip) === family);
+  const isTunnel = (forwarding?.method ?? spec.forwarding.method) === 'TUN';
+  return own.length === 0 && isTunnel ? addresses : own;
+}
+
+function sorryServerOf(
+  { ports: [first], service, ports, vip }: ServiceDraft,
+  rip: IpAddress,
+  spec: VirtualServiceResource['spec'] & { readonly sorryServer: SorryServerSpec },
+  { caches }: RealServerRules,
+): DesiredRealServer {
+  const { sorryServer } = spec;
+  const isGrouped = service.key.kind === 'mark';
+  const served = sorryServer.port ?? first?.port ?? 0;
+  // A mark service with several ports keeps them, unless the sorry server has a single port for all.
+  const keepsPorts =
+    isGrouped && ports.every(({ port }) => sorryServer.port === undefined || port === sorryServer.port);
+  const check = sorryServer.healthCheck ?? spec.healthCheck;
+  return {
+    key: { rip, port: keepsPorts ? 0 : served },
+    config: {
+      ...forwardingConfig(sorryServer.forwarding, spec.forwarding),
+      weight: sorryWeight,
+      upperThreshold: 0,
+      lowerThreshold: 0,
+    },
+    isDrained: true,
+    keepsClients: false,
+    drainDeadlineMs: undefined,
+    lastResort: undefined,
+    configuredWeight: sorryWeight,
+    check:
+      check === undefined
+        ? undefined
+        : serverCheck(
+            check,
+            { rip, vip, port: served, askedPort: sorryServer.healthCheck?.port ?? served },
+            caches,
+          ),
+    isSorry: true,
+    owner: service.owner,
+  };
+}
+
+function isLoopback(ip: IpAddress): boolean {
+  return ip.startsWith('127.') || ip === '::1';
+}

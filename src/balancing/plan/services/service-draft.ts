@@ -1,0 +1,129 @@
+import { anyDestination, ipFamily, type IpAddress, type IpFamily } from '#base';
+import {
+  objectRefOf,
+  type ObjectRef,
+  type VirtualPort,
+  type VirtualServiceResource,
+  type VirtualServiceSpec,
+} from '#api';
+import {
+  formatVirtualServiceKey,
+  schedulerFlags,
+  serviceFlags,
+  type VirtualServiceKey,
+  type VirtualServiceConfig,
+} from '#ipvs/pure';
+import type { MarkAllocator } from '../addresses/mark-allocation.ts';
+import type { RejectionList } from '../rejections.ts';
+import { healthPolicyOf } from '../checks/health-policy.ts';
+import { ownerName } from '../addresses/address-records.ts';
+import { ownerFlag, type ServiceDraft, type VirtualServiceDraft } from '../types.ts';
+import { networksOf } from './intercept-admission.ts';
+import { interceptMarks } from '#host-network/pure';
+
+/** One kernel service per address and port (Separate), or one mark service per address family (Together, networks). */
+export function draftServices(
+  resource: VirtualServiceResource,
+  vips: readonly IpAddress[],
+  marks: MarkAllocator,
+  refusals: RejectionList,
+): VirtualServiceDraft | undefined {
+  const { spec } = resource;
+  const owner = objectRefOf(resource);
+  const base = { resource, owner };
+  const standIns = [...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)]))];
+  const hasNetworks = standIns.length > 0;
+  if (spec.portGrouping === 'Separate' && !hasNetworks) {
+    const services = vips.flatMap((vip) =>
+      spec.ports.map((port) => {
+        const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
+        return draft({ ...base, key, vips: [vip], ports: [port] });
+      }),
+    );
+    return { ...base, vips, services };
+  }
+  const services: ServiceDraft[] = [];
+  const claims = spec.ports.map(({ protocol, port, endPort }) => ({
+    protocol,
+    port,
+    endPort: endPort ?? port,
+  }));
+  for (const [family, group] of Map.groupBy(hasNetworks ? standIns : vips, ipFamily)) {
+    const mark = marks.allocate(ownerName(resource), group, claims);
+    if (mark === undefined) {
+      refusals.reject({
+        object: owner,
+        path: ['spec', hasNetworks ? 'addresses' : 'portGrouping'],
+        reason: 'MarksExhausted',
+        message: hasNetworks
+          ? `All ${interceptMarks.count} firewall marks for networks are in use; merge some VirtualServices.`
+          : 'All 65,535 firewall marks of this director are in use; use portGrouping Separate.',
+      });
+      return undefined;
+    }
+    const one = draft({ ...base, key: { kind: 'mark', family, mark }, vips: group, ports: spec.ports });
+    services.push(hasNetworks ? { ...one, claims: [] } : one);
+  }
+  return { ...base, vips, services };
+}
+
+interface DraftInput {
+  readonly resource: VirtualServiceResource;
+  readonly owner: ObjectRef;
+  readonly key: VirtualServiceKey;
+  /** The VIPs, all of the same family. */
+  readonly vips: readonly IpAddress[];
+  readonly ports: readonly VirtualPort[];
+}
+
+function draft({ resource, owner, key, vips, ports }: DraftInput): ServiceDraft {
+  const { timeoutSeconds, settleSeconds, udpSeconds } = resource.spec.drain;
+  const [vip] = vips;
+  if (vip === undefined) throw new Error('a service needs an address');
+  const family = ipFamily(vip);
+  const sourceRanges = resource.spec.sourceRanges.filter(({ address }) => ipFamily(address) === family);
+  const mark = key.kind === 'mark' ? key.mark : undefined;
+  return {
+    key: formatVirtualServiceKey(key),
+    vip,
+    family,
+    ports,
+    claims: vips.flatMap((each) =>
+      ports.map(({ protocol, port, endPort }) => ({
+        vip: each,
+        protocol,
+        port,
+        endPort: endPort ?? port,
+        sourceRanges,
+        mark,
+      })),
+    ),
+    service: {
+      key,
+      config: computeServiceConfig(resource.spec, family),
+      owner,
+      drain: { timeoutMs: timeoutSeconds * 1000, settleMs: settleSeconds * 1000, udpMs: udpSeconds * 1000 },
+      policy: healthPolicyOf(resource.spec),
+      ...(resource.spec.ignoredClientFaults && { ignoredClientFaults: resource.spec.ignoredClientFaults }),
+      realServers: new Map(),
+    },
+  };
+}
+
+/** The kernel configuration of the services of one VirtualService in one family. */
+function computeServiceConfig(spec: VirtualServiceSpec, family: IpFamily): VirtualServiceConfig {
+  const { persistence } = spec;
+  let flags = ownerFlag;
+  for (const name of spec.schedulerFlags) flags |= schedulerFlags[name];
+  if (persistence !== undefined) flags |= serviceFlags.PERSISTENT;
+  if (spec.onePacket) flags |= serviceFlags.ONEPACKET;
+  return {
+    scheduler: spec.scheduler,
+    flags: flags >>> 0,
+    persistenceTimeoutSeconds: persistence?.timeoutSeconds ?? 0,
+    // The kernel stores a prefix length even without persistence. ipvsadm writes the whole address, too.
+    persistencePrefixLength:
+      family === 'IPv4' ? (persistence?.ipv4PrefixLength ?? 32) : (persistence?.ipv6PrefixLength ?? 128),
+    persistenceEngine: undefined,
+  };
+}

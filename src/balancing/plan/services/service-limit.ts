@@ -1,0 +1,62 @@
+import { objectRefOf } from '#api';
+import { formatNumber, objectKey } from '#base';
+import { ownerName, type AcceptedAddresses } from '../addresses/address-records.ts';
+import type { RejectionList } from '../rejections.ts';
+import type { AddressRecords } from '../types.ts';
+
+/** Each pair of a VIP and a port is an IPVS service, or an iptables rule with `portGrouping: Together`. */
+export const maxServices = { total: 80_000, perTenant: 40_000 };
+
+/**
+ * Rejects the VirtualServices that would exceed the limit, before their services are computed. What the address records
+ * show as accepted stays, so that no service is lost to a newcomer, or to an upgrade from a release without a limit.
+ * @param claimants oldest first
+ * @param options.hasTenants whether a single namespace must leave room for others
+ */
+export function limitServices(
+  claimants: readonly AcceptedAddresses[],
+  { records, hasTenants }: { readonly records: AddressRecords; readonly hasTenants: boolean },
+  refusals: RejectionList,
+): readonly AcceptedAddresses[] {
+  if (claimants.reduce((sum, claimant) => sum + sizeOf(claimant), 0) <= maxServices.perTenant)
+    return claimants;
+  const recorded = new Map<string, number>();
+  for (const holder of Object.values(records).flatMap(({ holders }) => holders))
+    if (holder.releasedAt === undefined) add(recorded, objectKey(holder), holder.ports.length);
+  const keptOf = (claimant: AcceptedAddresses) =>
+    Math.min(sizeOf(claimant), recorded.get(ownerName(claimant.resource)) ?? 0);
+  const used = new Map<string, number>();
+  let total = 0;
+  const use = ({ resource }: AcceptedAddresses, count: number): void => {
+    add(used, resource.metadata.namespace, count);
+    total += count;
+  };
+  for (const claimant of claimants) use(claimant, keptOf(claimant));
+  return claimants.filter((claimant) => {
+    const { namespace } = claimant.resource.metadata;
+    const growth = sizeOf(claimant) - keptOf(claimant);
+    const isNamespaceFull = hasTenants && (used.get(namespace) ?? 0) + growth > maxServices.perTenant;
+    if (growth === 0 || (!isNamespaceFull && total + growth <= maxServices.total)) {
+      use(claimant, growth);
+      return true;
+    }
+    const limit = isNamespaceFull
+      ? `namespace ${namespace} would have more than ${formatNumber(maxServices.perTenant)}`
+      : `a director would have more than ${formatNumber(maxServices.total)}`;
+    refusals.reject({
+      object: objectRefOf(claimant.resource),
+      path: ['spec', 'ports'],
+      reason: 'TooManyEntries',
+      message: `With its ${formatNumber(sizeOf(claimant))} pairs of VIP and port, ${limit}; use fewer VIPs, or endPort for ranges of ports.`,
+    });
+    return false;
+  });
+}
+
+function sizeOf({ resource, addresses }: AcceptedAddresses): number {
+  return addresses.length * resource.spec.ports.length;
+}
+
+function add(counts: Map<string, number>, key: string, count: number): void {
+  counts.set(key, (counts.get(key) ?? 0) + count);
+}

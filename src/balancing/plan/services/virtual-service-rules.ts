@@ -1,0 +1,192 @@
+import { formatCidr, ipBits, ipFamily, type IpAddress } from '#base';
+import {
+  controlPorts,
+  healthCheckTypes,
+  objectRefOf,
+  requestedAddresses,
+  schedulerModule,
+  schedulerNames,
+  schedulerTraits,
+  type FieldPath,
+  type HealthCheckType,
+  type VirtualServiceResource,
+} from '#api';
+import { checkMessage, checkProblemOnHost, warnOfCheck } from '../checks/server-check.ts';
+import { hasCluster, nodesNeedCluster } from '../needs-cluster.ts';
+import type { DirectorFacts, ObjectProblem } from '../types.ts';
+import { networksOf } from './intercept-admission.ts';
+
+/** Returns the first error in a VirtualService that can be found before addresses are assigned, if any. */
+export function rejectVirtualService(
+  resource: VirtualServiceResource,
+  facts: DirectorFacts,
+): ObjectProblem | undefined {
+  const { scheduler } = resource.spec;
+  const needsCluster = hasCluster(facts) ? undefined : nodesNeedCluster(resource);
+  if (needsCluster !== undefined) return needsCluster;
+  for (const [at, check] of checksOf(resource)) {
+    const problem =
+      check === undefined
+        ? undefined
+        : checkProblemOnHost(check, { hasCluster: hasCluster(facts), scripts: facts.scripts });
+    if (problem === undefined) continue;
+    const path = [...at, ...problem.path];
+    return finding(resource, path, 'HealthCheckInvalid', checkMessage(path, problem.message));
+  }
+  if (!facts.unavailableSchedulers.includes(scheduler)) return undefined;
+  const others = schedulerNames.filter((name) => !facts.unavailableSchedulers.includes(name));
+  return finding(
+    resource,
+    ['spec', 'scheduler'],
+    'SchedulerUnavailable',
+    `This kernel has no scheduler ${scheduler}; load the module ${schedulerModule(scheduler)} or choose another scheduler. ` +
+      `It has ${others.join(', ') || 'none'}.`,
+  );
+}
+
+function checksOf({ spec }: VirtualServiceResource) {
+  return [
+    [['spec', 'healthCheck'], spec.healthCheck],
+    [['spec', 'sorryServer', 'healthCheck'], spec.sorryServer?.healthCheck],
+  ] as const;
+}
+
+/** Returns the problems that do not prevent a VirtualService from being served. */
+export function warnOfVirtualService(
+  resource: VirtualServiceResource,
+): readonly (ObjectProblem | undefined)[] {
+  return [
+    warnOfStreamCheck(resource),
+    warnOfReportPort(resource),
+    warnOfSingleDestination(resource),
+    ...checksOf(resource).map(([at, check]) => warnOfCheck(objectRefOf(resource), at, check)),
+  ];
+}
+
+/** Warns if a scheduler that balances by destination sees only one in a kernel service. */
+function warnOfSingleDestination(resource: VirtualServiceResource): ObjectProblem | undefined {
+  const { spec } = resource;
+  if (schedulerTraits(spec.scheduler)?.usesDestination !== true) return undefined;
+  const isSingle = (['IPv4', 'IPv6'] as const).some((family) => {
+    const vips = requestedAddresses(spec).filter((request) => request.family === family).length;
+    if (vips > 0) return vips === 1 || spec.portGrouping === 'Separate';
+    const networks = networksOf(spec).filter(({ address }) => ipFamily(address) === family);
+    return networks.length === 1 && networks[0]?.prefixLength === ipBits(family);
+  });
+  if (!isSingle) return undefined;
+  return finding(
+    resource,
+    ['spec', 'scheduler'],
+    'SingleDestination',
+    `${spec.scheduler} chooses by destination address and sees only one here, so it sends all clients to one real ` +
+      'server while that can take them. Use wlc or mh, or list networks in spec.addresses for a transparent cache.',
+  );
+}
+
+/** Warns about a load report port that belongs to the control plane. New objects with one are rejected when read. */
+function warnOfReportPort(resource: VirtualServiceResource): ObjectProblem | undefined {
+  const port = resource.spec.weightPolicy?.metrics?.endpoint?.port;
+  if (port === undefined || !controlPorts.includes(port)) return undefined;
+  return finding(
+    resource,
+    ['spec', 'weightPolicy', 'metrics', 'endpoint', 'port'],
+    'ControlPort',
+    `Port ${port} belongs to the control plane, so directors fetch no load reports from it. Let the real servers ` +
+      'report on another port.',
+  );
+}
+
+/** Whether a check uses TCP in a way that no UDP service supports on its own port. The port of https may be HTTP/3. */
+const isForStreams: Readonly<Record<HealthCheckType, boolean>> = {
+  http: true,
+  smtp: true,
+  grpc: true,
+  tcp: false,
+  https: false,
+  udp: false,
+  dns: false,
+  icmp: false,
+  script: false,
+  none: false,
+};
+
+/** A check without its own port probes the ports that serve clients, and those of a UDP service do not speak HTTP. */
+export function warnOfStreamCheck(resource: VirtualServiceResource): ObjectProblem | undefined {
+  const { healthCheck, ports } = resource.spec;
+  const type = healthCheckTypes.find((name) => isForStreams[name] && healthCheck?.[name] !== undefined);
+  if (type === undefined || healthCheck?.port !== undefined) return undefined;
+  const datagrams = ports.find(({ protocol }) => protocol === 'UDP');
+  if (datagrams === undefined) return undefined;
+  return finding(
+    resource,
+    ['spec', 'healthCheck'],
+    'HealthCheckPort',
+    `The ${type} check probes the real servers at the port of ${datagrams.port}/UDP, but over TCP. ` +
+      `Write the port that serves ${type} into healthCheck.port, or use a udp or dns check.`,
+  );
+}
+
+/**
+ * Rejects options that need iptables rules on an address that another program manages. Directors write no rules there.
+ */
+export function rejectManagedElsewhere(
+  resource: VirtualServiceResource,
+  vip: IpAddress | undefined,
+): ObjectProblem | undefined {
+  const { sourceRanges, portGrouping } = resource.spec;
+  const field =
+    sourceRanges.length > 0 ? 'sourceRanges' : portGrouping === 'Together' ? 'portGrouping' : undefined;
+  if (vip === undefined || field === undefined) return undefined;
+  return finding(
+    resource,
+    ['spec', field],
+    'NeedsPacketRules',
+    `needs iptables rules, and directors create none for ${vip}, since its AddressPool says ` +
+      '"announce: { none: {} }". Remove the field, or use an address of another pool.',
+  );
+}
+
+/**
+ * Compares source ranges with the VIPs. If a VIP's family has no range, it is unclear whether no client or every client
+ * may connect, so the VirtualService is rejected.
+ */
+export function rejectSourceRanges(
+  resource: VirtualServiceResource,
+  vips: readonly IpAddress[],
+): ObjectProblem | undefined {
+  const { sourceRanges, missingAddresses } = resource.spec;
+  if (sourceRanges.length === 0) return undefined;
+  const families = new Set(vips.map(ipFamily));
+  // An address of the other family may come later.
+  if (missingAddresses === 'LeaveOut')
+    for (const { family } of requestedAddresses(resource.spec)) families.add(family);
+  const stray = sourceRanges.findIndex(({ address }) => !families.has(ipFamily(address)));
+  const strayRange = sourceRanges[stray];
+  if (strayRange !== undefined) {
+    const family = ipFamily(strayRange.address);
+    return finding(
+      resource,
+      ['spec', 'sourceRanges', stray],
+      'SourceRangeFamilyMismatch',
+      `${formatCidr(strayRange)} is ${family}, and this VirtualService has no ${family} address; remove one or add the other.`,
+    );
+  }
+  const open = vips.find((vip) => !sourceRanges.some(({ address }) => ipFamily(address) === ipFamily(vip)));
+  return open === undefined
+    ? undefined
+    : finding(
+        resource,
+        ['spec', 'sourceRanges'],
+        'SourceRangeFamilyMismatch',
+        `No source range is ${ipFamily(open)}, so no client could connect to ${open}; add one (::/0 or 0.0.0.0/0 for all clients).`,
+      );
+}
+
+function finding(
+  resource: VirtualServiceResource,
+  path: FieldPath,
+  reason: string,
+  message: string,
+): ObjectProblem {
+  return { object: objectRefOf(resource), path, reason, message };
+}

@@ -1,0 +1,109 @@
+import { firstOf, metricsOf, type WeightPolicySpec } from '#api';
+import type { Problem } from '#base';
+import type { MissingInputs, UnreportedServer } from '#weight';
+
+/** The present state of everything that the weights of a pool are computed from. */
+export interface SourceState extends MissingInputs {
+  /** The number of servers that get a weight. */
+  readonly servers: number;
+  /** Why the last request for metrics gave none, without a full stop. */
+  readonly metricsFailure: string | undefined;
+  /** Why a director does not report its connections, and what to do. */
+  readonly countersFailure: string | undefined;
+}
+
+/** A source that only restarts is back within this time. */
+const patienceMs = 60_000;
+/** The first sample of a server may take two scrapes and one query, each a minute apart. */
+export const firstSampleMs = 180_000;
+
+/** Turns the state of a pool's sources into a warning, once an input has been missing for too long. */
+export class SourceWatch {
+  readonly #policy: WeightPolicySpec | undefined;
+  #missingSinceMs: ReadonlyMap<string, number> = new Map();
+  #fault: Problem | undefined;
+
+  constructor(policy: WeightPolicySpec | undefined) {
+    this.#policy = policy;
+  }
+
+  /** Its message names every missing input with a remedy. */
+  get fault(): Problem | undefined {
+    return this.#fault;
+  }
+
+  /** Whether no input is missing, not even briefly. */
+  get isComplete(): boolean {
+    return this.#missingSinceMs.size === 0;
+  }
+
+  update(state: SourceState, nowMs: number): void {
+    const next = new Map<string, number>();
+    const faults =
+      state.servers === 0
+        ? []
+        : listFaults(state, this.#policy, (input, limitMs = patienceMs) => {
+            const sinceMs = this.#missingSinceMs.get(input) ?? nowMs;
+            next.set(input, sinceMs);
+            return nowMs - sinceMs >= limitMs;
+          });
+    this.#missingSinceMs = next;
+    this.#fault = faults[0] && {
+      reason: faults[0].reason,
+      message: faults.map(({ message }) => message).join(' '),
+    };
+  }
+}
+
+/** @param hasLasted notes that an input is missing, and returns whether it has been for too long */
+function listFaults(
+  state: SourceState,
+  policy: WeightPolicySpec | undefined,
+  hasLasted: (input: string, limitMs?: number) => boolean,
+): readonly Problem[] {
+  const { servers, metricsFailure, countersFailure, samples = [] } = state;
+  const faults: Problem[] = [];
+  const add = (reason: string, message: string) => faults.push({ reason, message });
+  if ((state.connections === true || countersFailure !== undefined) && hasLasted('connections'))
+    add('NoConnectionReadings', `The weights lack connection counts. ${countersFailure ?? notCounted}`);
+  const isFailing = metricsFailure !== undefined && hasLasted('metrics');
+  // A source that responds again gets new time to deliver.
+  const unreported = (isFailing ? [] : samples).filter(({ title, isNew, rejection }) =>
+    hasLasted(`sample of ${title}`, isNew && rejection === undefined ? firstSampleMs : patienceMs),
+  );
+  if (isFailing)
+    add('FewFreshMetrics', `The weights lack metrics: ${metricsFailure}. ${remedyOfSource(policy)}`);
+  else if (unreported.length > 0)
+    add(
+      unreported.length > servers / 2 ? 'FewFreshMetrics' : 'StaleMetrics',
+      `${describeUnreported(unreported)} ${remedyOfSource(policy)}`,
+    );
+  if (state.responseTimes === true && hasLasted('response times'))
+    add(
+      'NoResponseTimes',
+      'The weights lack response times. Add a health check that the application responds to, such as http.',
+    );
+  if (state.cpuLimits === true && hasLasted('limits', 0))
+    add(
+      'NoCPULimit',
+      'The weights lack CPU limits. Give every pod a CPU limit or request, or use the policy InFlight.',
+    );
+  return faults;
+}
+
+const notCounted = 'No director has these servers in its kernel; check that they are programmed and healthy.';
+
+function describeUnreported(servers: readonly UnreportedServer[]): string {
+  const names = firstOf(servers.map(({ title }) => title).toSorted(), 3);
+  const rejection = servers.find((one) => one.rejection !== undefined)?.rejection;
+  return `The weights lack fresh metrics of ${names}.${rejection === undefined ? '' : ` A sample was left out: ${rejection}.`}`;
+}
+
+function remedyOfSource(policy: WeightPolicySpec | undefined): string {
+  const { source, endpoint } = metricsOf(policy) ?? {};
+  if (source === 'Endpoint')
+    return `Check that each server reports on port ${endpoint?.port}; the log of a director has the errors.`;
+  return source === 'Prometheus'
+    ? 'Check the URL and the credentials of Prometheus, and that the query returns one current series for each server.'
+    : 'Check that "kubectl top pods" lists every server, or use the policy InFlight, which needs no metrics.';
+}

@@ -1,0 +1,94 @@
+import type { CountersReport } from '#load-sources';
+import type { ConnectionReading, MetricSample } from '#weight';
+import type { WeightPool } from './weight-pool.ts';
+
+/** The pools that contain an address. */
+export type PoolsByAddress = ReadonlyMap<string, readonly WeightPool[]>;
+
+export function indexPools(pools: Iterable<WeightPool>): PoolsByAddress {
+  const index = new Map<string, WeightPool[]>();
+  for (const pool of pools) {
+    for (const address of pool.addresses.keys()) {
+      const known = index.get(address);
+      if (known === undefined) index.set(address, [pool]);
+      else known.push(pool);
+    }
+  }
+  return index;
+}
+
+interface Sums {
+  total: number;
+  active: number;
+  probeMs: number | undefined;
+}
+
+/**
+ * The counters of one director for each pool: sums over ports and addresses, per pod and virtual service. Connections
+ * through another virtual service count, too, since they use the same CPU. If pods share the address of a node, only
+ * connections through the pool's own virtual service count, because all others may belong to other pods.
+ */
+export function readingsOf(
+  { director, document, takenAtMs }: CountersReport,
+  pools: PoolsByAddress,
+): ReadonlyMap<WeightPool, readonly ConnectionReading[]> {
+  const readings = new Map<WeightPool, ConnectionReading[]>();
+  for (const { virtualService, realServers } of document.services) {
+    const sums = new Map<WeightPool, Map<string, Sums>>();
+    for (const { address, connectionsTotal, active, probeMs } of realServers) {
+      for (const pool of pools.get(address) ?? []) {
+        const server = pool.addresses.get(address);
+        if (server === undefined || (server.isShared && pool.key !== virtualService)) continue;
+        const ofPool = sums.get(pool) ?? new Map<string, Sums>();
+        sums.set(pool, ofPool);
+        const sum = ofPool.get(server.name);
+        if (sum === undefined) ofPool.set(server.name, { total: connectionsTotal, active, probeMs });
+        else {
+          sum.total += connectionsTotal;
+          sum.active += active;
+          sum.probeMs = Math.max(sum.probeMs ?? 0, probeMs ?? 0) || undefined;
+        }
+      }
+    }
+    for (const [pool, ofPool] of sums) {
+      const list = readings.get(pool) ?? [];
+      readings.set(pool, list);
+      for (const [realServer, { total, active, probeMs }] of ofPool)
+        list.push({
+          realServer,
+          director,
+          virtualService,
+          atMs: takenAtMs,
+          totalConnections: total,
+          activeConnections: active,
+          ...(probeMs === undefined ? {} : { probeMs }),
+          ...(document.syncGroup === undefined ? {} : { syncGroup: document.syncGroup }),
+        });
+    }
+  }
+  return readings;
+}
+
+/** The metrics that servers of a pool sent to this director, as means over one interval. */
+export function reportedSamples(
+  { document, offsetMs }: CountersReport,
+  pool: WeightPool,
+): readonly MetricSample[] {
+  const { metrics } = pool.spec.weightPolicy ?? {};
+  if (metrics?.source !== 'Endpoint' || metrics.endpoint === undefined) return [];
+  const windowMs = metrics.endpoint.intervalSeconds * 1000;
+  return document.reports.flatMap(({ virtualService, address, atMs, utilisation, memory, failing }) => {
+    const server = pool.addresses.get(address);
+    if (virtualService !== pool.key || server === undefined) return [];
+    return [
+      {
+        realServer: server.name,
+        timestampMs: atMs + offsetMs,
+        windowMs,
+        ...(utilisation === undefined ? {} : { utilisation }),
+        ...(memory === undefined ? {} : { memory }),
+        ...(failing === undefined ? {} : { failing }),
+      },
+    ];
+  });
+}

@@ -1,0 +1,82 @@
+import { metricsOf, type WeightPolicySpec } from '#api';
+import type { ContainerResources } from '#cluster';
+import type { WeightAdvice, WeightBasis } from '#weight';
+
+interface Server {
+  readonly isServing: boolean;
+  readonly podName: string | undefined;
+  readonly resources: ContainerResources | undefined;
+}
+
+/** Adds to the verdict what only the pool knows: which container counts, and what a user can change. */
+export function withRemedies(
+  advice: WeightAdvice,
+  policy: WeightPolicySpec | undefined,
+  servers: readonly Server[],
+): WeightBasis {
+  const { verdict } = advice;
+  const serving = servers.filter(({ isServing }) => isServing);
+  if (serving.length === 0) return verdict;
+  const parts = [
+    verdict.message,
+    remedyOf(advice, policy, serving),
+    describeRequests(policy, serving),
+    describeContainer(policy, serving),
+  ];
+  return { ...verdict, message: parts.filter((part) => part !== undefined).join(' ') };
+}
+
+function remedyOf(
+  { verdict: { reason }, weights, isPanic }: WeightAdvice,
+  policy: WeightPolicySpec | undefined,
+  servers: readonly Server[],
+): string | undefined {
+  if (reason === 'NoCPULimit')
+    return servers.some(({ podName }) => podName !== undefined)
+      ? 'Set a CPU limit or request.'
+      : 'No server is a pod; configure the weights, or use InFlight.';
+  if (reason === 'NoResponseTimes')
+    return 'Add a health check that the application responds to, such as http.';
+  if (reason === 'SlowerThanBefore') return 'If this repeats, use the policy Static or CPULimit.';
+  const metrics = metricsOf(policy);
+  if (metrics === undefined || reason === 'NoConnectionReadings') return undefined;
+  if (isPanic && metrics.endpoint !== undefined)
+    return `Check that the servers report on port ${metrics.endpoint.port}; the log of a director has the errors.`;
+  const isMeasured = [...weights.values()].every(({ metricAgeMs }) => metricAgeMs !== undefined);
+  return reason === 'StartWeight' && isMeasured && !isPanic
+    ? 'So far, there were too few connections, or they used too little CPU.'
+    : undefined;
+}
+
+/** The formula compares with an absolute target, so pods that exceed a small request all look overloaded. */
+function describeRequests(
+  policy: WeightPolicySpec | undefined,
+  servers: readonly Server[],
+): string | undefined {
+  const { source, prometheus } = metricsOf(policy) ?? {};
+  const isInCores = source === 'PodMetrics' || prometheus?.unit === 'Cores';
+  const isByRequests =
+    servers.some(({ resources }) => resources?.cpuLimit === undefined) &&
+    servers.every(({ resources }) => resources?.cpuRequest !== undefined);
+  return policy?.type === 'LVSDynamicFeedback' && isInCores && isByRequests
+    ? 'Without CPU limits, a pod counts as full at its request; set limits, or use CapacityEstimate.'
+    : undefined;
+}
+
+/** Names no pod, so that a rollout does not change the message. */
+function describeContainer(
+  policy: WeightPolicySpec | undefined,
+  servers: readonly Server[],
+): string | undefined {
+  const wanted = policy?.container;
+  const counted = new Set(
+    servers.flatMap(({ resources }) =>
+      resources?.isDefault === undefined ? [] : (resources.container ?? []),
+    ),
+  );
+  const [other] = [...counted].filter((name) => name !== wanted).toSorted();
+  if (other === undefined) return undefined;
+  return wanted === undefined
+    ? `In pods with several containers, ${other} counts; weightPolicy.container chooses another.`
+    : `Some pods have no container ${wanted}, so ${other} counts; correct weightPolicy.container.`;
+}

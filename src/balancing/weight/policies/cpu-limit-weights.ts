@@ -1,0 +1,73 @@
+import { greatestCommonDivisor } from '#base';
+import { defaultWeight } from '../member/start-shares.ts';
+import type { PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
+import type { WeightedRealServer } from '../types.ts';
+import { weightReasons } from '../shares/verdict.ts';
+import { wholeWeight } from '../shares/whole-weights.ts';
+
+/**
+ * Sets weights in proportion to the CPU limits of the pods and to the configured weights, without measuring anything.
+ * If no pod has a limit, CPU requests are used instead. A server that lacks the value counts as a typical one.
+ */
+export class CpuLimitWeights implements PolicyEngine {
+  readonly periodMs = 5000;
+  readonly #meanWeight: number;
+
+  constructor(meanWeight: number) {
+    this.#meanWeight = meanWeight;
+  }
+
+  step({ members, shares }: Pool): PolicyOutcome {
+    const servers = members.map(({ server }) => server);
+    const cores = declaredCores(servers);
+    const known = cores.filter((one) => one !== undefined).toSorted((a, b) => a - b);
+    const typical = known[Math.floor((known.length - 1) / 2)] ?? 1;
+    const sizes = servers.map(
+      ({ configuredWeight = defaultWeight }, index) => configuredWeight * (cores[index] ?? typical),
+    );
+    const weights = keepRatios(sizes, this.#meanWeight);
+    for (const [index, member] of members.entries()) {
+      const { trace } = member;
+      trace.configured = shares.configured[index] ?? 1;
+      trace.start = (cores[index] ?? typical) / typical;
+      trace.exactWeight = weights[index] ?? this.#meanWeight;
+      trace.reason = cores[index] === undefined ? 'NoCPULimit' : 'CPULimit';
+      member.advised = wholeWeight(trace.exactWeight);
+    }
+    const missing = members.length - known.length;
+    const isKnown = known.length > 0;
+    const reason = isKnown ? 'CPULimit' : 'NoCPULimit';
+    const rest = isKnown && missing > 0 ? ` ${missing} of ${members.length} servers have none.` : '';
+    return {
+      reason,
+      isFromLoad: isKnown,
+      isPanic: false,
+      missing: { cpuLimits: !isKnown },
+      message: `Weights: ${weightReasons[reason]}.${rest}`,
+    };
+  }
+}
+
+function declaredCores(servers: readonly WeightedRealServer[]): readonly (number | undefined)[] {
+  const limits = servers.map(({ cpuLimitCores }) => cpuLimitCores || undefined);
+  const hasLimits = limits.some((limit) => limit !== undefined);
+  return hasLimits ? limits : servers.map(({ cpuRequestCores }) => cpuRequestCores || undefined);
+}
+
+/**
+ * Returns weights near `mean` with exactly the ratios of the sizes, if small integers can express them: 1, 2 and 4
+ * cores become 4, 8 and 16. wrr needs that, because a server that gets 5 % more than it can handle never catches up.
+ */
+export function keepRatios(sizes: readonly number[], mean: number): readonly number[] {
+  const parts = sizes.map((size) => Math.max(1, Math.round(size * partsOfSize)));
+  const divisor = parts.reduce(greatestCommonDivisor, 0);
+  const sum = parts.reduce((total, part) => total + part, 0);
+  const smallestMean = sum / parts.length / divisor;
+  if (smallestMean > mostOfMean * mean) return parts.map((part) => (part * mean * parts.length) / sum);
+  const times = Math.max(1, Math.floor(mean / smallestMean));
+  return parts.map((part) => (part / divisor) * times);
+}
+
+/** Sizes are cores times weights, and Kubernetes counts thousandths of a core. */
+const partsOfSize = 1000;
+const mostOfMean = 1.6;

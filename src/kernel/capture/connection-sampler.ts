@@ -1,0 +1,127 @@
+import type { Clock } from '#base';
+import { FlowTable, type Flow } from './flow-table.ts';
+import type { PacketRing } from './packet-ring.ts';
+import { SampleBudget } from './sample-budget.ts';
+import { lots, prepareFilter, type Scope } from './sample-filter.ts';
+
+export interface SamplerOptions {
+  /** Returns what has failed if there can be no ring. */
+  readonly openRing: () => PacketRing | string;
+  readonly clock: Clock;
+}
+
+export interface Interest {
+  /** It should keep its identity while unchanged. */
+  readonly scope: Scope;
+  /** The `endpoint` of connections that deserve a larger sample. */
+  readonly focus: readonly number[];
+  /** Only outgoing packets show the server of a connection, and its responses. */
+  readonly hasOutgoing: boolean;
+}
+
+const adjustMs = 1000;
+const shortestPauseMs = 100;
+/** The pause is chosen so that this many frames wait, which leaves room for a burst. */
+const wantedFrames = 1500;
+/** The pause grows slowly, because a lull between two bursts would otherwise let the ring overflow. */
+const pauseGrowth = 1.25;
+const reopenMs = 30_000;
+/** An overload counts once it has recurred for this long, without a calm in which handshakes can be followed. */
+const overloadMs = 15_000;
+const calmMs = 4000;
+
+/** Samples new connections within a fixed budget of packets. */
+export class ConnectionSampler {
+  readonly #options: SamplerOptions;
+  readonly #budget = new SampleBudget();
+  readonly #flows: FlowTable;
+  #ring: PacketRing | undefined;
+  #failure: { readonly text: string; readonly atMs: number } | undefined;
+  #filter:
+    | { readonly scope: Scope; readonly compile: ReturnType<typeof prepareFilter>; selection?: string }
+    | undefined;
+  #overload = { firstMs: -Infinity, lastMs: -Infinity };
+  #pauseMs = adjustMs;
+  #readMs = -Infinity;
+  #adjustedMs = -Infinity;
+
+  /** @param onFlow gets each new connection, and returns whether to follow it until `forget` */
+  constructor(options: SamplerOptions, onFlow: (flow: Flow) => boolean) {
+    this.#options = options;
+    this.#flows = new FlowTable(this.#budget, onFlow);
+  }
+
+  /** Why there is no usable sample, and what to do about it. */
+  get obstacle(): string | undefined {
+    if (this.#failure !== undefined)
+      return `It cannot capture packets (${this.#failure.text}). It needs CAP_NET_RAW, AF_PACKET sockets, and 20 KiB of net.core.optmem_max.`;
+    const { firstMs, lastMs } = this.#overload;
+    return lastMs - firstMs >= overloadMs && this.#readMs - lastMs < calmMs
+      ? 'It gets more packets than it can sample. Check for a flood, and whether the host has free CPU time.'
+      : undefined;
+  }
+
+  /** Reads the waiting packets, and adapts the filter. @returns the milliseconds until the next call */
+  read(interest: Interest): number {
+    const { clock } = this.#options;
+    const [beforeMs, nowMs] = [this.#readMs, clock.monotonicMs()];
+    this.#readMs = nowMs;
+    if (interest.scope.listeners.length === 0) this.close();
+    else if (this.#ring === undefined) this.#open(nowMs);
+    if (this.#ring === undefined) return adjustMs;
+    const offsetMs = nowMs - clock.wallMs();
+    let lastMs = beforeMs;
+    const { frames, lost } = this.#ring.read((frame) => {
+      lastMs = Math.max(lastMs, Math.min(nowMs, frame.wallMs + offsetMs));
+      this.#flows.add(frame, lastMs);
+    });
+    if (lost > 0) this.#flows.interrupt(lastMs);
+    if (lost > 0 || this.#flows.isFull || this.#budget.selection.forwarded < lots / 4) {
+      const isNew = nowMs - this.#overload.lastMs >= calmMs;
+      this.#overload = { firstMs: isNew ? nowMs : this.#overload.firstMs, lastMs: nowMs };
+    }
+    if (lost > 0 || nowMs - this.#adjustedMs >= adjustMs) {
+      const missedMs = lost > 0 ? ((nowMs - beforeMs) * lost) / (frames + lost) : 0;
+      const focus = new Set([...interest.focus, ...this.#flows.repeats.choose(nowMs)]);
+      this.#budget.adjust(Math.max(1, nowMs - this.#adjustedMs - missedMs) / 1000, [...focus]);
+      this.#adjustedMs = nowMs;
+    }
+    this.#apply(this.#ring, interest, nowMs);
+    const fittingMs = ((nowMs - beforeMs) * wantedFrames) / (frames + 1);
+    this.#pauseMs = Math.max(shortestPauseMs, Math.min(adjustMs, fittingMs, pauseGrowth * this.#pauseMs));
+    return this.#pauseMs;
+  }
+
+  forget(flow: Flow): void {
+    this.#flows.forget(flow);
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#ring?.close();
+    this.#flows.interrupt(this.#readMs);
+    this.#ring = this.#filter = this.#failure = undefined;
+  }
+
+  #open(nowMs: number): void {
+    if (this.#failure !== undefined && nowMs - this.#failure.atMs < reopenMs) return;
+    const opened = this.#options.openRing();
+    this.#failure = typeof opened === 'string' ? { text: opened, atMs: nowMs } : undefined;
+    this.#ring = typeof opened === 'string' ? undefined : opened;
+  }
+
+  #apply(ring: PacketRing, { scope, hasOutgoing }: Interest, nowMs: number): void {
+    if (this.#filter?.scope !== scope) this.#filter = { scope, compile: prepareFilter(scope) };
+    const { selection } = this.#budget;
+    const text = JSON.stringify([selection, [...selection.endpoints], hasOutgoing]);
+    if (text === this.#filter.selection) return;
+    this.#filter.selection = text;
+    const failure = ring.setFilter(this.#filter.compile(selection));
+    ring.setOutgoing(hasOutgoing);
+    this.#flows.hasOutgoing = hasOutgoing;
+    this.#flows.reselect(nowMs);
+    if (failure === undefined) return;
+    this.close();
+    this.#failure = { text: failure, atMs: nowMs };
+  }
+}

@@ -1,0 +1,213 @@
+import type { IpAddress } from '#base';
+import type { Frame } from './packet-ring.ts';
+import { leastRepeatMs, RepeatWatch } from './repeat-watch.ts';
+import { limitsOf, type SampleBudget } from './sample-budget.ts';
+import { endpointOf, lotOf, lots } from './sample-filter.ts';
+import { decodeAddress, decodeSegment, type Segment } from './segment.ts';
+import { ACK, FIN, RST, SYN } from './uapi.ts';
+
+/** A time that has not come. It is a small integer, which takes less memory than Infinity. */
+const never = 2 ** 30 - 1;
+
+/** What has been seen of one connection. Times other than `startMs` are milliseconds after its first SYN. */
+class FlowState {
+  readonly protocol: Segment['protocol'];
+  readonly client: IpAddress;
+  readonly vip: IpAddress;
+  readonly port: number;
+  readonly endpoint: number;
+  readonly clientEndpoint: number;
+  readonly isBare: boolean;
+  /** Monotonic. */
+  readonly startMs: number;
+  readonly clientSeq: number;
+  serverSeq = 0;
+  /** How many connections it stands for. */
+  weight = 1;
+
+  /** From then on, the absence of such packets means nothing. */
+  controlSeenMs = never;
+  plainSeenMs = never;
+  isForwardingSeen = false;
+
+  /** Where the SYN has left for: the outer destination, and the next hop's MAC address as a number. */
+  forwardedTo: { readonly ip: IpAddress; readonly port: number; readonly mac: number } | undefined;
+  isSynRepeated = false;
+  /** How far the server's reply has come. */
+  reply: 'none' | 'refused' | 'arrived' | 'passed' = 'none';
+  /** Whether the refusal is an ICMP error. */
+  hasError = false;
+  isEstablished = false;
+  isResetByClient = false;
+  /** Whether the server has closed first. */
+  isEndedByServer = false;
+  /** When the client has last sent its SYN, its first ACK, or new data. */
+  askedMs = 0;
+  clientEndMs: number | undefined;
+  serverEndMs: number | undefined;
+  requestBytes = 0;
+  /** What the server has sent, and what the client has acknowledged. Both count a FIN as a byte. */
+  responseBytes = 0;
+  receivedBytes = 0;
+  hasServerFin = false;
+
+  constructor(frame: Frame, syn: Segment, startMs: number) {
+    this.protocol = syn.protocol;
+    this.client = decodeAddress(frame, syn.ip, 'source');
+    this.vip = decodeAddress(frame, syn.ip, 'destination');
+    this.port = syn.destinationPort;
+    this.endpoint = endpointOf(syn.destination, syn.destinationPort);
+    this.clientEndpoint = endpointOf(syn.source, syn.sourcePort);
+    this.isBare = syn.isBare;
+    this.startMs = startMs;
+    this.clientSeq = syn.seq;
+  }
+}
+
+/** A sampled connection. It keeps changing until it is forgotten. */
+export type Flow = Readonly<FlowState>;
+
+/** What a server sends this long after its client has left is missed by nobody. */
+const lastResponseMs = 1000;
+const mostFlows = 50_000;
+
+/** Follows connections through the packets that the filter has selected. */
+export class FlowTable {
+  hasOutgoing = false;
+  readonly repeats = new RepeatWatch();
+  readonly #budget: SampleBudget;
+  readonly #isWanted: (flow: Flow) => boolean;
+  readonly #flows = new Map<number, FlowState>();
+  /** The handshakes in progress, by the client's sequence number. */
+  readonly #handshakes = new Map<number, FlowState>();
+
+  constructor(budget: SampleBudget, isWanted: (flow: Flow) => boolean) {
+    this.#budget = budget;
+    this.#isWanted = isWanted;
+  }
+
+  get isFull(): boolean {
+    return this.#flows.size >= mostFlows;
+  }
+
+  add(frame: Frame, atMs: number): void {
+    const segment = decodeSegment(frame);
+    if (segment === undefined) return;
+    const { isOutgoing } = frame;
+    const { flags } = segment;
+    if (segment.isInError || flags === (isOutgoing ? SYN : SYN | ACK))
+      return this.#addHandshake(frame, segment);
+    const from = endpointOf(segment.source, segment.sourcePort);
+    const to = endpointOf(segment.destination, segment.destinationPort);
+    const client = isOutgoing ? to : from;
+    const endpoint = isOutgoing ? from : to;
+    const { endpoints, others } = this.#budget.selection;
+    if (flags === SYN && lotOf(client) >= others.control && !endpoints.has(endpoint))
+      return this.repeats.add(endpoint, client ^ segment.seq, atMs);
+    this.#budget.count(endpoint, lotOf(client), (flags & (SYN | FIN | RST)) === 0 ? 'plain' : 'control');
+    const flow = this.#flows.get(keyOf(client, endpoint));
+    if (flags === SYN && flow?.clientSeq !== segment.seq) {
+      if (flow !== undefined) endView(flow, 'controlSeenMs', atMs);
+      if (!this.isFull) this.#start(new FlowState(frame, segment, atMs));
+    } else if (flow?.clientEndpoint === client) {
+      if (flags === ACK && !flow.isEstablished) this.#handshakes.delete(flow.clientSeq);
+      (isOutgoing ? followServer : followClient)(flow, segment, Math.round(atMs - flow.startMs));
+    }
+  }
+
+  forget(flow: Flow): void {
+    const key = keyOf(flow.clientEndpoint, flow.endpoint);
+    if (this.#flows.get(key) === flow) this.#flows.delete(key);
+    this.#handshakes.delete(flow.clientSeq);
+  }
+
+  /** Records that any packet may have been missed from this time on. */
+  interrupt(atMs: number): void {
+    for (const flow of this.#flows.values()) endView(flow, 'controlSeenMs', atMs);
+  }
+
+  /** Records which connections the budget's new selection leaves out. */
+  reselect(atMs: number): void {
+    for (const flow of this.#flows.values()) this.#select(flow, atMs);
+  }
+
+  #select(flow: FlowState, atMs: number): void {
+    const { selection } = this.#budget;
+    const { control, plain } = limitsOf(selection, flow.endpoint);
+    const lot = lotOf(flow.clientEndpoint);
+    if (lot >= control || (flow.isForwardingSeen && !this.hasOutgoing)) endView(flow, 'controlSeenMs', atMs);
+    if (lot >= plain || selection.muted.includes(lot)) endView(flow, 'plainSeenMs', atMs);
+  }
+
+  #start(flow: FlowState): void {
+    const { selection } = this.#budget;
+    flow.weight = lots / limitsOf(selection, flow.endpoint).control;
+    flow.isForwardingSeen = this.hasOutgoing && lotOf(flow.clientSeq) < selection.forwarded;
+    this.#select(flow, flow.startMs);
+    if (flow.controlSeenMs === 0 || !this.#isWanted(flow)) return;
+    this.#flows.set(keyOf(flow.clientEndpoint, flow.endpoint), flow);
+    this.#handshakes.set(flow.clientSeq, flow);
+  }
+
+  #addHandshake(frame: Frame, { seq, ack, isInError, destinationPort }: Segment): void {
+    this.#budget.countForwarded();
+    const flow = this.#handshakes.get(frame.isOutgoing ? seq : (ack - 1) | 0);
+    if (flow?.reply !== 'none') return;
+    flow.hasError = isInError;
+    if (isInError) flow.reply = 'refused';
+    else if (!frame.isOutgoing) {
+      flow.reply = 'arrived';
+      flow.serverSeq = seq;
+    } else if (flow.isForwardingSeen)
+      // Otherwise a repeated SYN would bring only failing connections into a server's sample.
+      flow.forwardedTo ??= {
+        ip: decodeAddress(frame, frame.network, 'destination'),
+        port: destinationPort,
+        mac: frame.bytes.readUIntBE(frame.link, 6),
+      };
+  }
+}
+
+function keyOf(client: number, endpoint: number): number {
+  return client ^ Math.imul(endpoint, 0x85eb_ca6b);
+}
+
+function endView(flow: FlowState, view: 'controlSeenMs' | 'plainSeenMs', atMs: number): void {
+  flow[view] = Math.max(0, Math.min(flow[view], Math.round(atMs - flow.startMs)));
+}
+
+function followClient(flow: FlowState, { flags, seq, ack, dataBytes }: Segment, ageMs: number): void {
+  const sentBytes = (seq + dataBytes - flow.clientSeq - 1) | 0;
+  if (dataBytes > 0 ? sentBytes > flow.requestBytes : !flow.isEstablished && (flags & (FIN | RST)) === 0)
+    flow.askedMs = ageMs;
+  if (flags === SYN) flow.isSynRepeated ||= ageMs >= leastRepeatMs;
+  if ((flags & (FIN | RST)) !== 0) flow.clientEndMs ??= ageMs;
+  if ((flags & RST) !== 0) flow.isResetByClient = true;
+  if ((flags & ACK) === 0) return;
+  if (!flow.isEstablished && flow.reply === 'none') flow.serverSeq = (ack - 1) | 0;
+  flow.isEstablished = true;
+  flow.receivedBytes = Math.max(flow.receivedBytes, (ack - flow.serverSeq - 1) | 0);
+  if (dataBytes > 0 || (flags & FIN) !== 0) flow.requestBytes = Math.max(flow.requestBytes, sentBytes);
+}
+
+function followServer(flow: FlowState, { flags, seq, dataBytes }: Segment, ageMs: number): void {
+  if ((flags & SYN) !== 0) {
+    flow.reply = 'passed';
+    flow.serverSeq = seq;
+    return;
+  }
+  if ((flags & (FIN | RST)) !== 0) {
+    flow.serverEndMs ??= ageMs;
+    flow.isEndedByServer ||= flow.clientEndMs === undefined;
+  }
+  if ((flags & RST) !== 0) {
+    if (flow.reply === 'none') flow.reply = 'refused';
+    return;
+  }
+  flow.hasServerFin ||= (flags & FIN) !== 0;
+  if (ageMs <= (flow.clientEndMs ?? never) + lastResponseMs)
+    flow.responseBytes = Math.max(
+      flow.responseBytes,
+      (seq + dataBytes + (flags & FIN) - flow.serverSeq - 1) | 0,
+    );
+}

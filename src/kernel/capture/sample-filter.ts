@@ -1,0 +1,253 @@
+import { ipToBytes, type IpAddress } from '#base';
+import { assemble, coverSpans, drop, dropIf, select, when, type Code, type Span } from './bpf.ts';
+import { frameBytes } from './packet-ring.ts';
+import * as uapi from './uapi.ts';
+
+/** What clients connect to. The filter may let more pass. */
+export interface Scope {
+  /** An undefined address stands for all. */
+  readonly listeners: readonly {
+    readonly vip: IpAddress | undefined;
+    readonly port: number;
+    readonly endPort: number;
+  }[];
+  readonly guePorts: readonly number[];
+}
+
+/** Each connection draws one of this many lots, and its packets pass if the lot is below their limit. */
+export const lots = 0x8000;
+
+/** For packets with SYN, FIN or RST, and for all others, of which old connections can send any number. */
+export type Limits = Readonly<Record<'control' | 'plain', number>>;
+
+export interface Selection {
+  /** By `endpointOf`. */
+  readonly endpoints: ReadonlyMap<number, Limits>;
+  readonly others: Limits;
+  /** The lots of bulk transfers, whose plain packets never pass. */
+  readonly muted: readonly number[];
+  /** The limit for handshakes with servers. These draw by sequence number, which NAT leaves as it is. */
+  readonly forwarded: number;
+}
+
+/** Of the `others`, this many times more SYNs pass than connections are sampled, for the `RepeatWatch`. */
+const synFactor = 8;
+
+/** Knuth's multiplicative hash. */
+const multiplier = 0x9e37_79b1;
+
+export function endpointOf(address: number, port: number): number {
+  return (Math.imul(address, multiplier) + port) | 0;
+}
+
+export function lotOf(value: number): number {
+  return Math.imul(value, multiplier) >>> 17;
+}
+
+/** Cells of the filter's memory. */
+const [source, destination, protocol, flags, sourcePort, destinationPort, lot] = [
+  0, 1, 2, 3, 4, 5, 6,
+] as const;
+
+const keep: Code = [['return', frameBytes]];
+const drawLot: Code = [
+  ['A*=k', multiplier],
+  ['A>>=k', 17],
+];
+const advanceByA: Code = [['A+=X'], ['X=A']];
+
+function copy(load: 'A=u8[X+k]' | 'A=u16[X+k]' | 'A=u32[X+k]', offset: number, cell: number): Code {
+  return [
+    [load, offset],
+    ['M[k]=A', cell],
+  ];
+}
+
+/** Reads the IP header at X, and moves X behind it. @param ipv4 the value of A that means this family */
+function readIp(ipv4: number, ipv6: number): Code {
+  const readIpv4: Code = [
+    // Only the first fragment has ports.
+    ['A=u16[X+k]', 6],
+    ...when('A&k', 0x1fff, drop),
+    ...copy('A=u8[X+k]', 9, protocol),
+    ...copy('A=u32[X+k]', 12, source),
+    ...copy('A=u32[X+k]', 16, destination),
+    ['A=u8[X+k]', 0],
+    ['A&=k', 0xf],
+    ['A<<=k', 2],
+  ];
+  const readIpv6: Code = [
+    ...copy('A=u8[X+k]', 6, protocol),
+    ...copy('A=u32[X+k]', 20, source),
+    ...copy('A=u32[X+k]', 36, destination),
+    ['A=k', 40],
+  ];
+  return [
+    ...select(
+      [
+        [ipv4, readIpv4],
+        [ipv6, readIpv6],
+      ],
+      drop,
+    ),
+    ...advanceByA,
+    ['A=M[k]', protocol],
+  ];
+}
+
+/** Keeps outgoing ICMP errors, and reads the inner IP header of outgoing tunnels. */
+function unwrap(guePorts: readonly Span[]): Code {
+  const keepType = (type: number): Code => [['A=u8[X+k]', 0], ...when('A==k', type, keep), ...drop];
+  const gue: Code = [
+    ['A=u16[X+k]', 2],
+    ...dropIf('outside', guePorts),
+    ['A=u8[X+k]', 8],
+    ['A&=k', 0x1f],
+    ['A<<=k', 2],
+    ['A+=k', 12],
+  ];
+  return [
+    ['A=metadata', uapi.SKF_AD_PKTTYPE],
+    ...select([[uapi.PACKET_OUTGOING, []]], drop),
+    ['A=M[k]', protocol],
+    ...select(
+      [
+        [uapi.IPPROTO_UDP, gue],
+        [uapi.IPPROTO_IPIP, [['A=k', 0]]],
+        [uapi.IPPROTO_IPV6, [['A=k', 0]]],
+        [uapi.IPPROTO_GRE, [['A=u8[X+k]', 0], ...when('A&k', 0x80, [['A=k', 8]], [['A=k', 4]])]],
+        [uapi.IPPROTO_ICMP, keepType(uapi.ICMP_DEST_UNREACH)],
+        [uapi.IPPROTO_ICMPV6, keepType(uapi.ICMPV6_DEST_UNREACH)],
+      ],
+      drop,
+    ),
+    ...advanceByA,
+    ['A=u8[X+k]', 0],
+    ['A>>=k', 4],
+    ...readIp(4, 6),
+  ];
+}
+
+function readHeaders(guePorts: readonly Span[]): Code {
+  const transport = Symbol();
+  const chunks = [...uapi.flagsOfChunks].map(([chunk, bits]): [number, Code] => [chunk, [['A=k', bits]]]);
+  return [
+    ['A=metadata', uapi.SKF_AD_HATYPE],
+    ...when('A==k', uapi.ARPHRD_ETHER, [['X=k', uapi.ETH_HLEN]]),
+    ['A=metadata', uapi.SKF_AD_PROTOCOL],
+    ...readIp(uapi.ETH_P_IP, uapi.ETH_P_IPV6),
+    ['A==k', uapi.IPPROTO_TCP, transport],
+    ['A==k', uapi.IPPROTO_SCTP, transport],
+    ...unwrap(guePorts),
+    transport,
+    ...select(
+      [
+        [
+          uapi.IPPROTO_TCP,
+          [
+            ['A=u8[X+k]', 13],
+            ['A&=k', uapi.FIN | uapi.SYN | uapi.RST | uapi.ACK],
+          ],
+        ],
+        [uapi.IPPROTO_SCTP, [['A=u8[X+k]', 12], ...select(chunks, drop)]],
+      ],
+      drop,
+    ),
+    ['M[k]=A', flags],
+  ];
+}
+
+/** Decides on handshakes with servers. For all other packets, it makes the client the source. */
+function orient(forwarded: number): Code {
+  const decide: Code = [...drawLot, ...when('A>=k', forwarded, drop), ...keep];
+  const incoming: Code = [
+    ['A=M[k]', flags],
+    ...when('A==k', uapi.SYN | uapi.ACK, [['A=u32[X+k]', 8], ['A+=k', -1], ...decide]),
+    ...copy('A=u16[X+k]', 0, sourcePort),
+    ...copy('A=u16[X+k]', 2, destinationPort),
+  ];
+  const outgoing: Code = [
+    ['A=M[k]', flags],
+    ...when('A==k', uapi.SYN, [['A=u32[X+k]', 4], ...decide]),
+    ...copy('A=u16[X+k]', 2, sourcePort),
+    ...copy('A=u16[X+k]', 0, destinationPort),
+    ['X=M[k]', source],
+    ['A=M[k]', destination],
+    ['M[k]=A', source],
+    ['M[k]=X', destination],
+  ];
+  return [
+    ['A=metadata', uapi.SKF_AD_PKTTYPE],
+    ...select(
+      [
+        [uapi.PACKET_HOST, incoming],
+        [uapi.PACKET_OUTGOING, outgoing],
+      ],
+      drop,
+    ),
+  ];
+}
+
+function sample({ endpoints, others, muted }: Selection): Code {
+  const endpoint = (address: number, port: number): Code => [
+    ['A=M[k]', address],
+    ['A*=k', multiplier],
+    ['X=M[k]', port],
+    ['A+=X'],
+  ];
+  const load = ({ control, plain }: Limits): Code => [['X=k', control * 0x1_0000 + plain]];
+  const decideSyn: Code = [['A=M[k]', lot], ...when('A>=k', synFactor * others.control, drop), ...keep];
+  const dropAboveLimit: Code = [['X=M[k]', lot], ...when('A>X', 0, [], drop)];
+  return [
+    ...endpoint(source, sourcePort),
+    ...drawLot,
+    ['M[k]=A', lot],
+    ...endpoint(destination, destinationPort),
+    ...select(
+      [...endpoints].map(([key, limits]) => [key, load(limits)]),
+      [['A=M[k]', flags], ...when('A==k', uapi.SYN, decideSyn), ...load(others)],
+    ),
+    ['A=M[k]', flags],
+    ...when('A&k', uapi.SYN | uapi.FIN | uapi.RST, [['A=X'], ['A>>=k', 16], ...dropAboveLimit, ...keep]),
+    ['A=X'],
+    ['A&=k', 0xffff],
+    ...dropAboveLimit,
+    ['A=X'],
+    ...dropIf(
+      'inside',
+      coverSpans(
+        muted.map((one) => [one, one]),
+        Infinity,
+      ),
+    ),
+    ...keep,
+  ];
+}
+
+/** Returns the compiler of filters for a scope. Two filters fit into a `net.core.optmem_max` of 20 KiB. */
+export function prepareFilter({ listeners, guePorts }: Scope): (selection: Selection) => Uint8Array {
+  const addresses = listeners.map(({ vip }): Span => {
+    const last = vip && Buffer.from(ipToBytes(vip).subarray(-4)).readUInt32BE();
+    return [last ?? 0, last ?? 0xffff_ffff];
+  });
+  const headers = readHeaders(
+    coverSpans(
+      guePorts.map((port) => [port, port]),
+      4,
+    ),
+  );
+  const inScope: Code = [
+    ['A=M[k]', destination],
+    ...dropIf('outside', coverSpans(addresses, 32)),
+    ['A=M[k]', destinationPort],
+    ...dropIf(
+      'outside',
+      coverSpans(
+        listeners.map(({ port, endPort }) => [port, endPort]),
+        16,
+      ),
+    ),
+  ];
+  return (selection) =>
+    assemble([...headers, ...orient(selection.forwarded), ...inScope, ...sample(selection)]);
+}

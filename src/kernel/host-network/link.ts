@@ -1,0 +1,395 @@
+import { isLvsError, type IpAddress, type IpFamily, type LvsError } from '#base';
+import { loadLibc, type Libc, type NetlinkDebug } from '#netlink';
+import { Announcer, type StartTimer } from './announcement/announcer.ts';
+import { AnswerQueue } from './netfilter/answer-queue.ts';
+import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
+import { RingSets } from './netfilter/ring-sets.ts';
+import { BfdPorts } from './netfilter/bfd-ports.ts';
+import { NatBypass } from './netfilter/nat-bypass.ts';
+import { NativeFirewalls } from './netfilter/native-firewalls.ts';
+import { NftablesClient } from './netfilter/nftables-client.ts';
+import { Netfilter } from './netfilter/netfilter.ts';
+import type { Neighbour } from './routes/neighbour-codec.ts';
+import { ownNodePath } from './routes/node-paths.ts';
+import { RouteClient } from './routes/route-client.ts';
+import {
+  openRuleChangeProbe,
+  type NetfilterBackend,
+  type RuleChangeProbe,
+} from './netfilter/rule-change-probe.ts';
+import { runCommand, startCommand, type RunCommand } from './netfilter/run-command.ts';
+import { ConntrackTable } from './netfilter/conntrack-table.ts';
+import { SysctlFolder, type SysctlOutcome } from './sysctl.ts';
+import type {
+  HostChain,
+  StateRule,
+  NodePaths,
+  ObservedAddress,
+  ObservedLink,
+  ObservedRoutes,
+  PacketRules,
+  PassingRoute,
+  RingRoute,
+  SysctlProfile,
+  VipBinding,
+  VipOutcome,
+} from './types.ts';
+import type { RoutingGuard } from './routes/routing-guard.ts';
+import { InterceptRoutes } from './routes/intercept-routes.ts';
+
+export interface LinkOptions {
+  /** @default the C library of this process */
+  readonly libc?: Libc;
+  readonly debug?: NetlinkDebug;
+  /** @default /proc/sys */
+  readonly sysctlRoot?: string;
+  /** @default auto */
+  readonly netfilterBackend?: NetfilterBackend | 'auto';
+  /**
+   * Queues the host's own resets and ICMP errors for VIPs until `issueVerdicts`. Set by the serving director.
+   * @default false
+   */
+  readonly holdsAnswers?: boolean;
+  /** @default runs the host's commands */
+  readonly runCommand?: RunCommand;
+  readonly startTimer?: StartTimer;
+}
+
+/**
+ * The director's interface to its host: addresses, announcements, iptables rules and sysctls. Calls are synchronous and
+ * act in the network namespace of the calling thread. Announcements continue on timers until `close`.
+ */
+export interface Link {
+  observeLinks(): ObservedLink[];
+  /** Returns every address of the host, both ours (`protocol` = `vipAddressProtocol`) and foreign ones. */
+  observeAddresses(): ObservedAddress[];
+  /** Binds in one batch, and announces the new VIPs that have `announce` set. Idempotent. */
+  bindVips(bindings: readonly VipBinding[]): VipOutcome[];
+  /** Releases in one batch; never removes an address that another program added. Idempotent. */
+  releaseVips(bindings: readonly VipBinding[]): VipOutcome[];
+  /** Removes addresses that another program has added. Idempotent. @throws LvsError LVS_KERNEL_REFUSED */
+  removeAddresses(addresses: readonly ObservedAddress[]): void;
+  /** Sets the lifetime of bound VIPs: the kernel removes them unless it is renewed. Undefined means forever. */
+  limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void;
+  /**
+   * Keeps local routes for exactly these VIPs, so that the host accepts their packets even after the kernel has removed
+   * the addresses. Idempotent.
+   */
+  keepLocalRoutes(vips: readonly IpAddress[]): void;
+  /**
+   * Announces the VIPs again, as after a failover, while the host has them. Bindings without `announce` are skipped.
+   * @returns the error of each announcement that failed
+   */
+  announceVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, LvsError>;
+  /** Starts probing for other hosts that have these addresses. `answeredVips` has the replies a moment later. */
+  askForVips(bindings: readonly VipBinding[]): void;
+  /** @returns the hardware address of the host that replied, by binding */
+  answeredVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string>;
+  /** Probes whether these neighbours are still reachable. An unreachable one leaves `answeredVips` after 3 seconds. */
+  probeNeighbours(bindings: readonly VipBinding[]): void;
+  /** Probes for duplicates of addresses that this host has bound. `receiveClaims` has the replies a moment later. */
+  probeDuplicates(bindings: readonly VipBinding[]): void;
+  /**
+   * Returns the addresses that other hosts have claimed since the last call, each with the host's hardware address. The
+   * first call starts listening.
+   */
+  receiveClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
+  observeNeighbours(): readonly Neighbour[];
+  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
+  listUnresolved(): readonly IpAddress[];
+  observeRoutes(): ObservedRoutes;
+  /** Whether the kernel would send a packet to this address. */
+  hasRoute(ip: IpAddress): boolean;
+  /** Gives BFD packets to these routers the source ports of RFC 5881. It is cheap while nothing changes. */
+  keepBfdPorts(routers: readonly IpAddress[]): void;
+  /**
+   * Returns the rules in our chains, or undefined if no set of rules would render these chains. Cheap while nothing
+   * changes.
+   * @param options.isFull use the cached result only if an exact fingerprint shows no change
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined;
+  /** What the relay rules named at the last `observePacketRules`, even if that returned undefined. */
+  observePassing(): PacketRules['passing'];
+  /** The chains in which foreign rules denied packets when our rules were last read. */
+  readonly denyingChains: readonly HostChain[];
+  /** Whether those rules might reject connection sync without conntrack. */
+  needsTrackedPeers(): boolean;
+  /** What those rules and other nftables tables do with the states of conntrack, in a fixed order. */
+  listStateRules(): readonly StateRule[];
+  /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
+  listFirewalls(): readonly string[];
+  /**
+   * Keeps DNAT in nftables tables of other programs away from the VIPs of these rules. Writing them does it too.
+   * Cheap while nothing changes. Does nothing unless this is the director that serves (`holdsAnswers`).
+   * @returns the tables that can still translate packets for VIPs
+   */
+  bypassForeignNat(rules: PacketRules): readonly string[];
+  /**
+   * Rereads the iptables rules in the background. `observePacketRules` then returns the result.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  rereadPacketRules(): Promise<void>;
+  /** Writes the rules, in the background if that can take long. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  writePacketRules(rules: PacketRules): Promise<void>;
+  /** Like `writePacketRules`, but blocks. Used before the director runs. */
+  applyPacketRules(rules: PacketRules): void;
+  /** Returns the paths to the pods on directors, or undefined if there are none. */
+  observeNodePaths(): NodePaths | undefined;
+  /** Creates the missing node paths. @throws LvsError LVS_KERNEL_REFUSED and other netlink errors */
+  makeNodePaths(paths: NodePaths): void;
+  /**
+   * Sends a frame from the interface of the host's own node path. That interface sends nothing else, so Ethernet
+   * switches would forget its port.
+   */
+  showNodePath(paths: NodePaths): void;
+  /**
+   * Sets up policy routing for the packets that `PacketRules.passing` marks. Undefined removes it. Idempotent.
+   * @throws LvsError LVS_KERNEL_REFUSED
+   */
+  keepPassingRoutes(route: PassingRoute | undefined): void;
+  /** Notices what the host loses, and restores the routing that was set up here. */
+  readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
+  /** The conntrack entries of `PacketRules.sourceVips` and of VRRP. */
+  readonly conntrack: ConntrackTable;
+  /** Like `keepPassingRoutes`, for `PacketRules.ring`. */
+  keepRingRoutes(route: RingRoute | undefined): void;
+  /** The sets that the rules of `PacketRules.ring` need. */
+  readonly ringSets: Pick<RingSets, 'create' | 'count' | 'remove'>;
+  /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
+  removeEverything(): void;
+  /** Current values; a sysctl that does not exist is absent. */
+  observeSysctls(paths: Iterable<string>): SysctlProfile;
+  /** Whether the kernel drops connections and packets now, because memory is short. */
+  isDefending(): boolean;
+  /** Writes what differs. Never throws: what could not be set is in the outcome's error. */
+  applySysctls(profile: SysctlProfile): SysctlOutcome;
+  /**
+   * Accepts or drops the queued responses that the host itself has sent for VIPs, such as resets.
+   * @param isRight called once for each family that has queued packets; false drops them
+   */
+  issueVerdicts(isRight: (family: IpFamily) => boolean): void;
+  /** Whether addresses or links may have changed since the last call; true at first. Costs a few system calls. */
+  pollAddressesChanged(): boolean;
+  /** Whether iptables rules may have changed since the last call. Costs milliseconds with thousands of rules. */
+  pollPacketRulesChanged(): boolean;
+  /** Idempotent. Leaves the host as it is. */
+  close(): void;
+}
+
+/** @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
+export function openLink(options: LinkOptions = {}): Link {
+  const libc = options.libc ?? loadLibc();
+  const socket = { libc, ...(options.debug === undefined ? {} : { debug: options.debug }) };
+  const routes = RouteClient.open(socket);
+  const nftables = new NftablesClient(socket);
+  const probe = openRuleChangeProbe({ ...socket, nftables });
+  const bypass = new NatBypass(nftables);
+  const intercepts = new InterceptRoutes(libc, routes.guard);
+  let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
+  const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
+  const announcer = new Announcer({ libc, ...(options.startTimer && { startTimer: options.startTimer }) });
+  const claims = new ClaimListener(libc);
+  const sysctls = new SysctlFolder(options.sysctlRoot);
+  const conntrack = new ConntrackTable(socket);
+  const ringSets = new RingSets(socket);
+  const bfdPorts = new BfdPorts(nftables);
+  let isFirstPoll = true;
+
+  const announceVips = (bindings: readonly VipBinding[], mayMove = false) => {
+    const desired = bindings.filter((binding) => binding.announce);
+    return desired.length === 0
+      ? new Map<VipBinding, LvsError>()
+      : announcer.announce(desired, routes.listLinks(), mayMove ? () => listBound(routes) : undefined);
+  };
+
+  return {
+    observeLinks: () => routes.listLinks(),
+    observeAddresses: () => routes.observeAddresses(),
+    bindVips: (bindings) => {
+      const outcomes = routes.bindVips(bindings);
+      const fresh = outcomes.filter((outcome) => outcome.isChanged).map((outcome) => outcome.binding);
+      const warnings = announceVips(fresh);
+      return outcomes.map((outcome) => ({ ...outcome, warning: warnings.get(outcome.binding) }));
+    },
+    releaseVips: (bindings) => {
+      announcer.forget(bindings);
+      return routes.releaseVips(bindings);
+    },
+    ...accessRoutes(routes),
+    announceVips: (bindings) => announceVips(bindings, true),
+    ringSets,
+    probeDuplicates: (bindings) => announcer.ask(bindings, routes.listLinks()),
+    receiveClaims: (isOurs) => {
+      const heard = claims.read(isOurs);
+      return heard.size === 0 ? heard : claimsOfOthers(heard, routes.listLinks());
+    },
+    observeNeighbours: () => routes.listAllNeighbours(),
+    listUnresolved: () => routes.listUnresolved(),
+    keepBfdPorts: (routers) => bfdPorts.keep(routers),
+    hasRoute: (ip) => routes.hasRoute(ip),
+    observeRoutes: () => routes.listRoutes(),
+    get denyingChains() {
+      return netfilter.denyingChains;
+    },
+    listFirewalls: () => probe.listFirewalls(),
+    ...accessPacketRules({ netfilter, nftables, bypass, intercepts, conntrack, sysctls }, options),
+    observeNodePaths: () => routes.listNodePaths(),
+    makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
+    showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
+    conntrack,
+    guard: routes.guard,
+    removeEverything: () => {
+      bypass.remove();
+      routes.keepRingRoutes(undefined);
+      netfilter.remove();
+      ringSets.remove();
+      intercepts.removeAll();
+      routes.keepPassingRoutes(undefined);
+      routes.removeRoutedDevice();
+      routes.removeNodePaths();
+    },
+    observeSysctls: (paths) => sysctls.read(paths),
+    isDefending: () => sysctls.isDefending(),
+    applySysctls: (profile) => sysctls.apply(profile),
+    issueVerdicts: (isRight) => {
+      try {
+        answers?.issueVerdicts(isRight);
+      } catch (error) {
+        if (!isLvsError(error)) throw error;
+        // Once the queue is closed, packets bypass it.
+        answers?.close();
+        answers = undefined;
+      }
+    },
+    pollAddressesChanged: () => {
+      const isFirst = isFirstPoll;
+      isFirstPoll = false;
+      return routes.pollChanged() || isFirst;
+    },
+    close: () => {
+      answers?.close();
+      announcer.close();
+      claims.close();
+      routes.close();
+      probe.close();
+      conntrack.close();
+    },
+  };
+}
+
+interface RuleKeepers {
+  readonly netfilter: Netfilter;
+  readonly nftables: NftablesClient;
+  readonly bypass: NatBypass;
+  readonly intercepts: InterceptRoutes;
+  readonly conntrack: ConntrackTable;
+  readonly sysctls: SysctlFolder;
+}
+
+/** What a firewall's rules mean depends on whether conntrack picks connections up in the middle. */
+function fitToKernel(
+  found: readonly StateRule[],
+  { conntrack, sysctls }: Pick<RuleKeepers, 'conntrack' | 'sysctls'>,
+): readonly StateRule[] {
+  if (found.length === 0) return found;
+  const path = 'net/netfilter/nf_conntrack_tcp_loose';
+  const loose = sysctls.read([path]).get(path);
+  const rules = new Set(found);
+  if (rules.has('AdmitsOnlyNew') && !(loose === '1' && conntrack.hasZones)) rules.delete('AdmitsOnlyNew');
+  if (loose === '0' && (rules.has('DropsInvalid') || rules.has('NativeDropsInvalid')))
+    rules.add('DropsUnknown');
+  return [...rules].toSorted();
+}
+
+function accessRoutes(routes: RouteClient) {
+  return {
+    removeAddresses: (addresses) => routes.removeAddresses(addresses),
+    limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
+    keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
+    askForVips: (bindings) => routes.resolveNeighbours(bindings),
+    answeredVips: (bindings) => routes.listNeighbours(bindings),
+    probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
+    keepPassingRoutes: (route) => routes.keepPassingRoutes(route),
+    keepRingRoutes: (route) => routes.keepRingRoutes(route),
+  } satisfies Partial<Link>;
+}
+
+function accessPacketRules(
+  { netfilter, nftables, bypass, intercepts, ...kernel }: RuleKeepers,
+  { holdsAnswers }: LinkOptions,
+): Pick<
+  Link,
+  | 'observePacketRules'
+  | 'observePassing'
+  | 'rereadPacketRules'
+  | 'applyPacketRules'
+  | 'writePacketRules'
+  | 'bypassForeignNat'
+  | 'needsTrackedPeers'
+  | 'listStateRules'
+  | 'pollPacketRulesChanged'
+> {
+  const native = new NativeFirewalls(nftables);
+  const applyBypass = (rules: PacketRules) =>
+    bypass.apply(rules, netfilter.backend, native.listStateRules().includes('NativeDropsInvalid'));
+  const beginWrite = (rules: PacketRules) => {
+    const failure = intercepts.add(rules);
+    return {
+      // VIPs need their rules even if the kernel cannot intercept.
+      possible: failure === undefined ? rules : { ...rules, interceptions: [] },
+      finish: () => {
+        intercepts.prune(rules);
+        applyBypass(rules);
+        if (failure !== undefined) throw failure;
+      },
+    };
+  };
+  return {
+    observePassing: () => netfilter.passing,
+    observePacketRules: (scope) => {
+      const rules = netfilter.observe(scope?.isFull);
+      // This adopts the routing of an earlier process, and restores the XFRM policy, which the guard does not watch.
+      if (holdsAnswers === true) intercepts.add(rules);
+      return rules;
+    },
+    pollPacketRulesChanged: () => netfilter.pollChanged(),
+    rereadPacketRules: () => netfilter.reread(),
+    needsTrackedPeers: () => netfilter.needsTrackedPeers,
+    listStateRules: () => fitToKernel([...netfilter.stateRules, ...native.listStateRules()], kernel),
+    writePacketRules: (rules) => {
+      const { possible, finish } = beginWrite(rules);
+      return netfilter.write(possible).then(finish);
+    },
+    applyPacketRules: (rules) => {
+      const { possible, finish } = beginWrite(rules);
+      netfilter.apply(possible);
+      finish();
+    },
+    bypassForeignNat: (rules) => (holdsAnswers === true ? applyBypass(rules) : []),
+  };
+}
+
+function openNetfilter(
+  { holdsAnswers, runCommand: run, netfilterBackend = 'auto' }: LinkOptions,
+  kernel: { readonly probe: RuleChangeProbe; readonly nftables: NftablesClient },
+  canHoldAnswers: boolean,
+): Netfilter {
+  return new Netfilter({
+    holdsAnswers: holdsAnswers === true ? canHoldAnswers : undefined,
+    run: run ?? runCommand,
+    ...(run === undefined ? { start: startCommand } : {}),
+    ...kernel,
+    backend: netfilterBackend,
+  });
+}
+
+/** Runs in a timer, so it leaves an error to the next reconcile. */
+function listBound(routes: RouteClient): readonly Pick<VipBinding, 'vip' | 'device'>[] {
+  try {
+    return routes.listAddresses().map(({ ip, device }) => ({ vip: ip, device }));
+  } catch (error) {
+    if (isLvsError(error)) return [];
+    throw error;
+  }
+}

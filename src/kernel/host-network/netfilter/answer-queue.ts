@@ -1,0 +1,146 @@
+import type { IpFamily } from '#base';
+import {
+  AF_INET6,
+  NetlinkSocket,
+  MessageReader,
+  MessageWriter,
+  NLMSG_ERROR,
+  NLM_F_REQUEST,
+  type Libc,
+} from '#netlink';
+import { answerQueueNumber } from '../rules/rule-tables.ts';
+
+/**
+ * The queue in which the host's own responses wait for a verdict (nfnetlink_queue). Our rules queue the resets that the
+ * host's TCP stack sends for a VIP, and the "port unreachable" errors for its UDP ports. These are correct when IPVS
+ * has forgotten a connection, and wrong while another program has flushed the IPVS table. Only the table tells the two
+ * cases apart.
+ */
+
+// include/uapi/linux/netfilter/nfnetlink.h and nfnetlink_queue.h
+const NETLINK_NETFILTER = 12;
+const NFNL_SUBSYS_QUEUE = 3;
+const NFQNL_MSG_PACKET = 0;
+const NFQNL_MSG_CONFIG = 2;
+const NFQNL_MSG_VERDICT_BATCH = 3;
+const NFQA_CFG_CMD = 1;
+const NFQA_CFG_PARAMS = 2;
+const NFQA_CFG_MASK = 4;
+const NFQA_CFG_FLAGS = 5;
+const NFQNL_CFG_CMD_BIND = 1;
+const NFQNL_COPY_META = 1;
+/** Packets that do not fit into the queue are accepted. */
+const NFQA_CFG_F_FAIL_OPEN = 1;
+const NFQA_PACKET_HDR = 1;
+const NFQA_VERDICT_HDR = 2;
+/** struct nfgenmsg: family, version, number of the queue. */
+const NFGENMSG_LENGTH = 4;
+// include/uapi/linux/netfilter.h
+const NF_DROP = 0;
+const NF_ACCEPT = 1;
+
+const messageType = (message: number): number => (NFNL_SUBSYS_QUEUE << 8) | message;
+
+export class AnswerQueue {
+  readonly #socket: NetlinkSocket;
+  readonly #writer = new MessageWriter();
+  readonly #buffer = new Uint8Array(64 * 1024);
+
+  private constructor(socket: NetlinkSocket) {
+    this.#socket = socket;
+  }
+
+  /** @returns undefined if the kernel has no NFQUEUE, or another program has bound our queue number */
+  static open(libc: Libc): AnswerQueue | undefined {
+    const queue = new AnswerQueue(NetlinkSocket.open({ libc, protocol: NETLINK_NETFILTER }));
+    if (queue.#bind()) return queue;
+    queue.close();
+    return undefined;
+  }
+
+  /**
+   * Issues a verdict for every queued packet. Never blocks.
+   * @param isRight called once for each family that has queued packets; false drops them
+   */
+  issueVerdicts(isRight: (family: IpFamily) => boolean): void {
+    const verdicts = new Map<IpFamily, boolean>();
+    const ids: { readonly id: number; readonly isAccepted: boolean }[] = [];
+    this.#receive((message) => {
+      if (message.type !== messageType(NFQNL_MSG_PACKET)) return;
+      const family = message.u8(0) === AF_INET6 ? 'IPv6' : 'IPv4';
+      const isAccepted = verdicts.get(family) ?? isRight(family);
+      verdicts.set(family, isAccepted);
+      ids.push({ id: packetIdOf(message), isAccepted });
+    });
+    // A batch verdict covers all packets up to an id, so one is sent for each run of equal verdicts.
+    for (const [index, { id, isAccepted }] of ids.entries()) {
+      if (ids[index + 1]?.isAccepted === isAccepted) continue;
+      this.#send(NFQNL_MSG_VERDICT_BATCH, (writer) => {
+        const start = writer.beginAttribute(NFQA_VERDICT_HDR);
+        writer.u32be(isAccepted ? NF_ACCEPT : NF_DROP);
+        writer.u32be(id);
+        writer.endAttribute(start);
+      });
+    }
+  }
+
+  /** Idempotent. Without a listener, packets bypass the queue (`--queue-bypass`). */
+  close(): void {
+    this.#socket.close();
+  }
+
+  #bind(): boolean {
+    this.#send(NFQNL_MSG_CONFIG, (writer) => {
+      const command = writer.beginAttribute(NFQA_CFG_CMD);
+      writer.u8(NFQNL_CFG_CMD_BIND);
+      writer.zeros(3);
+      writer.endAttribute(command);
+      const parameters = writer.beginAttribute(NFQA_CFG_PARAMS);
+      writer.u32be(0);
+      writer.u8(NFQNL_COPY_META);
+      writer.endAttribute(parameters);
+      writer.attributeU32be(NFQA_CFG_MASK, NFQA_CFG_F_FAIL_OPEN);
+      writer.attributeU32be(NFQA_CFG_FLAGS, NFQA_CFG_F_FAIL_OPEN);
+    });
+    let isBound = true;
+    this.#receive((message) => {
+      if (message.type === NLMSG_ERROR && message.errorNumber() !== 0) isBound = false;
+    });
+    return isBound;
+  }
+
+  #send(message: number, encode: (writer: MessageWriter) => void): void {
+    const writer = this.#writer;
+    writer.reset();
+    writer.begin(messageType(message), NLM_F_REQUEST, 0);
+    // The family is unspecified, because a queue for one family receives no packets of the other.
+    writer.u8(0);
+    writer.u8(0);
+    writer.u16be(answerQueueNumber);
+    encode(writer);
+    writer.end();
+    this.#socket.send(writer.buffer, writer.length);
+  }
+
+  #receive(onMessage: (message: MessageReader) => void): void {
+    const message = new MessageReader(this.#buffer, 0);
+    for (let length = this.#socket.receive(this.#buffer); length !== 'empty';) {
+      if (length !== 'overrun') {
+        message.reset(length);
+        while (message.next()) onMessage(message);
+      }
+      length = this.#socket.receive(this.#buffer);
+    }
+  }
+}
+
+/** struct nfqnl_msg_packet_hdr begins with the id. */
+function packetIdOf(message: MessageReader): number {
+  const attributes = message.attributes(NFGENMSG_LENGTH, 'NFQNL_MSG_PACKET');
+  while (attributes.next()) {
+    if (attributes.type !== NFQA_PACKET_HDR) continue;
+    const bytes = attributes.bytes('NFQA_PACKET_HDR');
+    return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
+  }
+  return 0;
+}

@@ -1,0 +1,114 @@
+import { isLvsError, type IpAddress } from '#base';
+import {
+  dumpInBackground,
+  errno,
+  NetlinkConnection,
+  type NetlinkConnectionOptions,
+  type NetlinkRequest,
+} from '#netlink';
+import {
+  assureAdvertsRequest,
+  createRequest,
+  decodeServedConnection,
+  decodeSourceNat,
+  listAllRequest,
+  listRequest,
+  renewRequest,
+  requestTuple,
+  responseTuple,
+  tupleRequest,
+  zoneRequest,
+  type ObservedSourceNat,
+  type Tuple,
+} from './conntrack-codec.ts';
+import type { SourceNatEntry } from '../types.ts';
+
+const NETLINK_NETFILTER = 12;
+
+/** Errors that mean that a packet or a timer has changed the entry meanwhile. */
+const raceErrors: readonly unknown[] = [errno.ENOENT, errno.EEXIST];
+
+/** Reads and writes the conntrack entries of SNAT connections and of VRRP. */
+export class ConntrackTable {
+  readonly #options: NetlinkConnectionOptions;
+  /** Opened at first use, because the first request loads a kernel module. */
+  #connection: NetlinkConnection | undefined;
+  #hasZones: boolean | undefined;
+
+  constructor(options: Omit<NetlinkConnectionOptions, 'protocol'>) {
+    this.#options = { ...options, protocol: NETLINK_NETFILTER };
+  }
+
+  /** Lists the connections on which data can still flow, in small parts. @throws LvsError */
+  list(withReplicas: boolean): AsyncIterable<readonly ObservedSourceNat[]> {
+    return dumpInBackground(this.#options, listRequest(withReplicas), (message) => {
+      const entry = decodeSourceNat(message);
+      return entry?.state === 'Other' ? undefined : entry;
+    });
+  }
+
+  /** Lists the open TCP connections that this host translates, whatever their source address. @throws LvsError */
+  listServed(): AsyncIterable<readonly Pick<Tuple, 'destination' | 'destinationPort'>[]> {
+    return dumpInBackground(this.#options, listAllRequest, decodeServedConnection);
+  }
+
+  /**
+   * Creates or renews the replica of another director's entry. Entries that block it are deleted, such as those of
+   * packets that arrived before it. The kernel allows each tuple once, so two clients never share a source port.
+   * @param isInUse whether this host has the VIP. Its translations then win, because they may be newer.
+   * @throws LvsError
+   */
+  replicate(entry: SourceNatEntry, seconds: number, isInUse: boolean): void {
+    const request = this.#find(requestTuple(entry));
+    if (typeof request === 'object' && isSameTranslation(request, entry)) {
+      if (!isInUse) this.#send(renewRequest(entry, seconds));
+      return;
+    }
+    const response = this.#find(responseTuple(entry));
+    if (isInUse && (typeof request === 'object' || typeof response === 'object')) return;
+    if (request !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
+    if (response !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
+    this.#send(createRequest(entry, seconds));
+  }
+
+  /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */
+  assureAdverts(own: IpAddress, peer: IpAddress): void {
+    this.#send(assureAdvertsRequest(own, peer));
+  }
+
+  get hasZones(): boolean {
+    try {
+      if (this.#hasZones === undefined) this.#send(zoneRequest());
+    } catch (error) {
+      this.#hasZones = isLvsError(error) && error.errno === errno.EINVAL;
+    }
+    return this.#hasZones === true;
+  }
+
+  close(): void {
+    this.#connection?.close();
+    this.#connection = undefined;
+  }
+
+  #find(tuple: Tuple): ObservedSourceNat | 'Foreign' | undefined {
+    return this.#send(tupleRequest('IPCTNL_MSG_CT_GET', tuple))[0];
+  }
+
+  #send(request: NetlinkRequest): readonly (ObservedSourceNat | 'Foreign')[] {
+    try {
+      return this.#connect().request(request, (message) => decodeSourceNat(message) ?? 'Foreign');
+    } catch (error) {
+      if (isLvsError(error) && raceErrors.includes(error.errno)) return [];
+      throw error;
+    }
+  }
+
+  #connect(): NetlinkConnection {
+    this.#connection ??= NetlinkConnection.open(this.#options);
+    return this.#connection;
+  }
+}
+
+function isSameTranslation(a: SourceNatEntry, b: SourceNatEntry): boolean {
+  return a.rip === b.rip && a.serverPort === b.serverPort && a.sourcePort === b.sourcePort;
+}

@@ -1,0 +1,192 @@
+import { isEqualJson, isSameList } from '#base';
+import { findDenyingChains, findStateRules, needsTrackedPeers } from '../host-firewall.ts';
+import { emptyTable, tableNames, type RuleTables, type TableName } from '../rules/chain-parts.ts';
+import { proxyBypassChain } from '../rules/proxy-firewall.ts';
+import { guardTree, ownChainPattern } from '../rules/rule-tables.ts';
+import { movesJumps, parseSavedRules, respell } from '../rules/saved-rules.ts';
+import type { HostChainName, StateRule } from '../types.ts';
+import type { Steps } from './run-command.ts';
+import {
+  detach,
+  formatChains,
+  listLines,
+  traceTranslations,
+  type SavedChain,
+  type SavedChains,
+} from './saved-chains.ts';
+
+/** Returns those of the chains that exist. */
+export type ReadChains = (table: TableName, names: readonly string[]) => Steps<SavedChains>;
+
+const isOwn = (chain: string): boolean => ownChainPattern.test(chain);
+const isBuiltIn = (chain: string): boolean => /^(?:PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING)$/.test(chain);
+const chainsPerStep = 1000;
+
+const byTable = <Value>(make: () => Value) => ({ filter: make(), mangle: make(), nat: make(), raw: make() });
+
+/** The copy of one family's iptables rules: our chains, and the foreign ones that can concern us. */
+export class FamilyMirror {
+  /** The chains in which foreign rules deny packets. */
+  denyingChains: readonly HostChainName[] = [];
+  needsTrackedPeers = false;
+  stateRules: readonly StateRule[] = [];
+  readonly #own = byTable(() => new Map<string, readonly string[]>());
+  readonly #foreign = byTable((): SavedChains => new Map());
+  /** Our chains that were written during a read, whose result is then older. */
+  #overwritten = byTable(() => new Set<string>());
+  /** The result of `traceTranslations`, and its PREROUTING. */
+  #traced: SavedChains = new Map();
+  #tracedFrom: SavedChain | undefined;
+  /** Our jumps, and their places among the foreign rules. */
+  #jumps: RuleTables = new Map();
+  #isAnalysed = false;
+  readonly #onEdit: (table: TableName, chain: string) => void;
+
+  /** @param onEdit told of each chain of ours that a read finds changed */
+  constructor(onEdit: (table: TableName, chain: string) => void) {
+    this.#onEdit = onEdit;
+  }
+
+  /** The chains are live, and follow later reads and writes. */
+  get tables(): RuleTables {
+    return new Map(
+      tableNames.map((name) => [name, { ...(this.#jumps.get(name) ?? emptyTable), chains: this.#own[name] }]),
+    );
+  }
+
+  listChains(table: TableName): readonly string[] {
+    return [...this.#own[table].keys(), ...this.#foreign[table].keys()];
+  }
+
+  /** Whether a change of this chain has to be read. */
+  watches(table: TableName, chain: string): boolean {
+    if (table !== 'nat' || isOwn(chain) || isBuiltIn(chain) || this.#foreign.nat.has(chain)) return true;
+    const traced = this.#traced.get(chain);
+    // kube-proxy rewrites its list of all Services at each sync. If it drops the traced one, it deletes its chain too.
+    return traced !== undefined && (chain !== 'KUBE-SERVICES' || traced.text === '');
+  }
+
+  noteWrite(want: RuleTables, have: RuleTables): void {
+    for (const table of tableNames) {
+      const [{ chains }, before] = [want.get(table) ?? emptyTable, have.get(table) ?? emptyTable];
+      for (const name of [...before.chains.keys(), ...chains.keys()])
+        if (this.#setOwn(table, name, chains.get(name))) this.#overwritten[table].add(name);
+    }
+    if (!movesJumps(want, have)) return;
+    this.#jumps = new Map([...want].map(([name, table]) => [name, { ...have.get(name), ...table }]));
+    this.#isAnalysed = false;
+  }
+
+  beginRead(): void {
+    this.#overwritten = byTable(() => new Set());
+  }
+
+  /** Replaces the copy of a table. */
+  *load(table: TableName, chains: SavedChains): Steps<void> {
+    yield* this.#store(
+      table,
+      [...this.listChains(table).filter((name) => !chains.has(name)), ...chains.keys()],
+      chains,
+    );
+    if (table !== 'nat') return;
+    // oxlint-disable-next-line require-yield -- all chains are at hand
+    yield* this.#trace(function* () {
+      return chains;
+    });
+  }
+
+  /** Reads some chains of a table again. */
+  *update(table: TableName, names: readonly string[], read: ReadChains): Steps<void> {
+    yield* this.#store(table, names, yield* read(table, names));
+    const isTraceStale =
+      this.#tracedFrom !== this.#foreign.nat.get('PREROUTING') ||
+      names.some((name) => this.#traced.has(name));
+    if (table === 'nat' && isTraceStale) yield* this.#trace(read);
+  }
+
+  /**
+   * Draws the conclusions from the foreign chains, if any has changed.
+   * @param isForced do it anyway, because whether a foreign rule is a ban also depends on our ports
+   */
+  *analyse(isForced: boolean, isLarge: boolean): Steps<void> {
+    if (this.#isAnalysed && !isForced) return;
+    const extra: Partial<Record<TableName, SavedChains>> = {
+      filter: this.#outlineOwnFilter(),
+      nat: this.#traced,
+    };
+    const text = tableNames
+      .map((name) => formatChains(name, new Map([...(extra[name] ?? []), ...this.#foreign[name]])))
+      .join('');
+    const jumps = parseSavedRules(text);
+    if (isLarge) yield [];
+    const denyingChains = findDenyingChains(text, isOwn);
+    if (isLarge) yield [];
+    const stateRules = findStateRules(text, isOwn);
+    if (isLarge) yield [];
+    this.stateRules = stateRules;
+    this.needsTrackedPeers = needsTrackedPeers(text, isOwn);
+    this.denyingChains = denyingChains;
+    this.#jumps = jumps;
+    this.#isAnalysed = true;
+  }
+
+  /** What the places of our jumps depend on: whether a Service bypasses kube-proxy, and the ports that we serve. */
+  #outlineOwnFilter(): SavedChains {
+    const name = `${guardTree.root}-1`;
+    const ports = new Set<string>();
+    for (const [chain, rules] of this.#own.filter)
+      if (chain.startsWith(guardTree.root))
+        for (const rule of rules) if (rule.endsWith(' -j RETURN')) ports.add(rule);
+    const text = [...ports].map((rule) => `-A ${name} ${rule}\n`).join('');
+    const outline: SavedChains = new Map([[name, { policy: '-', text }]]);
+    return this.#own.filter.has(proxyBypassChain)
+      ? outline.set(proxyBypassChain, { policy: '-', text: '' })
+      : outline;
+  }
+
+  *#store(table: TableName, names: readonly string[], chains: SavedChains): Steps<void> {
+    for (const [index, name] of names.entries()) {
+      if (index % chainsPerStep === chainsPerStep - 1) yield [];
+      if (isOwn(name)) this.#storeOwn(table, detach(name), chains.get(name));
+      else this.#storeForeign(table, name, chains.get(name));
+    }
+  }
+
+  #storeOwn(table: TableName, name: string, chain: SavedChain | undefined): void {
+    if (this.#overwritten[table].has(name)) return;
+    const rules =
+      chain &&
+      listLines(detachChain(chain)).map((line) => respell(line.slice(`-A ${name} `.length).trimEnd()));
+    if (this.#setOwn(table, name, rules)) this.#onEdit(table, name);
+  }
+
+  #storeForeign(table: TableName, name: string, chain: SavedChain | undefined): void {
+    const kept =
+      table !== 'nat' || isBuiltIn(name) || chain?.text.includes(' LVS-') === true ? chain : undefined;
+    if (isEqualJson(kept, this.#foreign[table].get(name))) return;
+    if (kept === undefined) this.#foreign[table].delete(name);
+    else this.#foreign[table].set(detach(name), detachChain(kept));
+    this.#isAnalysed = false;
+  }
+
+  /** @returns whether the chain has changed */
+  #setOwn(table: TableName, name: string, rules: readonly string[] | undefined): boolean {
+    if (isSameList(rules, this.#own[table].get(name))) return false;
+    if (rules === undefined) this.#own[table].delete(name);
+    else this.#own[table].set(name, rules);
+    return true;
+  }
+
+  *#trace(read: ReadChains): Steps<void> {
+    const traced = yield* traceTranslations(this.#foreign.nat.get('PREROUTING'), function* (name) {
+      return isOwn(name) ? undefined : (yield* read('nat', [name])).get(name);
+    });
+    this.#tracedFrom = this.#foreign.nat.get('PREROUTING');
+    this.#isAnalysed &&= isEqualJson([...traced], [...this.#traced]);
+    this.#traced = new Map([...traced].map(([name, chain]) => [detach(name), detachChain(chain)]));
+  }
+}
+
+function detachChain({ policy, text }: SavedChain): SavedChain {
+  return { policy, text: detach(text) };
+}

@@ -1,0 +1,50 @@
+import { realpathSync } from 'node:fs';
+import { loadLibc } from '#netlink';
+import { findDaemonProgram } from '#runtime';
+import { IptablesCommands } from './iptables-commands.ts';
+import { Netfilter } from './netfilter.ts';
+import { openRuleChangeProbe, type NetfilterBackend } from './rule-change-probe.ts';
+import { runCommand, startCommand, type RunCommand } from './run-command.ts';
+
+export interface IptablesInspection {
+  /** The backend that a director would try first. */
+  readonly backend: NetfilterBackend;
+  /** Whether the host has the commands of that backend. */
+  readonly isInstalled: boolean;
+  /** The backends that hold any rule. Without CAP_NET_ADMIN, none is seen. */
+  readonly backendsWithRules: readonly NetfilterBackend[];
+  /** Default-deny tables of nftables, which iptables does not show. */
+  readonly firewalls: readonly string[];
+}
+
+/**
+ * Looks at the host's iptables as a director does at its start, without changing a rule or loading a table.
+ * @param hasNftables whether the kernel may have nf_tables. If not, it has no rules, and reading them would load it.
+ */
+export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: boolean): IptablesInspection {
+  const opened = openRuleChangeProbe({ libc: loadLibc() });
+  const probe = hasNftables ? opened : { ...opened, listKubeProxyTables: () => [], listFirewalls: () => [] };
+  try {
+    const run = hasNftables ? runCommand : runWithoutNftables;
+    const commands = new IptablesCommands({ run, start: startCommand, probe });
+    const { backend } = new Netfilter({ run, probe, backend: wanted });
+    return {
+      backend,
+      isInstalled:
+        commands.has(backend) ||
+        (backend === commands.hostBackend && run('iptables', ['--version']).status === 0),
+      backendsWithRules: (['legacy', 'nft'] as const).filter((each) => commands.hasRules(each)),
+      firewalls: probe.listFirewalls(),
+    };
+  } finally {
+    probe.close();
+  }
+}
+
+/** Answers for the commands of the nft backend, which load a kernel module even to print their version. */
+const runWithoutNftables: RunCommand = (command, args) => {
+  const program = findDaemonProgram(command);
+  if (program === undefined || !realpathSync(program).endsWith('xtables-nft-multi'))
+    return runCommand(command, args);
+  return { status: 0, stdout: args.includes('--version') ? '(nf_tables)' : '', stderr: '' };
+};

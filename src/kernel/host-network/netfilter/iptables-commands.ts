@@ -1,0 +1,199 @@
+import { setImmediate } from 'node:timers/promises';
+import { isLvsError, LvsError, type IpFamily } from '#base';
+import { errno } from '#netlink';
+import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
+import { cutChains, type SavedChains } from './saved-chains.ts';
+import type { RuleTables, TableName } from '../rules/chain-parts.ts';
+import { formatRestore, formatStagedRestores, parseSavedRules } from '../rules/saved-rules.ts';
+
+export const ipFamilies = ['IPv4', 'IPv6'] as const;
+
+/** Our part of the tables of both families. */
+export type FamilyTables = Readonly<Record<IpFamily, RuleTables>>;
+
+export const noTables: FamilyTables = { IPv4: new Map(), IPv6: new Map() };
+
+/** Seconds that iptables waits for another program that holds the xtables lock. */
+const lockWaitSeconds = '5';
+
+export interface IptablesCommandsOptions {
+  readonly run: RunCommand;
+  readonly start: StartCommand;
+  readonly probe: RuleChangeProbe;
+}
+
+/** The host's iptables commands, by backend (legacy or nft) and family. Most hosts have both backends. */
+export class IptablesCommands {
+  readonly #run: RunCommand;
+  readonly #start: StartCommand;
+  readonly #probe: RuleChangeProbe;
+  #hostBackend: NetfilterBackend | undefined;
+
+  constructor({ run, start, probe }: IptablesCommandsOptions) {
+    this.#run = run;
+    this.#start = start;
+    this.#probe = probe;
+  }
+
+  /** The backend of plain `iptables` on this host. Versions before 1.8 have only legacy and print no backend. */
+  get hostBackend(): NetfilterBackend {
+    if (this.#hostBackend === undefined) {
+      const { stdout } = this.#run('iptables', ['--version']);
+      this.#hostBackend = stdout.includes('nf_tables') ? 'nft' : 'legacy';
+    }
+    return this.#hostBackend;
+  }
+
+  /** Whether a backend has any rule, ours or foreign. */
+  hasRules(backend: NetfilterBackend): boolean {
+    return ipFamilies.some(
+      (family) =>
+        this.#hasTables(backend, family) &&
+        /^-A /m.test(this.#run(this.#command(backend, family, 'save'), []).stdout),
+    );
+  }
+
+  /** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  read(backend: NetfilterBackend): FamilyTables {
+    const { IPv4, IPv6 } = this.runNow(this.save(backend));
+    return { IPv4: parseSavedRules(IPv4), IPv6: parseSavedRules(IPv6) };
+  }
+
+  /**
+   * Reads the chains with these names from one table. Other tables are skipped, because Services can have thousands of
+   * rules there.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  readChains(backend: NetfilterBackend, table: TableName, names: RegExp): FamilyTables {
+    const readFamily = (family: IpFamily): RuleTables => {
+      if (backend === 'legacy' && !this.#probe.listLegacyTables(family).includes(table)) return new Map();
+      const command = this.#command(backend, family, 'save');
+      return parseSavedRules(savedText(command, this.#run(command, ['-t', table])), names);
+    };
+    return { IPv4: readFamily('IPv4'), IPv6: readFamily('IPv6') };
+  }
+
+  /** Runs `iptables-save`. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  *save(backend: NetfilterBackend): Steps<Record<IpFamily, string>> {
+    const families = ipFamilies.filter((family) => this.#hasTables(backend, family));
+    const results = yield families.map((family) => [this.#command(backend, family, 'save'), []]);
+    const textOf = (family: IpFamily): string =>
+      savedText(this.#command(backend, family, 'save'), results[families.indexOf(family)]);
+    return { IPv4: textOf('IPv4'), IPv6: textOf('IPv6') };
+  }
+
+  /**
+   * Reads some chains of the nft backend. `iptables-save` fetches every rule from the kernel, even for one table, and
+   * `iptables -S` takes only one chain. This commits nothing.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  *list(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+    if (names.length === 0) return new Map();
+    const command = this.#command('nft', family, 'restore');
+    const input = [`*${table}`, ...names.map((name) => `-S ${JSON.stringify(name)}`), 'COMMIT\n'].join('\n');
+    const [result] = yield [[command, ['--noflush'], input]];
+    const chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
+    if (chains?.size === names.length) return chains;
+    throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `${command} did not list the chains of ${table}.`);
+  }
+
+  runNow<Result>(steps: Steps<Result>): Result {
+    let step = steps.next();
+    while (step.done !== true) step = steps.next(step.value.map((command) => this.#run(...command)));
+    return step.value;
+  }
+
+  /** @param isQuick whether a step is so short that it runs at once */
+  async runInBackground(
+    steps: Steps<void>,
+    isQuick?: (commands: readonly Parameters<RunCommand>[]) => boolean,
+  ): Promise<void> {
+    for (let step = steps.next(); step.done !== true;) {
+      const commands = step.value;
+      if (isQuick?.(commands) === true) step = steps.next(commands.map((command) => this.#run(...command)));
+      else {
+        if (commands.length === 0) await setImmediate();
+        step = steps.next(await Promise.all(commands.map((command) => this.#start(...command))));
+      }
+    }
+  }
+
+  /** Like `write`, but blocks. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  replace(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
+    this.runNow(this.write(backend, desired, observed));
+  }
+
+  /**
+   * Turns `observed` into `desired`, so that packets see each table change at once. Where they are equal nothing is run.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  *write(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): Steps<void> {
+    for (const family of ipFamilies) {
+      // The legacy backend copies the whole table for each commit.
+      const format = backend === 'nft' ? formatStagedRestores : formatRestore;
+      for (const input of [format(desired[family], observed[family]) ?? []].flat()) {
+        for (const result of yield [this.restore(backend, family, input)])
+          if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
+      }
+    }
+  }
+
+  /** The call of `iptables-restore --noflush`, which changes only what the input names. */
+  restore(backend: NetfilterBackend, family: IpFamily, input: string): Parameters<RunCommand> {
+    return [this.#command(backend, family, 'restore'), ['-w', lockWaitSeconds, '--noflush'], input];
+  }
+
+  /** Whether the host has the commands of a backend. */
+  has(backend: NetfilterBackend): boolean {
+    return this.#run(`iptables-${backend}-restore`, ['--version']).status === 0;
+  }
+
+  /** The legacy `iptables-save` prints only tables that are in use, so without any it need not run. */
+  #hasTables(backend: NetfilterBackend, family: IpFamily): boolean {
+    return backend !== 'legacy' || this.#probe.listLegacyTables(family).length > 0;
+  }
+
+  /** Hosts with both backends have `iptables-legacy-save`. A host with only one has just `iptables-save`. */
+  #command(backend: NetfilterBackend, family: IpFamily, verb: 'save' | 'restore'): string {
+    const suffix = backend === this.hostBackend ? '' : `-${backend}`;
+    return `${family === 'IPv4' ? 'iptables' : 'ip6tables'}${suffix}-${verb}`;
+  }
+}
+
+/** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+function savedText(command: string, result: CommandResult | undefined): string {
+  // A command that does not exist cannot have written any rules.
+  if (result?.status === undefined) return '';
+  if (result.status !== 0) throw netfilterError(command, result);
+  return result.stdout;
+}
+
+function netfilterError(command: string, result: CommandResult): LvsError {
+  if (result.status === undefined) {
+    return new LvsError('LVS_NETFILTER_UNAVAILABLE', `The command ${command} does not exist on this host.`, {
+      operation: command,
+      hint: 'Install the package iptables; it is needed for the default reject rule, firewall marks and SNAT.',
+    });
+  }
+  const said = result.stderr.trim().split('\n').slice(0, 3).join('; ').slice(0, 400);
+  return new LvsError(
+    'LVS_NETFILTER_UNAVAILABLE',
+    `${command} failed with status ${result.status}${said === '' ? '' : `: ${said}`}.`,
+    { operation: command, hint: adviseOn(said), ...(contention.test(said) && { errno: errno.EBUSY }) },
+  );
+}
+
+const contention = /ETIMEDOUT|xtables lock|temporarily unavailable/;
+
+/** Whether a command failed because of other programs or load, which says nothing about what the kernel supports. */
+export function isContention(error: unknown): boolean {
+  return isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE') && error.errno === errno.EBUSY;
+}
+
+function adviseOn(said: string): string {
+  if (/permission denied|not permitted/i.test(said)) return 'Run as root or with CAP_NET_ADMIN.';
+  if (contention.test(said))
+    return 'It took too long. Give the director more CPU, and check that no other program holds the xtables lock.';
+  return 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.';
+}

@@ -1,0 +1,110 @@
+import type { AttributeReader, MessageReader } from '#netlink';
+import type { StateRule } from '../types.ts';
+import { NFGENMSG_LENGTH } from './nftables-events.ts';
+
+// include/uapi/linux/netfilter/nf_tables.h and nf_conntrack_common.h
+const NFTA_RULE_EXPRESSIONS = 4;
+const NFTA_EXPR_NAME = 1;
+const NFTA_EXPR_DATA = 2;
+const NFTA_CT_KEY = 2;
+const NFTA_BITWISE_MASK = 4;
+const NFTA_CMP_DATA = 3;
+const NFTA_LOOKUP_SET = 1;
+const NFTA_IMMEDIATE_DATA = 2;
+const NFTA_DATA_VALUE = 1;
+const NFTA_DATA_VERDICT = 2;
+const NFTA_VERDICT_CODE = 1;
+const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
+const NFTA_SET_ELEM_KEY = 1;
+const NFTA_SET_ELEM_DATA = 2;
+const NFT_CT_STATE = 0;
+const NFT_CT_MARK = 3;
+const NF_DROP = 0;
+const [INVALID, NEW, UNTRACKED] = [1, 8, 64];
+
+/** What a rule of an nftables table does with the states of conntrack. */
+export interface NativeRule {
+  /** The bits of the states that it names. */
+  readonly states: number;
+  /** The set or map in which it looks the state up. */
+  readonly set?: string | undefined;
+  readonly verdict: 'Deny' | 'Pass' | undefined;
+}
+
+/** Returns the attribute at the end of a path of nested ones. */
+function descend(
+  reader: AttributeReader | undefined,
+  ...[type, ...rest]: readonly number[]
+): AttributeReader | undefined {
+  while (reader?.next() === true)
+    if (reader.type === type)
+      return rest.length === 0 ? reader : descend(reader.nested('nf_tables'), ...rest);
+  return undefined;
+}
+
+type Lookup = (...path: readonly number[]) => AttributeReader | undefined;
+
+/** Each item can be read until the next one is taken. */
+function* listItems(message: MessageReader, type: number): Generator<Lookup> {
+  const list = descend(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), type)?.nested('list');
+  while (list?.next() === true) yield (...path) => descend(list.nested('item'), ...path);
+}
+
+function readVerdict(item: Lookup, ...path: readonly number[]): NativeRule['verdict'] {
+  const code = item(...path, NFTA_DATA_VERDICT, NFTA_VERDICT_CODE)?.u32be('verdict');
+  if (code === undefined) return undefined;
+  return code === NF_DROP ? 'Deny' : 'Pass';
+}
+
+/** Returns undefined for a rule that neither uses conntrack nor denies every packet. */
+export function decodeNativeRule(message: MessageReader): NativeRule | undefined {
+  let [states, isSelective, isStateLoaded] = [0, false, false];
+  let set: string | undefined;
+  let verdict: NativeRule['verdict'];
+  for (const expression of listItems(message, NFTA_RULE_EXPRESSIONS)) {
+    const name = expression(NFTA_EXPR_NAME)?.string('name');
+    const data: Lookup = (...path) => expression(NFTA_EXPR_DATA, ...path);
+    if (isStateLoaded && name === 'lookup') set = data(NFTA_LOOKUP_SET)?.string('set');
+    if (isStateLoaded && (name === 'bitwise' || name === 'cmp'))
+      states |= data(name === 'cmp' ? NFTA_CMP_DATA : NFTA_BITWISE_MASK, NFTA_DATA_VALUE)?.u32('states') ?? 0;
+    const key = name === 'ct' ? data(NFTA_CT_KEY)?.u32be('key') : undefined;
+    isStateLoaded = key === NFT_CT_STATE;
+    if (key === NFT_CT_MARK || name === 'connlimit') return { states: NEW, verdict: undefined };
+    isSelective ||= name === 'cmp' || name === 'lookup' || name === 'range';
+    if (name === 'reject') verdict = 'Deny';
+    if (name === 'immediate') verdict = readVerdict(data, NFTA_IMMEDIATE_DATA);
+  }
+  const deniesAll = verdict === 'Deny' && !isSelective;
+  return states !== 0 || set !== undefined || deniesAll ? { states, set, verdict } : undefined;
+}
+
+/** Decodes the elements of a set of states. Those of a map have their own verdicts. */
+export function decodeStateElements(message: MessageReader): readonly NativeRule[] {
+  return Array.from(listItems(message, NFTA_SET_ELEM_LIST_ELEMENTS), (element) => ({
+    states: element(NFTA_SET_ELEM_KEY, NFTA_DATA_VALUE)?.u32('state') ?? 0,
+    verdict: readVerdict(element, NFTA_SET_ELEM_DATA),
+  }));
+}
+
+/** Replaces a lookup by one rule for each verdict. */
+export function resolveSet(rule: NativeRule, elements: readonly NativeRule[]): readonly NativeRule[] {
+  return [...Map.groupBy(elements, ({ verdict }) => verdict ?? rule.verdict)].map(([verdict, alike]) => ({
+    verdict,
+    states: alike.reduce((all, { states }) => all | states, 0),
+  }));
+}
+
+/** @param hasDropPolicy whether a chain of their table has */
+export function judgeNativeRules(rules: readonly NativeRule[], hasDropPolicy: boolean): readonly StateRule[] {
+  const onlyFor = (state: number) => rules.filter(({ states }) => (states & (NEW | UNTRACKED)) === state);
+  const has = (state: number, wanted: NativeRule['verdict']) =>
+    onlyFor(state).some(({ verdict }) => verdict === wanted);
+  const deniesRest = hasDropPolicy || rules.some(({ states }) => states === 0);
+  const found: StateRule[] = [];
+  if (onlyFor(NEW).length + onlyFor(UNTRACKED).length > 0) found.push('TestsNew');
+  if (rules.some(({ states }) => (deniesRest ? states : states & INVALID) !== 0))
+    found.push('NativeDropsInvalid');
+  if (((deniesRest && has(NEW, 'Pass')) || has(UNTRACKED, 'Deny')) && !has(UNTRACKED, 'Pass'))
+    found.push('AdmitsOnlyNew');
+  return found;
+}

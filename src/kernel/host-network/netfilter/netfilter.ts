@@ -1,0 +1,441 @@
+import { compareText, isLvsError, type IpFamily } from '#base';
+import {
+  IptablesCommands,
+  ipFamilies,
+  isContention,
+  noTables,
+  type FamilyTables,
+} from './iptables-commands.ts';
+import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
+import { readPassing, readRuleTables } from '../rules/read-rules.ts';
+import type { RunCommand, StartCommand, Steps } from './run-command.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
+import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
+import { ChainLayout } from '../rules/chain-layout.ts';
+import type { RuleTables } from '../rules/chain-parts.ts';
+import { forgiveInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
+import type { HostChain, PacketRules, StateRule } from '../types.ts';
+import { WriteQueue } from './write-queue.ts';
+
+/** About a thousand rules. */
+const quickInputMax = 64 * 1024;
+/** A chain that is created and deleted within one commit, to test a backend. */
+const probeChain = 'LVS-PROBE';
+
+/** The rendered and the observed tables, without the branches that are equal. */
+interface Difference {
+  readonly want: FamilyTables;
+  readonly have: FamilyTables;
+}
+
+export interface NetfilterOptions {
+  readonly run: RunCommand;
+  /** Runs the commands of background reads and writes. @default run */
+  readonly start?: StartCommand;
+  readonly probe: RuleChangeProbe;
+  readonly nftables?: RuleMirrorOptions['nftables'];
+  /** Whether an `AnswerQueue` issues verdicts; undefined if rules are only read. @default undefined */
+  readonly holdsAnswers?: boolean | undefined;
+  /** @default auto: the backend that has our rules, else one with foreign rules, else that of the host's `iptables` */
+  readonly backend?: NetfilterBackend | 'auto';
+}
+
+/**
+ * Manages our iptables rules through the host's own commands. Our rules coexist with the ones that these commands
+ * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart.
+ *
+ * Guarantees: each table changes in one commit, and only when it differs. Foreign chains and rules are never changed, and
+ * only two jumps of kube-proxy are moved. A table that we do not need is not loaded. Our rules are in one backend only.
+ */
+export class Netfilter {
+  readonly #commands: IptablesCommands;
+  readonly #probe: RuleChangeProbe;
+  readonly #wanted: NetfilterBackend | 'auto';
+  #backend: NetfilterBackend | undefined;
+  /** Our leftover rules in the other backend, from when that one was in use. Undefined until first read. */
+  #abandoned: FamilyTables | undefined;
+  readonly #nftables: RuleMirrorOptions['nftables'];
+  #openMirror: RuleMirror | undefined;
+  #layouts = emptyLayouts();
+  /** What the layouts have rendered, if it was once in the kernel. */
+  #rendered: PacketRules | undefined;
+  /** The rules in the kernel, as of this many reads. */
+  #seen: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
+  /** Whether the kernel has these rules, but perhaps in an earlier layout or on the wrong side of a foreign rule. */
+  #isOutdated = false;
+  readonly #writes = new WriteQueue();
+  #isWriting = false;
+  /** Fingerprint at the last poll. */
+  #polled: string | undefined;
+  /**
+   * Another version of iptables may print a rule differently than we do. So the first commit is read back, and a
+   * different spelling is stored here.
+   */
+  #spelling: 'unknown' | 'awaited' | 'ours' | FamilyTables = 'unknown';
+  /** Whether the chosen backend has been tested, with either result. */
+  #isProven = false;
+  /** Starts with the value of the option, and becomes false if the kernel rejects the NFQUEUE rules. */
+  #holdsAnswers: boolean | undefined;
+  /** Whether the kernel has accepted an NFQUEUE rule. */
+  #isQueueProven = false;
+
+  constructor(options: NetfilterOptions) {
+    const { run, probe } = options;
+    const start = options.start ?? ((...command) => Promise.resolve(run(...command)));
+    this.#commands = new IptablesCommands({ run, start, probe });
+    this.#probe = probe;
+    this.#nftables = options.nftables;
+    this.#wanted = options.backend ?? 'auto';
+    this.#holdsAnswers = options.holdsAnswers;
+  }
+
+  /** The chains in which foreign rules denied packets at the last read, in the backend that we use. */
+  get denyingChains(): readonly HostChain[] {
+    if (this.#openMirror === undefined) return [];
+    const proxied = this.#probe.listKubeProxyTables().map((family) => `${family} PREROUTING` as const);
+    return [...new Set([...this.#openMirror.denyingChains, ...proxied])];
+  }
+
+  /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
+  get needsTrackedPeers(): boolean {
+    return this.#openMirror?.needsTrackedPeers === true;
+  }
+
+  get stateRules(): readonly StateRule[] {
+    return this.#openMirror?.stateRules ?? [];
+  }
+
+  /** What the relay rules named at the last read. */
+  get passing(): PacketRules['passing'] {
+    return this.#openMirror && readPassing(this.#openMirror.tables);
+  }
+
+  /** The backend that is in use, or that is tried first. */
+  get backend(): NetfilterBackend {
+    return this.#chooseBackend();
+  }
+
+  /** True when rules may have changed since the last call. */
+  pollChanged(): boolean {
+    const fingerprint = this.#probe.fingerprint(this.#chooseBackend());
+    const hasChanged = fingerprint !== this.#polled;
+    this.#polled = fingerprint;
+    return hasChanged;
+  }
+
+  /**
+   * Returns the rules in our chains, in normal form. Returns undefined if no set of rules would render these chains:
+   * another program has changed them, they are incomplete, or they are in the other backend.
+   * On a host with many rules, a change is read in the background, and a later call returns it. During a write, it
+   * returns the rules from before.
+   * @param isFull skip reading the tables only if an exact fingerprint shows that nothing has changed
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  observe(isFull = false): PacketRules | undefined {
+    if (this.#isWriting) return this.#seen?.rules;
+    if (isFull) this.#commands.runNow(this.#mirror.refresh(true));
+    else this.#mirror.poll();
+    const rules = this.#readMirror();
+    if (rules !== undefined && this.#isOutdated)
+      this.#writes.repair(() => this.#runWrite(this.#write(rules, false)));
+    return rules;
+  }
+
+  #readMirror(): PacketRules | undefined {
+    if (this.#hasAbandoned()) return undefined;
+    if (this.#seen?.reads !== this.#mirror.reads) {
+      const rules = this.#interpret();
+      this.#seen = { reads: this.#mirror.reads, rules };
+    }
+    return this.#seen.rules;
+  }
+
+  /**
+   * Looks in the background for changes that `observe` cannot see by itself. It then returns the result.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  reread(): Promise<void> {
+    return this.#mirror.checkFully();
+  }
+
+  /**
+   * Writes `rules` to our chains. Runs no command if they already match.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  write(rules: PacketRules): Promise<void> {
+    return this.#writes.run(() => this.#runWrite(this.#apply(rules)));
+  }
+
+  /** Like `write`, but blocks. It is for a process that has nothing else to do. */
+  apply(rules: PacketRules): void {
+    this.#commands.runNow(this.#apply(rules));
+  }
+
+  /** A small commit on a small host takes no longer than starting its command, which blocks in any case. */
+  #runWrite(steps: Steps<void>): Promise<void> {
+    return this.#commands.runInBackground(
+      steps,
+      (commands) =>
+        !this.#mirror.isLarge &&
+        commands.every(([, , input = '']) => input.length <= quickInputMax) &&
+        !(this.#backend === 'legacy' && this.#probe.isLocked()),
+    );
+  }
+
+  *#apply(rules: PacketRules): Steps<void> {
+    // The caller may pass rules that were read with legacy marks, but only current marks are written.
+    const normal = withHostWide(rules, { hasLegacyMarks: false });
+    this.#mirror.poll();
+    const inForce = this.#readMirror();
+    if (inForce === undefined || this.#isOutdated || !isSamePacketRules(inForce, normal))
+      yield* this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
+    else this.#adopt(normal);
+    // The old backend is cleaned last, so that no packet passes while neither has our rules.
+    if (this.#hasAbandoned()) yield* this.#removeAbandoned();
+  }
+
+  get #mirror(): RuleMirror {
+    const backend = this.#chooseBackend();
+    return (this.#openMirror ??= new RuleMirror({
+      backend,
+      commands: this.#commands,
+      probe: this.#probe,
+      nftables: backend === 'nft' ? this.#nftables : undefined,
+      onEdit: (family, table, chain) => this.#layouts[family].doubt(table, chain),
+    }));
+  }
+
+  /** Notes that the kernel has these rules. The caller's object is kept, because its next one will share most with it. */
+  #adopt(rules: PacketRules): void {
+    this.#render(rules);
+    this.#rendered = rules;
+    this.#seen = { reads: this.#mirror.reads, rules };
+  }
+
+  #render(rules: PacketRules): void {
+    this.#rendered = undefined;
+    for (const family of ipFamilies) this.#layouts[family].update(rules, this.#holdsAnswers === true);
+  }
+
+  #compare(): Difference {
+    const { tables } = this.#mirror;
+    const sides = byFamily((family) => this.#layouts[family].compare(tables[family]));
+    return { want: byFamily((family) => sides[family].want), have: byFamily((family) => sides[family].have) };
+  }
+
+  /**
+   * A director that serves follows a new ban or ACCEPT at once, and replaces the layout of an earlier release. That is
+   * no repair: none of our rules has changed, and repairs back off and raise an alert.
+   */
+  #interpret(): PacketRules | undefined {
+    const isServing = this.#holdsAnswers !== undefined;
+    const forgive = (tables: FamilyTables): FamilyTables =>
+      isServing ? byFamily((family) => forgiveInputJumps(tables[family]) ?? tables[family]) : tables;
+    let rules = this.#rendered;
+    this.#isOutdated = false;
+    if (rules !== undefined) {
+      const { want, have } = this.#compare();
+      if (this.#isSpellingOf({ want, have })) return rules;
+      if (!isSameFamilyTables(want, forgive(have))) rules = undefined;
+      // Parsing all chains would block, only to find that they need a repair.
+      if (rules === undefined && this.#mirror.isLarge && isServing) return undefined;
+    }
+    rules ??= this.#parse(forgive(this.#mirror.tables));
+    if (rules === undefined || rules.hasLegacyMarks === true) return rules;
+    this.#isOutdated = isServing;
+    this.#rendered = rules;
+    return rules;
+  }
+
+  #isSpellingOf({ want, have }: Difference): boolean {
+    const isSame = isSameFamilyTables(want, have);
+    if (this.#spelling === 'awaited') this.#spelling = !isSame && hasSameShape(want, have) ? have : 'ours';
+    return isSame || (typeof this.#spelling === 'object' && isSameFamilyTables(this.#spelling, have));
+  }
+
+  #parse(tables: FamilyTables): PacketRules | undefined {
+    this.#rendered = undefined;
+    const rules = readRuleTables(tables, this.#holdsAnswers, (read, family, holdsAnswers = false) => {
+      this.#layouts[family].update(read, holdsAnswers);
+      return this.#layouts[family].tables;
+    });
+    if (rules !== undefined && hasTrait(rules, 'claims')) this.#spelling = 'ours';
+    return rules;
+  }
+
+  *#write(rules: PacketRules, isReadBack: boolean): Steps<void> {
+    const before = this.#rendered;
+    this.#isWriting = true;
+    try {
+      this.#seen = { reads: yield* this.#commit(rules, isReadBack), rules };
+      this.#rendered = rules;
+      this.#isOutdated = false;
+    } catch (error) {
+      // The kernel probably has the earlier rules, and comparing with them is cheaper than parsing all chains.
+      if (before !== undefined) this.#adopt(before);
+      this.#seen = undefined;
+      throw error;
+    } finally {
+      this.#isWriting = false;
+    }
+  }
+
+  /** @returns the number of reads that it has accounted for. One that ends during the command may show more damage. */
+  *#commit(rules: PacketRules, isReadBack: boolean): Steps<number> {
+    let retriesLeft = 3;
+    /** The error of the host's own backend. It is the one to report, because that of the fallback would mislead. */
+    let first: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
+    for (;;) {
+      const { want, have } = yield* this.#prepare(rules);
+      const { reads } = this.#mirror;
+      if (isSameFamilyTables(want, have)) return reads;
+      if (yield* this.#mayBeRejected()) continue;
+      try {
+        yield* this.#mirror.write(want, have, isReadBack);
+        this.#isQueueProven ||= this.#holdsAnswers === true && hasTrait(rules, 'claims');
+        if (isReadBack) this.#spelling = 'awaited';
+        return isReadBack ? this.#mirror.reads : reads;
+      } catch (error) {
+        if (first !== undefined && first.backend !== this.#backend) {
+          this.#use(first.backend);
+          throw first.error;
+        }
+        if (retriesLeft-- === 0 || isContention(error)) throw error;
+        // The whole commit fails if another program changes the tables between our read and our write, so read again
+        // and retry.
+        yield* this.#mirror.refresh(true);
+        if (!isSameFamilyTables(have, this.#compare().have)) continue;
+        if (this.#holdsAnswers === true && !this.#isQueueProven) {
+          // The kernel may lack only xt_NFQUEUE. Retry without the queue, because the other rules matter more.
+          this.#holdsAnswers = false;
+        } else {
+          first = { backend: this.#chooseBackend(), error };
+          if (!this.#switchBackend()) throw error;
+        }
+      }
+    }
+  }
+
+  /** A chain of ours is written as a whole, so a stale copy does no harm. The place of a jump needs a current one. */
+  *#prepare(rules: PacketRules): Steps<Difference> {
+    this.#render(rules);
+    const difference = this.#compare();
+    const { want, have } = difference;
+    if (this.#mirror.reads > 0 && !ipFamilies.some((family) => movesJumps(want[family], have[family])))
+      return difference;
+    yield* this.#mirror.refresh(false);
+    return this.#compare();
+  }
+
+  /**
+   * Tests the nft backend once, before the first rule is written. A kernel may have nf_tables but none of the tables
+   * that iptables needs there. With thousands of rules that takes seconds to fail, whereas creating and deleting an
+   * empty chain in one commit fails at once.
+   * @returns true if the test failed and the other backend was chosen
+   */
+  *#mayBeRejected(): Steps<boolean> {
+    if (this.#wanted !== 'auto' || this.#isProven || this.#chooseBackend() !== 'nft') return false;
+    this.#isProven = true;
+    const input = `*filter\n:${probeChain} - [0:0]\n-X ${probeChain}\nCOMMIT\n`;
+    const [result] = yield [this.#commands.restore('nft', 'IPv4', input)];
+    return (result?.status ?? 0) > 0 && this.#switchBackend();
+  }
+
+  /** Removes every chain of ours and every jump to it, and nothing else. */
+  remove(): void {
+    this.apply(emptyPacketRules);
+  }
+
+  /**
+   * Whether the other backend has rules of ours; checked once. An earlier director may have used it, before the
+   * configuration, the host's iptables or its other rules changed. Those rules would keep rejecting and marking
+   * packets, and no cleanup would find them.
+   */
+  #hasAbandoned(): boolean {
+    this.#abandoned ??= this.#findOurs(this.#otherBackend());
+    return !isSameFamilyTables(this.#abandoned, noTables);
+  }
+
+  *#removeAbandoned(): Steps<void> {
+    const other = this.#otherBackend();
+    // Read again, because the whole removal fails if another program has changed the rules since.
+    yield* this.#commands.write(other, noTables, this.#findOurs(other));
+    this.#abandoned = noTables;
+  }
+
+  #findOurs(backend: NetfilterBackend): FamilyTables {
+    try {
+      return this.#commands.read(backend);
+    } catch (error) {
+      // A kernel without that backend has no rules in it.
+      if (isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE')) return noTables;
+      throw error;
+    }
+  }
+
+  #otherBackend(): NetfilterBackend {
+    return this.#chooseBackend() === 'nft' ? 'legacy' : 'nft';
+  }
+
+  #chooseBackend(): NetfilterBackend {
+    this.#backend ??= this.#wanted === 'auto' ? this.#detectBackend() : this.#wanted;
+    return this.#backend;
+  }
+
+  /**
+   * Existing rules decide, ours before foreign ones. Existing tables do not, because listing a legacy table creates it
+   * empty.
+   */
+  #detectBackend(): NetfilterBackend {
+    const { hostBackend } = this.#commands;
+    if (hostBackend === 'legacy' || !this.#commands.hasRules('legacy')) return hostBackend;
+    return isSameFamilyTables(this.#findOurs('nft'), noTables) ? 'legacy' : 'nft';
+  }
+
+  /** Falls back to the other backend, because the kernel may lack what the chosen one needs. */
+  #switchBackend(): boolean {
+    const other = this.#otherBackend();
+    if (this.#wanted !== 'auto' || !this.#commands.has(other)) return false;
+    this.#use(other);
+    return true;
+  }
+
+  #use(backend: NetfilterBackend): void {
+    this.#backend = backend;
+    this.#openMirror = undefined;
+    this.#layouts = emptyLayouts();
+    this.#abandoned = undefined;
+  }
+}
+
+function byFamily<Value>(make: (family: IpFamily) => Value): Readonly<Record<IpFamily, Value>> {
+  return { IPv4: make('IPv4'), IPv6: make('IPv6') };
+}
+
+function emptyLayouts(): Readonly<Record<IpFamily, ChainLayout>> {
+  return byFamily((family) => new ChainLayout(family));
+}
+
+function isSameFamilyTables(a: FamilyTables, b: FamilyTables): boolean {
+  return ipFamilies.every((family) => isSameRuleTables(a[family], b[family]));
+}
+
+function hasSameShape(a: FamilyTables, b: FamilyTables): boolean {
+  return ipFamilies.every((family) => formatShape(a[family]) === formatShape(b[family]));
+}
+
+/** Names of chains with their numbers of rules, and where the jumps are. */
+function formatShape(tables: RuleTables): string {
+  return [...tables]
+    .filter(([, { chains, jumps }]) => chains.size + jumps.length > 0)
+    .toSorted(([a], [b]) => compareText(a, b))
+    .map(([name, { chains, jumps }]) => {
+      const chainShapes = [...chains].map(([chain, rules]) => `${chain} ${rules.length}`).toSorted();
+      return [
+        name,
+        ...chainShapes,
+        ...jumps.map(({ chain, isHidden }) => `${chain} ${isHidden}`).toSorted(),
+      ].join(' ');
+    })
+    .join('\n');
+}

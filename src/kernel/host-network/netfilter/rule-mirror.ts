@@ -1,0 +1,297 @@
+import { inParts, isLvsError, type IpFamily } from '#base';
+import { tableNames, type TableName } from '../rules/chain-parts.ts';
+import { ownChainPattern } from '../rules/rule-tables.ts';
+import { movesJumps } from '../rules/saved-rules.ts';
+import type { HostChain, StateRule } from '../types.ts';
+import { FamilyMirror, type ReadChains } from './family-mirror.ts';
+import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
+import type { NftablesClient } from './nftables-client.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
+import type { Steps } from './run-command.ts';
+import { cutChains } from './saved-chains.ts';
+
+/** Reading this many rules takes about as long as starting the two commands. */
+const smallHostRulesMax = 1000;
+const chainsPerStep = 500;
+const nftFamilies = { IPv4: 'ip', IPv6: 'ip6' } as const;
+
+export interface RuleMirrorOptions {
+  readonly backend: NetfilterBackend;
+  readonly commands: IptablesCommands;
+  readonly probe: RuleChangeProbe;
+  /** Tells which chains have changed. Without it, any change makes all of them stale. */
+  readonly nftables: Pick<NftablesClient, 'takeChanges' | 'hasChain'> | undefined;
+  /** Told of each chain of ours that a read finds changed. */
+  readonly onEdit: (family: IpFamily, table: TableName, chain: string) => void;
+}
+
+interface Chain {
+  readonly family: IpFamily;
+  readonly table: TableName;
+  readonly name: string;
+}
+
+/** The chains that may differ from their copy. */
+type Stale = 'All' | readonly Chain[];
+
+const merge = (a: Stale, b: Stale): Stale => (a === 'All' || b === 'All' ? 'All' : [...a, ...b]);
+
+/** A chain of the legacy backend has two entries besides its rules. */
+function countEntries(tables: FamilyTables): number {
+  return ipFamilies
+    .flatMap((family) => [...tables[family].values()].flatMap(({ chains }) => [...chains.values()]))
+    .reduce((sum, rules) => sum + rules.length + 2, 0);
+}
+
+/**
+ * Keeps a copy of the iptables rules of one backend. A small host is read at once and as a whole. A large one is read in
+ * the background, and with nf_tables only in the chains that have changed and concern us.
+ */
+export class RuleMirror {
+  /** The number of finished reads. */
+  reads = 0;
+  readonly #options: RuleMirrorOptions;
+  readonly #families: Readonly<Record<IpFamily, FamilyMirror>>;
+  #stale: Stale = 'All';
+  #reading: Steps<void> | undefined;
+  #fingerprint: string | undefined;
+  /** The exact fingerprint before the last full check. */
+  #exact: string | undefined;
+  #hasEvents = false;
+  /** Whether another program has created a chain since the last full check. A renamed chain looks the same. */
+  #hasNewChains = false;
+  #ruleCount = 0;
+  /** The error of a background read. The next `poll` throws it. */
+  #error: unknown;
+
+  constructor(options: RuleMirrorOptions) {
+    this.#options = options;
+    const open = (family: IpFamily) =>
+      new FamilyMirror((table, chain) => options.onEdit(family, table, chain));
+    this.#families = { IPv4: open('IPv4'), IPv6: open('IPv6') };
+  }
+
+  get tables(): FamilyTables {
+    return { IPv4: this.#families.IPv4.tables, IPv6: this.#families.IPv6.tables };
+  }
+
+  get denyingChains(): readonly HostChain[] {
+    return ipFamilies.flatMap((family) =>
+      this.#families[family].denyingChains.map((name) => `${family} ${name}` as const),
+    );
+  }
+
+  get needsTrackedPeers(): boolean {
+    return ipFamilies.some((family) => this.#families[family].needsTrackedPeers);
+  }
+
+  get stateRules(): readonly StateRule[] {
+    return ipFamilies.flatMap((family) => this.#families[family].stateRules);
+  }
+
+  get isLarge(): boolean {
+    return this.#ruleCount > smallHostRulesMax;
+  }
+
+  /** Reads what has changed, or starts to. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  poll(): void {
+    const error = this.#error;
+    this.#error = undefined;
+    if (error !== undefined) throw error;
+    this.#noteChanges();
+    if (!this.#isStale) return;
+    if (!this.isLarge || this.reads === 0) this.#readNow();
+    else if (this.#reading === undefined)
+      this.#readInBackground(undefined).catch((failure: unknown) => (this.#error = failure));
+  }
+
+  /**
+   * Brings the copy up to date.
+   * @param isExact read everything, unless an exact fingerprint shows that nothing has changed
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  *refresh(isExact: boolean): Steps<void> {
+    this.#noteChanges();
+    this.#cancelRead();
+    if (isExact && (this.#exact === undefined || this.#readExact() !== this.#exact)) this.#stale = 'All';
+    if (this.#isStale) yield* this.#beginRead(this.isLarge && this.reads > 0 ? undefined : this.#readExact());
+  }
+
+  /** Looks in the background for the changes that `poll` cannot see. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  async checkFully(): Promise<void> {
+    if (this.#hasEvents && this.isLarge) return this.#options.commands.runInBackground(this.#findRenamed());
+    if (this.#reading !== undefined) return;
+    const { backend, probe } = this.#options;
+    const exact = backend === 'legacy' && this.isLarge ? await probe.hashLegacyTables() : this.#readExact();
+    if (exact !== undefined && exact === this.#exact) return;
+    this.#stale = 'All';
+    if (this.#reading === undefined) await this.#readInBackground(exact);
+  }
+
+  /**
+   * Turns `have` into `want`. With iptables-legacy, a foreign change during the command that keeps the number of rules
+   * is found by the next full check.
+   * @param isReadBack whether our chains count as stale afterwards
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  *write(want: FamilyTables, have: FamilyTables, isReadBack: boolean): Steps<void> {
+    const { backend, commands, probe } = this.#options;
+    this.#exact = undefined;
+    const entries = probe.countLegacyRules();
+    yield* commands.write(backend, want, have);
+    for (const family of ipFamilies) this.#families[family].noteWrite(want[family], have[family]);
+    if (isReadBack || ipFamilies.some((family) => movesJumps(want[family], have[family]))) {
+      this.#cancelRead();
+      this.#fingerprint = undefined;
+    } else if (this.#hasEvents) {
+      this.#noteChanges(({ family, table, name }) => {
+        const [after, before] = [want, have].map((side) => side[family].get(table)?.chains.get(name)?.join());
+        return after !== before;
+      });
+    } else {
+      this.#fingerprint = probe.fingerprint(backend);
+      if (backend !== 'legacy') return;
+      // A program that held the lock while we waited may have flushed our chains.
+      this.#ruleCount = probe.countLegacyRules();
+      if (this.#ruleCount !== entries + countEntries(want) - countEntries(have)) this.#stale = 'All';
+    }
+  }
+
+  get #isStale(): boolean {
+    return this.#stale === 'All' || this.#stale.length > 0;
+  }
+
+  #readExact(): string | undefined {
+    return this.#options.probe.fingerprint(this.#options.backend, true);
+  }
+
+  /** @param isWritten whether our own commit has just changed a chain */
+  #noteChanges(isWritten: (chain: Chain) => boolean = () => false): void {
+    const { backend, probe, nftables } = this.#options;
+    const changes = nftables?.takeChanges();
+    this.#hasEvents = changes !== undefined;
+    if (changes === undefined) {
+      const fingerprint = probe.fingerprint(backend);
+      if (fingerprint !== undefined && fingerprint === this.#fingerprint) return;
+      this.#fingerprint = fingerprint;
+      this.#stale = 'All';
+      if (backend === 'legacy') this.#ruleCount = probe.countLegacyRules();
+    } else if (changes === 'Lost') {
+      this.#stale = 'All';
+      this.#ruleCount = Number.POSITIVE_INFINITY;
+    } else {
+      const stale: Chain[] = [];
+      for (const change of changes) {
+        const family = ipFamilies.find((each) => nftFamilies[each] === change.family);
+        const table = tableNames.find((each) => each === change.table);
+        if (family === undefined || table === undefined) continue;
+        const chain = { family, table, name: change.name };
+        // Only a read lowers the count, because the rest of a reload may follow its flush.
+        this.#ruleCount += Math.max(0, change.addedRules);
+        if (change.commits === 1 && isWritten(chain)) continue;
+        this.#hasNewChains ||= change.isNew;
+        // A read under way may be about to watch more chains.
+        if (this.#reading !== undefined || this.#families[family].watches(table, chain.name))
+          stale.push(chain);
+      }
+      this.#stale = merge(this.#stale, stale);
+    }
+  }
+
+  /** The kernel reports only the new name of a chain. */
+  *#findRenamed(): Steps<void> {
+    const isPossible = this.#hasNewChains;
+    this.#hasNewChains = false;
+    for (const family of ipFamilies) {
+      // Our ports may have changed, and with them the place of our jump in INPUT.
+      if (this.#exact === undefined)
+        this.#stale = merge(this.#stale, [{ family, table: 'filter', name: 'INPUT' }]);
+      for (const table of isPossible ? tableNames : []) {
+        for (const names of inParts(this.#families[family].listChains(table), chainsPerStep)) {
+          const gone = names.map((name) => ({ family, table, name })).filter((chain) => !this.#exists(chain));
+          this.#stale = merge(this.#stale, gone);
+          yield [];
+        }
+      }
+    }
+    this.#exact = this.#readExact();
+  }
+
+  #exists({ family, table, name }: Chain): boolean {
+    return this.#options.nftables?.hasChain({ family: nftFamilies[family], table, name }) === true;
+  }
+
+  #readNow(): void {
+    this.#cancelRead();
+    this.#options.commands.runNow(this.#beginRead(this.#readExact()));
+  }
+
+  #readInBackground(exact: string | undefined): Promise<void> {
+    return this.#options.commands.runInBackground(this.#beginRead(exact));
+  }
+
+  #beginRead(exact: string | undefined): Steps<void> {
+    const stale = this.isLarge ? this.#stale : 'All';
+    this.#stale = [];
+    this.#reading = this.#read(stale, exact);
+    return this.#reading;
+  }
+
+  #cancelRead(): void {
+    this.#reading?.return();
+  }
+
+  *#read(stale: Stale, exact: string | undefined): Steps<void> {
+    let unread = stale;
+    try {
+      for (const family of ipFamilies) this.#families[family].beginRead();
+      if (stale === 'All' || !(yield* this.#tryChains(stale))) {
+        yield* this.#readAll();
+        this.#exact = exact;
+      }
+      const isForced =
+        stale === 'All' || stale.some(({ name }) => name === 'INPUT' || ownChainPattern.test(name));
+      for (const family of ipFamilies) yield* this.#families[family].analyse(isForced, this.isLarge);
+      unread = [];
+      this.reads++;
+    } finally {
+      this.#reading = undefined;
+      this.#stale = merge(this.#stale, unread);
+    }
+  }
+
+  *#readAll(): Steps<void> {
+    const texts = yield* this.#options.commands.save(this.#options.backend);
+    let ruleCount = 0;
+    for (const family of ipFamilies) {
+      const { tables, lines } = yield* cutChains(texts[family]);
+      ruleCount += lines;
+      for (const table of tableNames)
+        yield* this.#families[family].load(table, tables.get(table) ?? new Map());
+    }
+    // More events may have been lost meanwhile.
+    if (this.#stale !== 'All') this.#ruleCount = ruleCount;
+  }
+
+  /** @returns false if that is too much work, or has failed, as it does when a chain is deleted meanwhile */
+  *#tryChains(stale: readonly Chain[]): Steps<boolean> {
+    const watched = stale.filter(({ family, table, name }) => this.#families[family].watches(table, name));
+    if (watched.length > chainsPerStep) return false;
+    try {
+      for (const [family, ofFamily] of Map.groupBy(watched, (chain) => chain.family)) {
+        const read: ReadChains = (table, names) =>
+          this.#options.commands.list(
+            family,
+            table,
+            names.filter((name) => this.#exists({ family, table, name })),
+          );
+        for (const [table, chains] of Map.groupBy(ofFamily, (chain) => chain.table))
+          yield* this.#families[family].update(table, [...new Set(chains.map(({ name }) => name))], read);
+      }
+      return true;
+    } catch (error) {
+      if (isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE')) return false;
+      throw error;
+    }
+  }
+}

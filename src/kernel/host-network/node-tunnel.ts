@@ -1,0 +1,72 @@
+import type { Cidr } from '#base';
+import { loadLibc, type Libc, type NetlinkDebug } from '#netlink';
+import { IptablesCommands } from './netfilter/iptables-commands.ts';
+import { RouteClient } from './routes/route-client.ts';
+import { openRuleChangeProbe } from './netfilter/rule-change-probe.ts';
+import { runCommand, startCommand } from './netfilter/run-command.ts';
+import { SysctlFolder } from './sysctl.ts';
+import { isFilterLoose } from './routes/tunnel-ends.ts';
+import { TunnelRules } from './tunnel-rules.ts';
+import { computeUplinks } from './routes/uplinks.ts';
+
+export interface NodeTunnelOptions {
+  /** @default the C library of this process */
+  readonly libc?: Libc;
+  readonly debug?: NetlinkDebug;
+  /** The MTU of the path from directors to this node, in bytes. @default the smallest uplink MTU, at most 1500 */
+  readonly mtu?: number | undefined;
+  /** The networks from which tunnelled packets are accepted. @default all */
+  readonly directors?: readonly Cidr[];
+}
+
+/** The tunnel endpoint that a node behind a router needs to receive packets from directors with `forwarding: TUN`. */
+export interface NodeTunnel {
+  /**
+   * Creates what is missing. Costs a few system calls while nothing changes.
+   * @returns what was missing
+   * @throws LvsError LVS_KERNEL_REFUSED, LVS_KERNEL_PERMISSION, LVS_NETFILTER_UNAVAILABLE
+   */
+  keep(): readonly string[];
+  /** Removes the tunnel's rules and configuration from the host. */
+  remove(): void;
+  /** Idempotent. Leaves the tunnel as it is. */
+  close(): void;
+}
+
+/** Most networks between directors and nodes carry no larger packets, whatever the MTU of the node's interface. */
+const ethernetMtu = 1500;
+
+/** @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
+export function openNodeTunnel({ mtu, directors = [], debug, ...options }: NodeTunnelOptions): NodeTunnel {
+  const socket = { libc: options.libc ?? loadLibc(), ...(debug === undefined ? {} : { debug }) };
+  const routes = RouteClient.open(socket);
+  const probe = openRuleChangeProbe(socket);
+  const rules = new TunnelRules(new IptablesCommands({ run: runCommand, start: startCommand, probe }), probe);
+  const sysctls = new SysctlFolder();
+  const readSysctls = (paths: Iterable<string>) => sysctls.read(paths);
+  let seenMtu = ethernetMtu;
+  let isFirst = true;
+
+  return {
+    keep: () => {
+      const missing: string[] = [];
+      if (routes.pollChanged() || isFirst || !isFilterLoose({ readSysctls })) {
+        missing.push(...routes.keepTunnelEnds(readSysctls));
+        const links = routes.listLinks();
+        const uplinks = computeUplinks(links, routes.listAddresses(links));
+        seenMtu = Math.min(ethernetMtu, ...uplinks.map((uplink) => uplink.mtu));
+      }
+      isFirst = false;
+      if (rules.keep({ mtu: mtu ?? seenMtu, directors })) missing.push('iptables rules');
+      return missing;
+    },
+    remove: () => {
+      rules.remove();
+      routes.removeTunnelEnds(readSysctls);
+    },
+    close: () => {
+      routes.close();
+      probe.close();
+    },
+  };
+}

@@ -1,0 +1,120 @@
+import { isLvsError, type IpFamily, type LvsError } from '#base';
+import { errno, NETLINK_ROUTE, NetlinkConnection, NLM_F_CREATE, NLM_F_EXCL, type Libc } from '#netlink';
+import { interceptMarks } from '../marks.ts';
+import type { PacketRules } from '../types.ts';
+import { listRules, send, type PassingHost } from './passing-routes.ts';
+import { deleteRouteRequest, ownRuleRequest, replaceRouteRequest } from './policy-codec.ts';
+import type { RoutingGuard } from './routing-guard.ts';
+import { RT_TABLE_MAIN } from './rtnetlink-uapi.ts';
+import { addBlockRequest, deleteBlockRequest, NETLINK_XFRM } from './xfrm-codec.ts';
+
+type Kernel = Pick<PassingHost, 'connection'>;
+
+/** "LX" in ASCII. */
+const table = 0x4c58;
+/** LOOPBACK_IFINDEX is the same in every network namespace. */
+const loopback = { index: 1, name: 'lo' };
+const marks = { mark: interceptMarks.first, mask: interceptMarks.mask };
+const policyRules = [
+  // The mark is also in the lookups of overlay devices and of `src_valid_mark`, which count as coming from `lo`.
+  { ...marks, table: RT_TABLE_MAIN, device: loopback.name },
+  { ...marks, table, device: undefined },
+];
+
+/**
+ * Delivers intercepted packets locally, because IPVS sees no others, and keeps them from the host's own sockets.
+ *
+ * IPVS leaves a packet to the host if it knows neither its service nor its connection, and no iptables chain that could
+ * drop it comes later. An XFRM policy does (xfrm4_policy_check in tcp_v4_rcv). It also prevents the host's reset, so
+ * connections survive a flush of IPVS.
+ */
+export class InterceptRoutes {
+  readonly #libc: Libc;
+  readonly #guard: Pick<RoutingGuard, 'keep'>;
+  readonly #families = new Set<IpFamily>();
+
+  constructor(libc: Libc, guard: Pick<RoutingGuard, 'keep'>) {
+    this.#guard = guard;
+    this.#libc = libc;
+  }
+
+  /** Creates what these rules need and the kernel lacks. @returns the kernel's refusal, if any */
+  add(rules: PacketRules | undefined): LvsError | undefined {
+    return attempt(() => {
+      for (const family of familiesOf(rules)) this.#create(family);
+    });
+  }
+
+  /** Removes what these rules do not need. Whatever stays matches no packet. */
+  prune(rules: PacketRules): void {
+    for (const family of this.#families) if (!familiesOf(rules).has(family)) this.#remove(family);
+  }
+
+  removeAll(): void {
+    for (const family of ['IPv4', 'IPv6'] as const) this.#remove(family);
+  }
+
+  #create(family: IpFamily): void {
+    this.#families.add(family);
+    this.#guard.keep('interception', () => {
+      for (const each of this.#families) this.#create(each);
+    });
+    this.#use(NETLINK_XFRM, (kernel) => send(kernel, [addBlockRequest(family, marks)], [errno.EEXIST]));
+    this.#use(NETLINK_ROUTE, (kernel) => {
+      const route = replaceRouteRequest(family, { table, link: loopback, gateway: undefined });
+      send(kernel, [{ ...route, flags: NLM_F_CREATE | NLM_F_EXCL }], [errno.EEXIST]);
+      if (countRules(family, kernel) >= policyRules.length) return;
+      // Their order matters.
+      changeRules(family, 'RTM_DELRULE', kernel);
+      changeRules(family, 'RTM_NEWRULE', kernel);
+    });
+  }
+
+  #remove(family: IpFamily): void {
+    this.#families.delete(family);
+    if (this.#families.size === 0) this.#guard.keep('interception', undefined);
+    attempt(() =>
+      this.#use(NETLINK_ROUTE, (kernel) => {
+        if (countRules(family, kernel) === 0) return;
+        changeRules(family, 'RTM_DELRULE', kernel);
+        send(kernel, [deleteRouteRequest(family, table)], [errno.ESRCH]);
+        this.#use(NETLINK_XFRM, (xfrm) => send(xfrm, [deleteBlockRequest(family, marks)]));
+      }),
+    );
+  }
+
+  #use(protocol: number, work: (kernel: Kernel) => void): void {
+    const connection = NetlinkConnection.open({ libc: this.#libc, protocol });
+    try {
+      work({ connection });
+    } finally {
+      connection.close();
+    }
+  }
+}
+
+function familiesOf(rules: PacketRules | undefined): ReadonlySet<IpFamily> {
+  return new Set(rules?.interceptions?.map(({ family }) => family));
+}
+
+function countRules(family: IpFamily, kernel: Kernel): number {
+  return listRules(family, kernel).filter(({ mark }) => mark === marks.mark).length;
+}
+
+function changeRules(family: IpFamily, change: 'RTM_NEWRULE' | 'RTM_DELRULE', kernel: Kernel): void {
+  send(
+    kernel,
+    policyRules.map((rule) => ownRuleRequest(family, rule, change)),
+    [errno.ENOENT],
+  );
+}
+
+function attempt(work: () => void): LvsError | undefined {
+  try {
+    work();
+    return undefined;
+  } catch (error) {
+    if (!isLvsError(error)) throw error;
+    return error;
+  }
+}

@@ -1,0 +1,188 @@
+import { errno, type NetlinkConnection } from '#netlink';
+import { isLvsError, type IpAddress, type IpFamily } from '#base';
+import { decodeNeighbour, deleteNeighbourRequest, listNeighboursRequest } from './neighbour-codec.ts';
+import { setNeighbourRequest } from './node-path-codec.ts';
+import { legacyPassingMarks, ownClientMark, passingMarks } from '../marks.ts';
+import { inputDevices } from '../rules/passing-rules.ts';
+import {
+  decodeRule,
+  deleteRouteRequest,
+  localRuleRequest,
+  listRulesRequest,
+  ownRuleRequest,
+  replaceRouteRequest,
+  type PolicyRule,
+} from './policy-codec.ts';
+import type { RouteRequest } from './rtnetlink-codec.ts';
+import { RT_TABLE_LOCAL } from './rtnetlink-uapi.ts';
+import type { ObservedLink, PassingRoute } from '../types.ts';
+
+/** A routing table for each mark that `passing-rules.ts` routes by. The numbers are "LV" and "LW" in ASCII. */
+const tables = { onward: 0x4c56, here: 0x4c57 } as const;
+
+/**
+ * A placeholder gateway with a permanent neighbour entry for the next director. So both families need only its hardware
+ * address, and the next director changes atomically. The IPv6 address is not link-local, because clients would be
+ * redirected to it (ndisc_send_redirect).
+ */
+const nextDirector: Readonly<Record<IpFamily, IpAddress>> = {
+  IPv4: '169.254.76.88' as IpAddress,
+  IPv6: 'fd4c:5600::57' as IpAddress,
+};
+
+/** The gateway of version 0.1.0. The kernel rejects it on a node that also has it on `tunl0`. */
+const legacyNextDirector = '169.254.76.87' as IpAddress;
+
+/** The interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is added later. */
+export const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
+
+const families = ['IPv4', 'IPv6'] as const;
+
+export interface PassingHost {
+  readonly connection: Pick<NetlinkConnection, 'batch' | 'dump'>;
+  readonly listLinks: () => readonly ObservedLink[];
+}
+
+/**
+ * Reconciles the policy rules and routes for relayed packets. Idempotent.
+ * @param route undefined removes them
+ * @throws LvsError LVS_KERNEL_REFUSED if the kernel has no policy routing
+ */
+export function keepPassingRoutes(route: PassingRoute | undefined, host: PassingHost): void {
+  const links = host.listLinks();
+  const device = links.find(({ name }) => name === route?.device);
+  const loopback = links.find(({ isLoopback }) => isLoopback);
+  if (route === undefined || device === undefined || loopback === undefined) {
+    removeEverything(host);
+    return;
+  }
+  for (const family of families) {
+    const next = nextDirector[family];
+    send(
+      host,
+      [
+        replaceRouteRequest(family, { table: tables.here, link: loopback, gateway: undefined }),
+        ...(route.next === undefined || !device.isUp
+          ? []
+          : [
+              setNeighbourRequest(next, route.next, device),
+              replaceRouteRequest(family, { table: tables.onward, link: device, gateway: next }),
+            ]),
+      ],
+      linkErrors,
+    );
+    // Without an onward route, the VRRP master receives the packet itself and resets the connection.
+    if (route.next === undefined && route.keepsNext !== true)
+      send(host, [deleteRouteRequest(family, tables.onward)], [errno.ESRCH]);
+    keepRules(family, route, host);
+  }
+}
+
+/** Removes the policy rules that lead to these tables. @returns whether there were any */
+export function removeAllRules(ours: readonly number[], host: PassingHost): boolean {
+  const isOurs = ({ table }: PolicyRule): boolean => ours.includes(table);
+  try {
+    return families
+      .map((family) => removeRules(family, listRules(family, host).filter(isOurs), host))
+      .includes(true);
+  } catch (error) {
+    // A kernel without policy routing has no rules to remove.
+    if (isLvsError(error) && error.errno === errno.EOPNOTSUPP) return false;
+    throw error;
+  }
+}
+
+function removeEverything(host: PassingHost): void {
+  if (!removeAllRules(Object.values(tables), host)) return;
+  const names = new Map(host.listLinks().map((link) => [link.index, link]));
+  const next = host.connection.dump(listNeighboursRequest, decodeNeighbour).flatMap(({ ip, linkIndex }) => {
+    const link = names.get(linkIndex);
+    return link !== undefined && [...Object.values(nextDirector), legacyNextDirector].includes(ip)
+      ? [deleteNeighbourRequest(ip, link)]
+      : [];
+  });
+  const routes = families.flatMap((family) =>
+    Object.values(tables).map((table) => deleteRouteRequest(family, table)),
+  );
+  send(host, [...routes, ...next], [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
+}
+
+function keepRules(family: IpFamily, route: PassingRoute, host: PassingHost): void {
+  const marks = route.hasLegacyMarks === true ? [passingMarks, legacyPassingMarks] : [passingMarks];
+  const relaying = inputDevices(route).flatMap((device) =>
+    marks.flatMap(({ onward, here }) => [
+      { mark: onward, table: tables.onward, device },
+      { mark: here, table: tables.here, device },
+    ]),
+  );
+  // The kernel routes the host's own packets as if they came from `lo`.
+  const own = route.hasOwnClients === true ? [{ mark: ownClientMark, table: tables.here, device: 'lo' }] : [];
+  keepFirstRules(family, { tables: Object.values(tables), desired: [...relaying, ...own] }, host);
+}
+
+interface FirstRules {
+  /** Other rules that lead to these tables are removed. */
+  readonly tables: readonly number[];
+  readonly desired: readonly Omit<PolicyRule, 'priority'>[];
+}
+
+/**
+ * Keeps our policy rules ahead of the local table, which would take every packet on the host that has the VIP. Other
+ * programs expect the local rule at priority 0, so ours have the same priority, and the order of insertion decides. A
+ * rule that is needed is never removed, because the default reject rule would reset a connection if a packet arrived at
+ * that moment.
+ */
+export function keepFirstRules(
+  family: IpFamily,
+  { tables: ours, desired }: FirstRules,
+  host: PassingHost,
+): void {
+  const rules = listRules(family, host);
+  const found = desired.map(({ mark, table, device }) =>
+    rules.findIndex((rule) => rule.mark === mark && rule.table === table && rule.device === device),
+  );
+  const missing = desired.filter((_, index) => found[index] === -1);
+  send(
+    host,
+    missing.map((rule) => ownRuleRequest(family, rule, 'RTM_NEWRULE')),
+  );
+  const firstLocal = rules.findIndex(({ table }) => table === RT_TABLE_LOCAL);
+  const isHidden = missing.length > 0 || found.some((index) => index > firstLocal);
+  // Move the local rule behind ours by adding a copy. The deletion removes the first match, so one always exists.
+  if (isHidden && rules[firstLocal]?.priority === 0)
+    send(host, [localRuleRequest(family, 'RTM_NEWRULE'), localRuleRequest(family, 'RTM_DELRULE')]);
+  removeRules(
+    family,
+    rules.filter((rule, index) => ours.includes(rule.table) && !found.includes(index)),
+    host,
+  );
+}
+
+/** @returns whether there were any */
+function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: PassingHost): boolean {
+  send(
+    host,
+    rules.map((rule) => ownRuleRequest(family, rule, 'RTM_DELRULE')),
+    [errno.ENOENT],
+  );
+  return rules.length > 0;
+}
+
+export function listRules(
+  family: IpFamily,
+  { connection }: Pick<PassingHost, 'connection'>,
+): readonly PolicyRule[] {
+  return connection.dump(listRulesRequest(family), decodeRule);
+}
+
+/** @param harmless errors that mean there is nothing to do */
+export function send(
+  { connection }: Pick<PassingHost, 'connection'>,
+  requests: readonly RouteRequest[],
+  harmless: number[] = [],
+): void {
+  const error = connection
+    .batch(requests)
+    .find((each) => each !== undefined && !harmless.includes(each.errno ?? 0));
+  if (error !== undefined) throw error;
+}

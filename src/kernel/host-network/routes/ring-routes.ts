@@ -1,0 +1,90 @@
+import { createHash } from 'node:crypto';
+import { ipFamily, type IpAddress, type IpFamily } from '#base';
+import { errno } from '#netlink';
+import { ringMarks } from '../marks.ts';
+import { ringGateways } from '../rules/ring-rules.ts';
+import { ringTunnel, type ObservedLink, type RingRoute } from '../types.ts';
+import { deleteNeighbourRequest, formatHardwareAddress } from './neighbour-codec.ts';
+import { addLinkAddressRequest, setNeighbourRequest, setRouteRequest } from './node-path-codec.ts';
+import { keepFirstRules, linkErrors, removeAllRules, send, type PassingHost } from './passing-routes.ts';
+import { deleteRouteRequest, replaceRouteRequest } from './policy-codec.ts';
+import { addVxlanRequest, deleteHostRouteRequest, setRemoteRequest, withLockedMtu } from './ring-codec.ts';
+import { deleteLinkRequest, setLinkUpRequest, type RouteRequest } from './rtnetlink-codec.ts';
+import { setReversePathFilterRequest } from './tunnel-codec.ts';
+
+/** "LY" in ASCII. */
+const table = 0x4c59;
+const families = ['IPv4', 'IPv6'] as const;
+const gatewayOf = (family: IpFamily): IpAddress => ringGateways[family] as IpAddress;
+/** Even a loose reverse path filter drops all packets on a device without an address (__fib_validate_source). */
+const tunnelAddress = '169.254.76.90' as IpAddress;
+const looseFilter = 2;
+/** Any packet fits, and the kernel fragments the outer one. An error would make each client lower its path MTU. */
+const tunnelMtu = 65_000;
+
+/** Derives the hardware address of a director's tunnel device, so that the tunnel needs no ARP. */
+export function tunnelHardwareAddress(director: IpAddress): string {
+  return formatHardwareAddress(
+    Uint8Array.of(2, ...createHash('sha256').update(director).digest().subarray(0, 5)),
+  );
+}
+
+/**
+ * Reconciles the way to the next director for the packets that `ring-rules.ts` marks. Idempotent.
+ * @param route undefined removes it
+ * @throws LvsError LVS_KERNEL_REFUSED
+ */
+export function keepRingRoutes(route: RingRoute | undefined, host: PassingHost): void {
+  const tunnel = keepTunnel(route?.tunnelSource, host);
+  if (route === undefined) return removeRoutes(host);
+  const { next, devices, copies } = route;
+  const link = tunnel ?? host.listLinks().find(({ name }) => name === route.device);
+  const fit = (request: RouteRequest) => (tunnel === undefined ? request : withLockedMtu(request, tunnelMtu));
+  const inputs = tunnel === undefined ? devices : [...devices, tunnel.name];
+  if (tunnel !== undefined && next !== undefined) send(host, [setRemoteRequest(next, tunnel)]);
+  for (const family of route.families) {
+    const gateway = gatewayOf(family);
+    if (link?.isUp === true && next !== undefined)
+      send(
+        host,
+        [
+          setNeighbourRequest(gateway, next.hardwareAddress, link),
+          // TEE looks its gateway up without the mark.
+          ...(copies.includes(family) ? [fit(setRouteRequest(gateway, link))] : []),
+          fit(replaceRouteRequest(family, { table, link, gateway })),
+        ],
+        linkErrors,
+      );
+    const desired = inputs.map((device) => ({ mark: ringMarks.onward, table, device }));
+    keepFirstRules(family, { tables: [table], desired }, host);
+  }
+}
+
+function keepTunnel(source: IpAddress | undefined, host: PassingHost): ObservedLink | undefined {
+  const find = () =>
+    host.listLinks().find(({ name, kind }) => name === ringTunnel.device && kind === 'vxlan');
+  const old = find();
+  const hardwareAddress = source && tunnelHardwareAddress(source);
+  const isRight = old !== undefined && formatHardwareAddress(old.hardwareAddress) === hardwareAddress;
+  if (old !== undefined && !isRight) send(host, [deleteLinkRequest(old)], [errno.ENODEV]);
+  if (source === undefined || hardwareAddress === undefined) return undefined;
+  if (!isRight) send(host, [addVxlanRequest({ ip: source, hardwareAddress }, tunnelMtu)]);
+  const link = find();
+  if (link === undefined) return undefined;
+  if (!link.isUp) send(host, [setReversePathFilterRequest(link, looseFilter), setLinkUpRequest(link)]);
+  send(host, [addLinkAddressRequest(tunnelAddress, link)]);
+  return { ...link, isUp: true };
+}
+
+function removeRoutes(host: PassingHost): void {
+  if (!removeAllRules([table], host)) return;
+  const links = host.listLinks();
+  const requests = families
+    .map(gatewayOf)
+    .flatMap((gateway) => [
+      deleteRouteRequest(ipFamily(gateway), table),
+      deleteHostRouteRequest(gateway),
+      ...links.map((link) => deleteNeighbourRequest(gateway, link)),
+    ]);
+  send(host, requests, [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
+}

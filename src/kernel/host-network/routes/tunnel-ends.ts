@@ -1,0 +1,111 @@
+import { ipFamily, type IpAddress } from '#base';
+import { errno, kernelRejection, type NetlinkConnection } from '#netlink';
+import { addLinkAddressRequest } from './node-path-codec.ts';
+import {
+  deleteVipRequest,
+  setLinkDownRequest,
+  setLinkUpRequest,
+  type RouteRequest,
+} from './rtnetlink-codec.ts';
+import { addTunnelRequest, setReversePathFilterRequest } from './tunnel-codec.ts';
+import type { ObservedAddress, ObservedLink, SysctlProfile } from '../types.ts';
+
+/**
+ * Directors reach nodes behind a router with `forwarding: TUN`. A node's kernel has one device per family that
+ * decapsulates packets from any host. The rules of Services then handle them as if they had arrived on the uplink.
+ */
+export const tunnelDevices = { IPv4: 'tunl0', IPv6: 'ip6tnl0' } as const;
+
+const kinds = { IPv4: 'ipip', IPv6: 'ip6tnl' } as const;
+const modules = { IPv4: 'ipip', IPv6: 'ip6_tunnel' } as const;
+
+/**
+ * The device needs an address for `rp_filter=2` to accept packets with a reverse path through another device. Without
+ * one, it drops them all.
+ */
+const ownAddress = '169.254.76.87' as IpAddress;
+const filterPath = `net/ipv4/conf/${tunnelDevices.IPv4}/rp_filter`;
+const filterDefaultPath = 'net/ipv4/conf/default/rp_filter';
+
+export interface TunnelHost {
+  readonly connection: Pick<NetlinkConnection, 'batch'>;
+  readonly listLinks: () => readonly ObservedLink[];
+  readonly listAddresses: (links: readonly ObservedLink[]) => readonly ObservedAddress[];
+  readonly readSysctls: (paths: Iterable<string>) => SysctlProfile;
+}
+
+/** Whether `rp_filter` is in loose mode. It is polled, because no kernel event reports a change. */
+export function isFilterLoose({ readSysctls }: Pick<TunnelHost, 'readSysctls'>): boolean {
+  return readSysctls([filterPath]).get(filterPath) === '2';
+}
+
+/**
+ * Creates what is missing. Pod networks with IPIP use the same device. If it has their address, ours is not added:
+ * theirs works as well, and they would remove ours again.
+ * @returns what was missing
+ * @throws LvsError when the kernel rejects a request
+ */
+export function keepTunnelEnds(host: TunnelHost): readonly string[] {
+  const hasIpv6 = host.readSysctls(['net/ipv6/conf/all/forwarding']).size > 0;
+  const missing: string[] = [];
+  for (const family of hasIpv6 ? (['IPv4', 'IPv6'] as const) : (['IPv4'] as const)) {
+    const name = tunnelDevices[family];
+    const find = (): ObservedLink | undefined => host.listLinks().find((link) => link.name === name);
+    // The request makes the kernel load the module, which creates this device itself.
+    const [error] =
+      find() === undefined ? host.connection.batch([addTunnelRequest(name, kinds[family])]) : [];
+    const link = find();
+    if (link === undefined) {
+      const hint = `Load the kernel module ${modules[family]} on the host.`;
+      const { errno: value = errno.ENODEV } = error ?? {};
+      throw kernelRejection({ errno: value, operation: 'RTM_NEWLINK', subject: name, hint });
+    }
+    const requests: RouteRequest[] = [];
+    if (!link.isUp) {
+      missing.push(`${name} up`);
+      requests.push(setLinkUpRequest(link));
+    }
+    if (family === 'IPv4') {
+      if (!host.listAddresses([link]).some(({ ip }) => ipFamily(ip) === 'IPv4')) {
+        missing.push(`an address on ${name}`);
+        requests.push(addLinkAddressRequest(ownAddress, link));
+      }
+      if (!isFilterLoose(host)) {
+        missing.push(`rp_filter=2 on ${name}`);
+        requests.push(setReversePathFilterRequest(link, 2));
+      }
+    }
+    change(host, requests);
+  }
+  return missing;
+}
+
+/**
+ * Undoes our configuration. The devices are kept, because the kernel would only recreate them. A device with foreign
+ * addresses stays up.
+ */
+export function removeTunnelEnds(host: TunnelHost): void {
+  const links = host.listLinks();
+  const usual = Number(host.readSysctls([filterDefaultPath]).get(filterDefaultPath) ?? 0);
+  for (const name of Object.values(tunnelDevices)) {
+    const link = links.find((each) => each.name === name);
+    if (link === undefined) continue;
+    const addresses = host.listAddresses([link]).filter(({ ip }) => !ip.startsWith('fe80:'));
+    const isOwn = addresses.some(({ ip }) => ip === ownAddress);
+    const isShared = addresses.some(({ ip }) => ip !== ownAddress);
+    change(host, [
+      ...(isOwn ? [deleteVipRequest(ownAddress, link)] : []),
+      ...(name === tunnelDevices.IPv4 ? [setReversePathFilterRequest(link, usual)] : []),
+      ...(isShared ? [] : [setLinkDownRequest(link)]),
+    ]);
+  }
+}
+
+/** Sends the requests, and ignores errors that mean that another program has already made the change. */
+function change({ connection }: TunnelHost, requests: readonly RouteRequest[]): void {
+  const harmless: readonly unknown[] = [errno.EEXIST, errno.EADDRNOTAVAIL, errno.ENODEV];
+  const error = connection
+    .batch(requests)
+    .find((each) => each !== undefined && !harmless.includes(each.errno));
+  if (error !== undefined) throw error;
+}

@@ -1,0 +1,280 @@
+import {
+  compareIpAddresses,
+  formatCidr,
+  ipFamily,
+  isInCidr,
+  maskAddress,
+  type Cidr,
+  type IpAddress,
+} from '#base';
+import { clipToSpans, passedPorts, subtractSpans } from './port-spans.ts';
+import type { HostChainName, PacketRules, PortSpan, VipClaim } from '../types.ts';
+
+export const addressLists = [
+  'vips',
+  'claims',
+  'sourceNat',
+  'mssClamps',
+  'mixed',
+  'sourceVips',
+  'ftp',
+  'sharedVips',
+  'openVips',
+  'acceptedFirst',
+  'servedHere',
+  'routed',
+  'answers',
+  'tracked',
+  'direct',
+] as const;
+type AddressList = (typeof addressLists)[number];
+
+/** The part of `PacketRules` that concerns one VIP, or one network of real servers. */
+export type AddressRules = Required<Pick<PacketRules, AddressList>>;
+export type HostWideRules = Omit<PacketRules, AddressList>;
+
+const none = [] as const;
+
+function fillLists(listOf: (name: AddressList) => readonly unknown[]): AddressRules {
+  const rules: Partial<Record<AddressList, readonly unknown[]>> = {};
+  for (const name of addressLists) {
+    const list = listOf(name);
+    rules[name] = list.length === 0 ? none : list;
+  }
+  return rules as AddressRules;
+}
+
+export const noAddressRules = fillLists(() => none);
+
+export function joinAddressRules(parts: readonly Partial<AddressRules>[]): AddressRules {
+  return fillLists((name) => parts.flatMap<unknown>((part) => part[name] ?? none));
+}
+
+export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddress, AddressRules> {
+  const split = new Map<IpAddress, Partial<Record<AddressList, unknown[]>>>();
+  for (const name of addressLists) {
+    for (const item of rules[name] ?? none) {
+      const address = typeof item === 'string' ? item : 'vip' in item ? item.vip : item.network;
+      const lists = split.get(address) ?? {};
+      split.set(address, lists);
+      (lists[name] ??= []).push(item);
+    }
+  }
+  // A copy has no spare capacity.
+  return new Map(
+    [...split].map(([address, lists]) => [address, fillLists((name) => lists[name]?.slice() ?? none)]),
+  );
+}
+
+/** What the host-wide rules need to know of an address. The name of a list means that it is not empty. */
+export type Trait = AddressList | 'evading' | 'relayed' | 'tcp';
+
+export function listTraits(rules: AddressRules): readonly Trait[] {
+  const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
+  if (canEvade(rules)) traits.push('evading');
+  if (passedPorts(rules).length > 0) traits.push('relayed');
+  if (rules.claims.some(({ protocol }) => protocol === 'TCP')) traits.push('tcp');
+  return traits;
+}
+
+/** Whether a VIP has ports to exempt from foreign DNAT. conntrack keeps tracking addresses that other programs use too. */
+export function canEvade({
+  vips,
+  claims,
+  sharedVips,
+  openVips,
+}: Pick<AddressRules, 'vips' | 'claims' | 'sharedVips' | 'openVips'>): boolean {
+  return vips.length > 0 && sharedVips.length === 0 && (claims.length > 0 || openVips.length === 0);
+}
+
+const protocolOrder = ['TCP', 'UDP', 'SCTP'] as const;
+
+/** An inclusive range of ports, with the value that applies to it. */
+interface PortInterval<T> {
+  readonly port: number;
+  readonly endPort: number;
+  readonly value: T;
+}
+
+/**
+ * Returns the rules sorted, without overlap, and with adjacent ports merged if they are treated alike. Where claims
+ * overlap, a client is admitted if any of them admits it, and a mark wins over none (the lowest of several). Every
+ * claimed VIP is added to `vips`.
+ * @returns undefined if the address needs no rules
+ */
+export function normalizeAddressRules(
+  vip: IpAddress,
+  rules: AddressRules,
+  { acceptIn = [] }: HostWideRules,
+): AddressRules | undefined {
+  const accepts = (name: HostChainName): boolean => acceptIn.includes(`${ipFamily(vip)} ${name}`);
+  const listIf = (isListed: boolean): readonly IpAddress[] => (isListed ? [vip] : none);
+  const spansOf = (spans: readonly PortSpan[]): readonly PortSpan[] =>
+    mergePorts(spans).map(({ protocol, port, endPort }) => ({ vip, protocol, port, endPort }));
+  const claims = mergeClaims(vip, rules.claims);
+  const vips = listIf(rules.vips.length + claims.length > 0);
+  const sharedVips = listIf(claims.length > 0 && rules.sharedVips.length > 0);
+  const isOwn = vips.length > 0 && sharedVips.length === 0;
+  const openVips = listIf(isOwn && rules.openVips.length > 0);
+  const isEvading = accepts('PREROUTING') && canEvade({ vips, claims, sharedVips, openVips });
+  const sourceNat = spansOf(rules.sourceNat);
+  const translated = passedPorts({ sourceNat });
+  const tracked = isEvading ? spansOf(rules.tracked) : none;
+  const asked = accepts('INPUT') ? clipToSpans(claims, rules.acceptedFirst) : none;
+  const clamps = rules.mssClamps.map(({ port, endPort, mss }) => ({ port, endPort, value: mss }));
+  const normal: AddressRules = {
+    vips,
+    claims,
+    sharedVips,
+    openVips,
+    sourceNat,
+    tracked,
+    direct: spansOf(subtractSpans(clipToSpans(claims, rules.direct), rules.tracked)),
+    mssClamps: mergeIntervals(clamps, Math.min, String).map(({ port, endPort, value }) => ({
+      vip,
+      port,
+      endPort,
+      mss: value,
+    })),
+    mixed: spansOf(clipToSpans(translated, rules.mixed)),
+    // SNAT to the VIP takes its unclaimed ports.
+    sourceVips: listIf(
+      isOwn && openVips.length === 0 && rules.sourceVips.length > 0 && translated.length > 0,
+    ),
+    ftp: spansOf(rules.ftp.filter(({ protocol }) => isOwn && protocol === 'TCP')),
+    // kube-proxy's firewall sees only what conntrack tracks, as it does while the last NAT server of a port drains.
+    acceptedFirst: spansOf(isEvading ? clipToSpans(asked, tracked) : asked),
+    servedHere: spansOf(rules.servedHere),
+    routed: spansOf(rules.routed),
+    answers: accepts('FORWARD')
+      ? mergePorts(rules.answers).map((ports) => ({ network: vip, ...ports }))
+      : none,
+  };
+  return addressLists.some((name) => normal[name].length > 0) ? fillLists((name) => normal[name]) : undefined;
+}
+
+type Ports = Omit<PortSpan, 'vip'>;
+
+function mergePorts(spans: readonly Ports[]): readonly Ports[] {
+  if (spans.length < 2) return spans.map(({ protocol, port, endPort }) => ({ protocol, port, endPort }));
+  return protocolOrder.flatMap((protocol) => {
+    const intervals = spans
+      .filter((span) => span.protocol === protocol)
+      .map(({ port, endPort }) => ({ port, endPort, value: true }));
+    return mergeIntervals(intervals, () => true, String).map(({ port, endPort }) => ({
+      protocol,
+      port,
+      endPort,
+    }));
+  });
+}
+
+function mergeClaims(vip: IpAddress, claims: readonly VipClaim[]): readonly VipClaim[] {
+  return protocolOrder.flatMap((protocol) => {
+    const intervals = claims
+      .filter((claim) => claim.protocol === protocol)
+      .map((claim) => ({ port: claim.port, endPort: claim.endPort, value: claimValue(claim) }));
+    return mergeIntervals(intervals, mergeClaimValues, formatClaimValue).map(({ port, endPort, value }) => ({
+      vip,
+      protocol,
+      port,
+      endPort,
+      ...value,
+    }));
+  });
+}
+
+interface ClaimValue {
+  /** Sorted, with no range inside another. An empty list admits all clients. */
+  readonly sourceRanges: readonly Cidr[];
+  readonly mark: number | undefined;
+}
+
+function claimValue(claim: VipClaim): ClaimValue {
+  return { sourceRanges: normalizeSourceRanges(claim.sourceRanges), mark: claim.mark };
+}
+
+function mergeClaimValues(a: ClaimValue, b: ClaimValue): ClaimValue {
+  const isOpen = a.sourceRanges.length === 0 || b.sourceRanges.length === 0;
+  return {
+    sourceRanges: isOpen ? [] : normalizeSourceRanges([...a.sourceRanges, ...b.sourceRanges]),
+    mark: a.mark === undefined || b.mark === undefined ? (a.mark ?? b.mark) : Math.min(a.mark, b.mark),
+  };
+}
+
+function formatClaimValue(value: ClaimValue): string {
+  return `${value.mark ?? ''} ${value.sourceRanges.map(formatCidr).join(',')}`;
+}
+
+/** A range that contains every address becomes an empty list, which is also how the kernel shows it. */
+function normalizeSourceRanges(ranges: readonly Cidr[]): readonly Cidr[] {
+  if (ranges.length === 0 || ranges.some((range) => range.prefixLength === 0)) return [];
+  const sorted = ranges
+    .map(({ address, prefixLength }) => ({ address: maskAddress(address, prefixLength), prefixLength }))
+    .toSorted((a, b) => compareIpAddresses(a.address, b.address) || a.prefixLength - b.prefixLength);
+  const kept: Cidr[] = [];
+  for (const range of sorted) {
+    // In this order, an enclosing range comes first, so the last range kept is the only candidate.
+    const last = kept.at(-1);
+    if (last === undefined || last.prefixLength > range.prefixLength || !isInCidr(range.address, last)) {
+      kept.push(range);
+    }
+  }
+  return kept;
+}
+
+/** Cuts overlapping intervals where they begin and end, merges values per piece, then joins equal neighbours. */
+function mergeIntervals<V>(
+  intervals: readonly PortInterval<V>[],
+  merge: (a: V, b: V) => V,
+  format: (value: V) => string,
+): readonly PortInterval<V>[] {
+  if (intervals.length < 2) return intervals;
+  const sorted = intervals.toSorted((a, b) => a.port - b.port || a.endPort - b.endPort);
+  const pieces: PortInterval<V>[] = [];
+  let cluster: PortInterval<V>[] = [];
+  let clusterEnd = -1;
+  for (const interval of sorted) {
+    if (interval.port > clusterEnd) {
+      pieces.push(...cutCluster(cluster, merge));
+      cluster = [];
+    }
+    cluster.push(interval);
+    clusterEnd = Math.max(clusterEnd, interval.endPort);
+  }
+  pieces.push(...cutCluster(cluster, merge));
+
+  const joined: PortInterval<V>[] = [];
+  for (const piece of pieces) {
+    const last = joined.at(-1);
+    if (last !== undefined && last.endPort + 1 === piece.port && format(last.value) === format(piece.value)) {
+      joined[joined.length - 1] = { ...last, endPort: piece.endPort };
+    } else {
+      joined.push(piece);
+    }
+  }
+  return joined;
+}
+
+/** Cuts a cluster into pieces without overlap. Its intervals cover every port from the first to the last. */
+function cutCluster<V>(
+  cluster: readonly PortInterval<V>[],
+  merge: (a: V, b: V) => V,
+): readonly PortInterval<V>[] {
+  if (cluster.length <= 1) return cluster;
+  const starts = [...new Set(cluster.flatMap(({ port, endPort }) => [port, endPort + 1]))].toSorted(
+    (a, b) => a - b,
+  );
+  const pieces: PortInterval<V>[] = [];
+  for (const [index, port] of starts.entries()) {
+    const next = starts[index + 1];
+    if (next === undefined) break;
+    const values = cluster
+      .filter((item) => item.port <= port && port <= item.endPort)
+      .map((item) => item.value);
+    const [first, ...others] = values;
+    if (first !== undefined)
+      pieces.push({ port, endPort: next - 1, value: others.reduce((a, b) => merge(a, b), first) });
+  }
+  return pieces;
+}

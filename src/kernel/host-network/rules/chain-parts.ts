@@ -1,0 +1,183 @@
+import { createHash } from 'node:crypto';
+import { formatCidr, type IpFamily } from '#base';
+import { formatMark } from '../marks.ts';
+import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
+import { fanOut } from './address-map.ts';
+import type { AddressRules, HostWideRules } from './address-rules.ts';
+
+// The building blocks of our chains.
+
+export const tableNames = ['filter', 'mangle', 'nat', 'raw'] as const;
+export type TableName = (typeof tableNames)[number];
+
+/** Rules by chain, without the leading `-A CHAIN`. */
+export type Chains = ReadonlyMap<string, readonly string[]>;
+
+/** A rule in a chain that is not ours, which sends packets to ours. */
+export interface Jump {
+  /** `INPUT`, `PREROUTING`, … */
+  readonly chain: string;
+  /** Matches and target: `-j LVS-GUARD`. */
+  readonly rule: string;
+  /** Places the jump after foreign rules, but before a deny-all rule. @default false: it comes first */
+  readonly isLast?: true;
+  /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
+  readonly isHidden?: true;
+  /** Set only on hidden jumps: the position of the foreign rule that it must precede, counted from 1. */
+  readonly belongsAt?: number;
+  /** Set only on jumps that were read: it is hidden as soon as a Service must bypass kube-proxy's firewall. */
+  readonly isBehindProxy?: true;
+}
+
+/** Our part of one table, without foreign chains and rules. */
+export interface RuleTable {
+  readonly chains: Chains;
+  readonly jumps: readonly Jump[];
+  /** The position of the first foreign deny-all rule, by chain. */
+  readonly ends?: ReadonlyMap<string, number>;
+  /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
+  readonly proxyJumps?: readonly string[];
+}
+
+export const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
+
+/** Our part of every table that has one. */
+export type RuleTables = ReadonlyMap<TableName, RuleTable>;
+
+/** A tree of chains that leads a packet to the rules of its address; see dispatch-tree.ts. */
+export interface Dispatch {
+  readonly table: TableName;
+  readonly root: string;
+  readonly by: 'destination' | 'source' | 'originalDestination';
+  /** Set if the addresses stand for networks. */
+  readonly prefixLengths?: Readonly<Record<IpFamily, number>>;
+  /** Whether a few addresses have their rules in the root chain itself. */
+  readonly isInline?: true;
+  /** Renders the rules of one address. Undefined keeps it out of the tree. */
+  leaf(rules: AddressRules, settings: LeafSettings): readonly string[] | undefined;
+}
+
+/** All that the rules of an address depend on besides it. A change renders every address again. */
+export interface LeafSettings {
+  readonly family: IpFamily;
+  /** See `PacketRules.acceptIn`. */
+  readonly accepts: Readonly<Record<HostChainName, boolean>>;
+  /** Whether an `AnswerQueue` issues verdicts. */
+  readonly holdsAnswers: boolean;
+  readonly isPassing: boolean;
+}
+
+/** What the fixed chains of one family are rendered from. */
+export interface FamilyRules extends LeafSettings {
+  readonly host: HostWideRules;
+  readonly hasTcp: boolean;
+  readonly isTracking: boolean;
+  /** Whether the tree has an address. */
+  readonly uses: (dispatch: Dispatch) => boolean;
+  /** Renders the root chain, which begins with the preamble. Returns undefined if the tree has no address. */
+  readonly enter: (
+    dispatch: Dispatch,
+    jumps: readonly Jump[],
+    preamble?: readonly string[],
+  ) => RuleTable | undefined;
+}
+
+export function unlessEmpty(rules: readonly string[]): readonly string[] | undefined {
+  return rules.length === 0 ? undefined : rules;
+}
+
+const digestLength = 16;
+
+/**
+ * Names a chain by a digest of what it matches, because a name has only 28 characters. The digest is decimal, so that
+ * earlier releases take the chain for one of their own, and a rollback removes it.
+ */
+export function nameChain(root: string, subject: string): string {
+  const digest = createHash('sha256').update(subject).digest().readBigUInt64BE();
+  return `${root}-${String(digest).padStart(digestLength, '0').slice(-digestLength)}`;
+}
+
+export const digestPattern = new RegExp(`-\\d{${digestLength}}$`);
+
+/** With more directors than this, the rules that list them get a chain that the packets of clients do not enter. */
+export const inlineDirectorsMax = fanOut;
+
+export type PortRange = Pick<PortSpan, 'port' | 'endPort'>;
+
+export function readPorts(list: string): readonly PortRange[] {
+  return list.split(',').map((item) => {
+    const [port = '', endPort = port] = item.split(':');
+    return { port: Number(port), endPort: Number(endPort) };
+  });
+}
+
+/** A match of multiport holds 15 ports, a range counting as two (xt_multiport.h, XT_MULTI_PORTS). */
+const multiportSlots = 15;
+
+/** A match for each list of ports. */
+export function matchPorts(spans: readonly Omit<PortSpan, 'vip'>[]): string[] {
+  return [...Map.groupBy(spans, ({ protocol }) => protocol)].flatMap(([protocol, group]) =>
+    portLists(group).map((ports) => `-p ${protocol.toLowerCase()} -m multiport --dports ${ports}`),
+  );
+}
+
+export function setMark(mark: number): string {
+  return `MARK --set-xmark ${formatMark(mark)}/0xffffffff`;
+}
+
+export function rejectTarget(family: IpFamily, isTcp: boolean): string {
+  const unreachable = family === 'IPv4' ? 'icmp-port-unreachable' : 'icmp6-port-unreachable';
+  return `-j REJECT --reject-with ${isTcp ? 'tcp-reset' : unreachable}`;
+}
+
+/** Rejects packets for the ports with source ranges. It follows the rules that admit those ranges. */
+export function rejectRestricted(claims: readonly VipClaim[], family: IpFamily): readonly string[] {
+  return matchPorts(claims.filter(({ sourceRanges }) => sourceRanges.length > 0)).map(
+    (match) => `${match} ${rejectTarget(family, match.startsWith('-p tcp'))}`,
+  );
+}
+
+/** One rule per list of ports and source range; claims that share their source ranges and target share rules. */
+export function renderPortRules(
+  claims: readonly VipClaim[],
+  portOption: '--dports' | '--sports',
+  target: (claim: VipClaim) => string,
+): string[] {
+  const groups = Map.groupBy(
+    claims,
+    (claim) => `${claim.protocol} ${target(claim)} ${claim.sourceRanges.map(formatCidr).join(',')}`,
+  );
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const sources =
+      first.sourceRanges.length === 0 ? [''] : first.sourceRanges.map((range) => `-s ${formatCidr(range)} `);
+    return sources.flatMap((source) =>
+      portLists(group).map(
+        (ports) =>
+          `${source}-p ${first.protocol.toLowerCase()} -m multiport ${portOption} ${ports} ${target(first)}`,
+      ),
+    );
+  });
+}
+
+/** Formats ports as lists such as `80,443,8000:8100`, each as long as one multiport match allows. */
+export function portLists(ranges: readonly PortRange[]): string[] {
+  const lists: string[][] = [];
+  let free = 0;
+  for (const { port, endPort } of ranges) {
+    const slots = port === endPort ? 1 : 2;
+    if (slots > free) {
+      lists.push([]);
+      free = multiportSlots;
+    }
+    lists.at(-1)?.push(port === endPort ? `${port}` : `${port}:${endPort}`);
+    free -= slots;
+  }
+  return lists.map((list) => list.join(','));
+}
+
+export function mergeTables(a: RuleTable | undefined, b: RuleTable | undefined): RuleTable | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  return { chains: new Map([...a.chains, ...b.chains]), jumps: [...a.jumps, ...b.jumps] };
+}

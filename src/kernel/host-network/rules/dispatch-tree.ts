@@ -1,0 +1,122 @@
+import { formatCidr, ipBits, ipFamily, tryParseIpAddress, type Cidr, type IpAddress } from '#base';
+import {
+  childTowards,
+  fanOut,
+  listLeaves,
+  prefixOf,
+  type AddressMap,
+  type AddressNode,
+} from './address-map.ts';
+import { nameChain, type Chains, type Dispatch } from './chain-parts.ts';
+import { splitByPort } from './port-tree.ts';
+
+/**
+ * Dispatches a packet to the rules of its address, in at most `fanOut` rules per level.
+ *
+ * ```
+ * LVS-GUARD ── 192.0.2.0/29 ──▶ LVS-GUARD-<digest> ── 192.0.2.1/32 ──▶ LVS-GUARD-<digest>1 (the VIP's rules)
+ *           └─ 192.0.2.8/29 ──▶ …
+ * ```
+ *
+ * A chain is named after its prefix, so a new address renames no chain but those of its siblings. Siblings that are
+ * treated alike share a chain. Up to `fanOut` addresses give the same chains as in version 0.3.0.
+ */
+export type DispatchTree = AddressMap<readonly string[]>;
+type Branch = NonNullable<DispatchTree>;
+
+/**
+ * nf_tables rejects a path of more than 15 chains, with goto too (NFT_JUMP_STACK_SIZE). The root, the address, its ports
+ * and the fixed chains around a tree need up to nine. So the root takes over the upper levels of a deeper tree.
+ */
+const branchLevelsMax = 6;
+
+const options = { destination: '-d', source: '-s', originalDestination: '-m conntrack --ctorigdst' } as const;
+
+function matchPrefix({ by }: Dispatch, cidr: Cidr): string {
+  const isBare = by === 'originalDestination' && cidr.prefixLength === ipBits(ipFamily(cidr.address));
+  return `${options[by]} ${isBare ? cidr.address : formatCidr(cidr)}`;
+}
+
+function leafLength({ prefixLengths }: Dispatch, address: IpAddress): number {
+  return prefixLengths?.[ipFamily(address)] ?? ipBits(ipFamily(address));
+}
+
+/** Renders the root chain, and the chains of the addresses that it lists itself. */
+export function renderRoot(dispatch: Dispatch, tree: Branch): Chains {
+  return renderBranch(dispatch, tree, dispatch.root);
+}
+
+/** Renders all other chains, without those that `except` shares. */
+export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: DispatchTree): Chains {
+  const listBelow = (node: Branch): readonly Branch[] =>
+    listEntries(node)
+      .filter((entry) => entry.size > 1 && !hasBranch(except, entry))
+      .flatMap((entry) => [entry, ...listBelow(entry)]);
+  return new Map(
+    (tree === undefined ? [] : listBelow(tree)).flatMap((node) => [
+      ...renderBranch(dispatch, node, nameChain(dispatch.root, node.digits)),
+    ]),
+  );
+}
+
+function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
+  if (node.size <= fanOut) return listLeaves(node);
+  return node.children.flatMap((child) => (child.height < branchLevelsMax ? child : listEntries(child)));
+}
+
+function hasBranch(tree: DispatchTree, branch: Branch): boolean {
+  if (tree === undefined || tree.size <= fanOut) return false;
+  const child = childTowards(tree, branch.digits);
+  return child === branch || hasBranch(child, branch);
+}
+
+/** Goto is used instead of jump, so that RETURN in a VIP's chain leaves all our chains at once. */
+function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
+  const isRoot = name === dispatch.root;
+  const chains = new Map<string, readonly string[]>([[name, []]]);
+  const leafNames = new Map<string, string>();
+  const rules = listEntries(node).flatMap((entry) => {
+    const { address, digits, size, value } = entry;
+    if (size > 1) return `${matchPrefix(dispatch, prefixOf(entry))} -g ${nameChain(dispatch.root, digits)}`;
+    const match = matchPrefix(dispatch, { address, prefixLength: leafLength(dispatch, address) });
+    const leaf = splitByPort(dispatch, address, value);
+    for (const [chain, ofPorts] of leaf.chains) chains.set(chain, ofPorts);
+    if (dispatch.isInline === true && isRoot && node.size <= fanOut)
+      return leaf.rules.map((rule) => `${match} ${rule}`);
+    const treatment = leaf.rules.join('\n');
+    const target = leafNames.get(treatment) ?? `${name}${isRoot ? '-' : ''}${leafNames.size + 1}`;
+    leafNames.set(treatment, target);
+    chains.set(target, leaf.rules);
+    return `${match} -g ${target}`;
+  });
+  return chains.set(name, rules);
+}
+
+/** Reads the rules of each address, whatever the shape of the tree is. A rule may come more than once. */
+export function readDispatched(
+  dispatch: Dispatch,
+  chains: Chains | undefined,
+): ReadonlyMap<IpAddress, readonly string[]> {
+  const entry = new RegExp(`^${options[dispatch.by]} ([^/ ]+)(?:/(\\d+))? (.*)`);
+  const goto = new RegExp(`-g (${dispatch.root}-\\d+)$`);
+  const follow = (rule: string, seen: Set<string>): readonly string[] => {
+    const target = goto.exec(rule)?.[1];
+    if (target === undefined) return [rule];
+    if (seen.has(target)) return [];
+    seen.add(target);
+    return (chains?.get(target) ?? []).flatMap((next) => follow(next, seen));
+  };
+  const leaves = new Map<IpAddress, readonly string[]>();
+  const branches = new Set([dispatch.root]);
+  for (const branch of branches) {
+    for (const rule of chains?.get(branch) ?? []) {
+      const [, text = '', length, rest = ''] = entry.exec(rule) ?? [];
+      const address = tryParseIpAddress(text);
+      if (address === undefined) continue;
+      if (length === undefined || Number(length) === leafLength(dispatch, address))
+        leaves.set(address, [...(leaves.get(address) ?? []), ...follow(rest, new Set())]);
+      else branches.add(goto.exec(rest)?.[1] ?? branch);
+    }
+  }
+  return leaves;
+}

@@ -1,0 +1,263 @@
+import { compareIpAddresses, ipFamily, isEqualJson, type IpAddress, type IpFamily } from '#base';
+import {
+  hostChainNames,
+  type HostChainName,
+  type PacketRules,
+  type Passing,
+  type PortSpan,
+  type Ring,
+} from '../types.ts';
+import { listEdited, listLeaves, valueAt, withValue, type AddressMap } from './address-map.ts';
+import {
+  addressLists,
+  listTraits,
+  noAddressRules,
+  normalizeAddressRules,
+  splitByAddress,
+  type AddressRules,
+  type HostWideRules,
+  type Trait,
+} from './address-rules.ts';
+
+/**
+ * The normal form of our iptables rules. In this form, two sets of rules that treat every packet alike are equal as
+ * data, whatever their original order, overlap or spelling. It is indexed by address, so that an edit or a comparison
+ * costs only the addresses that differ. Its lists are joined when they are first read.
+ */
+
+export const emptyPacketRules: PacketRules = { vips: [], claims: [], sourceNat: [], mssClamps: [] };
+
+type Traits = ReadonlyMap<`${IpFamily} ${Trait}`, number>;
+
+export interface RuleIndex {
+  readonly host: HostWideRules;
+  readonly byAddress: AddressMap<AddressRules>;
+  /** How many addresses have each trait, if any has. */
+  readonly traits: Traits;
+  readonly normal: PacketRules;
+}
+
+const families = ['IPv4', 'IPv6'] as const;
+const emptyIndex: RuleIndex = { host: {}, byAddress: undefined, traits: new Map(), normal: emptyPacketRules };
+
+/** The index is no field, because rules are also stored and read as plain data. */
+const indexes = new WeakMap<PacketRules, RuleIndex>();
+
+export function indexRules(rules: PacketRules): RuleIndex {
+  const index = indexes.get(rules) ?? editIndex(emptyIndex, rules, splitByAddress(rules));
+  indexes.set(rules, index);
+  return index;
+}
+
+export function normalizePacketRules(rules: PacketRules): PacketRules {
+  return indexRules(rules).normal;
+}
+
+/**
+ * Replaces the host-wide rules, and those of some addresses. Returns the same normal form if nothing changes.
+ * @param edits must have all addresses if `host.acceptIn` is new, because their normal form depends on it
+ */
+export function editPacketRules(
+  rules: PacketRules,
+  host: HostWideRules,
+  edits: ReadonlyMap<IpAddress, AddressRules>,
+): PacketRules {
+  return editIndex(indexRules(rules), host, edits).normal;
+}
+
+/** Like a spread, but it does not join the lists. */
+export function withHostWide(rules: PacketRules, fields: Omit<HostWideRules, 'acceptIn'>): PacketRules {
+  return editPacketRules(rules, { ...indexRules(rules).host, ...fields }, new Map());
+}
+
+export function rulesOfVip(rules: PacketRules | undefined, vip: IpAddress): AddressRules {
+  return (rules && valueAt(indexRules(rules).byAddress, vip)) ?? noAddressRules;
+}
+
+/** Whether the rules keep any clients from a port of a VIP. */
+export function hasSourceRanges(
+  rules: PacketRules | undefined,
+  { vip, protocol, port }: Omit<PortSpan, 'endPort'>,
+): boolean {
+  const ranges = rulesOfVip(rules, vip).claims.find(
+    (claim) => claim.protocol === protocol && claim.port <= port && port <= claim.endPort,
+  )?.sourceRanges;
+  return ranges !== undefined && ranges.length > 0 && ranges.every(({ prefixLength }) => prefixLength > 0);
+}
+
+/** Whether any address has the trait. */
+export function hasTrait(rules: PacketRules, trait: Trait, family?: IpFamily): boolean {
+  const { traits } = indexRules(rules);
+  return family === undefined ? isCounted(traits, trait) : traits.has(`${family} ${trait}`);
+}
+
+/** Whether both sets of rules treat every packet alike. */
+export function isSamePacketRules(a: PacketRules, b: PacketRules): boolean {
+  const [one, other] = [indexRules(a), indexRules(b)];
+  const [mine, theirs] = [one.byAddress, other.byAddress];
+  if (mine?.size !== theirs?.size || !isEqualJson(one.host, other.host)) return false;
+  if (mine === undefined || theirs === undefined || equalMaps.get(mine)?.has(theirs) === true) return true;
+  if (listChangedAddresses(a, b).length > 0) return false;
+  equalMaps.set(mine, (equalMaps.get(mine) ?? new WeakSet()).add(theirs));
+  return true;
+}
+
+/** After a restart, the rules that were read share nothing with the desired ones, and each reconcile compares them. */
+const equalMaps = new WeakMap<object, WeakSet<object>>();
+
+export function listChangedAddresses(a: PacketRules, b: PacketRules): readonly IpAddress[] {
+  return listEdited(indexRules(a).byAddress, indexRules(b).byAddress).filter(
+    (address) => !isEqualJson(rulesOfVip(a, address), rulesOfVip(b, address)),
+  );
+}
+
+/** Whether our rules or foreign ones already enable conntrack. Otherwise a conntrack match would enable it. */
+export function isTracking(rules: PacketRules, family: IpFamily): boolean {
+  return enablesConntrack(rules, indexRules(rules).traits, family);
+}
+
+function enablesConntrack(
+  { acceptIn = [], interceptions = [] }: HostWideRules,
+  traits: Traits,
+  family: IpFamily,
+): boolean {
+  return (
+    traits.has(`${family} sourceNat`) ||
+    traits.has(`${family} ftp`) ||
+    interceptions.some((one) => one.family === family) ||
+    acceptIn.some((chain) => chain.startsWith(family))
+  );
+}
+
+function isCounted(traits: Traits, trait: Trait): boolean {
+  return families.some((family) => traits.has(`${family} ${trait}`));
+}
+
+function editIndex(
+  before: RuleIndex,
+  wide: HostWideRules,
+  edits: ReadonlyMap<IpAddress, AddressRules>,
+): RuleIndex {
+  let { byAddress } = before;
+  const traits = new Map(before.traits);
+  const count = (family: IpFamily, rules: AddressRules | undefined, step: number): void => {
+    for (const trait of listTraits(rules ?? noAddressRules)) {
+      const key = `${family} ${trait}` as const;
+      traits.set(key, (traits.get(key) ?? 0) + step);
+      if (traits.get(key) === 0) traits.delete(key);
+    }
+  };
+  for (const [address, rules] of edits) {
+    const [old, normal] = [valueAt(before.byAddress, address), normalizeAddressRules(address, rules, wide)];
+    if (isEqualJson(old, normal)) continue;
+    count(ipFamily(address), old, -1);
+    count(ipFamily(address), normal, 1);
+    byAddress = withValue(byAddress, address, normal);
+  }
+  const host = normalizeHostWide(wide, traits);
+  if (byAddress === before.byAddress && isEqualJson(host, before.host)) return before;
+  const index = { host, byAddress, traits, normal: joinLazily(host, byAddress, traits) };
+  indexes.set(index.normal, index);
+  return index;
+}
+
+function joinLazily(host: HostWideRules, byAddress: AddressMap<AddressRules>, traits: Traits): PacketRules {
+  const names = addressLists.filter((list) => isCounted(traits, list));
+  return withLazyLists(host, () => listLeaves(byAddress).map(({ value }) => value), names);
+}
+
+/** Returns rules whose lists are joined from the parts when they are first read. */
+export function withLazyLists(
+  host: HostWideRules,
+  listParts: () => readonly Partial<AddressRules>[],
+  names: readonly (keyof AddressRules)[] = addressLists,
+): PacketRules {
+  const rules = { ...emptyPacketRules, ...host };
+  for (const name of names) {
+    let list: readonly unknown[] | undefined;
+    const get = () => (list ??= [...new Set(listParts().flatMap<unknown>((part) => part[name] ?? []))]);
+    Object.defineProperty(rules, name, { enumerable: true, get });
+  }
+  return rules;
+}
+
+/** The addresses for which we pass the foreign rules of each chain. */
+const acceptedTraits: Readonly<Record<HostChainName, readonly Trait[]>> = {
+  PREROUTING: ['evading'],
+  INPUT: ['vips'],
+  FORWARD: ['vips', 'answers'],
+  OUTPUT: ['vips'],
+};
+
+/** Sorts the fields, and omits those that no address needs. */
+function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules {
+  const hasVips = isCounted(traits, 'vips');
+  const interceptionsOf = (family: IpFamily) =>
+    rules.interceptions?.filter((one) => one.family === family) ?? [];
+  const interceptions = families.flatMap(interceptionsOf);
+  const isServing = hasVips || interceptions.length > 0;
+  const acceptIn = families.flatMap((family) =>
+    hostChainNames
+      .filter(
+        (name) =>
+          acceptedTraits[name].some((trait) => traits.has(`${family} ${trait}`)) ||
+          (name === 'INPUT' && interceptionsOf(family).length > 0),
+      )
+      .map((name) => `${family} ${name}` as const)
+      .filter((chain) => rules.acceptIn?.includes(chain) === true),
+  );
+  const hasDirect = isCounted(traits, 'direct');
+  const { directTracking = hasDirect ? 'None' : undefined } = rules;
+  const uplinks =
+    hasDirect || acceptIn.some((chain) => chain.endsWith('PREROUTING'))
+      ? [...new Set(rules.uplinks)].toSorted()
+      : [];
+  const { passing, ring } = rules;
+  const isPassing = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
+  const peers = isServing ? sortAddresses(rules.peers) : [];
+  const syncSources = isServing ? sortAddresses(rules.syncSources) : [];
+  const untrackedPeers = sortAddresses(rules.untrackedPeers).filter((ip) =>
+    enablesConntrack({ acceptIn, interceptions }, traits, ipFamily(ip)),
+  );
+  return {
+    ...(peers.length > 0 && { peers }),
+    ...(untrackedPeers.length > 0 && { untrackedPeers }),
+    ...(syncSources.length > 0 && { syncSources }),
+    ...(isPassing && { passing: normalizePassing(passing) }),
+    ...(ring !== undefined && isCounted(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
+    ...(acceptIn.length > 0 && { acceptIn }),
+    ...(interceptions.length > 0 && { interceptions }),
+    ...(hasVips && directTracking !== undefined && { directTracking }),
+    ...(uplinks.length > 0 && { uplinks }),
+    ...(rules.hasNodePaths === true && hasVips && { hasNodePaths: true }),
+    ...(rules.hasLegacyMarks === true && { hasLegacyMarks: true }),
+  };
+}
+
+function sortAddresses(addresses: readonly IpAddress[] | undefined): readonly IpAddress[] {
+  return [...new Set(addresses)].toSorted(compareIpAddresses);
+}
+
+function normalizeRing(
+  { devices, members, copies, idleSeconds, finSeconds, isJoining, hasTunnel }: Ring,
+  traits: Traits,
+): Ring {
+  return {
+    devices: [...new Set(devices)].toSorted(),
+    members: sortAddresses(members),
+    copies: families.filter((family) => copies.includes(family) && traits.has(`${family} routed`)),
+    idleSeconds,
+    finSeconds,
+    isJoining,
+    hasTunnel,
+  };
+}
+
+function normalizePassing({ device, directors, clientDevices = [] }: Passing): Passing {
+  const others = [...new Set(clientDevices)].filter((name) => name !== device).toSorted();
+  return {
+    device,
+    directors: directors.toSorted(),
+    ...(others.length === 0 ? {} : { clientDevices: others }),
+  };
+}

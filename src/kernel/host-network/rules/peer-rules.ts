@@ -1,0 +1,59 @@
+import { formatCidr, ipBits, ipFamily, type IpAddress } from '#base';
+import { inlineDirectorsMax, nameChain, type Chains, type RuleTable } from './chain-parts.ts';
+import { syncGroup } from '../types.ts';
+
+export const peersChain = 'LVS-PEERS';
+/** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
+export const syncSourcesChain = 'LVS-PEERS-1';
+const toPeersChain = 'LVS-TELL';
+
+/**
+ * Accepts VRRP and connection sync between directors on a default-deny host. The jumps follow the foreign rules, so
+ * that an explicit denial still applies.
+ * @param peers the other directors' addresses of one family
+ */
+export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined {
+  if (peers.length === 0) return undefined;
+  const isSync = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort}`;
+  const matches = ['-p 112', isSync];
+  const accept = (option: '-s' | '-d'): string[] =>
+    peers.flatMap((ip) => matches.map((match) => `${option} ${formatHost(ip)} ${match} -j ACCEPT`));
+  const place = (root: string, rules: readonly string[]): Chains => {
+    if (peers.length <= inlineDirectorsMax) return new Map([[root, rules]]);
+    const list = nameChain(root, isSync);
+    return new Map([
+      [root, matches.map((match) => `${match} -g ${list}`)],
+      [list, rules],
+    ]);
+  };
+  const hasGroup = peers.some((ip) => ipFamily(ip) === ipFamily(syncGroup.address));
+  return {
+    chains: new Map([
+      ...place(peersChain, accept('-s')),
+      ...place(toPeersChain, [
+        ...accept('-d'),
+        ...(hasGroup ? [`-d ${formatHost(syncGroup.address)} ${isSync} -j ACCEPT`] : []),
+      ]),
+    ]),
+    jumps: [
+      { chain: 'INPUT', rule: `-j ${peersChain}`, isLast: true },
+      { chain: 'OUTPUT', rule: `-j ${toPeersChain}`, isLast: true },
+    ],
+  };
+}
+
+/** Drops the kernel's connection sync of other senders. The kernel's socket is bound to the group's address. */
+export function renderSyncSources(sources: readonly IpAddress[] = []): RuleTable | undefined {
+  if (sources.length === 0) return undefined;
+  const match = `-d ${formatHost(syncGroup.address)} -p udp -m udp --dport ${syncGroup.kernelPort}`;
+  return {
+    chains: new Map([
+      [syncSourcesChain, [...sources.map((ip) => `-s ${formatHost(ip)} -j RETURN`), '-j DROP']],
+    ]),
+    jumps: [{ chain: 'INPUT', rule: `${match} -j ${syncSourcesChain}` }],
+  };
+}
+
+export function formatHost(address: IpAddress): string {
+  return formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
+}

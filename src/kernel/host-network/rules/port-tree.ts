@@ -1,0 +1,82 @@
+import { inParts, type IpAddress } from '#base';
+import { fanOut } from './address-map.ts';
+import {
+  nameChain,
+  portLists,
+  readPorts,
+  type Chains,
+  type Dispatch,
+  type PortRange,
+} from './chain-parts.ts';
+
+/** A chain with more lists of ports than this is split. */
+const portListsMax = 16;
+const allPorts: PortRange = { port: 0, endPort: 65535 };
+const protocolNames: Readonly<Record<string, string>> = { 6: 'tcp', 17: 'udp', 132: 'sctp' };
+const options = {
+  destination: '-m multiport --dports',
+  source: '-m multiport --sports',
+  originalDestination: '-m conntrack --ctorigdstport',
+} as const;
+
+interface PortRule {
+  readonly rule: string;
+  /** Undefined if the rule applies to every port. */
+  readonly protocol: string | undefined;
+  readonly ports: readonly PortRange[];
+}
+
+/** Reads the protocol and the ports that a rule of ours matches. */
+export function readPortRule(rule: string): PortRule {
+  const [, protocol, list] =
+    /(?:-p|--vproto) (\w+) .*?--(?:[ds]ports?|vport|ctorigdstport) (\S+)/.exec(rule) ?? [];
+  if (protocol === undefined || list === undefined) return { rule, protocol: undefined, ports: [] };
+  return { rule, protocol: protocolNames[protocol] ?? protocol, ports: readPorts(list) };
+}
+
+/**
+ * Splits the rules of an address that many services share. Each range of ports gets a chain with all rules that can
+ * match in it, in their order, so every packet is treated as by the whole list.
+ */
+export function splitByPort(
+  { root, by }: Dispatch,
+  address: IpAddress,
+  all: readonly string[],
+): { readonly rules: readonly string[]; readonly chains: Chains } {
+  const chains = new Map<string, readonly string[]>();
+  const split = (rules: readonly PortRule[], within: PortRange, path: string): readonly string[] => {
+    const lists = new Set(rules.map(({ ports }) => JSON.stringify(ports)));
+    if (lists.size <= portListsMax || listStarts(rules, within).length < 2)
+      return rules.map(({ rule }) => rule);
+    const gotos = [...Map.groupBy(rules, ({ protocol }) => protocol)].flatMap(([protocol, own]) =>
+      cut(listStarts(own, within), within).map((range) => {
+        const match = `-p ${protocol} ${options[by]} ${portLists([range]).join()}`;
+        const matching = rules.filter(
+          (rule) =>
+            rule.protocol === undefined ||
+            (rule.protocol === protocol && rule.ports.some((ports) => overlap(ports, range))),
+        );
+        const name = nameChain(root, path + match);
+        chains.set(name, split(matching, range, path + match));
+        return `${match} -g ${name}`;
+      }),
+    );
+    return [...gotos, ...rules.flatMap(({ rule, protocol }) => (protocol === undefined ? rule : []))];
+  };
+  return {
+    rules: all.length <= portListsMax ? all : split(all.map(readPortRule), allPorts, address),
+    chains,
+  };
+}
+
+const overlap = (a: PortRange, b: PortRange): boolean => a.port <= b.endPort && b.port <= a.endPort;
+
+function listStarts(rules: readonly PortRule[], within: PortRange): readonly number[] {
+  const ranges = rules.flatMap(({ ports }) => ports).filter((range) => overlap(range, within));
+  return [...new Set(ranges.map(({ port }) => Math.max(port, within.port)))].toSorted((a, b) => a - b);
+}
+
+function cut(starts: readonly number[], { endPort }: PortRange): readonly PortRange[] {
+  const firsts = inParts(starts, Math.ceil(starts.length / fanOut) || 1).flatMap((part) => part.slice(0, 1));
+  return firsts.map((port, index) => ({ port, endPort: (firsts[index + 1] ?? endPort + 1) - 1 }));
+}

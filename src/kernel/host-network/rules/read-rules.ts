@@ -1,0 +1,213 @@
+import { isSameList, tryParseCidr, tryParseIpAddress, type IpAddress, type IpFamily } from '#base';
+import type { AddressRules, HostWideRules } from './address-rules.ts';
+import { renderRuleTables } from './chain-layout.ts';
+import { digestPattern, type Dispatch, type RuleTables } from './chain-parts.ts';
+import { directChain, readDirectTracking } from './direct-rules.ts';
+import { readDispatched } from './dispatch-tree.ts';
+import { evasionTree } from './evasion-rules.ts';
+import { ftpTree } from './ftp-rules.ts';
+import { omitLaterChain, translateLegacyRules } from './legacy-rules.ts';
+import { markTree } from './mark-rules.ts';
+import { normalizePacketRules, withHostWide } from './packet-rules.ts';
+import {
+  answerTree,
+  dispatches,
+  guardTree,
+  heldAnswersChain,
+  leaveToHostRule,
+  mssTree,
+  strayChain,
+} from './rule-tables.ts';
+import { ownClientTree } from './own-client-rules.ts';
+import { peersChain, syncSourcesChain } from './peer-rules.ts';
+import { readPortRule } from './port-tree.ts';
+import { proxyBypassTree } from './proxy-firewall.ts';
+import { fitToHost, isSameRuleTables } from './saved-rules.ts';
+import { enterChain, classifyChain } from './passing-rules.ts';
+import { readRing, ringTree } from './ring-rules.ts';
+import { sourceNatTree } from './source-nat-rules.ts';
+import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
+import {
+  hostChainNames,
+  type HostChainName,
+  type PacketRules,
+  type Passing,
+  type PortSpan,
+  type VipClaim,
+} from '../types.ts';
+import { readInterceptions } from './intercept-rules.ts';
+
+/**
+ * Parses our chains back into `PacketRules`. Parsing is lenient, and the result is then verified: it is rendered again
+ * and must give identical chains. So a rule that was added, changed or removed by hand makes the result unknown rather
+ * than wrong.
+ */
+
+type Tables = Readonly<Record<IpFamily, RuleTables>>;
+
+const families = ['IPv4', 'IPv6'] as const;
+
+/** For each built-in chain, our chain that exists only to get packets past foreign rules there. */
+const acceptingChains: Readonly<Record<HostChainName, string>> = {
+  PREROUTING: 'LVS-PROBES',
+  INPUT: 'LVS-REPLY',
+  FORWARD: 'LVS-ANSWER',
+  OUTPUT: 'LVS-SENT',
+};
+
+/**
+ * @param holdsAnswers the value that the tables were rendered with; undefined accepts either
+ * @param render lets the caller keep what the verification renders
+ * @returns the rules in normal form, or undefined when the chains are not ones that a director writes
+ */
+export function readRuleTables(
+  tables: Tables,
+  holdsAnswers?: boolean,
+  render = renderRuleTables,
+): PacketRules | undefined {
+  const read = (observed: Tables): PacketRules | undefined => {
+    const rules = normalizePacketRules({ ...readAddresses(observed), ...readHostWide(observed) });
+    const isProven = families.every((family) => {
+      const there = withTrackedAdverts(observed[family]);
+      const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
+      const rendered = omitLaterChain(fitToHost(render(rules, family, hasQueue), there), there);
+      return isSameRuleTables(rendered, there) || isEarlierLayout(there, rendered);
+    });
+    return isProven ? rules : undefined;
+  };
+  const translated = { IPv4: translateLegacyRules(tables.IPv4), IPv6: translateLegacyRules(tables.IPv6) };
+  const isLegacy = families.some((family) => !isSameRuleTables(tables[family], translated[family]));
+  const legacy = isLegacy ? read(translated) : undefined;
+  return legacy === undefined ? read(tables) : withHostWide(legacy, { hasLegacyMarks: true });
+}
+
+/** Whether each address has the rendered rules, but in the lists and numbered chains of version 0.3.0 or earlier. */
+function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
+  const hasDigests = (tables: RuleTables): boolean =>
+    [...tables.values()].some(({ chains }) => [...chains.keys()].some((name) => digestPattern.test(name)));
+  const flatten = (tables: RuleTables, dispatch: Dispatch): readonly string[] =>
+    [
+      ...new Set(
+        readTree(tables, dispatch).flatMap(([address, rules]) => rules.map((rule) => `${address} ${rule}`)),
+      ),
+    ].toSorted();
+  return (
+    !hasDigests(observed) &&
+    hasDigests(rendered) &&
+    dispatches.every((tree) => isSameList(flatten(observed, tree), flatten(rendered, tree)))
+  );
+}
+
+type Leaves = readonly (readonly [IpAddress, readonly string[]])[];
+
+function readTree(tables: RuleTables, dispatch: Dispatch): Leaves {
+  return [...readDispatched(dispatch, tables.get(dispatch.table)?.chains)];
+}
+
+function readAddresses(tables: Tables): AddressRules {
+  const leavesOf = (dispatch: Dispatch): Leaves =>
+    families.flatMap((family) => readTree(tables[family], dispatch));
+  const [guarded, translated] = [leavesOf(guardTree), leavesOf(sourceNatTree)];
+  return {
+    vips: guarded.map(([vip]) => vip),
+    claims: [
+      ...readSpans(guarded, /--dports \S+ -j RETURN$/),
+      ...readSpans(leavesOf(markTree), / -j MARK /),
+    ].map(toClaim),
+    openVips: listVips(guarded, (rules) => rules.at(-1) === leaveToHostRule),
+    sharedVips: listVips(guarded, (rules) => rules.every((rule) => rule.endsWith(' -j RETURN'))),
+    acceptedFirst: readSpans(leavesOf(proxyBypassTree), /^! -i .* -j RETURN$/),
+    servedHere: readSpans(leavesOf(ownClientTree), / -j MARK /),
+    routed: readSpans(leavesOf(ringTree), /--dports /),
+    answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(({ vip, ...ports }) => ({
+      network: vip,
+      ...ports,
+    })),
+    sourceNat: readSpans(translated, / -j MASQUERADE /),
+    mixed: readSpans(translated, / -j RETURN$/),
+    sourceVips: listVips(translated, (rules) => rules.some((rule) => rule.includes(' -j SNAT '))),
+    mssClamps: readSpans(leavesOf(mssTree), / --set-mss \d+$/).map((span) => ({
+      ...span,
+      mss: Number(span.rule.split(' ').at(-1)),
+    })),
+    tracked: readSpans(leavesOf(evasionTree), /--dports \S+ -j RETURN$/),
+    direct: readSpans(leavesOf(evasionTree), new RegExp(`-g ${directChain}$`)),
+    ftp: readSpans(leavesOf(ftpTree), / --helper ftp$/),
+  };
+}
+
+function readHostWide(tables: Tables): HostWideRules {
+  const both = [tables.IPv4, tables.IPv6];
+  return {
+    acceptIn: families.flatMap((family) =>
+      hostChainNames
+        .filter((name) =>
+          [...tables[family].values()].some(({ chains }) => chains.has(acceptingChains[name])),
+        )
+        .map((name) => `${family} ${name}` as const),
+    ),
+    uplinks: both
+      .flatMap((each) => each.get('raw')?.jumps ?? [])
+      .flatMap(({ rule }) => /^-i (\S+) -j LVS-EVADE$/.exec(rule)?.[1] ?? []),
+    directTracking: readDirectTracking(tables.IPv4.get('raw')) ?? readDirectTracking(tables.IPv6.get('raw')),
+    peers: both.flatMap((each) => readSources(each, peersChain)),
+    syncSources: readSources(tables.IPv4, syncSourcesChain),
+    untrackedPeers: both.flatMap((each) => readUntrackedPeers(each.get('raw'))),
+    hasNodePaths: both.some((each) => each.get('filter')?.chains.has(strayChain) === true),
+    interceptions: families.flatMap((family) => readInterceptions(tables[family].get('mangle'), family)),
+    passing: readPassing(tables),
+    ring: readRing(tables),
+  };
+}
+
+function readSources(tables: RuleTables, chain: string): IpAddress[] {
+  const chains = tables.get('filter')?.chains;
+  return (chains?.get(chain) ?? [])
+    .flatMap((rule) => chains?.get(rule.split(' -g ')[1] ?? '') ?? rule)
+    .flatMap((rule) => tryParseIpAddress(/^-s ([^/ ]+)/.exec(rule)?.[1] ?? '') ?? []);
+}
+
+/** Unlike `readRuleTables`, it also reads chains that another release or program has written. */
+export function readPassing(tables: Tables): Passing | undefined {
+  for (const family of families) {
+    const mangle = tables[family].get('mangle');
+    const [device, ...clientDevices] = (mangle?.chains.get(enterChain) ?? []).flatMap(
+      (rule) => /^-i (\S+) -p tcp -j LVS-PASS$/.exec(rule)?.[1] ?? [],
+    );
+    const rules = mangle?.chains.get(classifyChain) ?? [];
+    const directors = rules.flatMap((rule) => / --mac-source (\S+) /.exec(rule)?.[1] ?? []);
+    if (device !== undefined && directors.length > 0)
+      return { device, clientDevices, directors: [...new Set(directors)] };
+  }
+  return undefined;
+}
+
+function listVips(leaves: Leaves, isListed: (rules: readonly string[]) => boolean): readonly IpAddress[] {
+  return leaves.flatMap(([vip, rules]) => (isListed(rules) ? vip : []));
+}
+
+type RuleSpan = PortSpan & { readonly rule: string };
+
+/** Reads the ports of the rules that match the pattern. */
+function readSpans(leaves: Leaves, pattern: RegExp): readonly RuleSpan[] {
+  return leaves.flatMap(([vip, rules]) =>
+    rules
+      .filter((rule) => pattern.test(rule))
+      .flatMap((rule) => {
+        const { protocol: name, ports } = readPortRule(rule);
+        const protocol = (['TCP', 'UDP', 'SCTP'] as const).find((known) => known.toLowerCase() === name);
+        return protocol === undefined ? [] : ports.map((range) => ({ vip, protocol, ...range, rule }));
+      }),
+  );
+}
+
+function toClaim({ rule, ...span }: RuleSpan): VipClaim {
+  const source = /^-s (\S+)/.exec(rule)?.[1];
+  const range = source === undefined ? undefined : tryParseCidr(source);
+  const mark = /--set-xmark (0x[0-9a-f]+)/.exec(rule)?.[1];
+  return {
+    ...span,
+    sourceRanges: range === undefined ? [] : [range],
+    mark: mark === undefined ? undefined : Number(mark),
+  };
+}

@@ -1,0 +1,270 @@
+import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
+import { formatMark, ringMarks } from '../marks.ts';
+import { ringTunnel, type Ring } from '../types.ts';
+import {
+  matchPorts,
+  mergeTables,
+  setMark,
+  type Chains,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+  type RuleTables,
+  type TableName,
+} from './chain-parts.ts';
+import { formatHost } from './peer-rules.ts';
+
+/**
+ * Routers move connections of a routed VIP whenever a director comes or goes. Each director therefore records the TCP
+ * connections that it has accepted, and relays the packets of all others around the ring of directors:
+ *
+ *      client ──► director 1 ──► director 2 ──► director 3 ──► real server
+ *                     ▲                             ┆ if none knows it
+ *                     └┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┘
+ *
+ * The record is in ipsets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections. It comes
+ * before conntrack, so a packet leaves no state on its way. A SYN is never relayed, so it always meets the source ranges.
+ *
+ * After a client's FIN, the server may respond much later, or the client may reuse its port through another director.
+ * No rule can tell which, so the set `closed` counts only in a second lap. A firewall may drop relayed packets, so that
+ * applies only to the VIPs in the set `moved`, for which the ring has lately delivered one.
+ */
+
+/** Each state has its own set, so that a flood of SYNs or of stray packets leaves room for open connections. */
+export const ringStates = ['open', 'new', 'closing', 'closed', 'stray'] as const;
+export type RingState = (typeof ringStates)[number];
+
+export const ringSets = [...ringStates, 'moved'] as const;
+export type RingSet = (typeof ringSets)[number];
+
+export function nameRingSet(set: RingSet, family: IpFamily): string {
+  return `lvs-${set}${family.slice(-1)}`;
+}
+
+/** As in IPVS. */
+const handshakeSeconds = 60;
+/** A closed connection counts in the first lap until it has been silent for this long. */
+const closingSeconds = 10;
+/** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
+const lastTtl = 16;
+const firstTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
+
+// Earlier releases take these names for their own chains, so a rollback removes them.
+const chains = {
+  classify: 'LVS-ENTER-1',
+  open: 'LVS-ENTER-2',
+  known: 'LVS-ENTER-3',
+  unwrap: 'LVS-ENTER',
+  send: 'LVS-AWAY',
+  accept: 'LVS-AWAY-1',
+  members: 'LVS-PEERS-3',
+} as const;
+
+/** A placeholder gateway, with a permanent neighbour entry for the next director; see `passing-routes.ts`. */
+export const ringGateways = { IPv4: '169.254.76.89', IPv6: 'fd4c:5600::59' } as const;
+
+export const isOnRing = `-m mark --mark ${formatMark(ringMarks.onward)}`;
+
+const isFin = '-p tcp -m tcp --tcp-flags FIN,RST FIN';
+
+/** Routers choose the director for "fragmentation needed" without regard to the connection that it is about. */
+const icmpErrors: Readonly<Record<IpFamily, readonly string[]>> = {
+  IPv4: ['-p icmp -m icmp --icmp-type 3'],
+  IPv6: [1, 2].map((type) => `-p ipv6-icmp -m icmp6 --icmpv6-type ${type}`),
+};
+
+export const ringTree: Dispatch = {
+  table: 'raw',
+  root: 'LVS-PASS',
+  by: 'destination',
+  leaf: ({ routed }, { family }) =>
+    routed.length === 0
+      ? undefined
+      : [...matchPorts(routed), ...icmpErrors[family]].map((match) => `${match} -g ${chains.classify}`),
+};
+
+/** The ring of a host that is about to get its VIPs. Routers may move connections to it before it knows any member. */
+export function makeJoiningRing(
+  uplinks: readonly { readonly name: string }[],
+  { tcp, tcpFin }: Readonly<Record<'tcp' | 'tcpFin', number>>,
+): Ring {
+  return {
+    devices: uplinks.map(({ name }) => name),
+    members: [],
+    copies: [],
+    idleSeconds: tcp,
+    finSeconds: tcpFin,
+    isJoining: true,
+    hasTunnel: false,
+  };
+}
+
+export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTable | undefined>> {
+  const { family, host, enter, uses } = rules;
+  const { ring } = host;
+  const members = ring && renderMembers(ring, family);
+  const unwrap = ring?.hasTunnel === true ? renderUnwrapping(uses(ringTree)) : undefined;
+  // The hash takes the place of the mark, so a packet that an eBPF program has marked is left alone.
+  const tree = enter(
+    ringTree,
+    (ring?.devices ?? []).map((device) => ({
+      chain: 'PREROUTING',
+      rule: `-i ${device} -m mark --mark 0x0 -j ${ringTree.root}`,
+    })),
+  );
+  if (tree === undefined) return { raw: unwrap, filter: members };
+  // Until the directors are known, no packet enters the tree. It lets `plan` find the kernel complete meanwhile.
+  if (ring === undefined)
+    return { raw: mergeTables(tree, { chains: new Map([[chains.classify, []]]), jumps: [] }) };
+  const exit = ring.copies.includes(family) ? 'OUTPUT' : 'FORWARD';
+  return {
+    raw: [tree, unwrap, { chains: renderClassifying(ring, family), jumps: [] }].reduce(mergeTables),
+    mangle: renderSending(ring, family),
+    filter: mergeTables(members, renderAccepting(exit, [isOnRing])),
+  };
+}
+
+function renderClassifying({ members, idleSeconds, finSeconds, isJoining }: Ring, family: IpFamily): Chains {
+  const key = (state: RingSet): string => `${nameRingSet(state, family)} dst,dst`;
+  const isIn = (state: RingSet): string => `-m set --match-set ${key(state)}`;
+  const add = (state: RingSet, seconds: number): string =>
+    `-j SET --add-set ${key(state)} --exist --timeout ${seconds}`;
+  const remove = (state: RingState): string => `-j SET --del-set ${key(state)}`;
+  const isSyn = '-p tcp -m tcp --tcp-flags SYN,ACK SYN';
+  const isPlain = '-p tcp -m tcp --tcp-flags FIN,SYN,RST NONE';
+  const isEnd = '-p tcp -m tcp ! --tcp-flags FIN,RST NONE';
+  const isRelaying = !isJoining && members.length > 0;
+  const isSecondLap = isRelaying ? `${matchTtl(family, 'lt', lastTtl + members.length + 2)} ` : '';
+  const hasLapped = matchTtl(family, 'lt', lastTtl + 1);
+  const unmark = `-j ${setMark(0)}`;
+  // IPVS may know a connection that is older than the sets. Otherwise the host resets it.
+  const adopt = (match: string) => [
+    `${isPlain} ${match}${add('stray', idleSeconds)}`,
+    `${match}${unmark}`,
+    `${match}-j RETURN`,
+  ];
+  // An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it in FORWARD.
+  const relay = [...adopt(`${hasLapped} `), '-p tcp -j CT --notrack', `-j ${setMark(ringMarks.onward)}`];
+  // The entries of `moved` have the mark 0.
+  const noteMove = `${matchTtl(family, 'lt', firstTtl(members))} ${add('moved', idleSeconds)}`;
+  const keepUnmoved = [
+    `${isIn('closed')} ${unmark}`,
+    `-m mark --mark 0x0 -m set ! --match-set ${key('moved')} ${hashConnection(family)}`,
+    `${isIn('closed')} -g ${chains.known}`,
+  ];
+  const classify = [
+    hashConnection(family),
+    `${isPlain} ${isIn('open')} -g ${chains.open}`,
+    `${isSyn} ${add('new', handshakeSeconds)}`,
+    `${isSyn} -g ${chains.known}`,
+    ...ringStates.map((state) => `${state === 'closed' ? isSecondLap : ''}${isIn(state)} -g ${chains.known}`),
+    ...(isRelaying ? [...keepUnmoved, ...relay] : isJoining ? ['-j DROP'] : adopt('')),
+  ];
+  const known = [
+    `${isPlain} ${isIn('new')} ${add('open', idleSeconds)}`,
+    `${isPlain} ${remove('new')}`,
+    `${isPlain} ${isIn('stray')} ${add('stray', idleSeconds)}`,
+    `${isPlain} ${isIn('closing')} ${add('closing', closingSeconds)}`,
+    `${isPlain} ${isIn('closed')} ${add('closing', closingSeconds)}`,
+    `${isPlain} ${isIn('closed')} ${add('closed', finSeconds)}`,
+    `${isFin} ${add('closed', finSeconds)}`,
+    `${isEnd} ${add('closing', closingSeconds)}`,
+    ...(['open', 'new', 'stray'] as const).map((state) => `${isEnd} ${remove(state)}`),
+    unmark,
+  ];
+  return new Map([
+    [chains.classify, classify],
+    [chains.open, [add('open', idleSeconds), unmark, noteMove]],
+    [chains.known, known],
+  ]);
+}
+
+/** No type of set has both ports. An ICMP error gets the hash of the packet that it quotes (xt_HMARK.c). */
+function hashConnection(family: IpFamily): string {
+  const bits = family === 'IPv4' ? 32 : 128;
+  return (
+    `-j HMARK --hmark-src-prefix ${bits} --hmark-dst-prefix ${bits} --hmark-sport-mask 0xffff ` +
+    '--hmark-dport-mask 0xffff --hmark-rnd 0x4c56524c --hmark-mod 4294967295'
+  );
+}
+
+function matchTtl(family: IpFamily, relation: 'lt' | 'gt', ttl: number): string {
+  const name = family === 'IPv4' ? 'ttl' : 'hl';
+  return `-m ${name} --${name}-${relation} ${ttl}`;
+}
+
+/** It ends the table, because foreign rules could set another mark. */
+function renderSending({ members, copies }: Ring, family: IpFamily): RuleTable {
+  const ttl = firstTtl(members);
+  const rules = [
+    `${matchTtl(family, 'gt', ttl)} -j ${family === 'IPv4' ? 'TTL --ttl-set' : 'HL --hl-set'} ${ttl}`,
+    ...(copies.includes(family) ? [`-j TEE --gateway ${ringGateways[family]}`, '-j DROP'] : ['-j ACCEPT']),
+  ];
+  return {
+    chains: new Map([[chains.send, rules]]),
+    jumps: [{ chain: 'PREROUTING', rule: `${isOnRing} -j ${chains.send}` }],
+  };
+}
+
+function renderAccepting(chain: string, matches: readonly string[]): RuleTable {
+  return {
+    chains: new Map([[chains.accept, ['-j ACCEPT']]]),
+    jumps: matches.map((match) => ({ chain, rule: `${match} -j ${chains.accept}` })),
+  };
+}
+
+/** Admits only directors to the tunnel. Without one, the chain just tells the next process who they are. */
+function renderMembers({ members, hasTunnel }: Ring, family: IpFamily): RuleTable | undefined {
+  const own = members.filter((ip) => ipFamily(ip) === family);
+  if (own.length === 0 && !hasTunnel) return undefined;
+  const ports = hasTunnel
+    ? ['udp', 'tcp'].map((name) => `-p ${name} -m ${name} --dport ${ringTunnel.port}`)
+    : [];
+  const list: RuleTable = {
+    chains: new Map([
+      [chains.members, [...own.map((ip) => `-s ${formatHost(ip)} -j ACCEPT`), '-p udp -j DROP']],
+    ]),
+    jumps: ports.map((match) => ({ chain: 'INPUT', rule: `${match} -j ${chains.members}` })),
+  };
+  return hasTunnel ? mergeTables(list, renderAccepting('OUTPUT', ports)) : list;
+}
+
+/** Drops all that leaves the tunnel, except packets of connections to relayed ports, whose mark the tree replaces. */
+function renderUnwrapping(hasPorts: boolean): RuleTable {
+  const rules = [
+    '-p tcp -m tcp --tcp-flags SYN SYN -j DROP',
+    `-j ${setMark(ringMarks.unwrapped)}`,
+    ...(hasPorts ? [`-j ${ringTree.root}`] : []),
+    `-m mark --mark ${formatMark(ringMarks.unwrapped)} -j DROP`,
+  ];
+  return {
+    chains: new Map([[chains.unwrap, rules]]),
+    jumps: [{ chain: 'PREROUTING', rule: `-i ${ringTunnel.device} -j ${chains.unwrap}` }],
+  };
+}
+
+export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring | undefined {
+  const both = [tables.IPv4, tables.IPv6];
+  const rulesOf = (table: TableName, chain: string, among = both): readonly string[] =>
+    among.flatMap((each) => each.get(table)?.chains.get(chain) ?? []);
+  const idle = / --timeout (\d+)$/.exec(rulesOf('raw', chains.open)[0] ?? '')?.[1];
+  const fin = / --timeout (\d+)$/.exec(
+    rulesOf('raw', chains.known).find((rule) => rule.includes(isFin)) ?? '',
+  )?.[1];
+  if (idle === undefined) return undefined;
+  return {
+    devices: both
+      .flatMap((each) => each.get('raw')?.jumps ?? [])
+      .flatMap(({ rule }) => /^-i (\S+) .* -j LVS-PASS$/.exec(rule)?.[1] ?? []),
+    members: rulesOf('filter', chains.members).flatMap(
+      (rule) => tryParseIpAddress(/^-s ([^/]+)/.exec(rule)?.[1] ?? '') ?? [],
+    ),
+    idleSeconds: Number(idle),
+    finSeconds: Number(fin ?? idle),
+    isJoining: rulesOf('raw', chains.classify).includes('-j DROP'),
+    hasTunnel: rulesOf('raw', chains.unwrap).length > 0,
+    copies: (['IPv4', 'IPv6'] as const).filter((family) =>
+      rulesOf('mangle', chains.send, [tables[family]]).includes('-j DROP'),
+    ),
+  };
+}

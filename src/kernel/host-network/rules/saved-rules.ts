@@ -1,0 +1,319 @@
+import { inParts, isSameList } from '#base';
+import {
+  classifyRules,
+  findAdmittingRule,
+  isOfCalico,
+  isTranslatedFirst,
+  withoutTexts,
+} from '../host-firewall.ts';
+import {
+  emptyTable,
+  tableNames,
+  type Jump,
+  type RuleTable,
+  type RuleTables,
+  type TableName,
+} from './chain-parts.ts';
+import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
+import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
+
+/**
+ * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
+ * rules only decide where our jumps go. None is named when writing, except the jumps of proxy-firewall.ts.
+ */
+
+const openJump = '-j LVS-OPEN';
+const guardJump = '-j LVS-GUARD';
+
+/**
+ * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
+ * @param own names of our chains
+ */
+export function parseSavedRules(text: string, own = ownChainPattern): RuleTables {
+  const tables = new Map<TableName, TableDraft>();
+  let table: TableDraft | undefined;
+  for (const line of text.split('\n')) {
+    if (line.startsWith('*')) {
+      const name = tableNames.find((candidate) => candidate === line.slice(1).trim());
+      table =
+        name === undefined
+          ? undefined
+          : {
+              chains: new Map(),
+              jumps: [],
+              ends: new Map(),
+              lengths: new Map(),
+              proxyFirewalls: new Map(),
+              input: [],
+            };
+      if (name !== undefined && table !== undefined) tables.set(name, table);
+    } else if (table !== undefined && line.startsWith(':')) {
+      const chain = line.slice(1, line.indexOf(' '));
+      if (own.test(chain)) table.chains.set(chain, []);
+    } else if (table !== undefined) {
+      parseRule(line, table, own);
+    }
+  }
+  const nat = tables.get('nat');
+  if (nat !== undefined && isTranslatedFirst(text, (chain) => own.test(chain))) {
+    for (const [index, jump] of nat.jumps.entries())
+      if (jump.chain === 'PREROUTING') nat.jumps[index] = { ...jump, isHidden: true };
+  }
+  const filter = tables.get('filter');
+  if (filter !== undefined) {
+    hideBehindProxy(filter);
+    hideMisplacedOpen(filter, text, own);
+    hideBypassedGuard(filter, text, own);
+  }
+  const ours = new Map<TableName, RuleTable>();
+  for (const [name, { chains, jumps, ends, input }] of tables) {
+    const proxyJumps = input.filter(isProxyJump);
+    if (chains.size + jumps.length + ends.size + proxyJumps.length > 0)
+      ours.set(name, {
+        chains,
+        jumps,
+        ...(ends.size > 0 && { ends }),
+        ...(proxyJumps.length > 0 && { proxyJumps }),
+      });
+  }
+  return ours;
+}
+
+interface TableDraft {
+  readonly chains: Map<string, string[]>;
+  readonly jumps: Jump[];
+  readonly ends: Map<string, number>;
+  /** The number of rules so far in each foreign chain. */
+  readonly lengths: Map<string, number>;
+  /** For each chain that jumps to kube-proxy's firewall, the number of our jumps that the table had before. */
+  readonly proxyFirewalls: Map<string, number>;
+  /** All rules of INPUT. */
+  readonly input: string[];
+}
+
+/** Marks the jump to LVS-OPEN if it accepts clients that a later rule bans, or if kube-proxy drops them before it. */
+function hideMisplacedOpen({ chains, jumps, ends, input }: TableDraft, text: string, own: RegExp): void {
+  const position = input.indexOf(openJump);
+  if (position < 0 || (ends.get('INPUT') ?? Number.POSITIVE_INFINITY) <= position) return;
+  // Calico can be set to keep its rules last, and would undo each move.
+  const later = input.slice(position).map((rule) => (isProxyJump(rule) || isOfCalico(rule) ? '' : rule));
+  const kinds = classifyRules(later, text, (chain) => own.test(chain));
+  const end = kinds.indexOf('End');
+  const skipsBan = kinds.slice(0, end < 0 ? undefined : end).includes('Ban');
+  const isBehindProxy = chains.has(proxyBypassChain) && input.slice(0, position).some(isProxyJump);
+  if (!skipsBan && !isBehindProxy) return;
+  if (end >= 0) ends.set('INPUT', position + end + 1);
+  for (const [index, jump] of jumps.entries())
+    if (jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
+}
+
+/** Marks the jump to LVS-GUARD if a foreign rule admits clients before it. It moves no further than it has to. */
+function hideBypassedGuard({ jumps, input }: TableDraft, text: string, own: RegExp): void {
+  const earlier = input.slice(0, Math.max(0, input.indexOf(guardJump)));
+  const position = findAdmittingRule(earlier, text, (chain) => own.test(chain));
+  if (position < 0) return;
+  // LVS-STRAY moves too, because it must drop its packets before the guard accepts them as established.
+  const moving = [guardJump, ...earlier.slice(position).filter((rule) => rule.endsWith(`-j ${strayChain}`))];
+  for (const [index, jump] of jumps.entries())
+    if (jump.chain === 'INPUT' && moving.includes(jump.rule))
+      jumps[index] = { ...jump, isHidden: true, belongsAt: position + 1 };
+}
+
+/** Returns the tables as if our jumps in INPUT were in their right places, or undefined if they are. */
+export function forgiveInputJumps(tables: RuleTables): RuleTables | undefined {
+  const filter = tables.get('filter') ?? emptyTable;
+  const isMisplaced = ({ chain, isHidden }: Jump) => chain === 'INPUT' && isHidden === true;
+  if (!filter.jumps.some(isMisplaced)) return undefined;
+  const jumps = filter.jumps.map((jump) =>
+    isMisplaced(jump) ? { chain: jump.chain, rule: jump.rule } : jump,
+  );
+  return new Map(tables).set('filter', { ...filter, jumps });
+}
+
+/** Completes rendered tables with what depends on the foreign rules of the `observed` ones. */
+export function fitToHost(rendered: RuleTables, observed: RuleTables): RuleTables {
+  const filter = rendered.get('filter');
+  if (filter === undefined) return rendered;
+  return new Map(rendered).set('filter', callProxyFirewall(filter, observed.get('filter') ?? emptyTable));
+}
+
+/** Whether `formatRestore` would change a foreign chain, and so depends on the positions of its rules. */
+export function movesJumps(desired: RuleTables, observed: RuleTables): boolean {
+  return tableNames.some(
+    (name) => !hasSameJumps(desired.get(name) ?? emptyTable, observed.get(name) ?? emptyTable),
+  );
+}
+
+/** Marks the jumps that must come before kube-proxy's firewall and do not. See `PacketRules.acceptedFirst`. */
+function hideBehindProxy(filter: TableDraft): void {
+  const mark = filter.chains.has(proxyBypassChain) ? 'isHidden' : 'isBehindProxy';
+  for (const [chain, target] of [
+    ['FORWARD', answersChain],
+    ['OUTPUT', 'LVS-SENT'],
+  ] as const) {
+    const position = filter.jumps.findIndex(
+      (jump) => jump.chain === chain && jump.rule.endsWith(`-j ${target}`),
+    );
+    if (position < (filter.proxyFirewalls.get(chain) ?? Number.POSITIVE_INFINITY)) continue;
+    // LVS-STRAY moves too, because it must drop its packets before the other chain accepts them.
+    for (const [index, jump] of filter.jumps.entries())
+      if (index === position || (jump.chain === chain && jump.rule.endsWith(`-j ${strayChain}`)))
+        filter.jumps[index] = { ...jump, [mark]: true };
+  }
+}
+
+/** Versions of iptables name a protocol if /etc/protocols has it, and differ in the case of MAC addresses. */
+export function respell(printed: string): string {
+  return printed
+    .replace(/(?<=^| )-p vrrp /, '-p 112 ')
+    .replace(/ --mac-source \S+/, (mac) => mac.toLowerCase());
+}
+
+/** `-A CHAIN matches -j TARGET`, with packet counters in front where the save was asked for them. */
+function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
+  const match = /^(?:\[\d+:\d+\] )?-A (\S+) (.*\S)\s*$/.exec(line);
+  const [, chain, printed] = match ?? [];
+  if (chain === undefined || printed === undefined) return;
+  const rule = respell(printed);
+  const own = table.chains.get(chain);
+  if (own !== undefined) {
+    own.push(rule);
+    return;
+  }
+  if (chain === 'INPUT') table.input.push(rule);
+  const position = (table.lengths.get(chain) ?? 0) + 1;
+  table.lengths.set(chain, position);
+  if (/^-j (?:DROP|REJECT)\b/.test(rule) && !table.ends.has(chain)) table.ends.set(chain, position);
+  const target = /(?:^| )-[jg] (\S+)/.exec(withoutTexts(rule))?.[1];
+  if (isProxyJump(rule) && !table.proxyFirewalls.has(chain))
+    table.proxyFirewalls.set(chain, table.jumps.length);
+  if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
+}
+
+/**
+ * Returns the input for `iptables-restore --noflush` that turns `observed` into `desired`, or undefined if they are
+ * equal. Each table is committed as a whole. Chains that differ are rewritten, obsolete ones are deleted, and every
+ * jump into our chains exists exactly once. A missing jump is inserted first, unless it has `isLast`. A jump that other
+ * programs pushed down stays there, because competing for the first position never ends. It moves only if their rules
+ * make it ineffective, or it theirs: kube-proxy puts its own jump first when it starts, and never again.
+ */
+export function formatRestore(desired: RuleTables, observed: RuleTables): string | undefined {
+  const parts = tableNames.flatMap((name) => {
+    const want = desired.get(name) ?? emptyTable;
+    const have = observed.get(name) ?? emptyTable;
+    return isSameTable(want, have) ? [] : [`*${name}`, ...formatTable(want, have), 'COMMIT'];
+  });
+  return parts.length === 0 ? undefined : `${parts.join('\n')}\n`;
+}
+
+/**
+ * Like `formatRestore`, but many chains are created before, or deleted after, the input that changes the way of packets.
+ * The time of iptables-nft-restore grows with the product of lines and chains.
+ */
+export function formatStagedRestores(desired: RuleTables, observed: RuleTables): readonly string[] {
+  const [added, stale] = [stageMissing(desired, observed), stageMissing(observed, desired)];
+  return [
+    ...added.stages.map((stage) => formatRestore(stage, new Map())),
+    formatRestore(stale.completed, added.completed),
+    ...stale.stages.toReversed().map((stage) => formatRestore(new Map(), stage)),
+  ].filter((input) => input !== undefined);
+}
+
+/** Cuts the chains that `others` lacks into stages, if they are many, and completes it with them. */
+function stageMissing(
+  tables: RuleTables,
+  others: RuleTables,
+): { stages: readonly RuleTables[]; completed: RuleTables } {
+  const completed = new Map(others);
+  const stages = [...tables].flatMap(([name, table]) => {
+    const other = others.get(name) ?? emptyTable;
+    // kube-proxy's jumps move in the input in which the bypass comes or goes.
+    const missing = listNewChains(table, other).filter(([chain]) => chain !== proxyBypassChain);
+    if (missing.length <= chainsPerStage) return [];
+    completed.set(name, { ...other, chains: new Map([...other.chains, ...missing]) });
+    return inParts(missing, chainsPerStage).map(
+      (part) => new Map([[name, { chains: new Map(part), jumps: [] }]]),
+    );
+  });
+  return { stages, completed };
+}
+
+const chainsPerStage = 400;
+
+/** Each chain comes after those that it leads to. */
+function listNewChains(want: RuleTable, have: RuleTable): readonly (readonly [string, readonly string[]])[] {
+  const added = new Map<string, readonly string[]>();
+  const visit = (name: string): void => {
+    const rules = want.chains.get(name);
+    if (rules === undefined || have.chains.has(name) || added.has(name)) return;
+    for (const rule of rules) visit(rule.slice(rule.lastIndexOf(' ') + 1));
+    added.set(name, rules);
+  };
+  for (const name of want.chains.keys()) visit(name);
+  return [...added];
+}
+
+export function isSameRuleTables(a: RuleTables, b: RuleTables): boolean {
+  return tableNames.every((name) => isSameTable(a.get(name) ?? emptyTable, b.get(name) ?? emptyTable));
+}
+
+function formatTable(want: RuleTable, have: RuleTable): string[] {
+  const stale = [...have.chains.keys()].filter((chain) => !want.chains.has(chain));
+  const changed = new Map([...want.chains].filter(([chain, rules]) => !hasChain(have, chain, rules)));
+  const missing = [...want.jumps];
+  const surplus: Jump[] = [];
+  for (const jump of have.jumps) {
+    const index = missing.findIndex((candidate) => isSameJump(candidate, jump));
+    if (index < 0 || (jump.isBehindProxy && want.chains.has(proxyBypassChain))) surplus.push(jump);
+    else missing.splice(index, 1);
+  }
+  const bypassed = surplus.filter(({ belongsAt }) => belongsAt !== undefined);
+  const placeOf = ({ chain, rule }: Jump) =>
+    bypassed.find((old) => old.chain === chain && old.rule === rule)?.belongsAt;
+  const moved = missing.filter((jump) => placeOf(jump) !== undefined);
+  const first = missing.filter((jump) => jump.isLast !== true && !moved.includes(jump));
+  const last = missing.filter(({ isLast }) => isLast === true);
+  return [
+    // With --noflush, declaring a chain empties it, or creates it.
+    ...[...changed.keys(), ...stale].map((chain) => `:${chain} - [0:0]`),
+    // These come before any command that shifts the positions of foreign rules.
+    ...last.map(({ chain, rule }) => {
+      const end = have.ends?.get(chain);
+      return end === undefined ? `-A ${chain} ${rule}` : `-I ${chain} ${end} ${rule}`;
+    }),
+    ...bypassed.map(formatDeletion),
+    ...moved.map((jump) => `-I ${jump.chain} ${placeOf(jump)} ${jump.rule}`),
+    ...surplus.filter((jump) => !bypassed.includes(jump)).map(formatDeletion),
+    ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+    ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),
+    ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
+    ...stale.map((chain) => `-X ${chain}`),
+  ];
+}
+
+const formatDeletion = ({ chain, rule }: Jump): string => `-D ${chain} ${rule}`;
+
+function isSameTable(a: RuleTable, b: RuleTable): boolean {
+  if (a === b) return true;
+  if (a.chains.size !== b.chains.size) return false;
+  for (const [chain, rules] of a.chains) if (!hasChain(b, chain, rules)) return false;
+  return hasSameJumps(a, b);
+}
+
+/** Sorted lists are compared, because a duplicate jump would hide a missing one in a one-way inclusion test. */
+function hasSameJumps(a: RuleTable, b: RuleTable): boolean {
+  return isSameList(a.jumps.map(formatJump).toSorted(), b.jumps.map(formatJump).toSorted());
+}
+
+function hasChain({ chains }: RuleTable, chain: string, rules: readonly string[]): boolean {
+  const present = chains.get(chain);
+  return present !== undefined && isSameList(present, rules);
+}
+
+function isSameJump(a: Jump, b: Jump): boolean {
+  return a.chain === b.chain && a.rule === b.rule && a.isHidden === b.isHidden;
+}
+
+function formatJump(jump: Jump): string {
+  return `${jump.chain} ${jump.rule}${jump.isHidden === true ? ' (hidden)' : ''}`;
+}

@@ -1,0 +1,127 @@
+import { ipFamily, type IpAddress } from '#base';
+import {
+  matchPorts,
+  type PortRange,
+  type Dispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
+import { formatMark, passingMarks, sourceNatMarks } from '../marks.ts';
+import type { PortSpan, VipClaim } from '../types.ts';
+
+const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
+const unprivilegedPorts: PortRange = { port: 1024, endPort: 65535 };
+/** SNAT shares the ports of services rather than making do with fewer ports than this. */
+const fewestSourcePorts = 1024;
+
+/**
+ * Returns the unprivileged TCP ports that no service claims.
+ * @param claims those of one VIP, in normal form
+ */
+export function unclaimedPorts(claims: readonly VipClaim[]): readonly PortRange[] {
+  const gaps: PortRange[] = [];
+  let { port } = unprivilegedPorts;
+  for (const claim of claims.filter(({ protocol }) => protocol === 'TCP')) {
+    if (claim.port > port) gaps.push({ port, endPort: claim.port - 1 });
+    port = Math.max(port, claim.endPort + 1);
+  }
+  return port > unprivilegedPorts.endPort ? gaps : [...gaps, { port, endPort: unprivilegedPorts.endPort }];
+}
+
+const sizeOf = ({ port, endPort }: PortRange): number => endPort - port + 1;
+
+function chooseSourcePorts(unclaimed: readonly PortRange[]): PortRange {
+  const [largest] = unclaimed.toSorted((a, b) => sizeOf(b) - sizeOf(a));
+  return largest !== undefined && sizeOf(largest) >= fewestSourcePorts ? largest : unprivilegedPorts;
+}
+
+/**
+ * Returns how many SNAT connections fit between one source address and one port of a real server.
+ * @param claims those of the VIP, in normal form, if it is itself the source address
+ */
+export function countSourcePorts(claims: readonly VipClaim[] = []): number {
+  return sizeOf(chooseSourcePorts(unclaimedPorts(claims)));
+}
+
+/** Matches a range of TCP ports. Unlike `matchPorts`, it is not read back as a claim. */
+export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: PortRange): string {
+  return `-p tcp -m tcp ${option} ${port === endPort ? port : `${port}:${endPort}`}`;
+}
+
+/**
+ * Renders SNAT (full NAT) with netfilter's ipvs match. It needs `net.ipv4.vs.conntrack` = 1: otherwise IPVS marks its
+ * packets as untracked and the nat table never sees them. The match takes one virtual port or all, so a range is
+ * matched by the connection's original destination port.
+ */
+export const sourceNatTree: Dispatch = {
+  table: 'nat',
+  root: 'LVS-SNAT',
+  by: 'originalDestination',
+  leaf: ({ claims, sourceNat, sourceVips, mixed }) =>
+    sourceNat.length === 0
+      ? undefined
+      : [
+          ...sourceVips.flatMap((vip) => renderVipSource(vip, sourceNat, unclaimedPorts(claims))),
+          ...sourceNat.map((span) => {
+            const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
+            return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
+          }),
+          // Only the relay rules depend on these ports, and those exist only once a peer is known. This record lets a
+          // restarted director and `plan` find the kernel complete meanwhile. It ends the chain, and changes no packet.
+          ...matchPorts(mixed).map((match) => `${match} -j RETURN`),
+        ],
+};
+
+export function renderSourceNat({ enter }: FamilyRules): RuleTable | undefined {
+  return enter(sourceNatTree, [{ chain: 'POSTROUTING', rule: `-m ipvs --ipvs -j ${sourceNatTree.root}` }]);
+}
+
+function matchService({ vip, protocol, port, endPort }: PortSpan): string {
+  const match =
+    port === endPort
+      ? `-m ipvs --vproto ${protocolNumbers[protocol]} --vaddr ${vip} --vport ${port}`
+      : `-m conntrack --ctorigdstport ${port}:${endPort} -m ipvs --vaddr ${vip}`;
+  return `${match} --vdir ORIGINAL --vmethod MASQ`;
+}
+
+/**
+ * Translates to the VIP, so that responses follow it to the next director. Three kinds of packets are left to
+ * MASQUERADE. A packet from the middle of a connection could otherwise get the port of another client's connection.
+ * Clients on this host and relayed SYNs are served even while the VIP, and so the response, is elsewhere.
+ */
+function renderVipSource(
+  vip: IpAddress,
+  spans: readonly PortSpan[],
+  unclaimed: readonly PortRange[],
+): readonly string[] {
+  const { port, endPort } = chooseSourcePorts(unclaimed);
+  const mark = formatMark(sourceNatMarks.own);
+  const isNewClient = `-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN -m addrtype ! --src-type LOCAL -m mark ! --mark ${formatMark(passingMarks.here)}`;
+  const source = ipFamily(vip) === 'IPv4' ? vip : `[${vip}]`;
+  return [
+    ...spans
+      .filter(({ protocol }) => protocol === 'TCP')
+      .map((span) => `${isNewClient} ${matchService(span)} -j CONNMARK --set-xmark ${mark}/0xffffffff`),
+    `-p tcp -m connmark --mark ${mark} -j SNAT --to-source ${source}:${port}-${endPort} --random-fully`,
+  ];
+}
+
+/**
+ * Drops the host's resets for unknown responses. After a planned move, a response
+ * can arrive before the SNAT state of its connection, and the real server then sends it again.
+ */
+export const droppedResetTree: Dispatch = {
+  table: 'raw',
+  root: 'LVS-MUTE',
+  by: 'source',
+  leaf: ({ claims, sourceVips }) =>
+    sourceVips.length === 0
+      ? undefined
+      : unclaimedPorts(claims).map((range) => `${matchTcpRange('--sport', range)} -j DROP`),
+};
+
+export function renderDroppedResets({ enter }: FamilyRules): RuleTable | undefined {
+  return enter(droppedResetTree, [
+    { chain: 'OUTPUT', rule: `-p tcp -m tcp --tcp-flags RST,ACK RST -j ${droppedResetTree.root}` },
+  ]);
+}

@@ -1,0 +1,53 @@
+import { formatCidr, ipBits, ipFamily, tryParseIpAddress, type IpAddress } from '#base';
+import type { RuleTable, RuleTables } from './chain-parts.ts';
+import { syncGroup } from '../types.ts';
+
+/** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
+const chain = 'LVS-PEERS-2';
+
+/** Returns the tables without the rules by which version 0.3.0 exempts VRRP too. */
+export function withTrackedAdverts(tables: RuleTables): RuleTables {
+  const raw = tables.get('raw');
+  const rules = raw?.chains.get(chain) ?? [];
+  const isOfVrrp = (rule: string): boolean => rule.includes('-p 112 ');
+  if (raw === undefined || !rules.some(isOfVrrp)) return tables;
+  return new Map(tables).set('raw', {
+    ...raw,
+    chains: new Map(raw.chains).set(
+      chain,
+      rules.filter((rule) => !isOfVrrp(rule)),
+    ),
+    jumps: raw.jumps.filter(({ rule }) => !isOfVrrp(rule)),
+  });
+}
+
+/**
+ * Renders rules for the table `raw` that exempt sync and the other UDP messages of directors from conntrack. Their
+ * entries are never assured, so a full table evicts them first, and then has no room for new ones. LVS-PEERS and
+ * LVS-TELL accept these packets without a state. VRRP stays tracked; see `AdvertEntries`.
+ * @param peers the other directors' addresses of one family
+ */
+export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | undefined {
+  if (peers.length === 0) return undefined;
+  const { address: group, directorPort, kernelPort } = syncGroup;
+  const host = (address: IpAddress): string =>
+    formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
+  // The source port keeps SNAT responses of a real server on another director tracked.
+  const ofDirector = `-p udp -m udp --sport ${directorPort}`;
+  const matches = [
+    ...peers.flatMap((ip) => [`-s ${host(ip)} ${ofDirector}`, `-d ${host(ip)} ${ofDirector}`]),
+    ...(peers.some((ip) => ipFamily(ip) === ipFamily(group)) ? [`-d ${host(group)}`] : []),
+  ];
+  return {
+    chains: new Map([[chain, matches.map((match) => `${match} -j CT --notrack`)]]),
+    jumps: ['PREROUTING', 'OUTPUT'].map((from) => ({
+      chain: from,
+      rule: `-p udp -m udp --dport ${directorPort}:${kernelPort} -j ${chain}`,
+    })),
+  };
+}
+
+export function readUntrackedPeers(raw: RuleTable | undefined): readonly IpAddress[] {
+  const rules = raw?.chains.get(chain) ?? [];
+  return rules.flatMap((rule) => tryParseIpAddress(/^-s ([^/ ]+)/.exec(rule)?.[1] ?? '') ?? []);
+}

@@ -1,0 +1,134 @@
+import { formatCidr, ipFamily, isLvsError, type Cidr, type IpFamily } from '#base';
+import { type Jump, type RuleTable, type RuleTables } from './rules/chain-parts.ts';
+import { noTables, type FamilyTables, type IptablesCommands } from './netfilter/iptables-commands.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './netfilter/rule-change-probe.ts';
+import { isSameRuleTables } from './rules/saved-rules.ts';
+import { tunnelDevices } from './routes/tunnel-ends.ts';
+
+/** A director can be on the same host. Its chains have other names, and it leaves these alone. */
+const chainNames = /^LVS-TUNNEL-(?:FROM|IN|MSS)$/;
+
+/**
+ * The mark of connections that arrived through a tunnel: "LT" in ASCII. The lower half is left free, because clouds
+ * mark connections too.
+ */
+const connectionMark = '0x4c540000/0xffff0000';
+
+/** The size of the outer IP, inner IP and TCP headers, in bytes. */
+const headers: Readonly<Record<IpFamily, number>> = { IPv4: 20 + 20 + 20, IPv6: 40 + 40 + 20 };
+
+export interface TunnelSettings {
+  /** The largest packet that directors can send to the node, in bytes. */
+  readonly mtu: number;
+  /** The networks from which tunnelled packets are accepted. An empty list accepts all. */
+  readonly directors: readonly Cidr[];
+}
+
+/**
+ * Clamps the MSS in the SYN-ACK, because the tunnel adds a header to each packet, and firewalls often drop the ICMP
+ * errors that report this to clients. The SYN-ACK bypasses the director, so `LVS-MSS` cannot clamp it there.
+ */
+export function renderTunnelRules({ mtu, directors }: TunnelSettings, family: IpFamily): RuleTables {
+  const chains = new Map([
+    ['LVS-TUNNEL-IN', [`-j CONNMARK --set-xmark ${connectionMark}`]],
+    [
+      'LVS-TUNNEL-MSS',
+      [`-p tcp -m tcp --tcp-flags SYN,ACK SYN,ACK -j TCPMSS --set-mss ${mtu - headers[family]}`],
+    ],
+  ]);
+  const jumps: Jump[] = [
+    {
+      chain: 'PREROUTING',
+      rule: `-i ${tunnelDevices[family]} -p tcp -m tcp --tcp-flags SYN,ACK SYN -j LVS-TUNNEL-IN`,
+    },
+    {
+      chain: 'POSTROUTING',
+      rule: `-p tcp -m tcp --tcp-flags SYN,ACK SYN,ACK -m connmark --mark ${connectionMark} -j LVS-TUNNEL-MSS`,
+    },
+  ];
+  if (directors.length > 0) {
+    const own = directors.filter(({ address }) => ipFamily(address) === family);
+    chains.set('LVS-TUNNEL-FROM', [...own.map((cidr) => `-s ${formatCidr(cidr)} -j RETURN`), '-j DROP']);
+    // IPv4 and IPv6 in IP.
+    for (const protocol of [4, 41])
+      jumps.push({ chain: 'PREROUTING', rule: `-p ${protocol} -j LVS-TUNNEL-FROM` });
+  }
+  const mangle: RuleTable = { chains, jumps };
+  return new Map([['mangle', mangle]]);
+}
+
+/** Keeps the tunnel rules in place, because a starting firewall often flushes the rules of all programs. */
+export class TunnelRules {
+  readonly #commands: Pick<IptablesCommands, 'readChains' | 'replace'>;
+  readonly #probe: Pick<RuleChangeProbe, 'fingerprint'>;
+  /**
+   * nft is tried first: every kernel in a cluster has nf_tables, whatever the host uses, and it needs only
+   * CAP_NET_ADMIN.
+   */
+  #backend: NetfilterBackend = 'nft';
+  /** The rules that were written, how they read back, and the fingerprint at which they last matched. */
+  #written:
+    | { readonly desired: FamilyTables; readonly read: FamilyTables; fingerprint: string | undefined }
+    | undefined;
+
+  constructor(
+    commands: Pick<IptablesCommands, 'readChains' | 'replace'>,
+    probe: Pick<RuleChangeProbe, 'fingerprint'>,
+  ) {
+    this.#commands = commands;
+    this.#probe = probe;
+  }
+
+  /**
+   * @returns whether the rules had to be written
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  keep(settings: TunnelSettings): boolean {
+    const desired = {
+      IPv4: renderTunnelRules(settings, 'IPv4'),
+      IPv6: renderTunnelRules(settings, 'IPv6'),
+    };
+    const written = this.#written;
+    if (written !== undefined && isSame(written.desired, desired)) {
+      const fingerprint = this.#probe.fingerprint(this.#backend);
+      if (fingerprint === written.fingerprint) return false;
+      if (isSame(this.#read(), written.read)) {
+        written.fingerprint = fingerprint;
+        return false;
+      }
+    }
+    this.#replace(desired);
+    const fingerprint = this.#probe.fingerprint(this.#backend);
+    this.#written = { desired, read: this.#read(), fingerprint };
+    return true;
+  }
+
+  remove(): void {
+    this.#replace(noTables);
+    this.#written = undefined;
+  }
+
+  #replace(desired: FamilyTables): void {
+    try {
+      this.#commands.replace(this.#backend, desired, this.#read());
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE') || this.#backend === 'legacy') throw error;
+      this.#backend = 'legacy';
+      try {
+        this.#replace(desired);
+      } catch {
+        // Pods lack the permissions for the legacy backend, so the nft error is the one to report.
+        this.#backend = 'nft';
+        throw error;
+      }
+    }
+  }
+
+  #read(): FamilyTables {
+    return this.#commands.readChains(this.#backend, 'mangle', chainNames);
+  }
+}
+
+function isSame(a: FamilyTables, b: FamilyTables): boolean {
+  return isSameRuleTables(a.IPv4, b.IPv4) && isSameRuleTables(a.IPv6, b.IPv6);
+}

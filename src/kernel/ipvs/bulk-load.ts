@@ -1,0 +1,110 @@
+import { schedulerTraits } from '#api/pure';
+import { formatVirtualServiceKey, type IpvsOperation, type VirtualServiceConfig } from './types.ts';
+
+/** One request of an apply. `index` is the position of the caller's operation that it belongs to. */
+export interface ApplyStep {
+  readonly operation: IpvsOperation;
+  readonly index: number;
+  /** Whether this step only prepares the operation at `index`, so that its success does not complete the operation. */
+  readonly isPreparation: boolean;
+}
+
+/** The requests of one apply. */
+export interface ApplyOrder {
+  readonly operations: readonly IpvsOperation[];
+  /** Maps the requests from `start` up to `end` to the caller's operations. Needed only when one is rejected. */
+  steps(start: number, end: number): readonly ApplyStep[];
+}
+
+/** Below this many servers the extra request costs more than it saves. */
+const bulkRealServersMin = 4;
+
+/**
+ * Orders the requests of one apply. They keep the caller's order, with one exception: a new service with a table
+ * scheduler and several real servers is created without a scheduler, filled, and given its scheduler right after its
+ * last real server, so that its table is built once. Until then it rejects connections, as it would when empty.
+ *
+ * An interruption is safe: the service is left with the scheduler `none`, which differs from every desired one, so the
+ * next reconcile corrects it.
+ * @param refused indexes of operations that are not sent
+ */
+export function orderRequests(
+  operations: readonly IpvsOperation[],
+  refused: ReadonlySet<number>,
+): ApplyOrder {
+  const bulkServices = findBulkServices(operations);
+  if (bulkServices.size === 0 && refused.size === 0)
+    return {
+      operations,
+      steps: (start, end) =>
+        operations
+          .slice(start, end)
+          .map((operation, at) => ({ operation, index: start + at, isPreparation: false })),
+    };
+  const steps = listSteps(operations, bulkServices).filter(({ index }) => !refused.has(index));
+  return {
+    operations: steps.map(({ operation }) => operation),
+    steps: (start, end) => steps.slice(start, end),
+  };
+}
+
+function listSteps(
+  operations: readonly IpvsOperation[],
+  bulkServices: ReadonlyMap<string, BulkService>,
+): ApplyStep[] {
+  const steps: ApplyStep[] = [];
+  operations.forEach((operation, index) => {
+    const bulk = bulkServices.get(formatVirtualServiceKey(operation.service));
+    if (bulk === undefined) {
+      steps.push({ operation, index, isPreparation: false });
+      return;
+    }
+    if (operation.type === 'addVirtualService') {
+      const config = { ...operation.config, scheduler: 'none' };
+      steps.push({ operation: { ...operation, config }, index, isPreparation: true });
+    } else {
+      steps.push({ operation, index, isPreparation: false });
+    }
+    if (index === bulk.lastIndex) {
+      const scheduled: IpvsOperation = { ...bulk.operation, type: 'editVirtualService' };
+      steps.push({ operation: scheduled, index: bulk.index, isPreparation: false });
+    }
+  });
+  return steps;
+}
+
+/** Whether the scheduler rebuilds a table at every change of a real server: 140 to 230 µs for `mh`, 20 µs for `sh`. */
+function hasBuckets({ scheduler }: VirtualServiceConfig): boolean {
+  return schedulerTraits(scheduler)?.weight === 'Buckets';
+}
+
+interface BulkService {
+  readonly operation: Extract<IpvsOperation, { type: 'addVirtualService' }>;
+  readonly index: number;
+  realServers: number;
+  lastIndex: number;
+}
+
+function findBulkServices(operations: readonly IpvsOperation[]): ReadonlyMap<string, BulkService> {
+  const candidates = new Map<string, BulkService>();
+  operations.forEach((operation, index) => {
+    if (operation.type === 'addVirtualService' && hasBuckets(operation.config)) {
+      const key = formatVirtualServiceKey(operation.service);
+      candidates.set(key, { operation, index, realServers: 0, lastIndex: index });
+    } else if (candidates.size > 0) {
+      const key = formatVirtualServiceKey(operation.service);
+      const candidate = candidates.get(key);
+      if (candidate === undefined) return;
+      if (operation.type === 'addRealServer') {
+        candidate.realServers += 1;
+        candidate.lastIndex = index;
+      } else {
+        // Any other operation on a new service is unusual, so keep the caller's order exactly.
+        candidates.delete(key);
+      }
+    }
+  });
+  for (const [key, candidate] of candidates)
+    if (candidate.realServers < bulkRealServersMin) candidates.delete(key);
+  return candidates;
+}

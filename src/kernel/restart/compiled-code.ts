@@ -1,0 +1,19 @@
+import { enableCompileCache } from 'node:module';
+import { join } from 'node:path';
+import { ensureDirectory } from '#runtime';
+
+export const compiledCodeFolder = 'compiled';
+
+/**
+ * Enables V8's compile cache, which saves a quarter of the startup time. The cache is in the state directory, because
+ * write access to it allows running arbitrary code in the next process. A container image has its own cache.
+ */
+export function keepCompiledCode(stateDirectory: string): void {
+  try {
+    ensureDirectory(stateDirectory);
+  } catch {
+    // The ledger reports an unusable state directory later.
+    return;
+  }
+  enableCompileCache(join(stateDirectory, compiledCodeFolder));
+}

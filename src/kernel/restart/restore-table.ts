@@ -1,0 +1,218 @@
+import { join } from 'node:path';
+import { isLvsError, type Clock } from '#base';
+import { formatVirtualServiceKey, hasOwnerFlag, IpvsClient, type IpvsOperation } from '#ipvs';
+import {
+  computeUplinks,
+  findUplink,
+  hasSourceRanges,
+  hasTrait,
+  isOwnAddress,
+  makeJoiningRing,
+  openLink,
+  routedVipDevice,
+  withHostWide,
+  type Link,
+  type ObservedAddress,
+  type PacketRules,
+  type Ring,
+  type VipBinding,
+} from '#host-network';
+import { loadLibc, type Libc } from '#netlink';
+import { reportUnusable } from '#runtime';
+import { AddressQuestion } from './address-question.ts';
+import { acquireDirectorLock, type DirectorLock } from './lock.ts';
+import {
+  DamagedTable,
+  readSavedTable,
+  savedTableFile,
+  type TableOnDisk,
+  type TableToRestore,
+} from './saved-table.ts';
+import { tableFormat } from './table-format.ts';
+
+export interface RestoreOptions {
+  readonly stateDirectory: string;
+  /** Must equal the origin that the table was saved with. */
+  readonly origin: string;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** @default the C library of this process */
+  readonly libc?: Libc | undefined;
+}
+
+export type RestoredTable =
+  /** There is no saved table, or the kernel still has one. */
+  | { readonly outcome: 'NotNeeded' }
+  /** The table is intact, but does not fit this host any more. */
+  | { readonly outcome: 'Unusable'; readonly reason: string }
+  /** The file is damaged or newer, and was moved aside. */
+  | { readonly outcome: 'Unreadable'; readonly problem: string }
+  | {
+      readonly outcome: 'Restored';
+      readonly virtualServices: number;
+      readonly realServers: number;
+      /**
+       * Binds the VIPs that no other host holds, and releases the lock so that the director can start. Other hosts get
+       * half a second to reply to the probes, during which the process can load the rest of its code.
+       * @returns all VIPs that were bound
+       */
+      finish(): Promise<readonly VipBinding[]>;
+    };
+
+const notNeeded: RestoredTable = { outcome: 'NotNeeded' };
+
+/**
+ * Restores the last director's table into a kernel that has none of its services, as after a reboot. The weights are
+ * the last ones in the kernel, so a real server that was down gets no clients. Anything that fails here is left to the
+ * director's first reconcile, which reports it.
+ */
+export async function restoreTable(options: RestoreOptions): Promise<RestoredTable> {
+  const saved = readSavedTable(options.stateDirectory, options.origin);
+  if (saved.kind === 'None') return notNeeded;
+  if (saved.kind === 'Foreign')
+    return { outcome: 'Unusable', reason: 'it belongs to another host or configuration' };
+  // The file is moved only under the lock, because it may belong to a running director.
+  const moveAside = (reason: string): RestoredTable => ({
+    outcome: 'Unreadable',
+    problem: reportUnusable(join(options.stateDirectory, savedTableFile), reason, tableFormat, {
+      keepAside: true,
+    }),
+  });
+  let lock: DirectorLock | undefined;
+  let restored = notNeeded;
+  try {
+    const libc = options.libc ?? loadLibc();
+    lock = await acquireDirectorLock({ ...options, libc, logger: { warn: () => {} } });
+    restored =
+      saved.kind === 'Table' ? programTable(saved, { ...options, libc, lock }) : moveAside(saved.reason);
+  } catch (error) {
+    if (error instanceof DamagedTable) restored = moveAside(error.message);
+    // A table that another build wrote must not crash this one on every start.
+    else if (!isLvsError(error)) restored = { outcome: 'Unusable', reason: String(error) };
+  }
+  if (restored.outcome !== 'Restored') await lock?.release();
+  return restored;
+}
+
+function programTable(
+  onDisk: TableOnDisk,
+  { libc, lock, clock }: Pick<RestoreOptions, 'clock'> & { readonly libc: Libc; readonly lock: DirectorLock },
+): RestoredTable {
+  const client = IpvsClient.open({ libc });
+  try {
+    if (client.hasVirtualService(onDisk.service)) return notNeeded;
+    const there = client.observeServices();
+    if ([...there.values()].some(({ config }) => hasOwnerFlag(config))) return notNeeded;
+    const saved = onDisk.parse();
+    const counts = { virtualServices: 0, realServers: 0 };
+    const programServices = (): readonly IpvsOperation[] => {
+      const restricted: IpvsOperation[] = [];
+      for (const part of saved.parts) {
+        // Other programs may already have services. If one of ours has the same key, the first reconcile decides.
+        const missing =
+          there.size === 0
+            ? part
+            : part.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
+        const { now = [], later = [] } = Object.groupBy(missing, ({ service }) =>
+          service.kind === 'address' && hasSourceRanges(saved.packetRules, service) ? 'later' : 'now',
+        );
+        client.apply(now);
+        for (const operation of later) restricted.push(operation);
+        const services = missing.filter(({ type }) => type === 'addVirtualService').length;
+        counts.virtualServices += services;
+        counts.realServers += missing.length - services;
+      }
+      return restricted;
+    };
+    const { sysctlRoot, netfilterBackend, packetRules } = saved;
+    const holdsAnswers = packetRules !== undefined;
+    const link = openLink({ libc, sysctlRoot, netfilterBackend, holdsAnswers });
+    try {
+      const taken = findAddressOfHost(saved.vips, link.observeAddresses());
+      if (taken !== undefined) {
+        link.close();
+        return { outcome: 'Unusable', reason: `${taken.ip} is an address of ${taken.device} by now` };
+      }
+      const finish = programHost(saved, programServices, { link, clock, client });
+      return {
+        outcome: 'Restored',
+        ...counts,
+        finish: async () => {
+          try {
+            return await finish();
+          } finally {
+            // The services exist now, so the host's replies that were queued in the meantime can be accepted.
+            link.issueVerdicts(() => true);
+            link.close();
+            await lock.release();
+          }
+        },
+      };
+    } catch (error) {
+      link.close();
+      throw error;
+    }
+  } finally {
+    client.close();
+  }
+}
+
+/**
+ * Finds a VIP that is now the host's own address on another device, as after a network change. Our iptables rules would
+ * close its ports, including SSH, and only a reconcile can decide whether it may still be served.
+ */
+function findAddressOfHost(
+  vips: readonly VipBinding[],
+  addresses: readonly ObservedAddress[],
+): ObservedAddress | undefined {
+  const devices = new Map(vips.map(({ vip, device }) => [vip, device]));
+  return addresses.find(
+    (address) =>
+      (devices.get(address.ip) ?? address.device) !== address.device && !isOwnAddress(address, false),
+  );
+}
+
+/**
+ * Programs the host in the same order as a reconcile, so that no client reaches half a service.
+ * @param programServices leaves out and returns those with source ranges, which must not exist if the rules fail
+ * @returns a function that binds the on-link VIPs
+ */
+function programHost(
+  { sysctls, packetRules, vips, asksNetwork }: TableToRestore,
+  programServices: () => readonly IpvsOperation[],
+  {
+    link,
+    clock,
+    client,
+  }: Pick<RestoreOptions, 'clock'> & { readonly link: Link; readonly client: IpvsClient },
+): () => Promise<readonly VipBinding[]> {
+  const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
+  // VIPs in a network that is not up yet are left to the first reconcile.
+  const local = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
+  const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
+  link.applySysctls(sysctls);
+  const restricted = programServices();
+  if (packetRules !== undefined)
+    applyRules(packetRules, () => makeJoiningRing(uplinks, client.getTimeouts()), link);
+  client.apply(restricted);
+  const unasked = vips.filter(({ device }) => device === routedVipDevice);
+  const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
+    link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
+  const bound = bind(asksNetwork ? unasked : [...unasked, ...local]);
+  return async () => [...bound, ...bind(await question.awaitFree())];
+}
+
+/** Without the ring, this host would reset the connections that routers move here as soon as it has its VIPs. */
+function applyRules(rules: PacketRules, makeRing: () => Ring, link: Link): void {
+  const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
+  try {
+    if (families.length > 0) {
+      link.ringSets.create(families);
+      link.applyPacketRules(withHostWide(rules, { ring: makeRing() }));
+      return;
+    }
+  } catch (error) {
+    // The kernel lacks a module of the relay, which the director reports.
+    if (!isLvsError(error)) throw error;
+  }
+  link.applyPacketRules(rules);
+}

@@ -1,0 +1,173 @@
+import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import {
+  isSameRealServerConfig,
+  type IpvsOperation,
+  type ObservedVirtualService,
+  type RealServerConfig,
+  type RealServerKey,
+  type VirtualServiceKey,
+} from '#ipvs/pure';
+import type { SysctlProfile } from '#host-network/pure';
+import { checkSchema, decodeDocument, errnoOf, type Schema } from '#runtime';
+import {
+  savedServiceSchema,
+  tableFormat,
+  tableHeadSchema,
+  type SavedService,
+  type Surroundings,
+  type TableHead,
+} from './table-format.ts';
+
+export const savedTableFile = 'table.json';
+
+/** Everything that a director had in the kernel after its last reconcile. */
+export interface SavedTable extends Surroundings {
+  readonly services: readonly ObservedVirtualService[];
+  /** Empty if the director may not write sysctls. */
+  readonly sysctls: SysctlProfile;
+}
+
+/** A saved table in the form in which the next director restores it. */
+export interface TableToRestore extends Surroundings {
+  /** The operations for a few services at a time, so that thousands of real servers are never in memory together. */
+  readonly parts: Iterable<readonly IpvsOperation[]>;
+  readonly sysctls: SysctlProfile;
+}
+
+/** Caches the text of each service. A changed service is a new object, so each version is formatted once. */
+const texts = new WeakMap<ObservedVirtualService, string>();
+/** The number of services that are formatted or parsed in one chunk. */
+const servicesOfPart = 50;
+
+/**
+ * Formats the table as JSON lines: its owner, the other host state, one line per service, and a checksum of all that.
+ * It yields chunks, so that edits do not wait while thousands of real servers are written.
+ * @param origin identifies the director's source and configuration. A director with another origin ignores the table.
+ */
+export function* formatSavedTable(
+  { services, sysctls, ...surroundings }: SavedTable,
+  origin: string,
+): Generator<string> {
+  const head: TableHead = { surroundings, sysctls: [...sysctls] };
+  let checksum = 0;
+  const sum = (part: string): string => {
+    checksum = crc32(part, checksum);
+    return part;
+  };
+  yield sum(`${formatOwner(origin)}\n${JSON.stringify(head)}\n`);
+  for (let first = 0; first < services.length; first += servicesOfPart)
+    yield sum(
+      services
+        .slice(first, first + servicesOfPart)
+        .map(formatService)
+        .join(''),
+    );
+  yield String(checksum);
+}
+
+function formatService(service: ObservedVirtualService): string {
+  const known = texts.get(service);
+  if (known !== undefined) return known;
+  const realServers: [RealServerConfig, RealServerKey[]][] = [];
+  for (const { key, config } of service.realServers.values()) {
+    const last = realServers.at(-1);
+    if (last !== undefined && isSameRealServerConfig(last[0], config)) last[1].push(key);
+    else realServers.push([config, [key]]);
+  }
+  const text = `${JSON.stringify([service.key, service.config, realServers] satisfies SavedService)}\n`;
+  texts.set(service, text);
+  return text;
+}
+
+export interface TableOnDisk {
+  readonly kind: 'Table';
+  /** One of the table's services, used to test whether the kernel still has the table. */
+  readonly service: VirtualServiceKey;
+  /**
+   * Parses the rest of the file. This is deferred, because most processes start with a kernel that has the table.
+   * @throws DamagedTable, also while the parts are read
+   */
+  parse(): TableToRestore;
+}
+
+export type TableReading =
+  | TableOnDisk
+  /** There is no file, or it has no service. */
+  | { readonly kind: 'None' }
+  /** It belongs to another host or configuration. */
+  | { readonly kind: 'Foreign' }
+  /** `reason` is a predicate to append to the file's name. */
+  | { readonly kind: 'Unreadable'; readonly reason: string };
+
+/** A line does not match its schema. The message is a predicate to append to the file's name. */
+export class DamagedTable extends Error {}
+
+export function readSavedTable(stateDirectory: string, origin: string): TableReading {
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(join(stateDirectory, savedTableFile));
+  } catch (error) {
+    const errno = errnoOf(error);
+    if (errno === 'ENOENT' || errno === 'ENOTDIR') return { kind: 'None' };
+    return { kind: 'Unreadable', reason: `cannot be read (${errno})` };
+  }
+  const [ownerLine = '', head = '', ...lines] = bytes.toString('utf8').split('\n');
+  // The version comes first, because a newer format may have another checksum.
+  const owner = decodeDocument(tableFormat, ownerLine);
+  if (!owner.ok) return { kind: 'Unreadable', reason: owner.reason };
+  if (lines.pop() !== String(crc32(bytes.subarray(0, bytes.lastIndexOf('\n') + 1))))
+    return { kind: 'Unreadable', reason: 'is damaged: it does not match its checksum' };
+  if (owner.value.host !== hostname() || withoutVersion(owner.value.origin) !== origin)
+    return { kind: 'Foreign' };
+  const [first] = lines;
+  if (first === undefined) return { kind: 'None' };
+  const parse = (): TableToRestore => {
+    const { surroundings, sysctls } = parseLine(tableHeadSchema, head);
+    return { ...surroundings, sysctls: new Map(sysctls), parts: parseParts(lines) };
+  };
+  try {
+    return { kind: 'Table', service: parseLine(savedServiceSchema, first)[0], parse };
+  } catch (error) {
+    if (!(error instanceof DamagedTable)) throw error;
+    return { kind: 'Unreadable', reason: error.message };
+  }
+}
+
+/** Version 0.1.0 wrote its own number into the origin. The format version alone decides whether a table can be used. */
+function withoutVersion(origin: string): string {
+  return origin.replace('{"version":"0.1.0",', '{');
+}
+
+function* parseParts(lines: readonly string[]): Generator<readonly IpvsOperation[]> {
+  for (let first = 0; first < lines.length; first += servicesOfPart) {
+    const operations: IpvsOperation[] = [];
+    for (const line of lines.slice(first, first + servicesOfPart))
+      addOperations(parseLine(savedServiceSchema, line), operations);
+    yield operations;
+  }
+}
+
+function parseLine<Value>(schema: Schema<Value>, line: string): Value {
+  try {
+    return checkSchema(schema, JSON.parse(line));
+  } catch (cause) {
+    throw new DamagedTable(`is damaged: ${cause instanceof Error ? cause.message : String(cause)}`, {
+      cause,
+    });
+  }
+}
+
+function formatOwner(origin: string): string {
+  return JSON.stringify({ schemaVersion: tableFormat.version, host: hostname(), origin });
+}
+
+function addOperations([service, config, realServers]: SavedService, operations: IpvsOperation[]): void {
+  operations.push({ type: 'addVirtualService', service, config });
+  for (const [shared, keys] of realServers)
+    keys.forEach((realServer) =>
+      operations.push({ type: 'addRealServer', service, realServer, config: shared }),
+    );
+}

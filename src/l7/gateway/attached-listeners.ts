@@ -1,0 +1,67 @@
+import type { GatewayRecord } from '#cluster';
+import {
+  admitsNamespace,
+  attach,
+  isOfIngress,
+  refersTo,
+  type LabelsOf,
+  type ServedRoute,
+} from './attachment.ts';
+import { admitIngresses, type IngressAdmission } from './ingress-hosts.ts';
+import { admitPassthrough } from './ingress-passthrough.ts';
+import type { ValidatedListener } from './listeners.ts';
+import type { Excess } from './route-limits.ts';
+import { compareAge } from './compare-age.ts';
+
+/** A listener and its attached routes, oldest first. */
+export interface AttachedListener extends ValidatedListener {
+  readonly routes: readonly ServedRoute[];
+  /** Undefined if the Gateway has no Ingresses. */
+  readonly ingresses?: IngressAdmission;
+}
+
+interface AttachOptions {
+  readonly listeners: readonly ValidatedListener[];
+  readonly labelsOf: LabelsOf;
+}
+
+/**
+ * Attaches routes without regard to the quotas, which `findExcess` applies to all Gateways together.
+ * @param routes at least those that name the Gateway
+ */
+export function attachRoutes(
+  gateway: GatewayRecord,
+  routes: readonly ServedRoute[],
+  { listeners, labelsOf }: AttachOptions,
+): readonly AttachedListener[] {
+  const attached = new Map<ValidatedListener, Set<ServedRoute>>(listeners.map((each) => [each, new Set()]));
+  for (const route of routes)
+    for (const parent of route.parentRefs) {
+      if (!refersTo(parent, gateway)) continue;
+      const attachment = attach(route, parent, gateway, { listeners, labelsOf });
+      if (attachment.kind === 'attached')
+        for (const one of attachment.listeners) if (suits(route, one)) attached.get(one)?.add(route);
+    }
+  const owned = admitIngresses(
+    listeners.map((validated) => ({
+      ...validated,
+      routes: [...(attached.get(validated) ?? [])].toSorted(compareAge),
+    })),
+    (listener, namespace) =>
+      admitsNamespace(listener.allowedNamespaces, namespace, gateway.namespace, labelsOf),
+    gateway.quotas,
+  );
+  return admitPassthrough(gateway, owned);
+}
+
+function suits(route: ServedRoute, { listener: { protocol } }: ValidatedListener): boolean {
+  return !isOfIngress(route) || (route.ingress.protocol ?? protocol) === protocol;
+}
+
+export function withoutExcess(
+  listeners: readonly AttachedListener[],
+  excess: Excess | undefined,
+): readonly AttachedListener[] {
+  if (excess === undefined) return listeners;
+  return listeners.map((one) => ({ ...one, routes: one.routes.filter((route) => !excess.has(route)) }));
+}

@@ -1,0 +1,145 @@
+import { matchesLabels } from '#api';
+import {
+  gatewayType,
+  listenerSetType,
+  type GatewayListener,
+  type GatewayRecord,
+  type GatewayRoute,
+  type ParentRef,
+  type HttpRoute,
+  type Layer4Route,
+  type TlsRoute,
+} from '#cluster';
+import { commonHostnames } from './hostnames.ts';
+import { enableSwitch, lacksSwitchFor, type ValidatedListener } from './listeners.ts';
+
+export type ServedRoute = Layer4Route | HttpRoute | TlsRoute;
+
+export type IngressRoute = HttpRoute & Required<Pick<HttpRoute, 'ingress'>>;
+
+export function isOfIngress(route: ServedRoute): route is IngressRoute {
+  return 'ingress' in route;
+}
+
+/** The kind of the object that a user wrote. */
+export function writtenKindOf(route: ServedRoute): string {
+  return isOfIngress(route) ? 'Ingress' : route.kind;
+}
+
+/** The result of attaching a route to one of its parents. */
+export type Attachment =
+  | { readonly kind: 'attached'; readonly listeners: readonly ValidatedListener[] }
+  | { readonly kind: 'refused'; readonly reason: AttachmentReason; readonly message: string };
+
+export type AttachmentReason =
+  | 'NoMatchingParent'
+  | 'NotAllowedByListeners'
+  | 'NoMatchingListenerHostname'
+  | 'UnsupportedProtocol'
+  | 'LimitExceeded';
+
+export type LabelsOf = (namespace: string) => Readonly<Record<string, string>> | undefined;
+
+export function isListenerSet({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): boolean {
+  return group === listenerSetType.group && kind === listenerSetType.kind;
+}
+
+/** A reference to a Gateway means only its own listeners. */
+function isOfParent({ origin }: GatewayListener, parent: ParentRef): boolean {
+  if (!isListenerSet(parent)) return origin === undefined;
+  return origin?.set.name === parent.name && origin.set.namespace === parent.namespace;
+}
+
+/** Whether a reference to a parent means this Gateway, or a ListenerSet whose listeners it has. */
+export function refersTo(
+  parent: ParentRef,
+  gateway: Pick<GatewayRecord, 'namespace' | 'name' | 'listeners'>,
+): boolean {
+  const { group, kind, namespace, name } = parent;
+  if (isListenerSet(parent)) return gateway.listeners.some((listener) => isOfParent(listener, parent));
+  return (
+    group === gatewayType.group &&
+    kind === gatewayType.kind &&
+    namespace === gateway.namespace &&
+    name === gateway.name
+  );
+}
+
+/**
+ * Finds the listeners to which one parent reference attaches a route. An invalid listener counts too, because the route
+ * is correct and only the Gateway's author can fix the listener.
+ */
+export function attach(
+  route: Pick<GatewayRoute, 'kind' | 'namespace'> & { readonly hostnames?: readonly string[] },
+  parent: ParentRef,
+  gateway: Pick<GatewayRecord, 'namespace' | 'name'>,
+  { listeners, labelsOf }: { readonly listeners: readonly ValidatedListener[]; readonly labelsOf: LabelsOf },
+): Attachment {
+  const { sectionName, port } = parent;
+  const [kindOfParent, owner] = isListenerSet(parent) ? [parent.kind, parent] : [gatewayType.kind, gateway];
+  const subject = `${kindOfParent} ${owner.name}`;
+  const own = listeners.filter(({ listener }) => isOfParent(listener, parent));
+  if (own.length === 0 && isListenerSet(parent)) {
+    const message = `Gateway ${gateway.name} does not allow ${subject}.`;
+    return { kind: 'refused', reason: 'NoMatchingParent', message };
+  }
+  const named = own.filter(
+    ({ listener }) =>
+      (sectionName === undefined || (listener.origin ?? listener).name === sectionName) &&
+      (port === undefined || listener.port === port),
+  );
+  if (named.length === 0) {
+    const desired = [
+      ...(sectionName === undefined ? [] : [`named ${sectionName}`]),
+      ...(port === undefined ? [] : [`with port ${port}`]),
+    ].join(' ');
+    const message = `${subject} has no listener ${desired}.`;
+    return { kind: 'refused', reason: 'NoMatchingParent', message };
+  }
+  const ofKind = named.filter(({ supportedKinds }) => supportedKinds.some(({ kind }) => kind === route.kind));
+  const admitting = ofKind.filter(({ listener }) =>
+    admitsNamespace(listener.allowedNamespaces, route.namespace, owner.namespace, labelsOf),
+  );
+  const { hostnames = [] } = route;
+  const attached = admitting.filter(
+    ({ listener: { hostname } }) => commonHostnames(hostname, hostnames).length > 0,
+  );
+  if (attached.length > 0) return { kind: 'attached', listeners: attached };
+  if (admitting.length > 0) {
+    const desired = admitting.flatMap(({ listener: { hostname } }) => hostname ?? []).join(', ');
+    const message = `${subject} takes requests for ${desired}, and the route is for ${hostnames.join(', ')}.`;
+    return { kind: 'refused', reason: 'NoMatchingListenerHostname', message };
+  }
+  if (named.some((listener) => lacksSwitchFor(listener, route.kind))) {
+    const message = `${route.kind}s need the L7 switch, which is not enabled. ${enableSwitch}`;
+    return { kind: 'refused', reason: 'UnsupportedProtocol', message };
+  }
+  const names = (ofKind.length === 0 ? named : ofKind).map(({ listener }) => listener.name).join(', ');
+  const what = ofKind.length === 0 ? `a ${route.kind}` : `routes of namespace ${route.namespace}`;
+  return {
+    kind: 'refused',
+    reason: 'NotAllowedByListeners',
+    message: `${subject} does not allow ${what} at listener ${names}.`,
+  };
+}
+
+/** @param own the namespace of the object that has the rule */
+export function admitsNamespace(
+  allowedNamespaces: GatewayListener['allowedNamespaces'],
+  namespace: string,
+  own: string,
+  labelsOf: LabelsOf,
+): boolean {
+  switch (allowedNamespaces.from) {
+    case 'All':
+      return true;
+    case 'Same':
+      return namespace === own;
+    case 'Selector': {
+      const labels = labelsOf(namespace);
+      return labels !== undefined && matchesLabels(allowedNamespaces.selector, labels);
+    }
+    case 'None':
+      return false;
+  }
+}

@@ -1,0 +1,118 @@
+import { objectKey, type Problem } from '#base';
+import { configMapType, serviceType, type BackendTlsPolicyRecord, type ServicePort } from '#cluster';
+import { findPolicyOf } from './tls-targets.ts';
+
+/** The TLS settings with which an L7 switch connects to the pods of a Service. */
+export interface BackendTls {
+  /** The hostname that is sent as SNI and must be in the certificate. */
+  readonly hostname: string;
+  /** The ConfigMaps with the trusted CA certificates, as `namespace/name`, or `System` for Mozilla's. */
+  readonly caCertificates: 'System' | readonly string[];
+}
+
+/** The result of validating a BackendTLSPolicy. Without `tls`, no request may reach its pods. */
+export interface ValidatedTlsPolicy {
+  readonly accepted: TlsCondition;
+  readonly resolved: TlsCondition;
+  readonly tls: BackendTls | undefined;
+}
+
+export interface TlsCondition extends Problem {
+  readonly status: 'True' | 'False' | 'Unknown';
+}
+
+/**
+ * Returns why a ConfigMap has no usable CA certificates, an empty string if it has, or undefined if not known yet.
+ * @param key `namespace/name`
+ */
+export type ProblemOfCaCertificates = (key: string) => string | undefined;
+
+/** The policy for a port of a Service. @param policies at least those that name the Service */
+export function findTlsPolicy(
+  policies: readonly BackendTlsPolicyRecord[],
+  {
+    namespace,
+    name,
+    port,
+  }: { readonly namespace: string; readonly name: string; readonly port: ServicePort },
+): BackendTlsPolicyRecord | undefined {
+  const { group, kind } = serviceType;
+  return findPolicyOf(policies, { group, kind, namespace, name, portName: port.name });
+}
+
+/** Validates a policy in isolation. The controller reports the result in its status, and L7 switches apply it. */
+export function validateTlsPolicy(
+  policy: BackendTlsPolicyRecord,
+  problemOf: ProblemOfCaCertificates,
+): ValidatedTlsPolicy {
+  const { namespace, hostname, caCertificateRefs, wellKnown } = policy;
+  const resolved = resolveCaCertificates(policy, problemOf);
+  const reject = (reason: string, message: string): ValidatedTlsPolicy => ({
+    accepted: { status: 'False', reason, message: `${message} Its servers get no requests.` },
+    resolved,
+    tls: undefined,
+  });
+  const unsupported = findUnsupported(policy);
+  if (unsupported !== undefined) return reject('Invalid', unsupported);
+  const usable = caCertificateRefs.filter(
+    ({ group, kind, name }) =>
+      group === configMapType.group &&
+      kind === configMapType.kind &&
+      problemOf(objectKey({ namespace, name })) === '',
+  );
+  if (wellKnown === undefined && usable.length === 0)
+    return resolved.status === 'Unknown'
+      ? { accepted: resolved, resolved, tls: undefined }
+      : reject('NoValidCACertificate', 'No CA certificate can be used.');
+  const caCertificates =
+    wellKnown === undefined ? usable.map(({ name }) => objectKey({ namespace, name })) : 'System';
+  return {
+    accepted: {
+      status: 'True',
+      reason: 'Accepted',
+      message: 'The L7 switch connects to its servers with TLS.',
+    },
+    resolved,
+    tls: { hostname, caCertificates },
+  };
+}
+
+/** The hostname goes into HAProxy's configuration, so the L7 switch does not rely on the API server's validation. */
+const hostName = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
+
+function findUnsupported({
+  hostname,
+  wellKnown,
+  subjectAltNames,
+  options,
+}: BackendTlsPolicyRecord): string | undefined {
+  if (!hostName.test(hostname)) return 'validation.hostname is not a host name.';
+  // HAProxy verifies only the name that it sent as SNI.
+  if (subjectAltNames.some(({ type, value }) => type !== 'Hostname' || value !== hostname))
+    return 'subjectAltNames has a name other than validation.hostname, the only one that the L7 switch verifies.';
+  if (wellKnown !== undefined && wellKnown !== 'System')
+    return `wellKnownCACertificates is ${wellKnown}, but the L7 switch supports only System.`;
+  return options.length === 0
+    ? undefined
+    : `options has ${options.join(', ')}, which the L7 switch does not support.`;
+}
+
+function resolveCaCertificates(
+  { namespace, caCertificateRefs }: BackendTlsPolicyRecord,
+  problemOf: ProblemOfCaCertificates,
+): TlsCondition {
+  const odd = caCertificateRefs.find(
+    ({ group, kind }) => group !== configMapType.group || kind !== configMapType.kind,
+  );
+  if (odd !== undefined) {
+    const message = `${odd.kind} ${odd.name} cannot hold CA certificates; only a ConfigMap can.`;
+    return { status: 'False', reason: 'InvalidKind', message };
+  }
+  const problems = caCertificateRefs.map(({ name }) => problemOf(objectKey({ namespace, name })));
+  const known = problems.filter((problem) => problem !== undefined && problem !== '');
+  if (known.length > 0)
+    return { status: 'False', reason: 'InvalidCACertificateRef', message: known.join(' ') };
+  return problems.includes(undefined)
+    ? { status: 'Unknown', reason: 'Pending', message: 'No L7 switch has read its CA certificates yet.' }
+    : { status: 'True', reason: 'ResolvedRefs', message: 'Its CA certificates are found.' };
+}

@@ -1,0 +1,371 @@
+/** The annotations of ingress-nginx, as settings for the rules of an Ingress. */
+import {
+  parseSourceRanges,
+  routeRangesAnnotation,
+  type HttpRouteFilter,
+  type ResponseHeader,
+  type SourceRanges,
+} from '#api';
+import { formatCidr, type Problem } from '#base';
+import { readNetworks, type IngressOrigin } from '#cluster';
+import { readAuthUrl, type IngressAuth } from './ingress-auth.ts';
+import { findGuardedStarts, readSnippet } from './ingress-snippets.ts';
+import { isUrl, type RedirectStatus } from './ingress-targets.ts';
+
+/** What the annotations of an Ingress ask for. */
+export interface IngressSettings {
+  /** Which hosts redirect HTTP to HTTPS. */
+  redirectsToHttps: 'Never' | 'WithTls' | 'Always';
+  usesRegex: boolean;
+  rewriteTarget?: string;
+  appRoot?: string;
+  /** It replaces the backends. */
+  redirect?: { readonly annotation: string; readonly url: string; readonly status: RedirectStatus };
+  timeoutSeconds?: number;
+  sourceRanges?: SourceRanges;
+  auth?: IngressAuth;
+  basicAuth?: { readonly namespace: string | undefined; readonly name: string; readonly realm: string };
+  isPassthrough?: boolean;
+  isGrpc: boolean;
+  needsTls: boolean;
+  /** Whether TLS to its servers needs a BackendTLSPolicy, whatever its class allows. */
+  verifiesServers: boolean;
+  isCanary: boolean;
+  hostClosure?: IngressOrigin['hostClosure'];
+  aliases?: readonly string[];
+  readonly filters: HttpRouteFilter[];
+  readonly responseHeaders: ResponseHeader[];
+}
+
+export interface ReadAnnotations {
+  readonly settings: Readonly<IngressSettings>;
+  /** Why all requests of the Ingress must fail, in whole sentences. */
+  readonly closures: readonly string[];
+  readonly warnings: readonly Problem[];
+}
+
+/** Each text is the rest of a sentence about the annotation. */
+type Effect = { readonly closes: string } | { readonly warns: string } | undefined | void;
+
+/** @param other returns the value of another annotation */
+type Reader = (
+  value: string,
+  settings: IngressSettings,
+  other: (name: string) => string | undefined,
+) => Effect;
+
+export const nginxPrefix = 'nginx.ingress.kubernetes.io/';
+/** The L7 switch reserves this many bytes for added headers in each request and response. */
+const mostAddedBytes = 8000;
+
+/** For an annotation that the row of another one reads. */
+const companion: Reader = () => {};
+const ignored =
+  (advice: string): Reader =>
+  () => ({ warns: `has no effect: ${advice}` });
+const closesIfTrue =
+  (why: string): Reader =>
+  (value) =>
+    isFalse(value) ? undefined : { closes: why };
+
+const readers: Readonly<Record<string, Reader>> = {
+  'ssl-redirect': (value, settings) => {
+    if (isFalse(value) && settings.redirectsToHttps === 'WithTls') settings.redirectsToHttps = 'Never';
+  },
+  'force-ssl-redirect': (value, settings) => {
+    if (isTrue(value)) settings.redirectsToHttps = 'Always';
+  },
+  'use-regex': (value, settings) => {
+    settings.usesRegex ||= isTrue(value);
+  },
+  'rewrite-target': (value, settings) => {
+    settings.rewriteTarget = value;
+  },
+  'app-root': (value, settings) => {
+    if (value !== '/') settings.appRoot = value;
+  },
+  'upstream-vhost': (hostname, { filters }) => {
+    if (/^\$(?:(?:best_)?http_)?host$/.test(hostname)) return undefined;
+    if (!/^\w[-\w.]{0,252}(?::\d{1,5})?$/.test(hostname))
+      return { closes: 'must be a host name, with or without a port' };
+    filters.push({ type: 'URLRewrite', urlRewrite: { hostname } });
+    return undefined;
+  },
+  'x-forwarded-prefix': (value, { filters }) => {
+    if (/\p{Cc}/u.test(value) || Buffer.byteLength(value) > 4096)
+      return { closes: 'must be one line of up to 4096 bytes' };
+    filters.push(changeHeaders([{ name: 'X-Forwarded-Prefix', value }]));
+    return value.includes('$')
+      ? { warns: 'is sent as it is written: its variables have no effect' }
+      : undefined;
+  },
+  'permanent-redirect': redirectReader('permanent-redirect', 301),
+  'permanent-redirect-code': companion,
+  'temporal-redirect': redirectReader('temporal-redirect', 302),
+  'temporal-redirect-code': companion,
+  'backend-protocol': readProtocol,
+  'proxy-read-timeout': readTimeout,
+  'proxy-send-timeout': readTimeout,
+  'enable-cors': readCors,
+  'cors-allow-origin': companion,
+  'cors-allow-methods': companion,
+  'cors-allow-headers': companion,
+  'cors-allow-credentials': companion,
+  'cors-expose-headers': companion,
+  'cors-max-age': companion,
+  'whitelist-source-range': (value, settings, other) =>
+    other('allowlist-source-range') === undefined ? readSourceRanges(value, settings) : undefined,
+  'allowlist-source-range': readSourceRanges,
+  'auth-url': (value, settings, other) => {
+    const auth = readAuthUrl(value, {
+      signIn: other('auth-signin'),
+      returnParameter: other('auth-signin-redirect-param'),
+      responseHeaders: splitList(other('auth-response-headers') ?? ''),
+    });
+    if (typeof auth === 'string') return { closes: auth };
+    settings.auth = auth;
+    return undefined;
+  },
+  'auth-signin': companion,
+  'auth-signin-redirect-param': companion,
+  'auth-snippet': snippetReader('Login'),
+  'configuration-snippet': snippetReader('Server'),
+  'server-snippet': (value, settings, other) => {
+    const starts = findGuardedStarts(value);
+    if (starts.length > 0) settings.hostClosure ??= { annotation: 'server-snippet', starts };
+    return snippetReader('Server')(value, settings, other);
+  },
+  'auth-tls-secret': (_value, settings, other) => {
+    const isOptional = /^(?:off|optional)/.test(other('auth-tls-verify-client') ?? 'on');
+    if (!isOptional || other('auth-tls-match-cn') !== undefined)
+      settings.hostClosure = { annotation: 'auth-tls-secret', starts: ['/'] };
+    return { closes: 'asks for client certificates, which only a Gateway can do, for a whole port' };
+  },
+  'auth-response-headers': companion,
+  'auth-method': (value) => (value === 'GET' ? undefined : { closes: 'must be GET' }),
+  satisfy: (value) =>
+    value === 'all' ? undefined : { warns: 'has no effect: a client must pass all checks' },
+  'auth-type': readBasicAuth,
+  'auth-secret': (_value, _settings, other) =>
+    other('auth-type') ? undefined : { closes: 'needs auth-type: basic' },
+  'auth-secret-type': (value) =>
+    /^auth-(?:file|map)$/.test(value) ? undefined : { closes: 'must be auth-file or auth-map' },
+  'auth-realm': companion,
+  'ssl-passthrough': (value, settings, other) => {
+    if (isFalse(value)) return undefined;
+    if (!isTrue(value)) return { closes: 'must be true or false' };
+    if (other('auth-url') ?? other('auth-type')) return { closes: 'would bypass the login of this Ingress' };
+    settings.isPassthrough = true;
+    return undefined;
+  },
+  'enable-modsecurity': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
+  'enable-owasp-core-rules': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
+  canary: (value, settings) => {
+    settings.isCanary = isTrue(value);
+    if (!settings.isCanary) return undefined;
+    return { warns: 'is not supported, so this Ingress gets no requests: use the weights of an HTTPRoute' };
+  },
+  'proxy-body-size': (value) =>
+    value === '0' ? undefined : { warns: 'has no effect: the L7 switch does not limit the size of a body' },
+  affinity: ignored('set requests.persistence in the BalancingPolicy of the Gateway'),
+  'load-balance': ignored('set the scheduler in the BalancingPolicy of the Gateway'),
+  'server-alias': (value, settings) => {
+    const names = splitList(value.toLowerCase().replaceAll(/\s/g, ','));
+    settings.aliases = names.filter((name) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,250}$/.test(name)).slice(0, 64);
+    return { warns: 'has no effect: add a rule for each host' };
+  },
+};
+
+/** For the annotations without a row above. The first match applies. They also cover other controllers. */
+const families: readonly (readonly [RegExp, Reader])[] = [
+  [/snippet/, () => ({ closes: 'is configuration for another proxy, and may protect something' })],
+  [
+    /^auth-(?:cache|keepalive|always-set-cookie)/,
+    ignored('the server is asked for each request, and its cookies are passed on'),
+  ],
+  [/^limit-/, ignored('the L7 switch has no rate limits, so this protection is lost')],
+  [
+    /(?<!global-)\bauth\b|\b(?:oauth|jwt|waf|middlewares|policies)\b|source-range|(?:white|black|allow|deny)-?list/,
+    () => ({ closes: 'is a protection that the L7 switch cannot give' }),
+  ],
+  [
+    /^proxy-ssl-/,
+    (_value, settings, other) => {
+      settings.needsTls = true;
+      settings.verifiesServers =
+        !/s$/i.test(other('backend-protocol') ?? '') ||
+        other('proxy-ssl-secret') !== undefined ||
+        /^(?:on|true)$/i.test(other('proxy-ssl-verify') ?? '');
+      return { warns: 'has no effect: a BackendTLSPolicy says how to verify the servers' };
+    },
+  ],
+];
+
+export function readAnnotations(annotations: Readonly<Record<string, string>>): ReadAnnotations {
+  const settings: IngressSettings = {
+    redirectsToHttps: 'WithTls',
+    usesRegex: false,
+    isGrpc: false,
+    needsTls: false,
+    isCanary: false,
+    verifiesServers: false,
+    filters: [],
+    responseHeaders: [],
+  };
+  const closures: string[] = [];
+  const warnings: Problem[] = [];
+  const other = (name: string) => annotations[nginxPrefix + name]?.trim() || undefined;
+  for (const key of Object.keys(annotations).toSorted()) {
+    const value = annotations[key]?.trim() ?? '';
+    // Charts often render an annotation without a value, and ingress-nginx skips it.
+    if (value === '') continue;
+    const name = key.slice(key.indexOf('/') + 1);
+    const read =
+      (key === routeRangesAnnotation ? readSourceRanges : undefined) ??
+      (key.startsWith(nginxPrefix) && Object.hasOwn(readers, name) ? readers[name] : undefined) ??
+      families.find(([pattern]) => pattern.test(name))?.[1];
+    const effect = read ? read(value, settings, other) : { warns: 'has no effect' };
+    if (!effect) continue;
+    if ('closes' in effect) closures.push(`The annotation ${key} ${effect.closes}.`);
+    else warnings.push({ reason: 'AnnotationIgnored', message: `The annotation ${key} ${effect.warns}.` });
+  }
+  if (countAddedBytes(settings) > mostAddedBytes)
+    closures.push(`Its annotations add more than ${mostAddedBytes} bytes of headers.`);
+  return { settings, closures, warnings };
+}
+
+function countAddedBytes({ filters, responseHeaders }: IngressSettings): number {
+  const headers = [...filters.flatMap((one) => one.requestHeaderModifier?.set ?? []), ...responseHeaders];
+  const lists = filters.flatMap(({ cors }) => (cors ? [...cors.allowHeaders, ...cors.exposeHeaders] : []));
+  return Buffer.byteLength([...headers.map(({ name, value }) => `${name}: ${value}`), ...lists].join(', '));
+}
+
+/** The spellings that Go accepts. */
+function isTrue(value: string): boolean {
+  return /^(?:1|t|true)$/i.test(value);
+}
+
+function isFalse(value: string): boolean {
+  return /^(?:0|f|false)$/i.test(value);
+}
+
+function splitList(value: string): readonly string[] {
+  return value.split(',').flatMap((item) => item.trim() || []);
+}
+
+/** An empty value removes its header. */
+function changeHeaders(headers: readonly Omit<ResponseHeader, 'action'>[]): HttpRouteFilter {
+  const set = headers.filter(({ value }) => value !== '');
+  const remove = headers.flatMap(({ name, value }) => (value === '' ? name : []));
+  return { type: 'RequestHeaderModifier', requestHeaderModifier: { set, add: [], remove } };
+}
+
+function snippetReader(receiver: 'Server' | 'Login'): Reader {
+  return (value, settings) => {
+    const snippet = readSnippet(value, receiver);
+    if (typeof snippet === 'string') return { closes: snippet };
+    const { requestHeaders, responseHeaders, ignored: names } = snippet;
+    if (requestHeaders.length > 0) settings.filters.push(changeHeaders(requestHeaders));
+    settings.responseHeaders.push(...responseHeaders);
+    const rest =
+      names.size === 0 ? '' : `, and these directives have no effect: ${[...names].slice(0, 20).join(', ')}`;
+    if (receiver === 'Login' && rest === '') return undefined;
+    return { warns: `is not run: the L7 switch only applies its headers to this Ingress${rest}` };
+  };
+}
+
+function redirectReader(annotation: string, usual: RedirectStatus): Reader {
+  return (url, settings, other) => {
+    if (!isUrl(url)) return { closes: 'must be an http or https URL' };
+    const code = Number(other(`${annotation}-code`) ?? usual);
+    const status = ([301, 302, 303, 307, 308] as const).find((one) => one === code);
+    settings.redirect = { annotation, url, status: status ?? usual };
+    return status
+      ? undefined
+      : { warns: `responds with ${usual}, because its code is not 301, 302, 303, 307 or 308` };
+  };
+}
+
+function readBasicAuth(...[type, settings, other]: Parameters<Reader>): Effect {
+  const [, namespace, name] =
+    /^(?:([-a-z0-9]+)\/)?([a-z0-9][-a-z0-9.]{0,252})$/.exec(other('auth-secret') ?? '') ?? [];
+  if (type !== 'basic' || name === undefined)
+    return { closes: 'must be basic, with the name of a Secret in auth-secret' };
+  const realm = (other('auth-realm') ?? '').replaceAll(/\p{Cc}/gu, ' ').slice(0, 256);
+  settings.basicAuth = { namespace, name, realm };
+  // The server gets the password only if a snippet sends it. A login server may have replaced it already.
+  const copied = other('auth-url') ? splitList(other('auth-response-headers')?.toLowerCase() ?? '') : [];
+  const snippet = readSnippet(other('configuration-snippet') ?? '', 'Server');
+  const passed = typeof snippet === 'string' ? [] : snippet.passedHeaders;
+  if (![...copied, ...passed].includes('authorization'))
+    settings.filters.push(changeHeaders([{ name: 'Authorization', value: '' }]));
+  return undefined;
+}
+
+function readProtocol(value: string, settings: IngressSettings): Effect {
+  const [, protocol, secure] = /^(HTTP|GRPC)(S?)$/.exec(value.toUpperCase()) ?? [];
+  if (protocol === undefined) return { closes: 'must be HTTP, HTTPS, GRPC or GRPCS' };
+  settings.isGrpc = protocol === 'GRPC';
+  settings.needsTls ||= secure === 'S';
+  return undefined;
+}
+
+/** HAProxy has one timeout for both directions, so the longer one applies. */
+function readTimeout(...[value, settings, other]: Parameters<Reader>): Effect {
+  if (/^grpc/i.test(other('backend-protocol') ?? ''))
+    return { warns: 'has no effect: a gRPC stream may be idle for an hour' };
+  if (!/^[1-9]\d*s?$/.test(value)) return { warns: 'has no effect: it must be a number of seconds' };
+  settings.timeoutSeconds = Math.min(Math.max(Number.parseInt(value), settings.timeoutSeconds ?? 0), 99_999);
+  return undefined;
+}
+
+const usualCorsHeaders =
+  'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization';
+const corsOrigin = /^(?:\*|null|[a-z][-a-z]{0,30}:\/\/(?:\*\.)?[-A-Za-z0-9.]{1,253}(?::\d{1,5})?)$/;
+
+/** As in ingress-nginx, a malformed origin is skipped, and another malformed value gets its default. */
+function readCors(...[value, { filters }, other]: Parameters<Reader>): Effect {
+  if (!isTrue(value)) return undefined;
+  const origins = splitList(other('cors-allow-origin') ?? '*');
+  const skipped = origins
+    .filter((one) => !corsOrigin.test(one))
+    .map((one) => `the origin ${one.slice(0, 60)}`);
+  const read = (name: string, valid: RegExp, usual: string): readonly string[] => {
+    const items = splitList(other(name) ?? usual);
+    if (items.every((item) => valid.test(item)) && items.join(', ').length <= 4096) return items;
+    skipped.push(name);
+    return splitList(usual);
+  };
+  const isForAll = origins.includes('*');
+  const token = /^[-\w!#$%&'*+.^`|~]+$/;
+  const cors = {
+    allowOrigins: isForAll ? ['*'] : origins.filter((one) => corsOrigin.test(one)),
+    // nginx responds with "*", for which browsers reject credentials. The filter would name the origin and admit them.
+    allowCredentials: !isForAll && !isFalse(other('cors-allow-credentials') ?? ''),
+    allowMethods: read('cors-allow-methods', /^(?:[a-z]+|\*)$/i, 'GET,PUT,POST,DELETE,PATCH,OPTIONS').map(
+      (one) => one.toUpperCase(),
+    ),
+    allowHeaders: read('cors-allow-headers', token, usualCorsHeaders),
+    exposeHeaders: read('cors-expose-headers', token, ''),
+    maxAge: Math.max(1, Number(read('cors-max-age', /^-?\d{1,10}$/, '1728000')[0] ?? 1)),
+    isWildcardOneLabel: true,
+  };
+  filters.push({ type: 'CORS', cors });
+  return skipped.length === 0
+    ? undefined
+    : { warns: `skips what is malformed: ${skipped.slice(0, 5).join(', ')}` };
+}
+
+function readSourceRanges(value: string, settings: IngressSettings): Effect {
+  if (settings.sourceRanges !== undefined) return { closes: 'is a second list of source ranges' };
+  // nginx accepts a network with host bits.
+  const items = splitList(value.replaceAll(/\s/g, ',')).map(
+    (item) => readNetworks([item]).map(formatCidr)[0] ?? item,
+  );
+  // cert-manager admits everybody to its challenges in this way, which needs no client address.
+  if (items.includes('0.0.0.0/0') && items.includes('::/0')) return undefined;
+  const ranges = parseSourceRanges(items.join());
+  if (ranges.problem !== undefined) return { closes: 'must list up to 1000 networks, such as 192.0.2.0/24' };
+  settings.sourceRanges = ranges;
+  return undefined;
+}

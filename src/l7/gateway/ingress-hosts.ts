@@ -1,0 +1,155 @@
+/** Which namespace owns a host, and so may serve it and present a certificate for it by an Ingress. */
+import { objectKey, type Problem } from '#base';
+import { defaultQuotas, type GatewayListener, type HttpRoute, type Quotas } from '#cluster';
+import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { compareAge } from './compare-age.ts';
+import { commonHostnames, hostsAbove } from './hostnames.ts';
+import { matchesIngressHost } from './ingress-routes.ts';
+
+interface ListenerRoutes {
+  readonly listener: GatewayListener;
+  readonly routes: readonly ServedRoute[];
+}
+
+type Admits = (listener: GatewayListener, namespace: string) => boolean;
+
+/** What a listener makes of its Ingresses. */
+export interface IngressAdmission {
+  /** The hosts for which it presents each Secret, by `namespace/name`. */
+  readonly secrets: ReadonlyMap<string, readonly string[]>;
+  /** The routes that have lost their host or their certificate. */
+  readonly problems: ReadonlyMap<IngressRoute, Problem>;
+  /** The routes that get the TLS connections of their hosts, by host. */
+  readonly passed?: ReadonlyMap<string, IngressRoute>;
+}
+
+/** Removes the routes of Ingresses that would take a host from another namespace. */
+export function admitIngresses<Listener extends ListenerRoutes>(
+  listeners: readonly Listener[],
+  admits: Admits,
+  quotas: Quotas = defaultQuotas,
+): readonly (Listener & { readonly ingresses?: IngressAdmission })[] {
+  if (!listeners.some(({ routes }) => routes.some(isOfIngress))) return listeners;
+  const all = listeners.map((attached) => ({
+    attached,
+    lost: new Set<ServedRoute>(),
+    secrets: new Map<string, string[]>(),
+    problems: new Map<IngressRoute, Problem>(),
+  }));
+  // A host has one owner on all ports, so that nobody serves by HTTP what another serves by HTTPS.
+  const rankOf = rankReservations(listeners, admits);
+  const claims = all
+    .flatMap((at) => at.attached.routes.map((route) => ({ at, route })))
+    .flatMap(({ at, route }) => {
+      if (!('hostnames' in route) || (!isOfIngress(route) && onlyRedirectsToHttps(route))) return [];
+      const hosts = commonHostnames(at.attached.listener.hostname, route.hostnames);
+      return hosts.map((host) => ({ at, route, host, rank: rankOf(host, route.namespace) }));
+    })
+    .toSorted((a, b) => b.rank - a.rank || compareAge(a.route, b.route));
+  const owners = new HostOwners();
+  for (const { at, route, host } of claims) {
+    if (isOfIngress(route) && owners.isForeign(host, route.namespace)) {
+      at.lost.add(route);
+      at.problems.set(route, describeLoss(route, host));
+      continue;
+    }
+    owners.claim(host, route, route.hostnames.length === 0 && host.startsWith('*'));
+    if (!isOfIngress(route) || at.attached.listener.tls?.isForIngresses !== true) continue;
+    const { namespace, ingress } = route;
+    if (ingress.secretName === undefined) continue;
+    const secret = objectKey({ namespace, name: ingress.secretName });
+    const why = owners.admitCertificate(host, route, secret, quotas.namespace.certificates);
+    if (why === undefined) at.secrets.set(secret, [...new Set(at.secrets.get(secret)).add(host)]);
+    else
+      at.problems.set(route, { reason: 'CertificateUnused', message: `Secret ${secret} is not used${why}` });
+  }
+  return all.map(({ attached, lost, secrets, problems }) => ({
+    ...attached,
+    routes: attached.routes.filter((route) => !lost.has(route)),
+    ingresses: { secrets, problems },
+  }));
+}
+
+function describeLoss({ rules }: IngressRoute, host: string): Problem {
+  const message =
+    `An Ingress or route of another namespace has the requests for ${host === '*' ? 'unknown hosts' : host}.` +
+    (rules.some(({ isProtected }) => isProtected)
+      ? ' The protection of this Ingress does not apply to them.'
+      : '');
+  return { reason: 'HostTaken', message };
+}
+
+/**
+ * A listener with a hostname that admits only some namespaces reserves its hosts for them. Age cannot protect a host,
+ * because an edit keeps it. The listeners of ListenerSets do not count, since tenants write them.
+ * @returns how specific the reservation of a host for a namespace is, or 0 without one
+ */
+function rankReservations(listeners: readonly ListenerRoutes[], admits: Admits) {
+  const reserving = listeners
+    .map(({ listener }) => listener)
+    .filter(
+      ({ origin, hostname, allowedNamespaces }) => !origin && hostname && allowedNamespaces.from !== 'All',
+    );
+  const byHostname = Map.groupBy(reserving, ({ hostname }) => hostname);
+  return (host: string, namespace: string): number => {
+    const hostname = reserving.length === 0 ? undefined : hostsAbove(host).find((one) => byHostname.has(one));
+    if (hostname === undefined || !byHostname.get(hostname)?.some((one) => admits(one, namespace))) return 0;
+    return 2 * hostname.split('.').length + (hostname.startsWith('*') ? 0 : 1);
+  };
+}
+
+/** It must see the claims in the order of their precedence. */
+class HostOwners {
+  /** `reach` says which hosts below a wildcard are owned too. */
+  readonly #owners = new Map<string, { namespace: string; reach: 'None' | 'OneLabel' | 'All' }>();
+  /** The first route of each namespace with a host directly below each wildcard. */
+  readonly #below = new Map<string, Map<string, ServedRoute>>();
+  readonly #secrets = new Map<string, Set<string>>();
+
+  /** The most specific claim decides. */
+  isForeign(host: string, namespace: string): boolean {
+    for (const above of [host, ...hostsAbove(host)]) {
+      const owner = this.#owners.get(above);
+      const reach = matchesIngressHost(above, host) ? 'OneLabel' : 'All';
+      if (owner !== undefined && (above === host || owner.reach === 'All' || owner.reach === reach))
+        return owner.namespace !== namespace;
+    }
+    return false;
+  }
+
+  /** @param isCatchAll whether the route names no host. It then owns only what no other route names. */
+  claim(host: string, route: ServedRoute, isCatchAll: boolean): void {
+    const { namespace } = route;
+    const reach = isCatchAll ? 'None' : isOfIngress(route) ? 'OneLabel' : 'All';
+    const owner = this.#owners.get(host) ?? { namespace, reach };
+    if (owner.namespace === namespace && (owner.reach === 'None' || reach === 'All')) owner.reach = reach;
+    this.#owners.set(host, owner);
+    if (host.startsWith('*')) return;
+    const wildcard = host.replace(/^[^.]+/, '*');
+    const below = this.#below.get(wildcard) ?? new Map<string, ServedRoute>();
+    this.#below.set(wildcard, below.set(namespace, below.get(namespace) ?? route));
+  }
+
+  /** Returns the end of a sentence that says why a Secret must not be presented for a host. */
+  admitCertificate(host: string, route: ServedRoute, secret: string, most: number): string | undefined {
+    const { namespace } = route;
+    const below = [...(this.#below.get(host)?.values() ?? [])];
+    if (below.some((other) => other.namespace !== namespace && compareAge(other, route) < 0))
+      return ` for ${host}, because it would also be presented for an older host of another namespace.`;
+    const secrets = this.#secrets.get(namespace) ?? new Set<string>();
+    if (!secrets.has(secret) && secrets.size >= most)
+      return `, because it comes after the first ${most} certificates of its namespace.`;
+    this.#secrets.set(namespace, secrets.add(secret));
+    return undefined;
+  }
+}
+
+/** Such a route usually covers the hosts of all tenants, and serves none of them. */
+function onlyRedirectsToHttps(route: ServedRoute): boolean {
+  const isToHttps = (record: HttpRoute['rules'][number]) =>
+    record.kind === 'supported' &&
+    record.rule.filters.some(
+      ({ requestRedirect: to }) => to?.scheme === 'https' && (to.hostname ?? to.path) === undefined,
+    );
+  return 'rules' in route && route.rules.every(isToHttps);
+}

@@ -1,0 +1,98 @@
+/** The locations that ingress-nginx makes of the paths of one host, and which of them nginx chooses. */
+import { compilePattern } from '#api';
+import { compareText } from '#base';
+import type { WrittenPath } from '#cluster';
+import { matchRegexLocation, matchTextLocation, splitPattern, type PathMatch } from './ingress-paths.ts';
+
+export interface Location {
+  readonly owner: WrittenPath;
+  readonly text: string;
+  /** It takes all requests of the location, and seldom more. */
+  readonly match: PathMatch;
+  /** Of the locations that match a request, the one with the highest rank gets it. */
+  readonly rank: number;
+  readonly isExact: boolean;
+}
+
+export class Locations {
+  /** One pattern makes all paths of its host patterns that ignore case, even exact ones. */
+  readonly arePatterns: boolean;
+  readonly #byOwner: ReadonlyMap<WrittenPath, readonly Location[]>;
+  readonly #byStart: ReadonlyMap<string, readonly Location[]>;
+
+  /** @param paths the oldest first */
+  constructor(paths: readonly WrittenPath[]) {
+    const kept = [...Map.groupBy(paths, ({ path, pathType }) => `${pathType} ${path}`).values()].flatMap(
+      (equal) => equal.slice(0, 1),
+    );
+    const exact = new Set(kept.flatMap(({ path, pathType }) => (pathType === 'Exact' ? [path] : [])));
+    const arePatterns = kept.some(({ isPattern }) => isPattern);
+    const all = kept
+      .flatMap((owner) =>
+        listTexts(owner, exact).map(([text, isExact]) => ({ owner, text, isExact: isExact && !arePatterns })),
+      )
+      .toReversed()
+      .toSorted(
+        (a, b) =>
+          Number(a.isExact) - Number(b.isExact) ||
+          a.text.length - b.text.length ||
+          compareText(a.text, b.text),
+      )
+      .map((one, rank) => ({
+        ...one,
+        rank,
+        match: arePatterns ? matchRegexLocation(one.text) : matchTextLocation(one.text || '/', one.isExact),
+      }));
+    this.arePatterns = arePatterns;
+    this.#byOwner = Map.groupBy(all, ({ owner }) => owner);
+    this.#byStart = Map.groupBy(all, ({ match }) => this.fold(match.start ?? match.path.value));
+  }
+
+  /** Returns none for a path that repeats an older one. */
+  of(path: WrittenPath): readonly Location[] {
+    return this.#byOwner.get(path) ?? [];
+  }
+
+  fold(path: string): string {
+    return this.arePatterns ? path.toLowerCase() : path;
+  }
+
+  /** Returns undefined if nginx would respond itself: with 404, or with a redirect that appends a slash. */
+  choose(asked: string): Location | undefined {
+    const path = this.fold(asked);
+    if (!this.arePatterns && !this.#byStart.has(path) && this.#byStart.has(`${path}/`)) return undefined;
+    return Array.from({ length: path.length }, (_, last) => this.#byStart.get(path.slice(0, last + 1)) ?? [])
+      .flat()
+      .toSorted((a, b) => b.rank - a.rank)
+      .find(
+        ({
+          match: {
+            path: { type, value },
+            start,
+          },
+        }) => {
+          if (type === 'RegularExpression') return new RegExp(compilePattern(value).source).test(path);
+          if (path.length === value.length) return true;
+          return (
+            type !== 'Exact' && (start !== undefined || value.endsWith('/') || path[value.length] === '/')
+          );
+        },
+      );
+  }
+
+  /** Whether nginx reads a path as a regular expression that is more than text. */
+  isExpression({ path }: WrittenPath): boolean {
+    return this.arePatterns && splitPattern(path)?.ending !== '';
+  }
+}
+
+/** A prefix becomes two locations, so that it matches whole segments. */
+function listTexts(
+  { path, pathType, isPattern }: WrittenPath,
+  exact: ReadonlySet<string>,
+): readonly (readonly [text: string, isExact: boolean])[] {
+  if (pathType === 'Default') return [['', false]];
+  if (pathType !== 'Prefix' || isPattern || path === '/') return [[path, pathType === 'Exact']];
+  const below = [path.replace(/\/?$/, '/'), false] as const;
+  return exact.has(path) ? [below] : [below, [path, true]];
+}

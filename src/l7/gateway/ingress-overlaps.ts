@@ -1,0 +1,78 @@
+/**
+ * nginx ranks patterns by their written length, so an open `/shop(/|$)(.*)` would take `/shop/admin` from a protected
+ * `/.+/admin`. Here an open pattern that only means a prefix counts against a protected path with that prefix alone.
+ */
+import type { WrittenPath } from '#cluster';
+import { startOfPattern, type PathMatch } from './ingress-paths.ts';
+import { prefixOf } from './paths.ts';
+
+export interface RankedPath {
+  readonly path: WrittenPath;
+  readonly match: PathMatch;
+  readonly rank: number;
+}
+
+/** The requests that a protected path takes from open ones. Its match has to outrank `rank`. */
+export interface Overlap extends RankedPath {
+  readonly losers: readonly WrittenPath[];
+}
+
+interface Contender extends RankedPath {
+  readonly length: number;
+  /** The text with which all its requests begin. */
+  readonly start: string;
+  readonly foldedStart: string;
+}
+
+/** Lowers the case if the host ignores it. */
+type Fold = (path: string) => string;
+
+/** Beyond this, a protected path outranks its rivals as a whole, or the matches of a host could grow quadratically. */
+const maxOverlaps = 64;
+
+/**
+ * @param paths the oldest first
+ * @returns the overlaps of the weakest protected path first
+ */
+export function findOverlaps(paths: readonly RankedPath[], fold: Fold): readonly Overlap[] {
+  const weakestFirst = paths
+    .filter(({ path, match }) => match.path.type !== 'Exact' && path.pathType !== 'Default')
+    .map((path) => measure(path, fold))
+    .toReversed()
+    .toSorted((a, b) => a.length - b.length);
+  const open: Contender[] = [];
+  return weakestFirst.flatMap((own): readonly Overlap[] => {
+    if (!own.path.isProtected) {
+      open.push(own);
+      return [];
+    }
+    const rivals = open.filter(
+      (other) => other.rank >= own.rank && (isWithin(other, own) || isWithin(own, other)),
+    );
+    if (rivals.length <= maxOverlaps)
+      return rivals.map((rival) => ({
+        ...own,
+        match: narrow(own, rival),
+        rank: rival.rank,
+        losers: [rival.path],
+      }));
+    return [
+      { ...own, rank: Math.max(...rivals.map(({ rank }) => rank)), losers: rivals.map(({ path }) => path) },
+    ];
+  });
+}
+
+function measure(ranked: RankedPath, fold: Fold): Contender {
+  const { path, match } = ranked;
+  const isPattern = match.path.type === 'RegularExpression';
+  const start = match.start ?? (isPattern ? startOfPattern(path.path) : `${prefixOf(match)}/`);
+  return { ...ranked, length: match.prefixLength ?? prefixOf(match).length, start, foldedStart: fold(start) };
+}
+
+const isWithin = (inner: Contender, outer: Contender): boolean =>
+  inner.foldedStart.startsWith(outer.foldedStart);
+
+/** Limits the protected match to the requests of its rival, so that other open paths keep theirs. */
+function narrow(own: Contender, rival: Contender): PathMatch {
+  return { ...own.match, start: isWithin(rival, own) ? rival.start : own.start };
+}

@@ -1,0 +1,24 @@
+import type { Problem } from '#base';
+import type { HttpRoute } from '#cluster';
+import { compareAge } from './compare-age.ts';
+
+/** L7 switches reread each Secret, and HAProxy computes some of its hashes at every reload. */
+export const mostPasswordSecrets = 32;
+
+/** Returns the Secrets for basic authentication as `namespace/name`, those of the oldest routes first. */
+export function listPasswordSecrets(routes: readonly HttpRoute[]): readonly string[] {
+  const rules = routes.toSorted(compareAge).flatMap((route) => route.rules);
+  return [
+    ...new Set(
+      rules.flatMap((one) => (one.kind === 'supported' && one.rule.actions?.basicAuth?.secret) || []),
+    ),
+  ];
+}
+
+/** @param problem a sentence about the Secret */
+export function describeMissingPasswords(problem: string): Problem {
+  return {
+    reason: 'InvalidAuthSecret',
+    message: `All requests of this Ingress fail, because of auth-secret. ${problem}`,
+  };
+}

@@ -1,0 +1,124 @@
+/** One path of an Ingress as a match: what it takes by itself, and what nginx would give it. */
+import { findPatternProblem, isRoutePath, type HttpRouteMatch } from '#api';
+import type { IngressPath } from '#cluster';
+
+export type PathMatch = Omit<HttpRouteMatch, 'headers' | 'queryParams'>;
+
+/** The usual endings of a pattern that only means a prefix, each with the number of the group that has the rest. */
+const prefixEndings: Readonly<Record<string, number | undefined>> = {
+  '(/|$)(.*)': 2,
+  '(?:/|$)(.*)': 1,
+  '/?(.*)': 1,
+  '/(.*)': 1,
+  '/.*': undefined,
+  '': undefined,
+};
+
+/** An ACME server fetches such a path by HTTP, and cannot log in. */
+export function isAcmeChallenge({ path }: Pick<IngressPath, 'path'>): boolean {
+  return /^\/\.well-known\/acme-challenge\/[\w-]{1,900}$/.test(path);
+}
+
+/** Returns the rest of a sentence about the path if it is not supported. */
+export function translatePath(
+  { path, pathType }: Omit<IngressPath, 'backend'>,
+  usesRegex: boolean,
+): PathMatch | string {
+  if (path.length > 1024) return 'has more than 1024 characters';
+  const isExact = pathType === 'Exact' || isAcmeChallenge({ path });
+  const literal = usesRegex && !isExact ? splitPattern(path)?.literal : encodePath(path);
+  if (literal === undefined)
+    return findPatternProblem(toPattern(path)) ?? matchPattern(toPattern(path), path);
+  const value = literal || '/';
+  if (isRoutePath(value)) return { path: { type: isExact ? 'Exact' : 'PathPrefix', value } };
+  return 'is not the path of a URL; for a regular expression, set the annotation use-regex';
+}
+
+/** Returns undefined unless a lookup can replace the pattern, which saves a condition and a reload. */
+export function splitPattern(
+  path: string,
+): { readonly literal: string; readonly ending: string; readonly restGroup: number | undefined } | undefined {
+  for (const [ending, restGroup] of Object.entries(prefixEndings)) {
+    const literal = path.slice(0, path.length - ending.length);
+    if (path.endsWith(ending) && /^(?:\/[-\w.~]+)*\/?$/.test(literal)) return { literal, ending, restGroup };
+  }
+  return undefined;
+}
+
+/** nginx ignores case, and matches only the beginning of a path. */
+export function toPattern(path: string): string {
+  const rest = /(?<!\\)(?:\$|\.\*\)?)$/.test(path) && !path.includes('|') ? '' : '.*';
+  return `(?i)(?:${path})${rest}`;
+}
+
+/** Returns the match for all requests of a location `~* "^PATH"`, or a wider one if the pattern is not supported. */
+export function matchRegexLocation(path: string): PathMatch {
+  const { literal = '.', ending = '' } = splitPattern(path) ?? {};
+  if (!literal.includes('.'))
+    return ending.startsWith('(')
+      ? { path: { type: 'PathPrefix', value: literal || '/' } }
+      : matchStart(/^\/[(.]/.test(ending) ? `${literal}/` : literal);
+  // The anchor binds only the first alternative.
+  const pattern = toPattern(admitEscapes(splitAlternatives(encodePath(path)).join('|.*')));
+  return matchOrWiden(pattern, path, startOfPattern(path));
+}
+
+/** Returns the match for all requests of a location without a pattern. */
+export function matchTextLocation(path: string, isExact: boolean): PathMatch {
+  const value = encodePath(path);
+  if (/^[-\w/.~%]*$/.test(value) && isRoutePath(value))
+    return isExact ? { path: { type: 'Exact', value } } : matchStart(value);
+  const pattern = admitEscapes(value.replaceAll(/[^\w/]/g, String.raw`\$&`)) + (isExact ? '' : '.*');
+  return matchOrWiden(pattern, path, /^\/[-\w/.~]{0,200}/.exec(value)?.[0] ?? '/');
+}
+
+export function matchStart(text: string): PathMatch {
+  const start = text.slice(0, 1024) || '/';
+  return { path: { type: 'PathPrefix', value: start }, ...(!start.endsWith('/') && { start }) };
+}
+
+/** Returns the text with which every path of a pattern begins. */
+export function startOfPattern(pattern: string): string {
+  // A quantifier may make the last character optional.
+  const start = /^\/(?![*?{])(?:(?:[-\w/~]|\\[./-])(?![*?{])){0,200}/.exec(pattern)?.[0] ?? '/';
+  return splitAlternatives(pattern).length > 1 ? '/' : start.replaceAll('\\', '');
+}
+
+function matchPattern(value: string, written: string): PathMatch {
+  return { path: { type: 'RegularExpression', value }, prefixLength: written.length };
+}
+
+function matchOrWiden(pattern: string, written: string, start: string): PathMatch {
+  return findPatternProblem(pattern) === undefined
+    ? { ...matchPattern(pattern, written), start }
+    : matchStart(start);
+}
+
+/** nginx compares the decoded path, and clients can send these characters only as escapes. */
+function encodePath(path: string): string {
+  return path.toWellFormed().replaceAll(/[ \u{80}-\u{10FFFF}]/gu, encodeURIComponent);
+}
+
+/** Routes do not decode reserved characters, but for nginx `/%40me` is `/@me`. */
+function admitEscapes(pattern: string): string {
+  return pattern.replaceAll(
+    /\[(?:\\.|[^\]\\])*\]|\(\?.|\{[\d,]*\}|(\\?[!&',:;=@]|\\[$()*+])|\\./g,
+    (all, reserved?: string) =>
+      reserved
+        ? `(?:${all}|%${all
+            .charCodeAt(all.length - 1)
+            .toString(16)
+            .toUpperCase()})`
+        : all,
+  );
+}
+
+function splitAlternatives(pattern: string): readonly string[] {
+  const ends: number[] = [];
+  let depth = 0;
+  for (const { 0: token, index } of pattern.matchAll(/\\.|\[(?:\\.|[^\]\\])*\]|[()|]/g)) {
+    depth += Number(token === '(') - Number(token === ')');
+    if (token === '|' && depth === 0) ends.push(index);
+  }
+  return [-1, ...ends].map((end, nth) => pattern.slice(end + 1, ends[nth]));
+}

@@ -1,0 +1,249 @@
+/**
+ * Joins the Ingresses of a host. A protected path gets every request that nginx would give it. An open path keeps the
+ * meaning of its `pathType`, and its Ingress is told where nginx differs.
+ */
+import { compareText, isSameList, objectKey, type Problem } from '#base';
+import { ruleOf, type HttpRouteRuleRecord, type WrittenPath } from '#cluster';
+import type { IngressRoute } from './attachment.ts';
+import { closedRule } from './closed-routes.ts';
+import { compareAge } from './compare-age.ts';
+import { closeAliases } from './ingress-aliases.ts';
+import { Locations } from './ingress-locations.ts';
+import { findOverlaps } from './ingress-overlaps.ts';
+import { isAcmeChallenge, matchStart, type PathMatch } from './ingress-paths.ts';
+import { differs, hostConditions } from './ingress-routes.ts';
+import { prefixesOf, prefixOf } from './paths.ts';
+
+/** These come before all locations, whose ranks count from 0. */
+const ranks = { exact: 1e6, takenExact: 3e6, appRoot: 4e6, closed: 5e6, challenge: 6e6 } as const;
+/** Less than the distance between two locations, even if it is added for each path of a host. */
+const nudge = 2 ** -20;
+
+/** Unchanged hosts must keep the identity of their routes, because quotas and translations are cached by it. */
+const known = new WeakMap<IngressRoute, Readonly<Record<'before' | 'after', readonly IngressRoute[]>>>();
+
+/** A host has one owner, so namespaces are joined apart. */
+export function joinIngresses(routes: readonly IngressRoute[]): readonly IngressRoute[] {
+  const hosts = Map.groupBy(routes, ({ parentRefs, namespace, hostnames }) =>
+    [...parentRefs.map(objectKey), namespace, ...hostnames].join(),
+  );
+  const named = new Set(routes.flatMap(({ hostnames }) => hostnames));
+  return [...hosts.values()].flatMap((unordered) => {
+    const before = unordered.toSorted(compareAge);
+    const [first] = before;
+    if (first === undefined) return [];
+    const last = known.get(first);
+    const after = last !== undefined && isSameList(last.before, before) ? last.after : joinHost(before);
+    known.set(first, { before, after });
+    // As in ingress-nginx, a host wins against an alias.
+    return after.filter(({ ingress, hostnames }) => ingress.isAlias !== true || !named.has(hostnames.join()));
+  });
+}
+
+function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
+  const paths = [...new Set(routes.flatMap(({ rules }) => rules.flatMap(({ written }) => written ?? [])))];
+  const host = new HostPaths(paths);
+  const closers = routes.filter(({ ingress }) => ingress.hostClosure !== undefined);
+  const isShared = new Set(routes.map(({ name }) => name)).size > 1;
+  const withTls = routes.find(({ ingress }) => ingress.hasTls === true);
+  const ranked = routes.map((route) => {
+    const { ingress, hostnames } = route;
+    const closed = (isShared ? (ingress.hostClosure?.starts ?? []) : []).flatMap((start) =>
+      withCases({ ...matchStart(start), rank: ranks.closed }, host.ignoresCase),
+    );
+    const conditions = { headers: hostConditions(hostnames[0]), queryParams: [] };
+    const rules = [
+      ...route.rules.map((record) =>
+        withMatches(record, record.written ? host.matchesOf(record.written) : [appRoot]),
+      ),
+      ...closed.map((match) => closedRule([{ ...match, ...conditions }])),
+    ];
+    const problems = [
+      ...route.rules.flatMap(({ written }) => (written ? host.differencesOf(written) : [])),
+      ...closers
+        .filter(({ name }) => name !== route.name)
+        .slice(0, 4)
+        .map(describeClosure),
+      ...(withTls && ingress.lacksRedirect === true ? [describePlainHttp(withTls)] : []),
+    ];
+    return { ...route, rules, ingress: { ...ingress, problems } };
+  });
+  return [...ranked, ...closeAliases(ranked)];
+}
+
+const appRoot: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
+
+/** The first match of a rule has the conditions for all. */
+function withMatches(record: HttpRouteRuleRecord, paths: readonly PathMatch[]): HttpRouteRuleRecord {
+  const [first] = ruleOf(record)?.matches ?? [];
+  if (record.kind !== 'supported' || first === undefined) return record;
+  const matches = paths.map((path) => ({ ...path, headers: first.headers, queryParams: [] }));
+  return { ...record, rule: { ...record.rule, matches } };
+}
+
+class HostPaths {
+  readonly #locations: Locations;
+  /** The first is the path's own match. */
+  readonly #matches = new Map<WrittenPath, PathMatch[]>();
+  readonly #differences = new Map<WrittenPath, string>();
+  /** The protected path to which an open one loses requests, against the order of nginx. */
+  readonly #outrankedBy = new Map<WrittenPath, WrittenPath>();
+
+  /** @param paths the oldest first */
+  constructor(paths: readonly WrittenPath[]) {
+    this.#locations = new Locations(paths);
+    this.#rankOwnMatches(paths);
+    for (const path of paths.filter((one) => !isAcmeChallenge(one))) {
+      this.#compareReach(path);
+      this.#compareRoot(path);
+      if (this.#locations.of(path).length === 0)
+        this.#differences.set(
+          path,
+          'gets no requests, because an older rule has it; ingress-nginx would reject that',
+        );
+    }
+    this.#protectOverlaps(paths);
+  }
+
+  get ignoresCase(): boolean {
+    return this.#locations.arePatterns;
+  }
+
+  matchesOf(path: WrittenPath): readonly PathMatch[] {
+    return (this.#matches.get(path) ?? []).flatMap((match) => withCases(match, this.ignoresCase));
+  }
+
+  differencesOf(path: WrittenPath): readonly Problem[] {
+    const winner = this.#outrankedBy.get(path);
+    const loss =
+      winner &&
+      `loses the requests that also match the protected path ${winner.path}, unlike in ingress-nginx`;
+    return [this.#differences.get(path), loss].flatMap((text) =>
+      text === undefined ? [] : differs(`The path ${path.path} ${text}.`),
+    );
+  }
+
+  #protectOverlaps(paths: readonly WrittenPath[]): void {
+    const overlaps = findOverlaps(
+      paths.flatMap((path) => {
+        const [match] = this.#matches.get(path) ?? [];
+        return match?.rank === undefined ? [] : { path, match, rank: match.rank };
+      }),
+      (text) => this.#locations.fold(text),
+    );
+    for (const [index, { path, match, rank, losers }] of overlaps.entries()) {
+      // Less than a nudge, so that a longer prefix below the loser still comes first.
+      this.#matches.get(path)?.push({ ...match, rank: rank + (nudge * (index + 1)) / (overlaps.length + 1) });
+      for (const loser of losers) this.#outrankedBy.set(loser, path);
+    }
+  }
+
+  /** The order is that of nginx, except that an open prefix never hides a longer one, as `/(.*)` would hide `/ui`. */
+  #rankOwnMatches(paths: readonly WrittenPath[]): void {
+    const locations = this.#locations;
+    const ofOpen = new Map<string, number>();
+    // Of two paths that differ only in case, the protected one must get its requests.
+    const isFavoured = ({ isProtected, path }: WrittenPath) => isProtected && path !== locations.fold(path);
+    const ordered = paths
+      .flatMap((path) =>
+        path.match ? [{ path, match: path.match, prefix: locations.fold(prefixOf(path.match)) }] : [],
+      )
+      .toReversed()
+      .toSorted(
+        (a, b) => compareText(a.prefix, b.prefix) || Number(isFavoured(a.path)) - Number(isFavoured(b.path)),
+      );
+    for (const [index, { path, match, prefix }] of ordered.entries()) {
+      let rank = Math.max(-1, ...locations.of(path).flatMap((one) => (one.isExact ? [] : one.rank)));
+      if (match.path.type === 'Exact') rank = isAcmeChallenge(path) ? ranks.challenge : ranks.exact + index;
+      else if (match.path.type === 'PathPrefix' && path.pathType !== 'Default') {
+        rank = Math.max(rank, ...prefixesOf(prefix).map((above) => (ofOpen.get(above) ?? -2) + nudge));
+        if (!path.isProtected) ofOpen.set(prefix, rank);
+      }
+      this.#matches.set(path, [{ ...match, rank }]);
+    }
+  }
+
+  /** nginx may give a path more than its own match takes, such as `/login.php` to `/login`. */
+  #compareReach(path: WrittenPath): void {
+    const own = path.match;
+    if (own === undefined) return;
+    const wider = this.#locations.of(path).filter(({ match }) => !covers(own, match));
+    if (path.isProtected)
+      this.#matches.get(path)?.push(...wider.map(({ match, rank }) => ({ ...match, rank })));
+    else if (wider.length > 0) this.#differences.set(path, this.#describeReach(path));
+    if (path.pathType === 'Exact' && /.\/$/.test(path.path) && !this.ignoresCase)
+      this.#differences.set(
+        path,
+        'gets no redirect from the path without its slash, unlike in ingress-nginx',
+      );
+  }
+
+  #describeReach(path: WrittenPath): string {
+    const { type, value } = path.match?.path ?? {};
+    if (type === 'RegularExpression' || /[^-\w/.~]/.test(value ?? ''))
+      return this.#locations.isExpression(path) && type !== 'RegularExpression'
+        ? 'is plain text here, but a pattern in ingress-nginx; set the annotation use-regex'
+        : 'matches only from the beginning of a path, and no escaped punctuation; ingress-nginx matches more';
+    return `matches only ${type === 'Exact' ? 'itself' : 'whole segments'} here; in ingress-nginx it may also match ${value}x`;
+  }
+
+  /** nginx may give the very path of a match to another location, such as `/a` for `/a/(.*)`. */
+  #compareRoot(path: WrittenPath): void {
+    const { match } = path;
+    if (match === undefined || match.path.type === 'RegularExpression' || path.pathType === 'Default') return;
+    const roots = (this.#matches.get(path) ?? []).flatMap((one) => {
+      if (one.path.type === 'RegularExpression' || one.rank === ranks.takenExact) return [];
+      return one.path.type === 'Exact' || one.start
+        ? [one.path.value]
+        : [`${prefixOf(one)}/`, prefixOf(one) || '/'];
+    });
+    for (const asked of new Set(roots)) {
+      const { owner } = this.#locations.choose(asked) ?? {};
+      if (owner === path) continue;
+      const exact: PathMatch = {
+        path: { type: 'Exact', value: asked },
+        prefixLength: prefixOf(match).length,
+      };
+      if (owner?.isProtected === true) this.#matches.get(owner)?.push({ ...exact, rank: ranks.takenExact });
+      if (owner?.match?.path.type === 'Exact' && owner.path === asked && match.path.type !== 'Exact')
+        continue;
+      this.#differences.set(
+        path,
+        owner?.isProtected === true
+          ? `loses requests for ${asked} to the protected path ${owner.path}, as in ingress-nginx`
+          : `matches ${asked} here, which ingress-nginx ${owner ? `gives to the path ${owner.path}` : 'redirects or does not find'}`,
+      );
+    }
+  }
+}
+
+function covers(own: PathMatch, other: PathMatch): boolean {
+  if (own.path.type === other.path.type && own.path.type !== 'PathPrefix')
+    return own.path.value === other.path.value;
+  if (own.path.type !== 'PathPrefix') return false;
+  return (other.start ?? `${prefixOf(other)}/`).startsWith(own.start ?? `${prefixOf(own)}/`);
+}
+
+/** The L7 switch looks a path up as it was sent, and then in lower case. */
+function withCases(match: PathMatch, ignoresCase: boolean): readonly PathMatch[] {
+  if (!ignoresCase) return [match];
+  const { path, start } = match;
+  const own = { ...match, ignoresCase };
+  const isPattern = path.type === 'RegularExpression';
+  if (!/[A-Z]/.test(start ?? (isPattern ? '' : path.value))) return [own];
+  const lower = isPattern ? path : { ...path, value: path.value.toLowerCase() };
+  return [own, { ...own, path: lower, ...(start !== undefined && { start: start.toLowerCase() }) }];
+}
+
+function describeClosure({ name, hostnames, ingress: { hostClosure } }: IngressRoute): Problem {
+  const message =
+    `Requests for ${hostnames[0] ?? 'unknown hosts'} that begin with ${hostClosure?.starts.join(' or ')} fail, because ` +
+    `ingress-nginx applies the annotation ${hostClosure?.annotation} of Ingress ${name} to the whole host.`;
+  return { reason: 'HostClosed', message };
+}
+
+function describePlainHttp({ name, hostnames }: IngressRoute): Problem {
+  return differs(
+    `It serves ${hostnames.join()} by HTTP too. ingress-nginx would redirect, because Ingress ${name} has a certificate; add the host to tls.`,
+  );
+}

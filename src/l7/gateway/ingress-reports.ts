@@ -1,0 +1,104 @@
+import { objectKey, type Problem } from '#base';
+import type { HttpRoute } from '#cluster';
+import type { AttachedListener } from './attached-listeners.ts';
+import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { matchesIngressHost } from './ingress-routes.ts';
+import type { Excess } from './route-limits.ts';
+
+/** What has become of an Ingress at its Gateway. */
+export interface IngressReport {
+  /** Whether a listener has one of its routes. */
+  readonly isServed: boolean;
+  /** The Secrets that listeners present for it, as `namespace/name`. */
+  readonly secrets: readonly string[];
+  readonly problems: readonly Problem[];
+}
+
+const ofServed: ReadonlySet<string> = new Set([
+  'AnnotationIgnored',
+  'CertificateUnused',
+  'DiffersFromNginx',
+  'NoDefaultCertificate',
+]);
+
+/** Whether the rules of an Ingress with this problem still reach their servers. */
+export function isServedDespite({ reason }: Pick<Problem, 'reason'>): boolean {
+  return ofServed.has(reason);
+}
+
+/**
+ * @param routes all that name the Gateway
+ * @param listeners with their routes before the quotas
+ * @returns the reports by the `namespace/name` of each Ingress that has routes
+ */
+export function reportIngresses(
+  routes: readonly ServedRoute[],
+  listeners: readonly AttachedListener[],
+  excess?: Excess,
+): ReadonlyMap<string, IngressReport> {
+  const valid = listeners.filter(({ problem }) => problem === undefined);
+  const attached = valid.map((at) => ({ ...at, own: new Set(at.routes) }));
+  const check = (route: IngressRoute): IngressReport => {
+    const { namespace, ingress } = route;
+    const serving = attached.filter(({ own }) => own.has(route));
+    const problems = valid.flatMap(({ ingresses }) => ingresses?.problems.get(route) ?? []);
+    const secret = objectKey({ namespace, name: ingress.secretName ?? '' });
+    const isPresented = serving.some(({ ingresses }) => ingresses?.secrets.has(secret));
+    if (problems.length === 0 && serving.length === 0) problems.push(noListener(route));
+    else if (
+      problems.length === 0 &&
+      ingress.secretName !== undefined &&
+      ingress.protocol !== 'HTTP' &&
+      !isPresented
+    ) {
+      const message = `Secret ${secret} is not used, because no HTTPS listener of its host has the option for the certificates of Ingresses.`;
+      problems.push({ reason: 'CertificateUnused', message });
+    }
+    if (serving.length > 0) problems.push(...(ingress.problems ?? []));
+    if (
+      ingress.hasTls === true &&
+      ingress.secretName === undefined &&
+      serving.some((at) => lacksCertificate(at, route))
+    )
+      problems.push(noCertificate(route));
+    const rejection = excess?.get(route);
+    return {
+      isServed: serving.length > 0 && rejection === undefined,
+      secrets: isPresented && !ingress.passthrough ? [secret] : [],
+      problems: rejection === undefined ? problems : [...problems, rejection],
+    };
+  };
+  return new Map(
+    [...Map.groupBy(routes.filter(isOfIngress), objectKey)].map(([key, own]) => {
+      const all = own.filter(({ ingress }) => ingress.isAlias !== true).map(check);
+      const problems = new Map(all.flatMap((one) => one.problems).map((one) => [one.message, one]));
+      const secrets = [...new Set(all.flatMap((one) => one.secrets))];
+      return [
+        key,
+        { isServed: all.some(({ isServed }) => isServed), secrets, problems: [...problems.values()] },
+      ];
+    }),
+  );
+}
+
+function lacksCertificate(
+  { listener, ingresses }: AttachedListener,
+  { hostnames: [host = ''] }: IngressRoute,
+): boolean {
+  if (listener.tls?.certificateRefs.length !== 0) return false;
+  return ![...(ingresses?.secrets.values() ?? [])].flat().some((name) => matchesIngressHost(name, host));
+}
+
+function noCertificate({ hostnames }: IngressRoute): Problem {
+  const message =
+    `HTTPS fails for ${hostnames.join()}, because tls has no secretName and the Gateway has no default certificate. ` +
+    'Name a Secret, or set the chart value ingress.defaultCertificate or the certificateRefs of the listener.';
+  return { reason: 'NoDefaultCertificate', message };
+}
+
+function noListener({ namespace, hostnames, parentRefs, ingress }: HttpRoute): Problem {
+  const message =
+    `Gateway ${parentRefs.map(objectKey).join()} has no ${ingress?.protocol ?? 'HTTP or HTTPS'} listener that ` +
+    `admits namespace ${namespace}${hostnames.map((host) => ` and host ${host}`).join('')}.`;
+  return { reason: 'NotAllowedByListeners', message };
+}

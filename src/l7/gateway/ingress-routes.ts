@@ -1,0 +1,372 @@
+/** Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks those of each host. */
+import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '#api';
+import { parseObjectKey, type Problem } from '#base';
+import {
+  gatewayType,
+  listRefs,
+  type BackendRef,
+  type HttpRouteRuleRecord,
+  type Ingress,
+  type IngressBackend,
+  type IngressOrigin,
+  type IngressPath,
+  type IngressPermissions,
+  type IngressRule,
+  type WrittenPath,
+} from '#cluster';
+import type { IngressRoute } from './attachment.ts';
+import { nginxPrefix, readAnnotations, type IngressSettings } from './ingress-annotations.ts';
+import { isAcmeChallenge, matchStart, startOfPattern, translatePath } from './ingress-paths.ts';
+import { translateRedirect, translateRewrite, type Target } from './ingress-targets.ts';
+
+export interface TranslatedIngress {
+  /** Each has at most one hostname. */
+  readonly routes: readonly IngressRoute[];
+  /** The problems that do not depend on other objects. */
+  readonly problems: readonly Problem[];
+  /** Those of them that an annotation causes. */
+  readonly ofAnnotations?: ReadonlySet<Problem>;
+}
+
+type Rule = Extract<HttpRouteRuleRecord, { kind: 'supported' }>;
+/** What a rule does with its requests. Without any part, they fail. */
+type Treatment = Partial<
+  Pick<Rule, 'backendRefs' | 'authRefs'> & Pick<HttpRouteRule, 'filters' | 'timeouts' | 'actions'>
+>;
+type Path = Omit<IngressPath, 'backend'> & { readonly backend?: IngressBackend | undefined };
+type Headers = HttpRouteMatch['headers'];
+
+/** Unchanged routes must keep their identity, because quotas and translations are cached by it. */
+const known = new WeakMap<Ingress, TranslatedIngress & { readonly context: string }>();
+
+/**
+ * @param gateway `namespace/name`
+ * @param permissions those of its IngressClass
+ */
+export function translateIngress(
+  ingress: Ingress,
+  gateway: string,
+  permissions: IngressPermissions = {},
+): TranslatedIngress {
+  const context = gateway + JSON.stringify(permissions);
+  const last = known.get(ingress);
+  if (last?.context === context) return last;
+  const translated = { ...new IngressTranslator(ingress, gateway, permissions).translate(), context };
+  known.set(ingress, translated);
+  return translated;
+}
+
+/** An Ingress's `*.example.org` matches one label, unlike that of a route. */
+export function matchesIngressHost(pattern: string, host: string): boolean {
+  return pattern === host || pattern === host.replace(/^[^.]+/, '*');
+}
+
+/** Limits a wildcard to one label. Wildcards of the same depth share the condition. */
+export function hostConditions(host: string | undefined): Headers {
+  if (host?.startsWith('*.') !== true) return [];
+  const value = `[^.:]+(?:\\.[^.:]+){${host.split('.').length - 1}}\\.?(?::[0-9]*)?`;
+  return [{ type: 'RegularExpression', name: 'Host', value }];
+}
+
+export function differs(message: string): Problem {
+  return { reason: 'DiffersFromNginx', message };
+}
+
+class IngressTranslator {
+  readonly #ingress: Ingress;
+  readonly #gateway: string;
+  readonly #permissions: IngressPermissions;
+  readonly #settings: Readonly<IngressSettings>;
+  readonly #isClosed: boolean;
+  readonly #isProtected: boolean;
+  /** By message. */
+  readonly #problems = new Map<string, Problem>();
+  readonly #ofAnnotations = new Set<Problem>();
+
+  constructor(ingress: Ingress, gateway: string, permissions: IngressPermissions) {
+    const { settings, closures, warnings } = readAnnotations(ingress.annotations);
+    const causes = [...(ingress.mistakes ?? []), ...closures];
+    if ((settings.basicAuth?.namespace ?? ingress.namespace) !== ingress.namespace)
+      causes.push(`The annotation ${nginxPrefix}auth-secret must name a Secret of this namespace.`);
+    this.#ingress = ingress;
+    this.#gateway = gateway;
+    this.#permissions = permissions;
+    this.#settings = settings;
+    this.#isClosed = causes.length > 0;
+    this.#isProtected =
+      this.#isClosed ||
+      (settings.auth ?? settings.basicAuth ?? settings.sourceRanges ?? settings.isPassthrough) !== undefined;
+    if (this.#isClosed)
+      this.#report(
+        'IngressClosed',
+        `All requests of this Ingress fail. ${causes.join(' ')}`,
+        causes.length > (ingress.mistakes?.length ?? 0) ? 'annotations' : 'spec',
+      );
+    for (const { reason, message } of warnings) this.#report(reason, message, 'annotations');
+  }
+
+  translate(): TranslatedIngress {
+    const { rules, defaultBackend: backend, tls } = this.#ingress;
+    // As in ingress-nginx, a default backend beside rules is only for their hosts.
+    const hostsOf = (some: readonly IngressRule[]) => [...new Set(some.map(({ host }) => host))];
+    const redirected = rules.filter(({ paths }) => paths.length === 0 && this.#settings.redirect);
+    const hosts = backend && rules.length === 0 ? [undefined] : hostsOf(backend ? rules : redirected);
+    const fallback = [{ path: '/', pathType: 'Default', backend }];
+    const routes = [
+      ...rules.flatMap(({ host, paths }, rule) => this.#routesOf(host, paths, { rule })),
+      ...hosts.flatMap((host) => this.#routesOf(host, fallback, { rule: rules.length, isFallback: true })),
+    ];
+    if (this.#settings.redirect && !backend) this.#reportPartialRedirects();
+    for (const { secretName } of tls)
+      if (secretName !== undefined && !routes.some(({ ingress }) => ingress.secretName === secretName))
+        this.#report(
+          'CertificateUnused',
+          `Secret ${secretName} is not used, because no rule has one of its hosts.`,
+        );
+    return {
+      routes: this.#settings.isCanary ? [] : routes,
+      problems: [...this.#problems.values()],
+      ofAnnotations: this.#ofAnnotations,
+    };
+  }
+
+  #report(reason: string, message: string, source: 'spec' | 'annotations' = 'spec'): void {
+    const problem = { reason, message };
+    this.#problems.set(message, problem);
+    if (source === 'annotations') this.#ofAnnotations.add(problem);
+  }
+
+  #reportPartialRedirects(): void {
+    const takesAll = ({ path, pathType }: Path) =>
+      pathType !== 'Exact' && /^\/\??(?:\(?\.\*\)?)?$/.test(path);
+    if (this.#ingress.rules.every(({ paths }) => paths.length === 0 || paths.some(takesAll))) return;
+    const { reason, message } = differs(
+      'It redirects only its own paths. ingress-nginx would add the path / unless another Ingress has it.',
+    );
+    this.#report(reason, message);
+  }
+
+  #routesOf(host: string | undefined, paths: readonly Path[], place: IngressOrigin): readonly IngressRoute[] {
+    const { redirectsToHttps, hostClosure, aliases } = this.#settings;
+    const tls = this.#tlsOf(host);
+    const origin = { ...place, secretName: tls?.secretName, hasTls: tls !== undefined, hostClosure, aliases };
+    const headers = hostConditions(host);
+    const own = paths.map((path) => this.#ruleOf(path, headers));
+    if (this.#settings.isPassthrough === true && !this.#isClosed)
+      return this.#passThrough(host, paths, own, place);
+    const served = [...own, ...this.#appRoot(headers)];
+    if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && tls === undefined)) {
+      const lacksRedirect = redirectsToHttps === 'WithTls' && !paths.every(isAcmeChallenge);
+      return [this.#route(host, served, { ...origin, lacksRedirect })];
+    }
+    const plain = served.flatMap((record) => {
+      if (record.written && isAcmeChallenge(record.written)) return [record];
+      // Without a certificate, a trusted proxy in front may end TLS, and a redirect would be a loop.
+      const behindProxy = tls === undefined ? [withHttpsHeader(record)] : [];
+      return [...behindProxy, redirectToHttps(record)];
+    });
+    return [
+      this.#route(host, served, { ...origin, protocol: 'HTTPS' }),
+      this.#route(host, plain, { ...origin, protocol: 'HTTP' }),
+    ];
+  }
+
+  /** The server has the certificate and may verify clients itself, so no request reaches it in another way. */
+  #passThrough(
+    host: string | undefined,
+    paths: readonly Path[],
+    rules: readonly Rule[],
+    place: IngressOrigin,
+  ): readonly IngressRoute[] {
+    const root =
+      host?.startsWith('*') === false ? paths.find(({ path }) => path === '/')?.backend : undefined;
+    const annotation = `The annotation ${nginxPrefix}ssl-passthrough`;
+    if (root === undefined)
+      this.#report(
+        'PathClosed',
+        `${annotation} needs a host without a wildcard, and the path /. Requests for other rules fail.`,
+        'annotations',
+      );
+    const { redirectsToHttps } = this.#settings;
+    if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && !this.#tlsOf(host)))
+      this.#report('DiffersFromNginx', `${annotation} always redirects HTTP to HTTPS here.`, 'annotations');
+    const passthrough = root && { ...this.#refTo(root), needsTls: false };
+    const closed = rules.map((record) => ({ ...record, ...makeRule(record.rule.matches, {}) }));
+    // Other Ingresses of the host may rely on its certificate.
+    const origin = { ...place, secretName: this.#tlsOf(host)?.secretName };
+    return [
+      this.#route(host, closed, { ...origin, protocol: 'HTTPS', passthrough }),
+      this.#route(host, rules.map(redirectToHttps), { ...origin, protocol: 'HTTP' }),
+    ];
+  }
+
+  #tlsOf(host: string | undefined): Ingress['tls'][number] | undefined {
+    if (host === undefined) return undefined;
+    const { tls } = this.#ingress;
+    return (
+      tls.find(({ hosts }) => hosts.includes(host)) ??
+      tls.find(({ hosts }) => hosts.some((pattern) => matchesIngressHost(pattern, host))) ??
+      tls.find(({ hosts }) => hosts.length === 0)
+    );
+  }
+
+  #appRoot(headers: Headers): readonly Rule[] {
+    const { appRoot } = this.#settings;
+    if (appRoot === undefined || this.#isClosed) return [];
+    const treatment = this.#follow('app-root', '/', translateRedirect(appRoot, 302));
+    return [makeRule([{ path: { type: 'Exact', value: '/' }, headers, queryParams: [] }], treatment ?? {})];
+  }
+
+  #ruleOf({ backend, ...whole }: Path, headers: Headers): Rule {
+    const { usesRegex, rewriteTarget } = this.#settings;
+    const isProtected = this.#isProtected;
+    const own = translatePath(whole, usesRegex || rewriteTarget !== undefined);
+    const [path, { pathType }] = [whole.path.slice(0, 1024), whole];
+    const isSupported = typeof own !== 'string';
+    const start = startOfPattern(path);
+    if (!isSupported) {
+      const effect = isProtected ? `Requests that begin with ${start} fail` : 'It gets no requests';
+      this.#report('PathClosed', `The path ${path} ${own}. ${effect}.`);
+    }
+    // A rule without a backend keeps its requests from a wider one, which may lack the protection.
+    const match = isSupported
+      ? own
+      : isProtected
+        ? { ...matchStart(start), prefixLength: path.length }
+        : undefined;
+    const isPattern = usesRegex || (rewriteTarget ?? path) !== path;
+    const written = { path, pathType, isPattern, isProtected, match };
+    const treatment = isSupported && !this.#isClosed ? this.#treat(written, backend) : {};
+    return {
+      ...makeRule(match ? [{ ...match, headers, queryParams: [] }] : [], treatment),
+      written,
+      isProtected,
+    };
+  }
+
+  #treat(written: WrittenPath, backend: IngressBackend | undefined): Treatment {
+    const {
+      redirect,
+      rewriteTarget = written.path,
+      timeoutSeconds,
+      filters,
+      auth,
+      responseHeaders,
+    } = this.#settings;
+    const { path, isPattern } = written;
+    const backendRefs = backend ? [this.#refTo(backend)] : [];
+    if (isAcmeChallenge(written)) return { backendRefs };
+    const target = redirect
+      ? this.#follow(
+          redirect.annotation,
+          path,
+          translateRedirect(redirect.url, redirect.status, isPattern ? path : '/'),
+        )
+      : this.#follow('rewrite-target', path, translateRewrite(rewriteTarget, written));
+    if (target === undefined) return {};
+    const actions = { ...target.actions, ...(responseHeaders.length > 0 && { responseHeaders }) };
+    if (redirect ?? actions.redirect) return { ...target, actions };
+    return {
+      // The authorization server must see the path that the client has asked for.
+      filters: [...(auth ? [auth.filter] : []), ...filters, ...(target.filters ?? [])],
+      ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
+      actions: { ...actions, ...this.#basicAuth() },
+      backendRefs,
+      authRefs: this.#authRefs(),
+    };
+  }
+
+  #follow(annotation: string, path: string, target: Target | string): Treatment | undefined {
+    if (typeof target === 'string') {
+      this.#report(
+        'PathClosed',
+        `Requests for ${path} fail. The annotation ${nginxPrefix}${annotation} ${target}.`,
+        'annotations',
+      );
+      return undefined;
+    }
+    const { filter, ...actions } = target;
+    return { filters: filter ? [filter] : [], actions };
+  }
+
+  #refTo({ port, ...target }: IngressBackend): BackendRef {
+    const { needsTls, verifiesServers } = this.#settings;
+    return {
+      ...target,
+      namespace: this.#ingress.namespace,
+      weight: 1,
+      ...(typeof port === 'string' ? { port: undefined, portName: port } : { port }),
+      ...(needsTls && { needsTls }),
+      ...(needsTls && !verifiesServers && { mayBeUnverified: this.#permissions.allowsUnverified === true }),
+    };
+  }
+
+  #basicAuth(): HttpRouteRule['actions'] {
+    const { basicAuth } = this.#settings;
+    return (
+      basicAuth && {
+        basicAuth: { secret: `${this.#ingress.namespace}/${basicAuth.name}`, realm: basicAuth.realm },
+      }
+    );
+  }
+
+  #authRefs(): readonly BackendRef[] {
+    const { auth } = this.#settings;
+    if (auth === undefined) return [];
+    const { namespace = this.#ingress.namespace, name } = auth.server;
+    const isShared = this.#permissions.loginServices?.includes(`${namespace}/${name}`) === true;
+    return [{ ...auth.server, group: '', kind: 'Service', namespace, weight: 1, isShared }];
+  }
+
+  #route(host: string | undefined, rules: readonly Rule[], ingress: IngressOrigin): IngressRoute {
+    const { namespace, name, uid, generation, createdAt } = this.#ingress;
+    const { isGrpc, sourceRanges } = this.#settings;
+    const { group, kind } = gatewayType;
+    const key = parseObjectKey(this.#gateway);
+    const parent = { namespace: key.namespace ?? namespace, name: key.name };
+    return {
+      kind: isGrpc ? 'GRPCRoute' : 'HTTPRoute',
+      namespace,
+      name,
+      uid,
+      generation,
+      createdAt,
+      parentRefs: [{ group, kind, ...parent, sectionName: undefined, port: undefined, written: parent }],
+      parents: [],
+      hostnames: host === undefined ? [] : [host],
+      ...(sourceRanges && { sourceRanges }),
+      rules,
+      backendRefs: ingress.passthrough ? [ingress.passthrough] : rules.flatMap(listRefs),
+      ingress,
+    };
+  }
+}
+
+const toHttps: HttpRouteFilter = {
+  type: 'RequestRedirect',
+  requestRedirect: { scheme: 'https', statusCode: 308 },
+};
+
+function redirectToHttps(record: Rule): Rule {
+  return { ...record, ...makeRule(record.rule.matches, { filters: [toHttps] }) };
+}
+
+function makeRule(
+  matches: readonly HttpRouteMatch[],
+  { backendRefs = [], authRefs = [], ...rest }: Treatment,
+): Rule {
+  const shares = backendRefs.map(({ weight }) => ({ weight, filters: [] }));
+  return {
+    kind: 'supported',
+    rule: { matches, filters: [], actions: {}, ...rest, backendRefs: shares },
+    backendRefs,
+    authRefs,
+  };
+}
+
+/** The L7 switch keeps this header only from a trusted proxy. */
+function withHttpsHeader(record: Rule): Rule {
+  const header = { type: 'Exact', name: 'X-Forwarded-Proto', value: 'https' } as const;
+  const matches = record.rule.matches.map((match) => ({ ...match, headers: [...match.headers, header] }));
+  return { ...record, rule: { ...record.rule, matches } };
+}

@@ -1,0 +1,170 @@
+/** Reads snippets of nginx configuration. A directive that is not known to be harmless may protect something. */
+import type { ResponseHeader } from '#api';
+import { startOfPattern } from './ingress-paths.ts';
+
+interface Directive {
+  readonly name: string;
+  readonly words: readonly string[];
+  /** The words inside its braces. */
+  readonly block?: string[];
+}
+
+export interface Snippet {
+  /** An empty value removes the header. */
+  readonly requestHeaders: { readonly name: string; readonly value: string }[];
+  /** Those that it sets to their usual values, in lower case. */
+  readonly passedHeaders: string[];
+  readonly responseHeaders: ResponseHeader[];
+  /** The names of the harmless directives that have no effect. */
+  readonly ignored: Set<string>;
+}
+
+/** These tune buffers, timeouts, compression and logs, or edit the text of a response. */
+const harmless = new RegExp(
+  `^(?:${[
+    '(?:proxy|grpc)_(?:buffer_size|(?:connect|read|send)_timeout|socket_keepalive)',
+    'proxy_(?:buffers|(?:request_)?buffering|busy_buffers_size|max_temp_file_size|http_version|cache_bypass|no_cache)',
+    'client_(?:max_body_size|(?:body|header)_(?:buffer_size|timeout))|large_client_header_buffers',
+    '(?:gzip|brotli|sub_filter|keepalive)(?:_[a-z_]+)?',
+    'send_timeout|chunked_transfer_encoding|access_log|log_not_found|rewrite_log|server_tokens|charset|etag',
+  ].join('|')})$`,
+);
+
+/** The values of `proxy_set_header` that say what every server gets anyway. */
+const sentToAll: Readonly<Record<string, RegExp>> = {
+  'x-real-ip': /^\$remote_addr$/,
+  'x-forwarded-for': /^\$(?:remote_addr|proxy_add_x_forwarded_for)$/,
+  'x-forwarded-host': /^\$(?:(?:best_)?http_)?host$/,
+  'x-forwarded-port': /^\$(?:server|pass)_port$/,
+  'x-forwarded-proto': /^\$(?:pass_access_)?scheme$/,
+  'x-forwarded-scheme': /^\$(?:pass_access_)?scheme$/,
+  'x-scheme': /^\$(?:pass_access_)?scheme$/,
+  authorization: /^\$http_authorization$/,
+  cookie: /^\$http_cookie$/,
+  connection: /^(?:|upgrade|keep-alive|\$connection_upgrade|\$http_connection)$/i,
+};
+const sentToServers = new Map(
+  Object.entries({ ...sentToAll, host: /^\$(?:(?:best_)?http_)?host$/, upgrade: /^\$http_upgrade$/ }),
+);
+const sentToLogins = new Map(
+  Object.entries({
+    ...sentToAll,
+    'x-forwarded-method': /^\$request_method$/,
+    'x-original-method': /^\$request_method$/,
+    'x-forwarded-uri': /^\$request_uri$/,
+    'x-original-uri': /^\$request_uri$/,
+    'x-original-url': /^\$scheme:\/\/\$(?:http_)?host\$request_uri$/,
+    'content-length': /^$/,
+  }),
+);
+
+/** Returns the rest of a sentence about the annotation if the snippet may protect something. */
+export function readSnippet(text: string, receiver: 'Server' | 'Login'): Snippet | string {
+  const directives = parseDirectives(text);
+  if (directives === undefined) return 'is not valid configuration for nginx';
+  const snippet: Snippet = { requestHeaders: [], passedHeaders: [], responseHeaders: [], ignored: new Set() };
+  const sent = receiver === 'Login' ? sentToLogins : sentToServers;
+  for (const directive of directives) {
+    const { name, words, block } = directive;
+    const [header = '', value = '-'] = words;
+    const isSent =
+      name === 'proxy_set_header' && words.length === 2 && sent.get(header.toLowerCase())?.test(value);
+    if (isSent === true) snippet.passedHeaders.push(header.toLowerCase());
+    if (block === undefined && harmless.test(name)) snippet.ignored.add(name);
+    else if (block !== undefined || !(isSent || (receiver === 'Server' && takeHeaders(directive, snippet))))
+      return `has "${`${name} ${header}`.trim().slice(0, 60)}", which the L7 switch cannot follow, and which may protect something`;
+  }
+  return snippet;
+}
+
+/** Returns the beginnings of the paths at which a `server-snippet` may turn clients away. */
+export function findGuardedStarts(text: string): readonly string[] {
+  const refuses =
+    /^(?:deny|return|rewrite|internal|include|limit_except|auth_\w+|ssl_verify_client|secure_link|\w+_by_lua\w*)$/;
+  const starts = parseDirectives(text)?.flatMap(({ name, words, block = [] }) => {
+    const all = [name, ...words, ...block];
+    // A permanent redirect moves a site, while a temporary one may lead to a login.
+    const isInert = (at: number): boolean =>
+      /^(?:off|301|308)$/.test(all[at + 1] ?? '') || (all[at] === 'rewrite' && all[at + 3] === 'permanent');
+    if (!all.some((word, at) => refuses.test(word) && !isInert(at))) return [];
+    const path = name === 'location' ? (words.at(-1) ?? '') : '';
+    if (words[0] === '~') return path.startsWith('^') ? startOfPattern(path.slice(1)) : '/';
+    if (words[0] === '~*') return path.startsWith('^') ? listCases(startOfPattern(path.slice(1))) : '/';
+    return path.startsWith('@') ? [] : (/^\/[-\w/.~]{0,200}/.exec(path)?.[0] ?? '/');
+  });
+  return starts === undefined || starts.includes('/') || starts.length > 64 ? ['/'] : [...new Set(starts)];
+}
+
+/** Every spelling of `/ab` begins with `/ab`, `/A` or `/aB`. */
+function listCases(start: string): readonly string[] {
+  const lower = start.toLowerCase();
+  return [
+    lower,
+    ...[...lower.matchAll(/[a-z]/g)].map((one) => lower.slice(0, one.index) + one[0].toUpperCase()),
+  ];
+}
+
+/** Whether a rule may change a header. Routes share connections, so none may change where a message ends. */
+export function isChangeable(name: string): boolean {
+  return /^[\w.-]{1,256}$/.test(name) && !/^(?:content-length|transfer-encoding)$/i.test(name);
+}
+
+/** Returns false unless the directive only gives headers fixed values. */
+function takeHeaders({ name: directive, words }: Directive, snippet: Snippet): boolean {
+  const isFixed = ({ name, value }: Omit<ResponseHeader, 'action'>): boolean =>
+    isChangeable(name) &&
+    !/^(?:-.*|host|connection|upgrade)$/i.test(name) &&
+    /^[ -#%-~]{0,4096}$/.test(value);
+  // A long Content-Security-Policy is often written on several lines.
+  const lines = words.map((word) => word.replaceAll(/\s+/g, ' ').trim());
+  const [name = '', value = ''] = lines;
+  if (directive === 'proxy_set_header') {
+    snippet.requestHeaders.push({ name, value });
+    return words.length === 2 && isFixed({ name, value });
+  }
+  const headers = listResponseHeaders(directive, lines);
+  snippet.responseHeaders.push(...headers);
+  return headers.length > 0 && headers.every(isFixed);
+}
+
+function listResponseHeaders(directive: string, words: readonly string[]): readonly ResponseHeader[] {
+  switch (directive) {
+    case 'add_header': {
+      const [name = '', value = '', ...flags] = words;
+      if (value === '' || !['', 'always'].includes(flags.join())) return [];
+      return [{ action: flags.length === 0 ? 'AddToSuccess' : 'Add', name, value }];
+    }
+    case 'more_set_headers':
+      return words.map((line) => {
+        const [, name = '', value = ''] = /^([^: ]*) ?(?:: ?(.*))?$/.exec(line) ?? [];
+        return { action: value === '' ? 'Remove' : 'Set', name, value };
+      });
+    case 'more_clear_headers':
+    case 'proxy_hide_header':
+      return words.map((name) => ({ action: 'Remove', name, value: '' }));
+    default:
+      return [];
+  }
+}
+
+/** As in nginx, quotes and `#` are special only at the beginning of a word. */
+const token = /\s+|#[^\n]*|[;{}]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(?!["'])(?:\\.|\$\{|[^\s;{\\])+/gy;
+
+/** Returns the directives of the top level, or undefined for a syntax error. */
+function parseDirectives(text: string): readonly Directive[] | undefined {
+  const tokens = text.match(token) ?? [];
+  const directives: Directive[] = [];
+  let [pending, depth]: [string[], number] = [[], 0];
+  for (const one of tokens.filter((each) => !/^[\s#]/.test(each))) {
+    const word = (/^["']/.test(one) ? one.slice(1, -1) : one).replaceAll(/\\(["'\\])/g, '$1');
+    if (depth > 0) directives.at(-1)?.block?.push(word);
+    else if (one === '}') return undefined;
+    else if (one === ';' || one === '{') {
+      const [name = '', ...words] = pending;
+      directives.push({ name, words, ...(one === '{' && { block: [] }) });
+      pending = [];
+    } else pending.push(word);
+    depth += Number(one === '{') - Number(one === '}');
+  }
+  return tokens.join('') === text && depth === 0 && pending.length === 0 ? directives : undefined;
+}

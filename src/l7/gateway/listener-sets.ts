@@ -1,0 +1,42 @@
+import { isSameList, objectKey } from '#base';
+import type { GatewayRecord, ListenerSetRecord } from '#cluster';
+import { admitsNamespace, type LabelsOf } from './attachment.ts';
+import { compareAge } from './compare-age.ts';
+
+const joined = new WeakMap<GatewayRecord, { sets: readonly ListenerSetRecord[]; result: GatewayRecord }>();
+
+/**
+ * Returns a Gateway that also has the listeners of the ListenerSets that it allows, after its own and oldest first.
+ * The same objects give the same object.
+ * @param all the ListenerSets that name the Gateway
+ */
+export function withListenerSets(
+  gateway: GatewayRecord,
+  all: readonly ListenerSetRecord[],
+  labelsOf: LabelsOf,
+): GatewayRecord {
+  const sets = all
+    .filter(({ namespace }) =>
+      admitsNamespace(gateway.allowedListeners, namespace, gateway.namespace, labelsOf),
+    )
+    .toSorted(compareAge);
+  if (sets.length === 0) return gateway;
+  const last = joined.get(gateway);
+  if (last !== undefined && isSameList(last.sets, sets)) return last.result;
+  const added = sets.flatMap((set) =>
+    set.listeners.map((listener) => ({
+      ...listener,
+      name: `${objectKey(set)}/${listener.name}`,
+      origin: { set, name: listener.name },
+    })),
+  );
+  const result = { ...gateway, listeners: [...gateway.listeners, ...added] };
+  joined.set(gateway, { sets, result });
+  return result;
+}
+
+/** A ListenerSet as others read it. Of its status, only the generation matters, for the quotas. */
+export function listenerSetOutline(set: ListenerSetRecord): ListenerSetRecord {
+  const conditions = set.status.conditions.filter(({ type }) => type === 'Accepted');
+  return { ...set, status: { conditions, listeners: [] } };
+}

@@ -1,0 +1,193 @@
+import { apiGroup } from '#api';
+import type { Problem } from '#base';
+import {
+  defaultQuotas,
+  gatewayType,
+  type GatewayListener,
+  type GatewayRecord,
+  type Quotas,
+  type RouteKind,
+} from '#cluster';
+
+/** The route kinds of each supported protocol. Other protocols are rejected with a message. */
+const servedProtocols: Readonly<Record<string, readonly string[]>> = {
+  TCP: ['TCPRoute'],
+  UDP: ['UDPRoute'],
+  HTTP: ['HTTPRoute', 'GRPCRoute'],
+  HTTPS: ['HTTPRoute', 'GRPCRoute'],
+  TLS: ['TLSRoute'],
+};
+
+/** The protocols that need an L7 switch to inspect the traffic. Their listeners can share a port. */
+const readByOthers = ['HTTP', 'HTTPS', 'TLS'];
+
+export interface ListenerRules {
+  /** Whether the cluster has L7 switches. */
+  readonly hasSwitches: boolean;
+}
+
+/** A listener with the result of validating it against its Gateway alone. */
+export interface ValidatedListener {
+  readonly listener: GatewayListener;
+  /** The route kinds that it allows and that we support. */
+  readonly supportedKinds: readonly RouteKind[];
+  readonly hasInvalidKinds: boolean;
+  /** Why it accepts no clients, if it is invalid. */
+  readonly problem: ListenerProblem | undefined;
+}
+
+export type ListenerProblem = Problem<
+  'UnsupportedProtocol' | 'TooManyListeners' | 'ProtocolConflict' | 'HostnameConflict'
+>;
+
+/** Ends the messages about a missing L7 switch. */
+export const enableSwitch = 'Set the chart value switch.enabled=true.';
+
+/** Whether a listener is served by L7 switches. */
+export function needsSwitch({ protocol }: Pick<GatewayListener, 'protocol'>): boolean {
+  return readByOthers.includes(protocol);
+}
+
+/** Whether the L7 switches of a cluster see the clients of a Gateway, instead of the directors. */
+export function keepsClientAddresses({ annotations }: Pick<GatewayRecord, 'annotations'>): boolean {
+  return ['DR', 'TUN'].includes(annotations[`${apiGroup}/forwarding`] ?? '');
+}
+
+/** Names a listener's virtual port, which HTTPS and TLS can share. A listener's own name may be invalid for a port. */
+export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' | 'port'>): string {
+  return `${protocol === 'HTTPS' ? 'tls' : protocol.toLowerCase()}-${port}`;
+}
+
+/** Validates each listener of a Gateway. An invalid one does not affect the others, unless they share its port. */
+export function validateListeners(
+  { listeners, quotas = defaultQuotas }: Pick<GatewayRecord, 'listeners' | 'quotas'>,
+  rules: ListenerRules,
+): readonly ValidatedListener[] {
+  const own = listeners.filter(({ origin }) => origin === undefined);
+  const users = Map.groupBy(own, socketOf);
+  const added = own.length < listeners.length ? new AddedListeners(own, rules, quotas) : undefined;
+  return listeners.map((listener) => {
+    const { allowedKinds } = listener;
+    const served = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
+    const isSupported = ({ group, kind }: RouteKind) =>
+      served.some((own) => own.group === group && own.kind === kind);
+    const kinds = allowedKinds.length === 0 ? served : allowedKinds;
+    return {
+      listener,
+      supportedKinds: kinds.filter(isSupported),
+      hasInvalidKinds: served.length > 0 && !kinds.every(isSupported),
+      problem:
+        problemOfProtocol(listener, rules) ??
+        (listener.origin
+          ? added?.admit(listener)
+          : problemOfPort(listener, users.get(socketOf(listener)) ?? [], rules)),
+    };
+  });
+}
+
+/** Whether a listener would take routes of this kind if the cluster had L7 switches. */
+export function lacksSwitchFor({ listener, problem }: ValidatedListener, kind: string): boolean {
+  return (
+    problem?.reason === 'UnsupportedProtocol' && routeKindsOf(listener, { hasSwitches: true }).includes(kind)
+  );
+}
+
+/** Returns an empty list if the protocol is not served. */
+function routeKindsOf({ protocol }: GatewayListener, { hasSwitches }: ListenerRules): readonly string[] {
+  if (!Object.hasOwn(servedProtocols, protocol) || (needsSwitch({ protocol }) && !hasSwitches)) return [];
+  return servedProtocols[protocol] ?? [];
+}
+
+function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): ListenerProblem | undefined {
+  if (routeKindsOf(listener, rules).length > 0) return undefined;
+  const { protocol } = listener;
+  const served = Object.keys(servedProtocols).filter(
+    (name) => rules.hasSwitches || !needsSwitch({ protocol: name }),
+  );
+  const why = !needsSwitch(listener) ? '.' : `, which needs the L7 switch. ${enableSwitch}`;
+  return {
+    reason: 'UnsupportedProtocol',
+    message: `lvs-operator serves listeners of protocol ${served.join(' and ')}, and not ${protocol}${why}`,
+  };
+}
+
+/**
+ * A TCP or UDP port belongs to one listener, since nothing else tells the clients of two apart. Several HTTP listeners
+ * may share a port, as may HTTPS and TLS listeners, if their hostnames differ. In a conflict, no listener wins.
+ */
+function problemOfPort(
+  listener: GatewayListener,
+  users: readonly GatewayListener[],
+  rules: ListenerRules,
+): ListenerProblem | undefined {
+  if (users.every((user) => routeKindsOf(user, rules).length === 0)) return undefined;
+  const others = users.filter((other) => other !== listener);
+  const strangers = others.filter((other) => !canShare(listener, other));
+  if (strangers.length > 0) {
+    const names = strangers.map(({ name }) => name).join(', ');
+    const message = `Port ${listener.port} is also the port of listener ${names}, and only one can have it.`;
+    return { reason: 'ProtocolConflict', message };
+  }
+  const twins = others.filter(({ hostname }) => hostname === listener.hostname);
+  if (twins.length === 0) return undefined;
+  const names = twins.map(({ name }) => name).join(', ');
+  const message = `Listener ${names} has the same port and host name, and only one can have them.`;
+  return { reason: 'HostnameConflict', message };
+}
+
+/** Admits the listeners of ListenerSets in their order. In a conflict the earlier listener wins, and is not affected. */
+class AddedListeners {
+  /** The listeners of each port, by hostname. */
+  readonly #ports = new Map<string, Map<string | undefined, GatewayListener>>();
+  readonly #namespaces = new Map<string, { listeners: number; ports: number }>();
+  readonly #quotas: Quotas;
+  #count = 0;
+
+  constructor(own: readonly GatewayListener[], rules: ListenerRules, quotas: Quotas) {
+    this.#quotas = quotas;
+    for (const listener of own) if (routeKindsOf(listener, rules).length > 0) this.#take(listener);
+  }
+
+  admit(listener: GatewayListener): ListenerProblem | undefined {
+    const users = this.#ports.get(socketOf(listener));
+    const [first] = users?.values() ?? [];
+    // The other listener may belong to another tenant, so it is not named.
+    const earlier = 'A listener of the Gateway or of an older ListenerSet has';
+    if (first !== undefined && !canShare(listener, first))
+      return {
+        reason: 'ProtocolConflict',
+        message: `${earlier} port ${listener.port} for ${first.protocol}.`,
+      };
+    if (users?.has(listener.hostname) === true)
+      return { reason: 'HostnameConflict', message: `${earlier} the same port and host name.` };
+    const namespace = listener.origin?.set.namespace ?? '';
+    const used = this.#namespaces.get(namespace) ?? { listeners: 0, ports: 0 };
+    const { namespace: own, gateway: all } = this.#quotas;
+    const isPortRefused = used.ports >= own.addedPorts || this.#ports.size >= all.ports;
+    const isFull = used.listeners >= own.addedListeners || this.#count >= all.listeners;
+    if (isFull || (users === undefined && isPortRefused)) {
+      const message =
+        `The ListenerSets of a namespace can add ${own.addedListeners} listeners and ` +
+        `${own.addedPorts} ports to a Gateway, up to ${all.listeners} and ${all.ports} in all.`;
+      return { reason: 'TooManyListeners', message };
+    }
+    this.#namespaces.set(namespace, { listeners: used.listeners + 1, ports: used.ports + (users ? 0 : 1) });
+    this.#take(listener);
+    return undefined;
+  }
+
+  #take(listener: GatewayListener): void {
+    const users = this.#ports.get(socketOf(listener)) ?? new Map<string | undefined, GatewayListener>();
+    this.#ports.set(socketOf(listener), users.set(listener.hostname, listener));
+    this.#count++;
+  }
+}
+
+function canShare(a: GatewayListener, b: GatewayListener): boolean {
+  return needsSwitch(a) && needsSwitch(b) && (a.protocol === 'HTTP') === (b.protocol === 'HTTP');
+}
+
+/** HTTP, HTTPS and TLS use TCP, and an unknown protocol is assumed to. */
+function socketOf({ protocol, port }: GatewayListener): string {
+  return `${protocol === 'UDP' ? 'UDP' : 'TCP'} ${port}`;
+}

@@ -1,0 +1,251 @@
+import { compilePattern, type HttpRouteMatch } from '#api';
+import type { GatewayListener, HttpRoute, TlsRoute } from '#cluster';
+import type { ServedRoute } from './attachment.ts';
+import { commonHostnames, hostsAbove } from './hostnames.ts';
+import { normalizePath, prefixOf, prefixesOf } from './paths.ts';
+import { measureBackends, plainCost } from './route-backends.ts';
+
+/** The resources that routes use in an L7 switch. */
+export interface RouteSize {
+  /** One for each hostname and path pair. A hostname inherits the paths of wildcards; see `takesAllPaths`. */
+  readonly entries: number;
+  /** The total over all distinct condition lists. A path's list includes those of shorter paths and of wildcards. */
+  readonly conditions: number;
+  /** The size of the condition lists and filters. A rule's filters count once for each of its backends. */
+  readonly bytes: number;
+  /** The most steps that the regular expressions of one condition list take for each byte of a request. */
+  readonly steps: number;
+  /** HAProxy's backend sections: one for each combination of a Service port, filters and timeouts. */
+  readonly backends: number;
+}
+
+const dimensions = ['entries', 'conditions', 'bytes', 'steps', 'backends'] as const;
+
+/** Returns the first dimension in which a size is over a limit. */
+export function findExceeded(
+  size: Partial<RouteSize>,
+  limit: Partial<RouteSize>,
+): keyof RouteSize | undefined {
+  return dimensions.find((dimension) => (size[dimension] ?? 0) > (limit[dimension] ?? Infinity));
+}
+
+export function isWithin(size: Partial<RouteSize>, limit: Partial<RouteSize>): boolean {
+  return findExceeded(size, limit) === undefined;
+}
+
+export function addSizes(a: RouteSize, b: RouteSize): RouteSize {
+  return {
+    entries: a.entries + b.entries,
+    conditions: a.conditions + b.conditions,
+    bytes: a.bytes + b.bytes,
+    steps: Math.max(a.steps, b.steps),
+    backends: a.backends + b.backends,
+  };
+}
+
+/** An entry or a condition list may exist only because of several routes together. The last of them pays for it. */
+export interface Payers {
+  /** The position of a route in the order of admission. */
+  rankOf(route: ServedRoute): number;
+  charge(rank: number, dimension: 'entries' | 'conditions', count: number): void;
+}
+
+interface MeasuredCondition {
+  readonly rank: number;
+  /** Equal conditions have equal texts. */
+  readonly text: string;
+  readonly steps: number;
+}
+
+interface Level {
+  /** The rank of its first route. */
+  rank: number;
+  readonly conditions: MeasuredCondition[];
+  /** The conditions with a regular expression for the path. They outrank all prefixes, also longer ones. */
+  readonly patterns: MeasuredCondition[];
+  /** A match without conditions ends the list. */
+  isFinal: boolean;
+}
+
+/** The levels of one host, by path. An exact path is prefixed with `=`. */
+type Levels = Map<string, Level>;
+
+interface Host {
+  readonly levels: Levels;
+  /** The rank of the first route that makes it inherit paths, or Infinity. */
+  inheritsFrom: number;
+}
+
+/** @param most the limit; counting may stop early once it is exceeded */
+export function measureRoutes(
+  listeners: readonly {
+    readonly listener: Pick<GatewayListener, 'hostname'>;
+    readonly routes: readonly ServedRoute[];
+    /** Whether the listener has an HTTPRoute, if these are not all of its routes. */
+    readonly hasHttp?: boolean;
+  }[],
+  most: Pick<RouteSize, 'entries' | 'conditions'>,
+  payers?: Payers,
+): RouteSize {
+  const size = { entries: 0, conditions: 0, steps: 0, ...measureSections(listeners) };
+  const lists = new Map<string, { readonly rank: number; readonly length: number }>();
+  for (const { listener, routes, hasHttp } of listeners)
+    for (const { rank, list } of listEntries(hostsOf(listener, routes, { hasHttp, payers }))) {
+      size.entries++;
+      payers?.charge(rank, 'entries', 1);
+      if (list.length > 0) {
+        const text = list.map((condition) => condition.text).join('\n');
+        const before = lists.get(text);
+        const last = list.reduce((highest, condition) => Math.max(highest, condition.rank), rank);
+        lists.set(text, { rank: Math.min(last, before?.rank ?? last), length: list.length });
+        if (before === undefined) {
+          const steps = list.reduce((sum, condition) => sum + condition.steps, 0);
+          size.conditions += list.length;
+          size.bytes += Buffer.byteLength(text);
+          size.steps = Math.max(size.steps, steps);
+        }
+      }
+      if (size.entries > most.entries || size.conditions > most.conditions) return size;
+    }
+  for (const { rank, length } of lists.values()) payers?.charge(rank, 'conditions', length);
+  return size;
+}
+
+function measureSections(listeners: readonly { readonly routes: readonly ServedRoute[] }[]): {
+  bytes: number;
+  backends: number;
+} {
+  let bytes = 0;
+  let cost = 0;
+  const keys = new Set<string>();
+  for (const [index, { routes }] of listeners.entries())
+    for (const route of routes) {
+      if (!('hostnames' in route)) continue;
+      const own = measureBackends(route);
+      bytes += own.bytes;
+      for (const section of own.sections) {
+        const key = section.isOfListener ? `${index} ${section.key}` : section.key;
+        if (!keys.has(key)) cost += section.cost;
+        keys.add(key);
+      }
+    }
+  return { bytes, backends: cost / plainCost };
+}
+
+/** Yields each pair of hostname and path, with the rank of the route that brings it about. */
+function* listEntries(
+  hosts: ReadonlyMap<string, Host>,
+): Generator<{ readonly rank: number; readonly list: readonly MeasuredCondition[] }> {
+  for (const [name, { levels: own, inheritsFrom }] of hosts) {
+    const above =
+      inheritsFrom === Infinity ? [own] : hostsAbove(name).flatMap((one) => hosts.get(one)?.levels ?? []);
+    const ranks = new Map<string, number>();
+    for (const levels of above)
+      for (const [path, level] of levels) {
+        const rank = levels === own ? level.rank : Math.max(level.rank, inheritsFrom);
+        ranks.set(path, Math.min(rank, ranks.get(path) ?? rank));
+      }
+    for (const [path, rank] of ranks) yield { rank, list: listOf(path, above) };
+  }
+}
+
+/**
+ * Whether a route has a match for every request to its hostnames. No request then reaches a wider hostname, so a
+ * hostname with only such routes inherits no paths. One such route would suffice, but then deleting it would add
+ * entries, which no quota can refuse.
+ */
+export function takesAllPaths(route: ServedRoute): boolean {
+  return (
+    route.kind === 'HTTPRoute' &&
+    matchesOf(route).some((match) => keyOf(match) === '' && measureCondition(match, false) === undefined)
+  );
+}
+
+function hostsOf(
+  { hostname }: Pick<GatewayListener, 'hostname'>,
+  routes: readonly ServedRoute[],
+  options: { readonly hasHttp: boolean | undefined; readonly payers: Payers | undefined },
+): ReadonlyMap<string, Host> {
+  const { hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute'), payers } = options;
+  const hosts = new Map<string, Host>();
+  for (const route of routes) {
+    if (!('hostnames' in route)) continue;
+    const matches = matchesOf(route);
+    const rank = payers?.rankOf(route) ?? 0;
+    const inheritsFrom = matches.length === 0 || takesAllPaths(route) ? Infinity : rank;
+    // Beside an HTTPRoute, a GRPCRoute also tests the content type.
+    const isGrpc = hasHttp && route.kind === 'GRPCRoute';
+    for (const name of commonHostnames(hostname, route.hostnames)) {
+      const host = hosts.get(name) ?? { levels: new Map<string, Level>(), inheritsFrom };
+      hosts.set(name, host);
+      host.inheritsFrom = Math.min(host.inheritsFrom, inheritsFrom);
+      const counted = new Set<string>();
+      for (const match of matches) {
+        const path = keyOf(match);
+        const level = host.levels.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
+        host.levels.set(path, level);
+        level.rank = Math.min(level.rank, rank);
+        const condition = measureCondition(match, isGrpc);
+        const list = match.path.type === 'RegularExpression' ? level.patterns : level.conditions;
+        if (condition === undefined) level.isFinal = true;
+        // An Ingress has one pattern in several places, but a request is tested against it once.
+        else if (match.rank === undefined || list !== level.patterns || !counted.has(condition.text)) {
+          counted.add(condition.text);
+          list.push({ ...condition, rank });
+        }
+      }
+    }
+  }
+  return hosts;
+}
+
+/** Returns undefined for a match that a lookup of host and path decides. */
+function measureCondition(
+  { path, call, method, headers, queryParams }: HttpRouteMatch,
+  isGrpc: boolean,
+): Omit<MeasuredCondition, 'rank'> | undefined {
+  const patterns = [
+    ...[path, ...headers, ...queryParams].flatMap(({ type, value }) =>
+      type === 'RegularExpression' ? [value] : [],
+    ),
+    ...Object.values(call ?? {}).filter((pattern) => pattern !== undefined),
+  ];
+  if (!isGrpc && method === undefined && patterns.length + headers.length + queryParams.length === 0)
+    return undefined;
+  return {
+    text: JSON.stringify([method, headers, queryParams, ...patterns, ...(isGrpc ? ['gRPC'] : [])]),
+    steps: patterns.reduce((sum, pattern) => sum + compilePattern(pattern).cost, 0),
+  };
+}
+
+/** A TLSRoute takes all connections of its host names. */
+const anyConnection: HttpRouteMatch = {
+  path: { type: 'PathPrefix', value: '/' },
+  headers: [],
+  queryParams: [],
+};
+
+function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
+  if (route.kind === 'TLSRoute') return [anyConnection];
+  return route.rules.flatMap((rule) => (rule.kind === 'supported' ? rule.rule : rule.closed)?.matches ?? []);
+}
+
+function keyOf(match: HttpRouteMatch): string {
+  return match.path.type === 'Exact' ? `=${normalizePath(match.path.value)}` : prefixOf(match);
+}
+
+/** Returns the conditions that a request for this path is tested against, up to the first unconditional match. */
+function listOf(path: string, above: readonly Levels[]): readonly MeasuredCondition[] {
+  const found: MeasuredCondition[] = [];
+  const paths = path.startsWith('=') ? [path, ...prefixesOf(path.slice(1))] : prefixesOf(path);
+  for (const levels of above) {
+    const own = paths.flatMap((each) => levels.get(each) ?? []);
+    const isDecided = path.startsWith('=') && levels.get(path)?.isFinal === true;
+    if (!isDecided) found.push(...own.flatMap(({ patterns }) => patterns));
+    for (const level of own) {
+      found.push(...level.conditions);
+      if (level.isFinal) return found;
+    }
+  }
+  return found;
+}

@@ -1,0 +1,137 @@
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import type { Logger, Timers } from '#base';
+import { readText } from '#runtime';
+import type { ProcessSettings } from '../configuration/listener.ts';
+import { findLogPort, logToken, parseLogLine } from '../configuration/log-format.ts';
+import type { RuleName } from '../desired/backends.ts';
+import { configurationFile, currentFolder, readHandOverKey } from '../haproxy/files.ts';
+import { describeRequest, type AccessEntry, type LogNames } from './entry.ts';
+import { isError } from './reasons.ts';
+
+export interface AccessLogOptions {
+  readonly stateDirectory: string;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** Where all requests are logged. Without it, only errors are logged, by `logger` and with a rate limit. */
+  readonly accessLogger?: Logger | undefined;
+}
+
+const mostEarlierRules = 1000;
+const windowMs = 10_000;
+/**
+ * The limits of errors per window. Floods, such as a scanner's 404s, must not hide the errors of other routes, so the
+ * first error of each kind has a higher limit.
+ */
+const most = { ofKind: 20, inAll: 200, withFirsts: 2000 };
+/** Lines wait here while a reconcile blocks this process. The kernel caps it at net.core.rmem_max. */
+const bufferBytes = 4 * 1024 * 1024;
+
+/**
+ * Logs the requests that HAProxy reports. The lines come by UDP on loopback, so HAProxy never waits for this process,
+ * and old workers are heard too.
+ */
+export class AccessLog {
+  readonly #options: AccessLogOptions;
+  readonly #socket: Socket;
+  #names: LogNames | undefined;
+  /** Open requests may belong to rules that are gone. The most recent of those stay known. */
+  readonly #earlierRules = new Map<string, RuleName>();
+  /** The errors of this window by reason and route. */
+  readonly #counts = new Map<string, number>();
+  #logged = 0;
+  #omitted: Record<string, number> = {};
+  #dropped = 0;
+  #cancel: (() => void) | undefined;
+
+  /** Returns undefined if there is no loopback interface. Requests are served without a log then. */
+  static async open(options: AccessLogOptions): Promise<AccessLog | undefined> {
+    const token = logToken(readHandOverKey(options.stateDirectory));
+    const configuration = readText(join(currentFolder(options.stateDirectory), configurationFile));
+    try {
+      // Another port than that of the running HAProxy costs a reload.
+      const socket = await bind(findLogPort(configuration ?? '') ?? 0).catch(() => bind(0));
+      return new AccessLog(options, socket, token);
+    } catch (error) {
+      options.logger.warn('requests are not logged', { error });
+      return undefined;
+    }
+  }
+
+  private constructor(options: AccessLogOptions, socket: Socket, token: string) {
+    this.#options = options;
+    this.#socket = socket;
+    socket.on('error', (error) => options.logger.warn('a request was not logged', { error }));
+    socket.on('message', (bytes) => {
+      const line = parseLogLine(bytes.toString('latin1'), token);
+      const entry = line && describeRequest(line, this.#names, this.#earlierRules);
+      if (entry !== undefined) this.#write(entry);
+    });
+  }
+
+  get settings(): NonNullable<ProcessSettings['log']> {
+    return { port: this.#socket.address().port, hasAll: this.#options.accessLogger !== undefined };
+  }
+
+  setNames({ configuration, allocations, rules }: LogNames): void {
+    const last = this.#names?.rules;
+    if (last !== rules)
+      last?.forEach((rule, tag) => {
+        if (!rules.has(tag)) this.#earlierRules.set(tag, rule);
+      });
+    const surplus = Math.max(0, this.#earlierRules.size - mostEarlierRules);
+    for (const tag of [...this.#earlierRules.keys()].slice(0, surplus)) this.#earlierRules.delete(tag);
+    this.#names = { configuration, allocations, rules };
+  }
+
+  close(): void {
+    this.#cancel?.();
+    this.#endWindow();
+    this.#socket.close();
+  }
+
+  #write(entry: AccessEntry): void {
+    const { accessLogger, logger, timers } = this.#options;
+    const { reason } = entry;
+    this.#cancel ??= timers.after(windowMs, () => this.#endWindow());
+    accessLogger?.info('request', entry);
+    if (accessLogger !== undefined || !isError(reason)) return;
+    const kind = `${reason} ${entry['route']}`;
+    const count = (this.#counts.get(kind) ?? 0) + 1;
+    this.#counts.set(kind, count);
+    if (count <= most.ofKind && this.#logged < (count === 1 ? most.withFirsts : most.inAll)) {
+      this.#logged++;
+      logger.warn('a request failed', entry);
+    } else this.#omitted[reason] = (this.#omitted[reason] ?? 0) + 1;
+  }
+
+  #endWindow(): void {
+    const { logger } = this.#options;
+    if (Object.keys(this.#omitted).length > 0)
+      logger.warn('more requests failed than were logged', this.#omitted);
+    const dropped = readDrops(this.#socket.address().port);
+    if (dropped > this.#dropped)
+      logger.warn('requests came faster than they could be logged', { lost: dropped - this.#dropped });
+    this.#counts.clear();
+    [this.#logged, this.#omitted, this.#dropped, this.#cancel] = [0, {}, dropped, undefined];
+  }
+}
+
+async function bind(port: number): Promise<Socket> {
+  const socket = createSocket({ type: 'udp4', recvBufferSize: bufferBytes }).unref();
+  try {
+    await once(socket.bind(port, '127.0.0.1'), 'listening');
+    return socket;
+  } catch (error) {
+    socket.close();
+    throw error;
+  }
+}
+
+/** The last column of /proc/net/udp counts the datagrams that found the socket's buffer full. */
+function readDrops(port: number): number {
+  const hex = port.toString(16).toUpperCase().padStart(4, '0');
+  const row = new RegExp(`^ *\\d+: (?:0100007F|7F000001):${hex} .* (\\d+) *$`, 'm');
+  return Number(row.exec(readText('/proc/net/udp') ?? '')?.[1] ?? 0);
+}

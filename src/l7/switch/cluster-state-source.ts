@@ -1,0 +1,310 @@
+import type { Certificate, Passwords } from '#api';
+import { isSameList, objectKey, type IpAddress, type Logger } from '#base';
+import {
+  caCertificatesName,
+  computeClusterFacts,
+  dnsBackendName,
+  lastGoodName,
+  passwordsName,
+  type ClusterConnection,
+  type GatewayRecord,
+  type HttpRoute,
+  type Quotas,
+  type TlsRoute,
+} from '#cluster';
+import { listIngressRoutes, mostPasswordSecrets, withListenerSets } from '#gateway';
+import { caCertificates, passwordSecrets, servedCertificates } from './cluster/certificate-kinds.ts';
+import { CertificateReader } from './cluster/certificate-reader.ts';
+import { CertificateReporter } from './cluster/certificate-reporter.ts';
+import {
+  translateCluster,
+  findCertificateRemarks,
+  findClientCas,
+  findPasswordSecrets,
+  findSecrets,
+  type ClusterObjects,
+} from './cluster/translate-cluster.ts';
+import { SessionSecrets } from './cluster/session-secrets.ts';
+import {
+  findCaCertificates,
+  followSwitchKinds,
+  listKinds,
+  watchSwitchKinds,
+  type SwitchKinds,
+} from './cluster/switch-kinds.ts';
+import type { DesiredStateSource, HostFacts } from './desired-state-source.ts';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import { listNameProblems, reportNameProblems } from './desired/named-servers.ts';
+import { describeRejectedCertificate } from './desired/open-ports.ts';
+import type { Translation } from './desired/translate.ts';
+import { systemCaCertificates } from './system-ca-certificates.ts';
+
+export interface ClusterStateSourceOptions {
+  readonly connection: ClusterConnection;
+  readonly logger: Logger;
+  /** The namespace of the L7 switches. */
+  readonly namespace: string;
+  /** Whether to serve Ingresses too. @default false */
+  readonly hasIngresses?: boolean | undefined;
+  /** @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
+  /** Returns the certificate of a Secret that an earlier process served. */
+  readonly recall?: (secret: string) => Certificate | undefined;
+}
+
+/** A translation, with the changes that it has not seen yet. */
+interface Followed {
+  readonly translation: Translation;
+  /** What it depends on, and no watch reports. */
+  readonly unwatched: readonly unknown[];
+  readonly removed: Set<HttpRoute | TlsRoute>;
+  readonly added: Set<HttpRoute | TlsRoute>;
+  readonly services: Set<string>;
+}
+
+/** Computes the desired state from the Gateway API objects of a cluster. */
+export class ClusterStateSource implements DesiredStateSource {
+  readonly #options: ClusterStateSourceOptions;
+  readonly #kinds: SwitchKinds;
+  readonly #certificates: CertificateReader<Certificate>;
+  readonly #caCertificates: CertificateReader<{ readonly pem: string }>;
+  readonly #passwords: CertificateReader<Passwords>;
+  #surplusPasswords: readonly string[] = [];
+  readonly #reporter: CertificateReporter;
+  readonly #sessions: SessionSecrets;
+  /** The addresses that the translation has looked up among the pods of other namespaces. */
+  readonly #staticServers = new Set<IpAddress>();
+  #onChange = (): void => {};
+  #unfollow = (): void => {};
+  #followed: Followed | undefined;
+  #limited: DesiredSwitchState['limited'] = new Map();
+  /** The backends by DNS name that have a problem, which is logged once. */
+  #misnamed: ReadonlySet<string> = new Set();
+  #version = 0;
+  /** The version for which the needed Secrets were last requested. */
+  #wantedFor = -1;
+  #isStarted = false;
+  #apiServerAddresses: readonly IpAddress[] = [];
+
+  constructor(options: ClusterStateSourceOptions) {
+    this.#options = options;
+    this.#kinds = watchSwitchKinds(options.connection, options.logger, options.namespace, options);
+    this.#reporter = new CertificateReporter(options);
+    const onChange = () => this.#onChange();
+    this.#sessions = new SessionSecrets({ ...options, onChange });
+    this.#certificates = new CertificateReader({ ...options, kind: servedCertificates, onChange });
+    this.#passwords = new CertificateReader({
+      connection: options.connection,
+      kind: passwordSecrets,
+      onChange,
+    });
+    this.#caCertificates = new CertificateReader({
+      connection: options.connection,
+      kind: caCertificates,
+      onChange,
+    });
+  }
+
+  watch(onChange: () => void): void {
+    const change = (): void => {
+      this.#version++;
+      onChange();
+    };
+    this.#onChange = () => {
+      this.forgetTranslation();
+      change();
+    };
+    this.#unfollow = followSwitchKinds(this.#kinds, (ip) => this.#staticServers.has(ip), {
+      onRoute: (before, after) => {
+        if (before && this.#followed?.added.delete(before) === false) this.#followed.removed.add(before);
+        if (after) this.#followed?.added.add(after);
+        change();
+      },
+      onService: (service) => {
+        this.#followed?.services.add(service);
+        change();
+      },
+      onOther: this.#onChange,
+    });
+    for (const kind of listKinds(this.#kinds)) kind.start();
+    this.#sessions.start();
+    void this.#options.connection.serverAddress().then((address) => {
+      this.#apiServerAddresses = address === undefined ? [] : [address];
+      return this.#onChange();
+    });
+  }
+
+  /** There is nothing to reread, because the watches deliver every change. */
+  refresh(): void {}
+
+  version(): unknown {
+    const isComplete = listKinds(this.#kinds).every(
+      ({ store, isAbsent }) => isAbsent || store.state.kind === 'synced',
+    );
+    if (!isComplete) return undefined;
+    if (this.#wantedFor !== this.#version) {
+      const world = this.#world();
+      this.#certificates.want(findSecrets(world));
+      this.#caCertificates.want(new Set([...findCaCertificates(this.#kinds), ...findClientCas(world)]));
+      if (this.#options.hasIngresses === true) {
+        const { wanted, surplus } = findPasswordSecrets(world);
+        this.#passwords.want(new Set(wanted));
+        this.#surplusPasswords = surplus;
+      }
+    }
+    this.#wantedFor = this.#version;
+    // A starting L7 switch is not ready without its certificates. Later, a new certificate delays no other change.
+    this.#isStarted ||=
+      this.#certificates.isComplete &&
+      this.#caCertificates.isComplete &&
+      this.#passwords.isComplete &&
+      this.#sessions.isKnown;
+    return this.#isStarted ? this.#version : undefined;
+  }
+
+  compute(facts: HostFacts): DesiredSwitchState {
+    const unwatched = [...facts.ownAddresses, ...listKinds(this.#kinds).map(({ isAbsent }) => isAbsent)];
+    const last = this.#followed;
+    const isFollowed =
+      last !== undefined &&
+      isSameList(last.unwatched, unwatched) &&
+      last.translation.update({ ...last, removed: [...last.removed], added: [...last.added] }, facts);
+    if (!isFollowed) this.#staticServers.clear();
+    const translation = isFollowed ? last.translation : translateCluster(this.#world(), facts);
+    this.#followed = { translation, unwatched, removed: new Set(), added: new Set(), services: new Set() };
+    this.#warnOfLimited(translation.desired);
+    this.#warnOfNames(translation.desired);
+    return { ...translation.desired, refusals: [], sessionKeys: this.#sessions.secrets };
+  }
+
+  forgetTranslation(): void {
+    this.#followed = undefined;
+  }
+
+  #warnOfLimited({ limited }: DesiredSwitchState): void {
+    const message = 'the routes of a namespace need too many servers, so its largest backends get only some';
+    for (const [namespace, servers] of limited)
+      if (this.#limited.get(namespace) !== servers)
+        this.#options.logger.warn(message, { namespace, servers });
+    this.#limited = limited;
+  }
+
+  #warnOfNames({ names }: DesiredSwitchState): void {
+    const problems = new Map(
+      names.flatMap((use) =>
+        listNameProblems([use]).map(
+          ({ object, message }) => [dnsBackendName(use.object, use.port), `${object}: ${message}`] as const,
+        ),
+      ),
+    );
+    for (const [key, problem] of problems)
+      if (!this.#misnamed.has(key))
+        this.#options.logger.warn('a backend by DNS name lacks servers', { problem });
+    this.#misnamed = new Set(problems.keys());
+  }
+
+  #world(): ClusterObjects {
+    const kinds = this.#kinds;
+    const { namespaces, referenceGrants, addressPools, switchServices } = kinds;
+    const { httpRoutes, grpcRoutes, tlsRoutes, backendTlsPolicies } = kinds;
+    const { store: grants } = referenceGrants;
+    const setsBy = (index: 'gateway' | 'namespace', value: string) =>
+      kinds.listenerSets.isAbsent ? [] : kinds.listenerSets.store.byIndex(index, value);
+    const join = (gateway: GatewayRecord) =>
+      withListenerSets(
+        gateway,
+        setsBy('gateway', objectKey(gateway)),
+        (name) => namespaces.store.get(name)?.labels,
+      );
+    return {
+      quotas: this.#options.quotas,
+      cluster: computeClusterFacts({
+        nodes: kinds.nodes.store.values(),
+        serviceCidrs: kinds.serviceCidrs.store.values(),
+        apiServerSlices: kinds.apiServerSlices.store.values(),
+        apiServerAddresses: this.#apiServerAddresses,
+      }),
+      switchServices: [...switchServices.store.values()],
+      addressPools: [...addressPools.store.values()],
+      namespaceLabels: new Map([...namespaces.store.values()].map(({ name, labels }) => [name, labels])),
+      gateways: [...kinds.gateways.store.values()].map(join),
+      gateway: (key) => {
+        const gateway = kinds.gateways.store.get(key);
+        return gateway && join(gateway);
+      },
+      listenerSetsOf: (namespace) => setsBy('namespace', namespace),
+      gatewaysOf: (namespace) => kinds.gateways.store.byIndex('namespace', namespace),
+      gatewayClass: (name) => kinds.gatewayClasses.store.get(name),
+      balancingPolicy: (key) => kinds.balancingPolicies.store.get(key),
+      routesOf: (gateway) => [
+        ...[httpRoutes, grpcRoutes, tlsRoutes].flatMap(
+          ({ isAbsent, store }): readonly (HttpRoute | TlsRoute)[] =>
+            isAbsent
+              ? []
+              : [gateway, ...setsBy('gateway', gateway).map(objectKey)].flatMap(
+                  (key): readonly (HttpRoute | TlsRoute)[] => store.byIndex('gateway', key),
+                ),
+        ),
+        ...listIngressRoutes(gateway, {
+          classes: [...(kinds.ingressClasses?.store.values() ?? [])],
+          ingressesOf: (className) => kinds.ingresses?.store.byIndex('class', className) ?? [],
+        }),
+      ],
+      pod: (namespace, name) => kinds.pods.store.get(objectKey({ namespace, name })),
+      podsWithAddress: (ip) => {
+        this.#staticServers.add(ip);
+        return kinds.pods.store.byIndex('address', ip);
+      },
+      node: (name) => kinds.nodes.store.get(name),
+      slicesOf: (service) => kinds.endpointSlices.store.byIndex('service', service),
+      service: (namespace, name) => kinds.services.store.get(objectKey({ namespace, name })),
+      grantsOf: (namespace) => (referenceGrants.isAbsent ? [] : grants.byIndex('namespace', namespace)),
+      certificate: (secret) => this.#certificates.get(secret),
+      passwords: (secret) => this.#passwords.get(secret),
+      tlsPoliciesOf: (service) =>
+        backendTlsPolicies.isAbsent ? [] : backendTlsPolicies.store.byIndex('service', service),
+      problemOfCaCertificates: (key) => this.#caCertificates.problemOf(key),
+      caCertificates: (key) => (key === 'System' ? systemCaCertificates : this.#caCertificates.get(key)?.pem),
+    };
+  }
+
+  /** The kubelet kills a pod when its grace period expires. */
+  deadlineOf(server: string): number | undefined {
+    const address = server.slice(0, server.lastIndexOf(':')).replace(/^\[|\]$/g, '');
+    const [pod] = this.#kinds.pods.store.byIndex('address', address);
+    return pod?.deletionDeadlineMs;
+  }
+
+  /** In a cluster, the controller reports problems in the statuses of the objects. */
+  problems(): readonly never[] {
+    return [];
+  }
+
+  reportRejected(refused: HostFacts['rejectedCertificates']): void {
+    const { clock } = this.#options.connection;
+    const certificate = (secret: string) =>
+      refused.has(secret) ? refused.get(secret)?.lastGood : this.#certificates.get(secret);
+    const remarks = findCertificateRemarks({ ...this.#world(), certificate }, clock.wallMs());
+    const ofNames = reportNameProblems(this.#followed?.translation.desired.names ?? []);
+    const report = new Map([...this.#certificates.problems, ...remarks, ...ofNames]);
+    for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesName(key), problem);
+    for (const [key, problem] of this.#passwords.problems) report.set(passwordsName(key), problem);
+    for (const key of this.#surplusPasswords)
+      report.set(passwordsName(key), `A namespace can use ${mostPasswordSecrets} Secrets with passwords.`);
+    for (const [secret, one] of refused) report.set(secret, describeRejectedCertificate(secret, one));
+    for (const secret of this.#certificates.problems.keys())
+      if (report.get(secret) !== '' && certificate(secret) !== undefined)
+        report.set(lastGoodName(secret), '');
+    this.#reporter.publish(report);
+  }
+
+  async close(): Promise<void> {
+    this.#unfollow();
+    this.#certificates.close();
+    this.#caCertificates.close();
+    this.#passwords.close();
+    this.#sessions.close();
+    await this.#reporter.close();
+    await Promise.all(listKinds(this.#kinds).map((kind) => kind.stop()));
+  }
+}

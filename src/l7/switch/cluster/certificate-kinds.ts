@@ -1,0 +1,46 @@
+import {
+  parseResource,
+  readCaCertificates,
+  readPasswords,
+  readSecretEntries,
+  type Certificate,
+  type Passwords,
+} from '#api';
+import { configMapType, fieldsOf, secretType } from '#cluster';
+import type { KubeObject } from '#kube';
+import type { CertificateKind } from './certificate-reader.ts';
+
+/** The certificates, with their keys, that listeners present to clients. */
+export const servedCertificates: CertificateKind<Certificate> = {
+  type: secretType,
+  keepsLast: true,
+  parse: (object) => {
+    const secret = { ...object, apiVersion: 'v1', kind: 'Secret' };
+    const parsed = parseResource(secret, { unknownFields: 'ignore' });
+    if (parsed.ok && parsed.resource.kind === 'Secret')
+      return parsed.resource.type === 'Opaque' ? 'it has no certificate' : parsed.resource.spec;
+    return (parsed.ok ? [] : parsed.problems.map(({ message }) => message)).join(' ');
+  },
+};
+
+/** The CA certificates with which backend servers are verified. */
+export const caCertificates: CertificateKind<{ readonly pem: string }> = {
+  type: configMapType,
+  keepsLast: false,
+  parse: parseCaCertificates,
+};
+
+/** The users of basic authentication. A bad edit may have been meant to remove one, so it closes the Ingress. */
+export const passwordSecrets: CertificateKind<Passwords> = {
+  type: secretType,
+  keepsLast: false,
+  parse: (object) => readPasswords(readSecretEntries(object)),
+};
+
+const entry = 'ca.crt';
+
+function parseCaCertificates({ data }: KubeObject): { readonly pem: string } | string {
+  const text = fieldsOf(data)[entry];
+  const reading = readCaCertificates(typeof text === 'string' ? text : '');
+  return reading.ok ? { pem: reading.pem } : `its entry ${entry} ${reading.why}`;
+}

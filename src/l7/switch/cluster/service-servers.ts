@@ -1,0 +1,58 @@
+import { ipFamily, objectKey, type IpAddress } from '#base';
+import type { EndpointRecord, EndpointSliceRecord, NodeRecord, PodRecord, ServicePort } from '#cluster';
+import { confirmPod, rankOfState, stateOfEndpoint, stateOnNode, type ServerPolicy } from '#plan';
+import type { Endpoint } from '../desired/switch-world.ts';
+
+export interface EndpointWorld {
+  /** @param service `namespace/name` */
+  slicesOf(service: string): readonly EndpointSliceRecord[];
+  pod(namespace: string, name: string): PodRecord | undefined;
+  podsWithAddress(ip: IpAddress): readonly PodRecord[];
+  node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable'> | undefined;
+}
+
+interface ServerRules {
+  readonly world: EndpointWorld;
+  readonly policy: ServerPolicy;
+  readonly drainsOnCordon: boolean;
+}
+
+/** The endpoints behind a port of a Service that may receive traffic and can respond. */
+export function findServers(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  { name: portName = '' }: ServicePort,
+  rules: ServerRules,
+): readonly Endpoint[] {
+  const ranked = rules.world.slicesOf(objectKey({ namespace, name })).flatMap(({ ports, endpoints }) => {
+    const port = ports.find((each) => each.name === portName && each.protocol === 'TCP')?.port;
+    if (port === undefined) return [];
+    return endpoints.flatMap((endpoint) => rankEndpoint(endpoint, { namespace, port }, rules) ?? []);
+  });
+  const best = ranked.reduce((least, { rank }) => Math.min(least, rank), Infinity);
+  // A pod with an address of each family is one server.
+  const [family] = ranked
+    .filter(({ rank }) => rank === best)
+    .map(({ ip }) => ipFamily(ip))
+    .toSorted();
+  const servers = ranked
+    .filter(({ ip }) => ipFamily(ip) === family)
+    .map(({ rank, ...server }) => ({ ...server, isLeaving: rank > best }));
+  // Two slices may list the same pod for a moment.
+  return [...new Map(servers.map((server) => [`${server.ip} ${server.port}`, server])).values()];
+}
+
+function rankEndpoint(
+  endpoint: EndpointRecord,
+  { namespace, port }: { readonly namespace: string; readonly port: number },
+  { world, policy, drainsOnCordon }: ServerRules,
+): (Omit<Endpoint, 'isLeaving'> & { readonly rank: number }) | undefined {
+  const { address } = endpoint;
+  const pod = confirmPod(endpoint, namespace, world);
+  if (pod !== undefined && 'why' in pod) return undefined;
+  const candidate = { address, namespace, isPod: pod !== undefined, ports: [{ port, endPort: port }] };
+  if (policy.refusalOf(candidate, world) !== undefined) return undefined;
+  const nodeName = pod?.nodeName ?? endpoint.nodeName;
+  const node = nodeName === undefined ? undefined : world.node(nodeName);
+  const rank = rankOfState(stateOnNode(stateOfEndpoint(endpoint, pod), node, drainsOnCordon));
+  return rank === undefined ? undefined : { ip: address, port, resources: pod?.resources, rank };
+}

@@ -1,0 +1,154 @@
+import { randomBytes } from 'node:crypto';
+import type { Logger } from '#base';
+import { fieldsOf, secretType, textOf, type ClusterConnection } from '#cluster';
+import { isKubeError } from '#kube';
+import { checkSchema, decodeDocument, stored, warnUnusable, type StoredFormat } from '#runtime';
+import { sessionKeyCount } from '../configuration/session-keys.ts';
+
+export interface SessionSecretsOptions {
+  readonly connection: Pick<ClusterConnection, 'client' | 'timers' | 'clock' | 'random'>;
+  readonly logger: Logger;
+  /** The namespace of the L7 switches. */
+  readonly namespace: string;
+  readonly onChange: () => void;
+}
+
+/** The chart creates this Secret empty. */
+export const sessionSecretName = 'lvs-switch-sessions';
+const entry = 'secrets.json';
+const asideEntry = `${entry}.unreadable`;
+const askTimeoutMs = 5000;
+const refreshMs = 600_000;
+const retryMs = 30_000;
+/** Secrets are rotated because a stolen one decrypts the traffic that was recorded since its creation. */
+const lifetimeMs = 12 * 3_600_000;
+
+interface Stored {
+  /** Oldest first. The last secret is not used yet, so that all L7 switches know it before any of them needs it. */
+  readonly secrets: readonly string[];
+  readonly renewedMs: number;
+}
+
+const schema = stored.object<Stored>({
+  secrets: stored.list(stored.textThat('a secret', (secret) => secret.length > 40)),
+  renewedMs: stored.number,
+});
+
+export const sessionSecretsFormat: StoredFormat<Stored> = {
+  version: 1,
+  earlierVersions: [undefined],
+  migrate(document) {
+    if (checkSchema(schema, document).secrets.length === sessionKeyCount) return document;
+    throw new Error(`it does not have ${sessionKeyCount} secrets`);
+  },
+  schema,
+  fallback: 'Clients make a new TLS handshake.',
+};
+
+/**
+ * The secrets with which L7 switches resume each other's TLS sessions. They are stored in a Secret in the namespace of
+ * the L7 switches. The first one to see that they are due for rotation adds a new secret and drops the oldest.
+ */
+export class SessionSecrets {
+  readonly #options: SessionSecretsOptions;
+  #secrets: readonly string[] = [];
+  #isKnown = false;
+  #isFailing = false;
+  #isClosed = false;
+  #cancel = (): void => {};
+
+  constructor(options: SessionSecretsOptions) {
+    this.#options = options;
+  }
+
+  /** If this is empty, each L7 switch resumes only its own sessions. */
+  get secrets(): readonly string[] {
+    return this.#secrets;
+  }
+
+  /** Whether the API server has responded. */
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
+  start(): void {
+    void this.#refresh();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancel();
+  }
+
+  async #refresh(): Promise<void> {
+    const { connection, logger, onChange } = this.#options;
+    const before = [this.#isKnown, ...this.#secrets].join();
+    let delayMs = refreshMs;
+    try {
+      this.#secrets = await this.#read();
+      this.#isKnown = true;
+      this.#isFailing = false;
+    } catch (error) {
+      if (!isKubeError(error)) throw error;
+      // Another L7 switch has rotated the secrets first.
+      if (error.code === 'LVS_KUBE_CONFLICT') delayMs = 0;
+      else {
+        delayMs = retryMs;
+        this.#isKnown ||= error.status !== undefined;
+        if (!this.#isFailing) logger.warn("L7 switches cannot resume each other's TLS sessions", { error });
+        this.#isFailing = true;
+      }
+    }
+    if (this.#isClosed) return;
+    const jitter = 0.9 + connection.random() / 5;
+    this.#cancel = connection.timers.after(delayMs * jitter, () => void this.#refresh());
+    if ([this.#isKnown, ...this.#secrets].join() !== before) onChange();
+  }
+
+  async #read(): Promise<readonly string[]> {
+    const { connection, namespace, logger } = this.#options;
+    const { client, clock } = connection;
+    const name = { namespace, name: sessionSecretName };
+    const options = { timeoutMs: askTimeoutMs };
+    const object = await client.get(secretType, name, options);
+    const encoded = textOf(fieldsOf(object.data)[entry]);
+    const decoded =
+      encoded === undefined
+        ? undefined
+        : decodeDocument(sessionSecretsFormat, Buffer.from(encoded, 'base64').toString());
+    const known = decoded?.ok === true ? decoded.value : undefined;
+    if (decoded?.ok === false) {
+      const problem = `${entry} in Secret ${namespace}/${sessionSecretName} ${decoded.reason}. ${sessionSecretsFormat.fallback}`;
+      if (decoded.isNewer) {
+        // Newer L7 switches use the entry during a rolling upgrade. Old secrets are dropped, because nothing would
+        // renew them.
+        warnUnusable(
+          logger,
+          `${problem} After a rollback, remove the entry so that L7 switches share sessions again.`,
+        );
+        return [];
+      }
+      warnUnusable(logger, `${problem} The entry is moved to ${asideEntry} until the next renewal.`);
+    }
+    const nowMs = clock.wallMs();
+    // A clock that was far ahead must not stop renewals for years.
+    if (known !== undefined && Math.abs(nowMs - known.renewedMs) < lifetimeMs) return known.secrets;
+    const renewed = renew(known, nowMs);
+    const { resourceVersion } = object.metadata;
+    const text = JSON.stringify({ schemaVersion: sessionSecretsFormat.version, ...renewed });
+    // A damaged entry may contain secrets, which must not outlive their lifetime. Null removes it.
+    const data = {
+      [entry]: Buffer.from(text).toString('base64'),
+      [asideEntry]: decoded?.ok === false ? encoded : null,
+    };
+    await client.mergePatch(secretType, name, { metadata: { resourceVersion }, data }, options);
+    return renewed.secrets;
+  }
+}
+
+function renew(known: Stored | undefined, nowMs: number): Stored {
+  const make = () => randomBytes(32).toString('base64');
+  const kept = known?.secrets.slice(1) ?? [];
+  const made = Array.from({ length: sessionKeyCount - kept.length }, make);
+  return { secrets: [...kept, ...made], renewedMs: nowMs };
+}

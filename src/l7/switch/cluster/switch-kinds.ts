@@ -1,0 +1,263 @@
+import { isEqualJson, objectKey, type IpAddress, type Logger } from '#base';
+import {
+  addressPoolType,
+  apiServerSlices,
+  backendTlsPolicyType,
+  balancingPolicyType,
+  configMapType,
+  endpointSliceIndexes,
+  endpointSliceType,
+  gatewayClassType,
+  gatewayType,
+  grpcRouteType,
+  httpRouteType,
+  ingressClassType,
+  ingressType,
+  listenerSetIndexes,
+  listenerSetType,
+  livePods,
+  namespaceType,
+  nodeType,
+  parseApiServerSlice,
+  parseBackendTlsPolicy,
+  parseEndpointSlice,
+  parseGateway,
+  parseGatewayClass,
+  parseGrpcRoute,
+  parseHttpRoute,
+  parseIngress,
+  parseIngressClass,
+  parseListenerSet,
+  parseNamespace,
+  parseNode,
+  parseReferenceGrant,
+  parserOf,
+  parseServiceCidr,
+  parseServicePorts,
+  parseSwitchService,
+  parseTlsRoute,
+  podIndexes,
+  podParser,
+  podType,
+  referenceGrantType,
+  serviceCidrType,
+  serviceType,
+  switchServices,
+  tlsRouteType,
+  watchKind,
+  type BackendTlsPolicyRecord,
+  type ClusterConnection,
+  type EndpointSliceRecord,
+  type GatewayRecord,
+  type HttpRoute,
+  type Quotas,
+  type ReferenceGrantRecord,
+  type TlsRoute,
+  type WatchedKind,
+} from '#cluster';
+import { ingressIndexes, isEdited, listenerSetOutline } from '#gateway';
+import type { ResourceType } from '#kube';
+
+/** The kinds that an L7 switch watches. It writes none of them. */
+export type SwitchKinds = Readonly<ReturnType<typeof watchSwitchKinds>>;
+
+const indexes = {
+  gateway: ({ parentRefs }: HttpRoute | TlsRoute) => keysOf(parentRefs),
+  service: ({ backendRefs }: HttpRoute | TlsRoute) => keysOf(backendRefs),
+};
+
+/** @param namespace the namespace of the L7 switches */
+export function watchSwitchKinds(
+  connection: ClusterConnection,
+  logger: Logger,
+  namespace: string,
+  {
+    hasIngresses = false,
+    quotas,
+  }: { readonly hasIngresses?: boolean | undefined; readonly quotas?: Quotas | undefined } = {},
+) {
+  const basics = (type: ResourceType) => ({ connection, type, logger });
+  /** The Gateway API may be installed later, and ServiceCIDRs need Kubernetes 1.33. */
+  const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
+  return {
+    gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
+    gateways: watchKind({
+      ...optional(gatewayType),
+      parse: (object): GatewayRecord => ({ ...parseGateway(object), quotas }),
+      indexes: { namespace: ({ namespace }: GatewayRecord) => [namespace] },
+    }),
+    listenerSets: watchKind({
+      ...optional(listenerSetType),
+      mayBeDenied: true,
+      parse: parseListenerSet,
+      indexes: listenerSetIndexes,
+    }),
+    httpRoutes: watchKind({ ...optional(httpRouteType), parse: parseHttpRoute, indexes }),
+    grpcRoutes: watchKind({ ...optional(grpcRouteType), parse: parseGrpcRoute, indexes }),
+    backendTlsPolicies: watchKind({
+      ...optional(backendTlsPolicyType),
+      parse: parseBackendTlsPolicy,
+      indexes: { service: servicesOfPolicy },
+    }),
+    tlsRoutes: watchKind({ ...optional(tlsRouteType), parse: parseTlsRoute, indexes }),
+    ...(hasIngresses && {
+      ingressClasses: watchKind({ ...basics(ingressClassType), parse: parseIngressClass }),
+      ingresses: watchKind({ ...basics(ingressType), parse: parseIngress, indexes: ingressIndexes }),
+    }),
+    referenceGrants: watchKind({
+      ...optional(referenceGrantType),
+      parse: parseReferenceGrant,
+      indexes: { namespace: (grant: ReferenceGrantRecord) => [grant.namespace] },
+    }),
+    services: watchKind({ ...basics(serviceType), parse: parseServicePorts }),
+    endpointSlices: watchKind({
+      ...basics(endpointSliceType),
+      parse: parseEndpointSlice,
+      indexes: endpointSliceIndexes,
+    }),
+    /** Pods confirm that an endpoint is the pod that its slice claims. */
+    pods: watchKind({
+      ...basics(podType),
+      ...livePods,
+      parse: podParser(),
+      indexes: { address: podIndexes.address },
+    }),
+    /** For drains. This and the next two kinds also have the cluster's addresses, which no tenant may route to. */
+    nodes: watchKind({ ...basics(nodeType), parse: parseNode }),
+    serviceCidrs: watchKind({ ...optional(serviceCidrType), parse: parseServiceCidr }),
+    apiServerSlices: watchKind({
+      ...basics(endpointSliceType),
+      ...apiServerSlices,
+      parse: parseApiServerSlice,
+    }),
+    namespaces: watchKind({ ...basics(namespaceType), parse: parseNamespace }),
+    addressPools: watchKind({ ...basics(addressPoolType), parse: parserOf('AddressPool') }),
+    balancingPolicies: watchKind({ ...basics(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
+    /** The Services through which the controller assigns each Gateway its ports on the L7 switches. */
+    switchServices: watchKind({
+      ...basics(serviceType),
+      ...switchServices(namespace),
+      parse: parseSwitchService,
+    }),
+  };
+}
+
+export function listKinds(kinds: SwitchKinds): readonly WatchedKind<unknown>[] {
+  return Object.values(kinds);
+}
+
+/** What has changed in a cluster. */
+export interface SwitchListener {
+  /** A route was added, edited or removed. */
+  onRoute(before: HttpRoute | TlsRoute | undefined, after: HttpRoute | TlsRoute | undefined): void;
+  /** The ports or endpoints of a Service that routes use may have changed. @param service `namespace/name` */
+  onService(service: string): void;
+  onOther(): void;
+}
+
+/**
+ * Calls the listener for each relevant change. Pods of unrelated Services change all the time and are ignored.
+ * @param isStaticServer whether an address is a server that is not a pod, and so becomes invalid if a foreign pod gets
+ * it
+ * @returns a function that unsubscribes
+ */
+export function followSwitchKinds(
+  kinds: SwitchKinds,
+  isStaticServer: (ip: IpAddress) => boolean,
+  listener: SwitchListener,
+): () => void {
+  const {
+    httpRoutes,
+    grpcRoutes,
+    tlsRoutes,
+    services,
+    endpointSlices,
+    pods,
+    nodes,
+    gateways,
+    listenerSets,
+    ingresses,
+    ...others
+  } = kinds;
+  const follow = <Record>(
+    { store }: { readonly store: Pick<WatchedKind<Record>['store'], 'subscribe'> },
+    onChange: (before: Record | undefined, after: Record | undefined, key: string) => void,
+  ) =>
+    store.subscribe((change) => {
+      const before = 'before' in change ? change.before : undefined;
+      const after = 'after' in change ? change.after : undefined;
+      if (change.kind === 'listed') listener.onOther();
+      else if (change.kind !== 'malformed') onChange(before, after, change.key);
+    });
+  const onService = (service: string): void => {
+    if (isBackend(service, kinds)) listener.onService(service);
+  };
+  const onSlice = (slice: EndpointSliceRecord | undefined): void =>
+    slice && onService(objectKey({ namespace: slice.namespace, name: slice.serviceName ?? '' }));
+  const unsubscribe = [
+    ...[httpRoutes, grpcRoutes, tlsRoutes].map((kind) =>
+      follow<HttpRoute | TlsRoute>(kind, (before, after) => listener.onRoute(before, after)),
+    ),
+    follow(services, (_before, _after, key) => onService(key)),
+    follow(endpointSlices, (before, after) => [before, after].forEach(onSlice)),
+    follow(pods, (before, after, key) => {
+      if (isEqualJson(before, after)) return;
+      endpointSlices.store.byIndex('pod', key).forEach(onSlice);
+      if ([before, after].some((pod) => pod?.ips.some(isStaticServer))) listener.onOther();
+    }),
+    // Each node writes its status every few minutes.
+    follow(nodes, (before, after) => {
+      if (!isEqualJson(before, after)) listener.onOther();
+    }),
+    // The status of a Gateway counts its routes, so it changes with each new one. The quotas read only its age.
+    follow(gateways, (before, after) => {
+      const [was, is] = [before, after].map(
+        (gateway) => gateway && { ...gateway, status: isEdited(gateway) },
+      );
+      if (!isEqualJson(was, is)) listener.onOther();
+    }),
+    follow(listenerSets, (before, after) => {
+      const [was, is] = [before, after].map((set) => set && listenerSetOutline(set));
+      if (!isEqualJson(was, is)) listener.onOther();
+    }),
+    ...(ingresses === undefined ? [] : [ingresses]).map((kind) =>
+      follow(kind, (before, after) => {
+        const [was, is] = [before, after].map((ingress) => ingress && { ...ingress, addresses: [] });
+        if (!isEqualJson(was, is)) listener.onOther();
+      }),
+    ),
+    ...Object.values(others).map(({ store }) => store.subscribe(() => listener.onOther())),
+  ];
+  return () => {
+    for (const end of unsubscribe) end();
+  };
+}
+
+function keysOf(refs: readonly { readonly namespace: string; readonly name: string }[]): readonly string[] {
+  return [...new Set(refs.map(objectKey))];
+}
+
+/** The Services that a BackendTLSPolicy names. */
+function servicesOfPolicy({ namespace, targets }: BackendTlsPolicyRecord): readonly string[] {
+  return [...new Set(targets.map(({ name }) => objectKey({ namespace, name })))];
+}
+
+function isBackend(service: string, { httpRoutes, grpcRoutes, tlsRoutes, ingresses }: SwitchKinds): boolean {
+  return [httpRoutes, grpcRoutes, tlsRoutes, ingresses].some(
+    (kind) => kind !== undefined && kind.store.byIndex('service', service).length > 0,
+  );
+}
+
+/** The ConfigMaps with the CA certificates that verify the backends of routes, as `namespace/name`. */
+export function findCaCertificates(kinds: SwitchKinds): ReadonlySet<string> {
+  const policies = [...kinds.backendTlsPolicies.store.values()].filter((policy) =>
+    servicesOfPolicy(policy).some((service) => isBackend(service, kinds)),
+  );
+  return new Set(
+    policies.flatMap(({ namespace, caCertificateRefs }) =>
+      caCertificateRefs.flatMap(({ group, kind, name }) =>
+        group === configMapType.group && kind === configMapType.kind ? [objectKey({ namespace, name })] : [],
+      ),
+    ),
+  );
+}

@@ -1,0 +1,185 @@
+import type { AddressPoolResource } from '#api';
+import { objectKey, type IpAddress } from '#base';
+import {
+  gatewayController,
+  listenerName,
+  portsOfSwitches,
+  type GatewayListener,
+  type GatewayRecord,
+  type SwitchServiceRecord,
+} from '#cluster';
+import {
+  findOwnCertificateRef,
+  isOfIngress,
+  listPasswordSecrets,
+  mostPasswordSecrets,
+  validateListeners,
+  needsSwitch,
+  remarksOnCertificate,
+  type CertificateRights,
+} from '#gateway';
+import { createServerPolicy, defaultDrainSettings, type ClusterFacts, type NamespaceLabels } from '#plan';
+import { formatSocket } from '../desired/server-choice.ts';
+import type { BoundPort, SwitchWorld } from '../desired/switch-world.ts';
+import { clientCasOf, ingressSecretsOf, secretsOf } from '../desired/open-ports.ts';
+import { Translation, type RuntimeFacts } from '../desired/translate.ts';
+import { findServers, type EndpointWorld } from './service-servers.ts';
+
+/** The watched objects of a cluster. */
+export interface ClusterObjects
+  extends
+    EndpointWorld,
+    Omit<SwitchWorld, 'ports' | 'gateways' | 'labelsOf' | 'gatewaysOf' | 'endpointsOf' | 'mayServe'> {
+  readonly switchServices: readonly SwitchServiceRecord[];
+  readonly cluster: ClusterFacts;
+  readonly addressPools: readonly AddressPoolResource[];
+  readonly namespaceLabels: NamespaceLabels;
+  /** The Gateways of all classes. */
+  readonly gateways: readonly GatewayRecord[];
+  gateway(key: string): GatewayRecord | undefined;
+  /** Returns the Gateways of all classes. */
+  gatewaysOf(namespace: string): readonly GatewayRecord[];
+}
+
+/** Translates the objects of a cluster. The controller reports invalid objects in their statuses. */
+export function translateCluster(
+  objects: ClusterObjects,
+  facts: RuntimeFacts & { readonly ownAddresses: readonly string[] },
+): Translation {
+  const { cluster, addressPools, namespaceLabels } = objects;
+  const ownAddresses = facts.ownAddresses as readonly IpAddress[];
+  const policy = createServerPolicy({
+    facts: { ownAddresses, uplinks: [], unavailableSchedulers: [], reservedCidrs: [], cluster },
+    addressPools,
+    namespaceLabels,
+  });
+  // Clients cannot reach a loopback or link-local address.
+  const reachable = ownAddresses.filter(
+    (address) => policy.refusalOf({ address, namespace: '', isPod: true, ports: [] }) === undefined,
+  );
+  const world: SwitchWorld = {
+    ...objects,
+    ...rightsOf(objects),
+    ports: listPorts(objects, reachable),
+    hasSourceNat: true,
+    gateways: listCounted(objects),
+    labelsOf: (namespace) => namespaceLabels.get(namespace),
+    endpointsOf: ({ ref, port }, drainsOnCordon) => ({
+      name: `Service ${objectKey(ref)}:${port.port}`,
+      object: { kind: 'Service', namespace: ref.namespace, name: ref.name },
+      servers: findServers(ref, port, { world: objects, policy, drainsOnCordon }),
+    }),
+    mayServe: (namespace, { ip: address, port }) =>
+      policy.refusalOf({ address, namespace, isPod: false, ports: [{ port, endPort: port }] }, objects) ===
+      undefined,
+  };
+  return new Translation(world, facts);
+}
+
+/** The Secrets with certificates that Gateways may present, as `namespace/name`. */
+export function findSecrets(objects: ClusterObjects): ReadonlySet<string> {
+  const world = { ...objects, labelsOf: (namespace: string) => objects.namespaceLabels.get(namespace) };
+  return new Set(
+    listSecrets(objects).flatMap(({ gateway, listener, secrets }) => [
+      ...secrets,
+      ...[findOwnCertificateRef(gateway, objects)].filter((ref) => typeof ref === 'string'),
+      ...ingressSecretsOf(gateway, listener, world).keys(),
+    ]),
+  );
+}
+
+/** The Secrets for basic authentication, as `namespace/name`, within and beyond the limit of each namespace. */
+export function findPasswordSecrets(
+  objects: ClusterObjects,
+): Readonly<Record<'wanted' | 'surplus', readonly string[]>> {
+  const routes = listCounted(objects).flatMap((gateway) =>
+    objects.routesOf(objectKey(gateway)).filter(isOfIngress),
+  );
+  const lists = [...Map.groupBy(routes, ({ namespace }) => namespace).values()].map(listPasswordSecrets);
+  return {
+    wanted: lists.flatMap((list) => list.slice(0, mostPasswordSecrets)),
+    surplus: lists.flatMap((list) => list.slice(mostPasswordSecrets)),
+  };
+}
+
+/** The ConfigMaps with which Gateways verify their clients, as `namespace/name`. */
+export function findClientCas(objects: ClusterObjects): readonly string[] {
+  return listSecrets(objects).flatMap(({ gateway, listener }) => clientCasOf(gateway, listener, objects));
+}
+
+/** Warnings about certificates that clients reject, or soon will, keyed by `listenerName`. */
+export function findCertificateRemarks(objects: ClusterObjects, nowMs: number): ReadonlyMap<string, string> {
+  return new Map(
+    listSecrets(objects).flatMap(({ gateway, listener: { name, hostname }, secrets }) => {
+      const remarks = secrets.flatMap((secret) => {
+        const certificate = objects.certificate(secret);
+        return certificate === undefined
+          ? []
+          : remarksOnCertificate(secret, certificate, { hostname, nowMs });
+      });
+      return remarks.length === 0 ? [] : [[listenerName(objectKey(gateway), name), remarks.join(' ')]];
+    }),
+  );
+}
+
+/** Lists the Secrets of each listener of the served Gateways. */
+function listSecrets(
+  objects: ClusterObjects,
+): readonly { gateway: GatewayRecord; listener: GatewayListener; secrets: readonly string[] }[] {
+  const rights = rightsOf(objects);
+  const keys = new Set([...portsOfSwitches(objects.switchServices).values()].map(({ gateway }) => gateway));
+  return [...keys].flatMap((key) => {
+    const gateway = objects.gateway(key);
+    if (gateway === undefined || !isOurs(gateway, objects)) return [];
+    return gateway.listeners.map((listener) => ({
+      gateway,
+      listener,
+      secrets: secretsOf(gateway, listener, rights),
+    }));
+  });
+}
+
+/** The controller gives each port of a Gateway its own port at the L7 switches. */
+function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]): readonly BoundPort[] {
+  return [...portsOfSwitches(objects.switchServices)]
+    .toSorted(([a], [b]) => a - b)
+    .flatMap(([ownPort, { gateway: key, port }]) => {
+      const gateway = objects.gateway(key);
+      if (gateway === undefined || !isOurs(gateway, objects)) return [];
+      return {
+        name: `Gateway ${key} port ${port}`,
+        port,
+        binds: ownAddresses.map((ip) => formatSocket(ip, ownPort)).toSorted(),
+        listeners: validateListeners(gateway, { hasSwitches: true })
+          .filter(
+            ({ listener, problem }) =>
+              listener.port === port && needsSwitch(listener) && problem === undefined,
+          )
+          .map(({ listener: { name } }) => ({ gateway, name })),
+        drainMs: defaultDrainSettings.timeoutMs,
+      };
+    });
+}
+
+/** The Gateways that the controller counts too: ours, and those that are still served while their class is missing. */
+function listCounted(objects: ClusterObjects): readonly GatewayRecord[] {
+  const served = new Set(objects.switchServices.map(({ gateway }) => gateway));
+  return objects.gateways.filter((gateway) => {
+    const found = objects.gatewayClass(gateway.className);
+    return found === undefined ? served.has(objectKey(gateway)) : found.controllerName === gatewayController;
+  });
+}
+
+function rightsOf(objects: ClusterObjects): CertificateRights {
+  return {
+    grantsOf: (namespace) => objects.grantsOf(namespace),
+    listenerSetsOf: objects.listenerSetsOf,
+    gatewaysOf: (namespace) => objects.gatewaysOf(namespace).filter((one) => isOurs(one, objects)),
+  };
+}
+
+/** A Gateway that is already served stays so while its class is missing. */
+function isOurs({ className }: GatewayRecord, objects: ClusterObjects): boolean {
+  const { controllerName = gatewayController } = objects.gatewayClass(className) ?? {};
+  return controllerName === gatewayController;
+}

@@ -1,0 +1,123 @@
+import { createHash } from 'node:crypto';
+import type { ObjectRef, BalancingPolicyResource, SchedulerName } from '#api';
+import { keepsClients, requestSchedulers } from '#gateway/pure';
+import { alwaysReuse } from './server-connections.ts';
+
+/** The BalancingPolicy settings that apply to the servers of a Gateway. */
+export interface RequestPolicy {
+  /** `namespace/name`. */
+  readonly id: string;
+  /** The object that messages refer to. */
+  readonly object: ObjectRef;
+  /** The key from which cookies are derived. It is the same on all L7 switches and, if possible, unknown to clients. */
+  readonly cookieKey: string;
+  readonly spec: BalancingPolicyResource['spec'];
+}
+
+export interface Balancing {
+  /** The configuration lines for a backend section. */
+  readonly lines: readonly string[];
+  /** The name of the persistence cookie, or undefined if there is none. */
+  readonly cookie: string | undefined;
+  /** Whether values are hashed to slots, so that a server needs the same slot on every L7 switch. */
+  readonly isHashed: boolean;
+}
+
+const toClients = ['balance source', 'hash-type consistent'];
+/** Hashes the client address that trusted proxies report. */
+const toClientsOfProxies = ['balance hash var(txn.client)', 'hash-type consistent'];
+
+const schedulers: Readonly<Record<(typeof requestSchedulers)[number], readonly string[]>> = {
+  // The section `defaults` sets round robin.
+  rr: [],
+  wrr: [],
+  lc: ['balance leastconn'],
+  wlc: ['balance leastconn'],
+  // leastconn divides a server's requests, including the new one, by its weight, and prefers idle servers.
+  sed: ['balance leastconn'],
+  nq: ['balance leastconn'],
+  twos: ['balance random(2)'],
+  sh: toClients,
+  mh: toClients,
+};
+
+/** Returns the end of a sentence that explains why HAProxy lacks this scheduler, or undefined if it is supported. */
+export function rejectScheduler(scheduler: SchedulerName): string | undefined {
+  return linesOf(scheduler) === undefined
+    ? `is ${scheduler}, which only IPVS has; the L7 switch has ${requestSchedulers.join(', ')}`
+    : undefined;
+}
+
+function linesOf(scheduler: SchedulerName): readonly string[] | undefined {
+  const known = requestSchedulers.find((name) => name === scheduler);
+  return known && schedulers[known];
+}
+
+/** @param backend the name that distinguishes this backend's cookie from those of other backends */
+export function formatBalancing(
+  { spec, cookieKey }: RequestPolicy,
+  { backend, scheme }: { readonly backend: string; readonly scheme: 'http' | 'https' },
+): Balancing {
+  const { scheduler = 'wrr', requests } = spec;
+  const sample = sampleOf(requests?.hashOn);
+  const byScheduler = linesOf(scheduler) ?? [];
+  const hasProxies = (requests?.trustedProxies ?? []).length > 0;
+  const choice =
+    sample !== undefined
+      ? [`balance hash ${sample}`, 'hash-type consistent']
+      : hasProxies && byScheduler === toClients
+        ? toClientsOfProxies
+        : byScheduler;
+  const persistence = requests?.persistence?.cookie;
+  const suffix = `-${hashText(backend).toString(16)}`;
+  const cookie = persistence && persistence.name + suffix;
+  return {
+    lines: [
+      ...choice,
+      ...formatSlowStart(spec),
+      ...(requests?.reuseConnections === 'Always' ? [alwaysReuse] : []),
+      ...(cookie === undefined
+        ? []
+        : [
+            `dynamic-cookie-key ${persistence?.key ?? cookieKey}`,
+            `cookie ${cookie} insert indirect nocache httponly${scheme === 'https' ? ' secure' : ''} dynamic attr "SameSite=Lax"`,
+            ...(scheme === 'http' && hasProxies ? [secureBehindProxy(suffix)] : []),
+          ]),
+    ],
+    cookie,
+    isHashed: choice.includes('hash-type consistent'),
+  };
+}
+
+/** Marks the cookie with this `suffix` as Secure if the client has reached a trusted proxy by HTTPS. */
+function secureBehindProxy(suffix: string): string {
+  return `http-after-response replace-header set-cookie '^([^=]+${suffix}=.*)$' '\\1; Secure' if { var(txn.scheme) -m str https }`;
+}
+
+/** The balancing lines for TCP connections, which have neither cookies nor headers. */
+export function formatConnectionBalancing(policy: RequestPolicy | undefined): readonly string[] {
+  const { spec = {} } = policy ?? {};
+  return [...(linesOf(spec.scheduler ?? 'wrr') ?? []), ...formatSlowStart(spec)];
+}
+
+/** Slow start applies to servers that are added while HAProxy runs. */
+function formatSlowStart(spec: RequestPolicy['spec']): readonly string[] {
+  const { slowStart } = spec;
+  return slowStart === undefined || keepsClients(spec)
+    ? []
+    : [`default-server slowstart ${slowStart.durationSeconds}s`];
+}
+
+/** A filter may have changed the path since `txn.path` was set. */
+function sampleOf(
+  hashOn: NonNullable<BalancingPolicyResource['spec']['requests']>['hashOn'],
+): string | undefined {
+  if (hashOn?.pathSegment !== undefined) return `var(txn.path),field(${hashOn.pathSegment + 1},/)`;
+  if (hashOn?.header !== undefined) return `req.fhdr(${hashOn.header})`;
+  return hashOn?.cookie === undefined ? undefined : `req.cook(${hashOn.cookie})`;
+}
+
+/** A 32-bit hash that is the same on every L7 switch. */
+export function hashText(text: string): number {
+  return createHash('sha256').update(text).digest().readUInt32BE();
+}

@@ -1,0 +1,55 @@
+import { compilePattern } from '#api';
+import type { Condition, ValueMatch } from '../routes/route-match.ts';
+import { toBase64 } from './quote.ts';
+
+/**
+ * Converts a condition to HAProxy ACLs, which must all match. Header and parameter names contain only safe characters.
+ */
+export function formatCondition(condition: Condition): readonly string[] {
+  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie } = condition;
+  return [
+    ...(isGrpc === true ? ['{ req.fhdr(content-type),lower -m beg application/grpc }'] : []),
+    ...(method === undefined ? [] : [`{ method ${method} }`]),
+    ...testPattern('path', path),
+    ...testPattern('path,field(2,/)', grpcService),
+    ...testPattern('path,field(3,/,0)', grpcMethod),
+    ...headers.flatMap((header) => testValue(`req.fhdr(${header.name})`, header)),
+    ...queryParams.flatMap((parameter) => [
+      // An absent parameter reads as empty, which a pattern may match.
+      ...(parameter.type === 'Exact' ? [] : [`{ query -m reg '(?<![^&])${escapeName(parameter.name)}=' }`]),
+      ...testValue(`${firstValueOf(parameter.name)},url_dec(1)`, parameter),
+    ]),
+    ...(cookie === undefined ? [] : [`{ req.cook(${cookie}) -m found }`]),
+  ];
+}
+
+/** Returns the same ACLs for another reading of the path, or undefined if none of them reads the path. */
+export function withPath(
+  variable: 'dotted' | 'lax',
+  tests: readonly string[],
+): readonly string[] | undefined {
+  const readsPath = /^\{ path\b/;
+  return tests.some((test) => readsPath.test(test))
+    ? tests.map((test) => test.replace(readsPath, `{ var(txn.${variable})`))
+    : undefined;
+}
+
+function testValue(sample: string, { type, value }: ValueMatch): readonly string[] {
+  return type === 'Exact' ? [`{ ${sample},base64 -m str ${toBase64(value)} }`] : testPattern(sample, value);
+}
+
+function testPattern(sample: string, pattern: string | undefined): readonly string[] {
+  return pattern === undefined ? [] : [`{ ${sample} -m reg '${compilePattern(pattern).source}' }`];
+}
+
+function escapeName(name: string): string {
+  return name.replaceAll('.', '[.]');
+}
+
+/**
+ * Strips everything before the value from the query, or the whole query if the parameter is absent. HAProxy's own
+ * `url_param` treats ";" as a separator, so it would see parameters that servers do not.
+ */
+function firstValueOf(name: string): string {
+  return `query,'regsub("^.*?(?<![^&])${escapeName(name)}=|.*",)',field(1,&)`;
+}

@@ -1,0 +1,57 @@
+import type { HttpFilterSettings } from '#api';
+import { joinLines } from './header-lines.ts';
+import { quoted } from './quote.ts';
+
+const isAllowed = '{ var(txn.origin) -m found }';
+const isPreflight = '{ var(txn.preflight) -m found }';
+
+/**
+ * Returns the backend directives of a CORS filter. The L7 switch responds to preflight requests itself, and replaces
+ * the server's CORS headers, so that the server cannot allow more than the route does.
+ */
+export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly string[] {
+  const { allowOrigins, allowCredentials, allowMethods, allowHeaders, exposeHeaders, maxAge } = settings;
+  const set = (name: string, value: string, ...tests: readonly string[]) =>
+    `http-after-response set-header access-control-${name} ${value} if ${[isAllowed, ...tests].join(' ')}`;
+  const setList = (name: string, names: readonly string[], ...tests: readonly string[]) =>
+    names.length === 0 ? [] : [set(name, `%[${quoted(names.join(', '))}]`, ...tests)];
+  // With credentials, browsers take `*` for a name. Repeating what was asked for is right in both cases.
+  const allow = (name: string, names: readonly string[], asked: string) =>
+    names.includes('*')
+      ? [set(name, `%[var(${asked})]`, isPreflight, `{ var(${asked}) -m found }`)]
+      : setList(name, names, isPreflight);
+  return [
+    ...allowOrigins.map(
+      (origin) =>
+        `http-request set-var(txn.origin) req.fhdr(origin) if { req.fhdr(origin,-1) -i -m reg '^${patternOf(origin, settings)}$' }`,
+    ),
+    'http-request set-var(txn.preflight) req.fhdr(access-control-request-method) if { method OPTIONS } { req.fhdr(origin) -m found }',
+    `http-request set-var(txn.preflight_headers) req.fhdr(access-control-request-headers) if ${isPreflight}`,
+    `http-request set-var(txn.preflight_headers) ${joinLines('access-control-request-headers')} if ${isPreflight} { req.fhdr_cnt(access-control-request-headers) gt 1 }`,
+    `http-request return status 204 if ${isPreflight}`,
+    'http-after-response del-header access-control- -m beg',
+    ...(allowCredentials && exposeHeaders.includes('*')
+      ? [set('expose-headers', '%[res.hdr_names]', `!${isPreflight}`)]
+      : setList('expose-headers', exposeHeaders)),
+    set('allow-origin', '%[var(txn.origin)]'),
+    ...(allowCredentials ? [set('allow-credentials', 'true')] : []),
+    ...allow('allow-methods', allowMethods, 'txn.preflight'),
+    ...allow('allow-headers', allowHeaders, 'txn.preflight_headers'),
+    set('max-age', String(maxAge), isPreflight),
+    // A cache must not give one origin the response for another, nor the one for a request without an origin.
+    'http-after-response add-header vary Origin if !{ res.hdr(vary) -i -m str origin * }',
+  ];
+}
+
+/** An origin has only letters, digits and `-.:/*`. */
+function patternOf(origin: string, { isWildcardOneLabel = false }: HttpFilterSettings<'CORS'>): string {
+  if (origin === 'null') return origin;
+  if (origin === '*') return '[!-~]{1,300}';
+  const [scheme = '', host = '', written] = origin.split(/:\/\/|:/);
+  const standard = scheme === 'https' ? 443 : 80;
+  const port = Number(written ?? standard);
+  const hosts = host
+    .replaceAll('.', '[.]')
+    .replace('*', isWildcardOneLabel ? '[a-z0-9-]{1,63}' : '[a-z0-9_.-]{1,253}');
+  return `${scheme}://${hosts}(:${port})${port === standard ? '?' : ''}`;
+}

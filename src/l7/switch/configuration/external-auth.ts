@@ -1,0 +1,110 @@
+/**
+ * The ExternalAuth filter. A Lua action sends a copy of the request's head to a frontend of the same HAProxy, which
+ * passes it to the backend of the authorization server. So that server gets TLS, HTTP/2, balancing and shared
+ * connections like any other.
+ */
+import { hash } from 'node:crypto';
+import type { AuthSubrequest, HttpFilterSettings } from '#api';
+import { authScriptEnding } from './auth-script.ts';
+import { checksPasswordsInLua } from './basic-auth.ts';
+import { socketFolderVariable, type ProcessSettings } from './listener.ts';
+import { relaxParser } from './request-rules.ts';
+import { alwaysReuse } from './server-connections.ts';
+
+const marker = 'description authorizer ';
+const action = 'http-request lua.authorize ';
+
+/**
+ * Returns the directives of an authorization server's backend.
+ * @param identity differs between such backends
+ * @returns also the id by which filters find it. Its number may change while their directives stay.
+ */
+export function formatAuthorizer(identity: string): {
+  readonly id: string;
+  readonly lines: readonly string[];
+} {
+  const id = hash('sha256', identity).slice(0, 32);
+  return { id, lines: [marker + id, alwaysReuse, 'timeout connect 2s', 'timeout server 5s'] };
+}
+
+export function isAuthorizer([first = '']: readonly string[]): boolean {
+  return first.startsWith(marker);
+}
+
+/** Whether a backend asks an authorization server. */
+export function hasExternalAuth(lines: readonly string[]): boolean {
+  return lines.some((line) => line.startsWith(action));
+}
+
+/** @param authorizer the id of the server's backend */
+export function formatExternalAuth(
+  { http, subrequest }: HttpFilterSettings<'ExternalAuth'>,
+  authorizer: string,
+): readonly string[] {
+  const prefix = http.path.replace(/^(?!\/)/, '/').replace(/\/$/, '');
+  const words = [
+    subrequest?.uri ?? prefix,
+    ['authorization', ...http.allowedHeaders].join().toLowerCase(),
+    http.allowedResponseHeaders.join().toLowerCase(),
+    subrequest?.host ?? '',
+    subrequest ? formatSignIn(subrequest) : '',
+  ].map((word) => `x${Buffer.from(word).toString('hex')}`);
+  const refuse = 'http-request return status 503 content-type text/plain string';
+  return [
+    '.if feature(LUA)',
+    'http-request unset-var(txn.authorized)',
+    `${action}${authorizer} ${words.join(' ')}`,
+    // HAProxy continues after an error in Lua, so only an explicit permission counts.
+    String.raw`${refuse} "The authorization server did not respond.\n" if !{ var(txn.authorized) -m found }`,
+    'http-response lua.add_cookies if { var(txn.cookies) -m found }',
+    '.else',
+    String.raw`${refuse} "ExternalAuth needs an HAProxy with Lua.\n" if TRUE`,
+    '.endif',
+  ];
+}
+
+function formatSignIn({ signIn, returnParameter = 'rd' }: AuthSubrequest): string {
+  if (signIn === undefined) return '';
+  if (['?', '&'].some((start) => signIn.includes(`${start}${returnParameter}=`))) return signIn;
+  return `${signIn}${signIn.includes('?') ? '&' : '?'}${returnParameter}=$escaped_url`;
+}
+
+type Sections = readonly { readonly lines: readonly string[] }[];
+
+/** Whether the configuration needs the script and its frontend. Without the filter, HAProxy runs no Lua. */
+export function needsAuthorization(backends: Sections): boolean {
+  return backends.some(({ lines }) => hasExternalAuth(lines) || checksPasswordsInLua(lines));
+}
+
+/** The directives for the section `global`. Each thread has its own interpreter, so none waits for another. */
+export function formatAuthSettings({ handOverKey }: ProcessSettings): readonly string[] {
+  // Several L7 switches may share the folder.
+  const name = hash('sha256', `authorize ${handOverKey}`).slice(0, 12);
+  return [
+    `setenv LVS_AUTH_SOCKET "unix@\${${socketFolderVariable}}/${name}.sock"`,
+    `setenv LVS_AUTH_KEY ${handOverKey}`,
+    '.if feature(LUA)',
+    // Threads load it when `default-path` no longer applies.
+    `lua-load-per-thread "\${.FILE}${authScriptEnding}"`,
+    '.endif',
+  ];
+}
+
+/** The directives of the frontend to which the script connects. */
+export function formatAuthFrontend(
+  backends: Sections,
+  { uid, handOverKey }: ProcessSettings,
+): readonly string[] {
+  return [
+    ...relaxParser,
+    `bind "\${LVS_AUTH_SOCKET}" mode 600${uid === undefined ? '' : ` uid ${uid}`}`,
+    `http-request deny status 503 if !{ req.hdr(x-lvs-authorizer,1) -m str ${handOverKey} }`,
+    'http-request set-var(txn.to) req.hdr(x-lvs-authorizer,2)',
+    'http-request del-header x-lvs-authorizer',
+    ...backends.flatMap(({ lines: [first = ''] }, index) =>
+      first.startsWith(marker)
+        ? [`use_backend b${index + 1} if { var(txn.to) -m str ${first.slice(marker.length)} }`]
+        : [],
+    ),
+  ];
+}

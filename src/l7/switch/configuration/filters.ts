@@ -1,0 +1,127 @@
+import {
+  fieldOfFilter,
+  type HttpFilterSettings,
+  type HttpFilterType,
+  type HttpPathChange,
+  type HttpRouteFilter,
+} from '#api';
+import { countSegments, normalizePath } from '#gateway/pure';
+import { formatCors } from './cors.ts';
+import { formatExternalAuth } from './external-auth.ts';
+import { quoted } from './quote.ts';
+
+/** Where the filters of a rule apply. */
+export interface FilterContext {
+  /** The matched path prefix, without a trailing slash. */
+  readonly prefix: string;
+  /** The port that clients have connected to. */
+  readonly port: number;
+  readonly scheme: 'http' | 'https';
+  /** The id of the backend that each ExternalAuth filter asks. */
+  readonly authorizers?: ReadonlyMap<HttpFilterSettings<'ExternalAuth'>, string>;
+}
+
+/** Returns the backend directives that modify requests and responses, or redirect the client. */
+export function formatFilters(
+  filters: readonly HttpRouteFilter[],
+  context: FilterContext,
+): readonly string[] {
+  // CORS comes first, because browsers follow no redirect of a preflight request, and a filter may remove Origin.
+  return filters
+    .toSorted((a, b) => Number(b.type === 'CORS') - Number(a.type === 'CORS'))
+    .flatMap((filter) => formatFilter(filter, context));
+}
+
+/** A request without this header is invalid, so filters do not remove it. */
+export const isHost = (name: string): boolean => name.toLowerCase() === 'host';
+
+/** A filter type that the API accepts does not compile without a row here. */
+const formatters: {
+  readonly [Type in HttpFilterType]: (
+    settings: HttpFilterSettings<Type>,
+    context: FilterContext,
+  ) => readonly string[];
+} = {
+  RequestHeaderModifier: (settings) =>
+    changeHeaders('http-request', { ...settings, remove: settings.remove.filter((name) => !isHost(name)) }),
+  ResponseHeaderModifier: (settings) => changeHeaders('http-after-response', settings),
+  RequestRedirect: redirect,
+  URLRewrite: rewrite,
+  CORS: formatCors,
+  ExternalAuth: (settings, { authorizers }) =>
+    formatExternalAuth(settings, authorizers?.get(settings) ?? 'none'),
+};
+
+function formatFilter<Type extends HttpFilterType>(
+  filter: HttpRouteFilter & { readonly type: Type },
+  context: FilterContext,
+): readonly string[] {
+  // The rule FilterMismatch guarantees the field of the type.
+  const settings = filter[fieldOfFilter[filter.type]] as HttpFilterSettings<Type>;
+  return formatters[filter.type](settings, context);
+}
+
+function changeHeaders(
+  verb: 'http-request' | 'http-after-response',
+  { set, add, remove }: HttpFilterSettings<'RequestHeaderModifier'>,
+): readonly string[] {
+  return [
+    ...set.map(({ name, value }) => `${verb} set-header ${name} %[${quoted(value)}]`),
+    ...add.map(({ name, value }) => `${verb} add-header ${name} %[${quoted(value)}]`),
+    ...remove.map((name) => `${verb} del-header ${name}`),
+  ];
+}
+
+function rewrite(
+  { hostname, path }: HttpFilterSettings<'URLRewrite'>,
+  context: FilterContext,
+): readonly string[] {
+  return [
+    ...(hostname === undefined ? [] : [`http-request set-header Host ${hostname}`]),
+    ...(path === undefined ? [] : changePath(path, context)),
+  ];
+}
+
+function changePath(change: HttpPathChange, { prefix }: FilterContext): readonly string[] {
+  if (change.type === 'ReplaceFullPath')
+    return [`http-request set-path %[${quoted(absolute(change.replaceFullPath))}]`];
+  // The client may have escaped characters of the prefix, so only the number of its segments is known.
+  const noteRest = `http-request set-var(txn.rest) 'path,regsub("^(?:/[^/]*){${countSegments(prefix)}}",)'`;
+  const replacement = absolute(normalizePath(change.replacePrefixMatch)).replace(/\/$/, '');
+  if (replacement !== '')
+    return [noteRest, `http-request set-path %[${quoted(replacement)}]%[var(txn.rest)]`];
+  // The rest of the path may be empty, which is not a valid path.
+  return [
+    noteRest,
+    'http-request set-path %[var(txn.rest)] if { var(txn.rest) -m beg / }',
+    'http-request set-path / if !{ var(txn.rest) -m beg / }',
+  ];
+}
+
+function absolute(path: string): string {
+  return path.startsWith('/') ? path : `/${path}`;
+}
+
+const standardPort = { http: 80, https: 443 } as const;
+
+function redirect(
+  { scheme, hostname, path, port, statusCode }: HttpFilterSettings<'RequestRedirect'>,
+  context: FilterContext,
+): readonly string[] {
+  const host = hostname ?? '%[req.fhdr(host),host_only]';
+  const suffix = (target: 'http' | 'https', asked: number) =>
+    asked === standardPort[target] ? '' : `:${asked}`;
+  const to = (target: 'http' | 'https', ending: string) =>
+    `http-request redirect code ${statusCode} location ${target}://${host}${ending}%[pathq]`;
+  const changed = path === undefined ? [] : changePath(path, context);
+  if (scheme !== undefined) return [...changed, to(scheme, suffix(scheme, port ?? standardPort[scheme]))];
+  return [
+    ...changed,
+    // Behind a trusted proxy, the client keeps the scheme and port that it has used there. See `noteOrigin`.
+    ...(['http', 'https'] as const).map(
+      (forwarded) =>
+        `${to(forwarded, port === undefined ? '%[var(txn.port)]' : suffix(forwarded, port))} if { var(txn.scheme) -m str ${forwarded} }`,
+    ),
+    to(context.scheme, suffix(context.scheme, port ?? context.port)),
+  ];
+}

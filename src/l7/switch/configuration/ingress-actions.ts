@@ -1,0 +1,110 @@
+/** The backend directives for what only the rules of Ingresses do. */
+import {
+  captureGroup,
+  parseTemplate,
+  type IngressActions,
+  type ResponseHeader,
+  type TemplateVariable,
+} from '#api';
+import { quoted } from './quote.ts';
+import { ofIngressNginx } from './request-rules.ts';
+import { parentOrNul } from './request-target.ts';
+
+const samples: Readonly<Record<TemplateVariable, string>> = {
+  scheme: 'req.fhdr(x-forwarded-proto)',
+  host: 'var(txn.asked)',
+  http_host: 'req.fhdr(host)',
+  request_uri: 'pathq',
+  uri: 'var(txn.path)',
+};
+
+/**
+ * Sets the headers that servers behind ingress-nginx believe. The frontend has removed `X-Real-IP` and `X-Forwarded-*`
+ * unless they come from a trusted proxy. As in ingress-nginx, a client may choose the id of its request.
+ */
+export function formatIngressHeaders(trustsProxies: boolean): readonly string[] {
+  const add = (name: string, sample: string, mayExist = trustsProxies): string =>
+    `http-request add-header ${name} %[${sample}]${mayExist ? ` if !{ req.fhdr(${name}) -m found }` : ''}`;
+  return [
+    `http-request del-header '^${ofIngressNginx}$' -m reg if { var(txn.unusual) -m found }`,
+    ...(trustsProxies ? ['http-request set-var(txn.client,ifnotset) src'] : []),
+    add('x-real-ip', trustsProxies ? 'var(txn.client)' : 'src'),
+    add('x-forwarded-host', samples.http_host),
+    add('x-forwarded-scheme', samples.scheme),
+    add('x-scheme', samples.scheme, false),
+    add('x-request-id', 'uuid', true),
+  ];
+}
+
+/** These follow the filters, so that a login server sees the client's path. */
+export function formatActions({
+  pattern,
+  rewrite,
+  redirect,
+  responseHeaders = [],
+}: IngressActions): readonly string[] {
+  const parts = parseTemplate(redirect?.location ?? rewrite ?? '') ?? [];
+  const groups = new Set(parts.flatMap((part) => ('group' in part ? part.group : [])));
+  return [
+    ...[...groups].flatMap((group) => (pattern === undefined ? [] : noteGroup(pattern, group))),
+    ...(rewrite === undefined ? [] : formatRewrite(rewrite)),
+    ...(redirect === undefined ? [] : formatRedirect(redirect)),
+    // A snippet hides the server's header, and adds its own, in any order.
+    ...responseHeaders
+      .toSorted((a, b) => Number(b.action === 'Remove') - Number(a.action === 'Remove'))
+      .map(formatResponseHeader),
+  ];
+}
+
+function noteGroup(pattern: string, group: number): string {
+  return String.raw`http-request set-var(txn.group${group}) 'var(txn.path),regsub("${captureGroup(pattern, group)}","\1")'`;
+}
+
+function formatTemplate(template: string): string {
+  return (parseTemplate(template) ?? [])
+    .map((part) => {
+      if ('text' in part) return `%[${quoted(part.text)}]`;
+      return 'group' in part ? `%[var(txn.group${part.group})]` : `%[${samples[part.variable]}]`;
+    })
+    .join('');
+}
+
+const hasQuery = '{ query -m len gt 0 }';
+
+/** Sets `txn.target`. */
+function noteTarget(template: string, keepsQuery: boolean): readonly string[] {
+  const set = 'http-request set-var-fmt(txn.target)';
+  const separator = template.includes('?') ? '&' : '?';
+  return [
+    `${set} ${formatTemplate(template)}`,
+    ...(keepsQuery ? [`${set} %[var(txn.target)]${separator}%[query] if ${hasQuery}`] : []),
+  ];
+}
+
+/** As in nginx, a final `?` drops the client's query. */
+function formatRewrite(template: string): readonly string[] {
+  return [
+    ...noteTarget(template.replace(/\?$/, '') || '/', !template.endsWith('?')),
+    'http-request set-var-fmt(txn.target) /%[var(txn.target)] if !{ var(txn.target) -m beg / }',
+    'http-request set-pathq %[var(txn.target)]',
+    // From `/app(.*)` to `/public/$1`, the path `/app../x` would leave its folder.
+    `http-request deny deny_status 400 if { path -m reg '${parentOrNul}' }`,
+  ];
+}
+
+function formatRedirect({
+  status,
+  location,
+  keepsQuery,
+}: NonNullable<IngressActions['redirect']>): readonly string[] {
+  return [
+    ...noteTarget(location, keepsQuery),
+    `http-request redirect code ${status} location %[var(txn.target)]`,
+  ];
+}
+
+function formatResponseHeader({ action, name, value }: ResponseHeader): string {
+  if (action === 'Remove') return `http-after-response del-header ${name}`;
+  const line = `http-after-response ${action === 'Set' ? 'set' : 'add'}-header ${name} %[${quoted(value)}]`;
+  return action === 'AddToSuccess' ? `${line} if { status lt 400 }` : line;
+}

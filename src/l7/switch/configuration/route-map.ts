@@ -1,0 +1,247 @@
+import { createHash } from 'node:crypto';
+import { compareText, inParts } from '#base';
+import type { Decision, HostTable } from '../routes/route-table.ts';
+import { divideParts } from '../routes/share.ts';
+import { Tally, type Step } from '../routes/tally.ts';
+import { formatCondition } from './conditions.ts';
+
+/** The backends that share the requests of a match, by number. */
+export type Shares = readonly {
+  readonly backend: number;
+  readonly weight: number;
+  /** Identifies the rule in the log, because rules share backends. */
+  readonly tag?: string | undefined;
+  /** Identifies the namespace of the rule. */
+  readonly tenant?: string | undefined;
+  readonly isUntimed?: boolean | undefined;
+}[];
+
+/** Begins the tag of a rule that turns clients away. */
+export const guardMark = '~';
+
+/** A list of conditions as it appears in the configuration. Many decisions can share it. */
+export interface ConditionList {
+  /** The ACL tests of each condition. */
+  readonly conditions: readonly (readonly string[])[];
+  /** The listeners that have a path with this list. Requests to other listeners do not evaluate it. */
+  readonly listeners: ReadonlySet<number>;
+  /** Whether a decision with this list has a rule that turns clients away. */
+  readonly hasGuard?: boolean;
+}
+
+/** Keys and values. They can change without a reload, but condition lists cannot. */
+export type Entries = readonly (readonly [string, string])[];
+
+/** A host of a listener, or one of its paths. */
+export interface Place {
+  /** The first listener has number 1. */
+  readonly listener: number;
+  readonly host: string;
+  /** Undefined for the host itself. */
+  readonly path?: string | undefined;
+}
+
+/** Entries that change together. A row keeps its identity until they may have changed. */
+export interface MapRow<Outcome> {
+  readonly entries: Entries;
+  /** Undefined for the entries that divide requests. */
+  readonly place?: Place;
+  readonly decision?: Decision<Outcome>;
+  /** The parts of each division that the decision has. */
+  readonly divisions?: readonly (readonly number[])[];
+}
+
+/**
+ * The limit of conditional outcomes per map entry. An entry must fit into one command, and 16 shares take up to 520
+ * bytes.
+ */
+export const outcomesInEntry = 16;
+
+/**
+ * Keeps the tables of all listeners as one HAProxy map:
+ *
+ *     h/LISTENER/HOST          the host itself, if there are routes for it
+ *     l/LISTENER/HOST          the host name of its listener, if there are several on the port
+ *     p/LISTENER/HOST/PATH/?   the decision for exactly this path
+ *     p/LISTENER/HOST/PATH/    the decision for all paths below
+ *     p/LISTENER/HOST/TEXT     the decision for all paths that begin with this text
+ *     m/HASH/NUMBER            the rest of a decision that is too long for one entry, and so ends with `m/HASH`
+ *     w/PARTS/NUMBER           which of several backends a random number selects
+ *
+ * A decision is `b7`, a backend; or `s70-30:b7:b9`, shares of two; or `c2|b7|b9`, a list of conditions with what applies if
+ * none of them holds, and then what applies for each. A backend may have the tag and tenant of its rule, as in
+ * `b7@TAG@TENANT`. It begins with `ub` if the rule lifts the client's timeouts. An `i` precedes a decision that ignores
+ * case.
+ */
+export class RouteMap<Outcome> {
+  readonly #sharesOf: (outcome: Outcome) => Shares;
+  readonly #rows = new Map<string, MapRow<Outcome>>();
+  /** The decisions that `commit` has to write, by key. */
+  readonly #pending = new Map<string, Required<Pick<MapRow<Outcome>, 'place' | 'decision'>>>();
+  readonly #lists = new Tally<{
+    readonly listener: number;
+    readonly conditions: Conditions;
+    readonly hasGuard: boolean;
+  }>();
+  readonly #divisions = new Tally<readonly number[]>();
+  #numbers: ReadonlyMap<string, number> = new Map();
+  #conditionLists: readonly ConditionList[] = [];
+
+  /** @param sharesOf need not know the numbers of backends before `commit` */
+  constructor(sharesOf: (outcome: Outcome) => Shares) {
+    this.#sharesOf = sharesOf;
+  }
+
+  /** @param owner the host name of its listener, if the port has several */
+  addHost(place: Place, owner: string | undefined): void {
+    const home = homeOf(place);
+    const entries: Entries = [[`h/${home}`, place.host]];
+    this.#rows.set(`h/${home}`, {
+      place,
+      entries: owner === undefined ? entries : [...entries, [`l/${home}`, owner]],
+    });
+  }
+
+  setDecision(place: Place, decision: Decision<Outcome>): void {
+    this.#pending.set(keyOf(place), { place, decision });
+  }
+
+  remove(place: Place): void {
+    const key = keyOf(place);
+    this.#countList(this.#rows.get(key), -1);
+    this.#countDivisions(this.#rows.get(key), -1);
+    this.#rows.delete(key);
+  }
+
+  /** Writes the changed decisions. The condition lists keep their identity unless they change. */
+  commit(): { readonly rows: readonly MapRow<Outcome>[]; readonly conditionLists: readonly ConditionList[] } {
+    const pending = this.#pending;
+    for (const [key, row] of pending) {
+      this.#countList(this.#rows.get(key), -1);
+      this.#countList(row, 1);
+    }
+    if (this.#lists.commit().hasOtherKeys) {
+      this.#numberLists();
+      for (const [key, { place, decision }] of this.#rows)
+        if (place && decision && decision.conditional.length > 0 && !pending.has(key))
+          pending.set(key, { place, decision });
+    }
+    for (const [key, { place, decision }] of pending) {
+      const row = { place, decision, ...this.#formatDecision(key, decision) };
+      this.#countDivisions(this.#rows.get(key), -1);
+      this.#countDivisions(row, 1);
+      this.#rows.set(key, row);
+    }
+    pending.clear();
+    for (const key of this.#divisions.commit().touched) {
+      const parts = this.#divisions.values.get(key);
+      if (parts === undefined) this.#rows.delete(key);
+      else if (!this.#rows.has(key)) this.#rows.set(key, { entries: formatDivision(key, parts) });
+    }
+    return { rows: [...this.#rows.values()], conditionLists: this.#conditionLists };
+  }
+
+  #countList({ place, decision }: Omit<MapRow<Outcome>, 'entries'> = {}, step: Step): void {
+    if (place === undefined || decision === undefined || decision.conditional.length === 0) return;
+    const [{ listener }, conditions] = [place, listOf(decision)];
+    const hasGuard =
+      decision.conditional.some(({ condition }) => condition.path !== undefined) &&
+      [...decision.conditional.map(({ outcome }) => outcome), decision.otherwise].some(
+        (outcome) =>
+          outcome !== undefined && this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(guardMark)),
+      );
+    this.#lists.count(
+      JSON.stringify([listener, conditions, hasGuard]),
+      { listener, conditions, hasGuard },
+      step,
+    );
+  }
+
+  #countDivisions(row: MapRow<Outcome> | undefined, step: Step): void {
+    for (const parts of row?.divisions ?? []) this.#divisions.count(`w/${parts.join('-')}`, parts, step);
+  }
+
+  #numberLists(): void {
+    const lists = [
+      ...Map.groupBy(this.#lists.values.values(), ({ conditions }) => JSON.stringify(conditions)),
+    ].toSorted(([a], [b]) => compareText(a, b));
+    this.#numbers = new Map(lists.map(([key], index) => [key, index + 1]));
+    this.#conditionLists = lists.map(([, uses]) => ({
+      conditions: uses[0]?.conditions ?? [],
+      listeners: new Set(uses.map(({ listener }) => listener)),
+      ...(uses.some(({ hasGuard }) => hasGuard) && { hasGuard: true }),
+    }));
+  }
+
+  #formatDecision(key: string, decision: Decision<Outcome>): Pick<MapRow<Outcome>, 'entries' | 'divisions'> {
+    const divisions: (readonly number[])[] = [];
+    const formatShares = (outcome: Outcome | undefined): string => {
+      const shares = outcome === undefined ? [] : this.#sharesOf(outcome);
+      const names = shares.map(({ backend, tag, tenant, isUntimed }) =>
+        tag === undefined ? `b${backend}` : `${isUntimed === true ? 'u' : ''}b${backend}@${tag}@${tenant}`,
+      );
+      if (names.length < 2) return names[0] ?? 'none';
+      const parts = divideParts(shares.map(({ weight }) => weight));
+      divisions.push(parts);
+      return [`s${parts.join('-')}`, ...names].join(':');
+    };
+    const mark = decision.ignoresCase ? 'i' : '';
+    const otherwise = formatShares(decision.otherwise);
+    if (decision.conditional.length === 0) return { entries: [[key, mark + otherwise]], divisions };
+    const number = this.#numbers.get(JSON.stringify(listOf(decision)));
+    const outcomes = decision.conditional.map(({ outcome }) => formatShares(outcome));
+    return { entries: splitDecision(key, `${mark}c${number}|${otherwise}`, outcomes), divisions };
+  }
+}
+
+type Conditions = ConditionList['conditions'];
+
+export function listEntries(rows: readonly Pick<MapRow<unknown>, 'entries'>[]): Entries {
+  return rows.flatMap(({ entries }) => entries);
+}
+
+/** Returns the tables of a listener, ordered by host. */
+export function listTables<Outcome>(
+  rows: readonly MapRow<Outcome>[],
+  listener: number,
+): readonly HostTable<Outcome>[] {
+  const hosts = new Map<string, Map<string, Decision<Outcome>>>();
+  for (const { place, decision } of rows) {
+    if (place?.listener !== listener) continue;
+    const paths = hosts.get(place.host) ?? new Map<string, Decision<Outcome>>();
+    hosts.set(place.host, paths);
+    if (place.path !== undefined && decision !== undefined) paths.set(place.path, decision);
+  }
+  return Array.from(hosts, ([host, paths]) => ({ host, paths })).toSorted((a, b) =>
+    compareText(a.host, b.host),
+  );
+}
+
+function homeOf({ listener, host }: Place): string {
+  return `${listener}/${host}`;
+}
+
+function keyOf(place: Place): string {
+  return place.path === undefined ? `h/${homeOf(place)}` : `p/${homeOf(place)}${place.path}`;
+}
+
+function formatDivision(key: string, parts: readonly number[]): Entries {
+  return parts
+    .flatMap((part, index) => Array.from({ length: part }, () => index + 1))
+    .map((backend, number) => [`${key}/${number}`, String(backend)]);
+}
+
+function splitDecision(key: string, head: string, outcomes: readonly string[]): Entries {
+  const [first = '', ...others] = inParts(outcomes, outcomesInEntry).map((part) => part.join('|'));
+  if (others.length === 0) return [[key, `${head}|${first}`]];
+  // The name depends only on the key, because the map may be replaced between the two lookups.
+  const more = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
+  return [
+    [key, `${head}|${first}|${more}`],
+    ...others.map((part, index) => [`${more}/${index + 1}`, part] as const),
+  ];
+}
+
+function listOf({ conditional }: Decision<unknown>): Conditions {
+  return conditional.map(({ condition }) => formatCondition(condition));
+}

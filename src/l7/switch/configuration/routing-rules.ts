@@ -1,0 +1,262 @@
+import { inParts } from '#base';
+import { exactEnding } from '../routes/route-table.ts';
+import { shareParts } from '../routes/share.ts';
+import { withPath } from './conditions.ts';
+import { hadDotSegments, hasLaxPath, hasMergedPath, restoreTarget } from './request-target.ts';
+import { guardMark, outcomesInEntry, type ConditionList } from './route-map.ts';
+import { besideStreams, liftClientTimeouts } from './timeouts.ts';
+
+export const mapFile = 'routes.map';
+/** The Gateway API limits a rule to this many backends. */
+const mostShares = 16;
+/** HAProxy rejects a line with more than 64 words, and with it all routes. A test has up to six words. */
+const mostTests = 8;
+/**
+ * The label counts of most wildcards. They are always configured, so that adding the first wildcard needs no reload.
+ */
+const usualLabels = [3, 2];
+
+interface RoutingInput {
+  readonly listener: number;
+  readonly wildcardLabels: readonly number[];
+  readonly conditionLists: readonly ConditionList[];
+  /** Whether the hosts of a port with TLS are divided among several listeners. */
+  readonly isShared: boolean;
+  /** Whether `besideStreams` is defined. Such requests take no shortcut, because the last rules set their timeout. */
+  readonly hasStreams: boolean;
+  /** Whether ordinary requests need the checks, too. */
+  readonly trustsProxies: boolean;
+  readonly mostUntimed: number;
+}
+
+const hasBackend = '{ var(txn.to) -m beg b }';
+const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
+
+type Reading = 'path' | 'dotted' | 'lax' | 'merged';
+
+const keyOf = (listener: number, host: 'asked' | 'host', path: Reading = 'path') =>
+  `str(p/${listener}/),concat(,txn.${host}),concat(,txn.${path},${exactEnding})`;
+const findDecision = (...place: Parameters<typeof keyOf>) => lookUp(keyOf(...place), 'map_beg');
+const findInLowerCase = (...place: Parameters<typeof keyOf>) => lookUp(`${keyOf(...place)},lower`, 'map_beg');
+
+/** Must precede all other rules for requests. */
+export const noteHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
+
+/**
+ * Sets `txn.host`, and ends the rules for an ordinary request to a path with no conditions and one or two backends. A
+ * host that a route names takes one lookup, because only hosts that `findHost` would find have paths in the map.
+ */
+export function earlyRules(input: RoutingInput): readonly string[] {
+  const { listener, isShared, hasStreams, trustsProxies } = input;
+  if (trustsProxies) return findHost(input, 'http-request', 'txn');
+  const usualTimeout = hasStreams ? [`!${besideStreams}`] : [];
+  const allowSingle = (host: 'asked' | 'host') =>
+    [
+      'http-request allow if ordinary',
+      ...(isShared
+        ? [`{ ${lookUp(`str(l/${listener}/),concat(,txn.${host})`)},strcmp(sess.listener) 0 }`]
+        : []),
+      `{ ${findDecision(listener, host)},set-var(txn.to) -m beg b }`,
+      ...usualTimeout,
+    ].join(' ');
+  const isPair = [`{ var(txn.to) -m reg '^s[0-9]+-[0-9]+:b[^:]+:b' }`, ...usualTimeout].join(' ');
+  const take = (nth: number) => `{ var(txn.to),field(${nth + 1},:),set-var(txn.to) -m found }`;
+  const allowPair = [
+    `http-request set-var(txn.first) var(txn.to),field(1,-),bytes(1) if { var(txn.to) -m beg s } ${isPair}`,
+    `http-request allow if { var(txn.first) -m found } { rand(${shareParts}),sub(txn.first) lt 0 } ${take(1)}`,
+    `http-request allow if { var(txn.first) -m found } ${take(2)}`,
+  ];
+  const allowCaseless = (host: 'asked' | 'host') =>
+    [
+      'http-request allow if { var(txn.to) -m beg ib }',
+      ...usualTimeout,
+      `{ ${findInLowerCase(listener, host)},set-var(txn.lower) -m beg ib }`,
+      '{ var(txn.lower),bytes(1),set-var(txn.to) -m found }',
+    ].join(' ');
+  return [
+    allowSingle('asked'),
+    ...allowPair,
+    allowCaseless('asked'),
+    ...findHost(input, 'http-request', 'txn'),
+    allowSingle('host'),
+    allowCaseless('host'),
+  ];
+}
+
+/** Finds the backend of a request in the map that `RouteMap` describes. */
+export function routingRules(input: RoutingInput): readonly string[] {
+  const { listener, conditionLists, isShared, hasStreams } = input;
+  const isDone = hasStreams ? `${hasBackend} !${besideStreams}` : hasBackend;
+  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments}`;
+  const allowPlain = [`${restoreTarget} ${isPlain}`, `http-request allow if ${isPlain}`];
+  const lists = conditionLists
+    .map((list, index) => ({ ...list, number: index + 1 }))
+    .filter(({ listeners }) => listeners.has(listener));
+  return [
+    ...(isShared ? rejectMisdirected(input) : []),
+    ...(isShared
+      ? [
+          `http-request set-var(txn.listener) ${lookUp(`str(l/${listener}/),concat(,txn.host)`)}`,
+          `http-request deny status 421 content-type text/plain string "This host needs a connection of its own.\\n" if { var(txn.listener) -m found } !{ var(txn.listener),strcmp(sess.listener) 0 }`,
+        ]
+      : []),
+    ...noteDecision(listener, 'path', 'to'),
+    // Most requests have their backend by now, and can skip the conditions and shares of other routes.
+    ...allowPlain,
+    ...compareReadings(listener),
+    ...lists.flatMap(({ conditions, number, hasGuard = false }) =>
+      conditions.flatMap((tests, nth) => conditionRules(tests, { list: number, nth, hasGuard })),
+    ),
+    'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
+    ...allowPlain,
+    ...lists
+      .filter(({ hasGuard }) => hasGuard)
+      .map(
+        ({ number }) =>
+          `http-request set-var(txn.other) var(txn.other),field(2,|) if { var(txn.other) -m beg c${number}| }`,
+      ),
+    `http-request deny deny_status 400 if ${losesGuard('other')} !{ var(txn.other) -m beg c }`,
+    ...chooseShare('http-request'),
+    restoreTarget,
+    ...liftClientTimeouts(input),
+    `use_backend %[var(txn.to),field(1,@)] if ${hasBackend}`,
+  ];
+}
+
+/** Sets a variable to the decision for one reading of the path, as `findDecision` of `routes` finds it. */
+function noteDecision(listener: number, path: Reading, variable: string): readonly string[] {
+  const set = `http-request set-var(txn.${variable})`;
+  const exists = `if { var(txn.${path}) -m found }`;
+  const isInLowerCase = `{ ${findInLowerCase(listener, 'host', path)},set-var(txn.lower) -m beg i }`;
+  const isFinal = `{ ${findDecision(listener, 'host', path)},set-var(txn.${variable}) -m beg b c s u n }`;
+  return [
+    `${set} var(txn.lower) ${exists} !${isFinal} ${isInLowerCase}`,
+    `${set} var(txn.${variable}),bytes(1) if { var(txn.${variable}) -m beg i }`,
+  ];
+}
+
+const hasGuardIn = (variable: string) => `{ var(txn.${variable}) -m sub @${guardMark} }`;
+const losesGuard = (variable: string) => `${hasGuardIn(variable)} !{ var(txn.${variable}),strcmp(txn.to) 0 }`;
+
+/** Leaves the decision for the lax reading in `txn.other`. */
+function compareReadings(listener: number): readonly string[] {
+  const reject = 'http-request deny deny_status 400 if';
+  return [
+    // Some servers resolve `.` segments and others do not, so the same rules must apply to both readings.
+    ...noteDecision(listener, 'dotted', 'literal'),
+    `${reject} ${hadDotSegments} !{ var(txn.literal),strcmp(txn.to) 0 }`,
+    // `//admin` must not reach by a wider rule what the rule for `/admin` protects.
+    ...noteDecision(listener, 'lax', 'other'),
+    `${reject} ${losesGuard('other')}`,
+    // The third reading is too rare to run the patterns of Ingresses for it.
+    ...noteDecision(listener, 'merged', 'third'),
+    `${reject} ${losesGuard('third')} || ${hasMergedPath} ${hasGuardIn('third')} { ${findInLowerCase(listener, 'host', 'merged')} -m beg ic }`,
+  ];
+}
+
+/**
+ * Conditions see the path without `.` segments. One that matches only with them must not lose to a wider rule. Beside a
+ * guard, they also decide for the lax reading.
+ */
+function conditionRules(
+  tests: readonly string[],
+  { list, nth, hasGuard }: { readonly list: number; readonly nth: number; readonly hasGuard: boolean },
+): readonly string[] {
+  const dotted = withPath('dotted', tests);
+  const isOpen = (variable: string) => `var(txn.${variable}) -m beg c${list}|`;
+  const decide = (variable: string, some: readonly string[], chain: string) =>
+    chainTests(some, isOpen(variable), chain, `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`);
+  return [
+    ...decide('to', tests, `${list}.${nth}`),
+    ...(dotted ? chainTests(dotted, isOpen('to'), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
+    ...(hasGuard ? decide('other', withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
+  ];
+}
+
+/** Returns one rule, or a chain of rules if there are many tests. Each records for the next that its tests matched. */
+function chainTests(tests: readonly string[], first: string, chain: string, last: string): readonly string[] {
+  return (tests.length === 0 ? [[]] : inParts(tests, mostTests)).map((part, step, { length }) => {
+    const soFar = step === 0 ? first : `var(txn.held) -m str ${chain}.${step}`;
+    const action = step === length - 1 ? last : `set-var(txn.held) str(${chain}.${step + 1})`;
+    return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;
+  });
+}
+
+/** Returns the expression that reads the outcome of the nth condition from a decision. */
+function outcomeOf(variable: string, nth: number): string {
+  if (nth < outcomesInEntry) return `var(txn.${variable}),field(${nth + 3},|)`;
+  const more = `var(txn.${variable}),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
+  return `${lookUp(more)},field(${(nth % outcomesInEntry) + 1},|)`;
+}
+
+interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabels'> {
+  /** Whether this listener terminates TLS, instead of passing it through to the server. */
+  readonly endsTls: boolean;
+}
+
+/** Routes a connection by SNI. A connection with an unknown name is rejected. */
+export function connectionRules(input: ConnectionInput): readonly string[] {
+  const { listener, endsTls } = input;
+  const when = 'tcp-request content';
+  return [
+    ...(endsTls ? [] : ['tcp-request inspect-delay 5s', `${when} reject if !{ req.ssl_hello_type 1 }`]),
+    `${when} set-var(txn.asked) ${endsTls ? 'ssl_fc_sni' : 'req.ssl_sni'},lower,rtrim(.)`,
+    ...findHost(input, when, 'txn'),
+    `${when} set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host,/)`)}`,
+    ...chooseShare(when),
+    `${when} reject if !{ var(txn.to) -m beg b }`,
+    'use_backend %[var(txn.to),field(1,@)]',
+  ];
+}
+
+type Moment = 'http-request' | 'tcp-request session' | 'tcp-request content';
+
+/**
+ * Finds the listener that the SNI of a connection belongs to. Requests for another listener's hosts are rejected,
+ * because the client has not seen that listener's certificate.
+ */
+function rejectMisdirected(input: RoutingInput): readonly string[] {
+  return [
+    'tcp-request session set-var(sess.asked) ssl_fc_sni,lower',
+    ...findHost(input, 'tcp-request session', 'sess'),
+    `tcp-request session set-var(sess.listener) ${lookUp(`str(l/${input.listener}/),concat(,sess.host)`)}`,
+  ];
+}
+
+/** Sets the variable `host` to the most specific hostname in the map that matches the variable `asked`. */
+function findHost(
+  { listener, wildcardLabels }: Pick<RoutingInput, 'listener' | 'wildcardLabels'>,
+  when: Moment,
+  scope: 'txn' | 'sess',
+): readonly string[] {
+  const depths = [...new Set([...usualLabels, ...wildcardLabels])].toSorted((a, b) => b - a);
+  const set = (name: string, value: string) => `${when} set-var(${scope}.${name}) ${value}`;
+  const isUnknown = `if !{ var(${scope}.host) -m found }`;
+  return [
+    set('host', lookUp(`str(h/${listener}/),concat(,${scope}.asked)`)),
+    // Otherwise, use the longest wildcard that matches the host.
+    set('above', `var(${scope}.asked),field(2,.,0) ${isUnknown} { var(${scope}.asked) -m sub . }`),
+    ...depths.flatMap((labels) => [
+      set('end', `var(${scope}.above),field(-1,.,${labels}) ${isUnknown} { var(${scope}.above) -m found }`),
+      set(
+        'host',
+        `${lookUp(`str(h/${listener}/*.),concat(,${scope}.end)`)} ${isUnknown} { var(${scope}.end) -m found }`,
+      ),
+    ]),
+    set('host', `${lookUp(`str(h/${listener}/*)`)} ${isUnknown}`),
+  ];
+}
+
+/** Picks a backend by weight. If the map is replaced between two lookups, the first backend serves the request. */
+function chooseShare(when: Moment): readonly string[] {
+  return [
+    `${when} set-var(txn.parts) var(txn.to),field(1,:),bytes(1) if { var(txn.to) -m beg s }`,
+    `${when} set-var(txn.number) rand(${shareParts}) if { var(txn.parts) -m found }`,
+    `${when} set-var(txn.share) str(w/),concat(,txn.parts,/),concat(,txn.number),map_str(${mapFile},1) if { var(txn.parts) -m found }`,
+    ...Array.from(
+      { length: mostShares },
+      (_, index) =>
+        `${when} set-var(txn.to) var(txn.to),field(${index + 2},:) if { var(txn.share) -m str ${index + 1} }`,
+    ),
+  ];
+}

@@ -1,0 +1,111 @@
+import type { HttpRouteRule } from '#api';
+import { inParts } from '#base';
+
+/** The idle timeout of a gRPC stream. */
+const streamTimeout = '1h';
+/** The directive of a backend that has streams. */
+export const forStreams = `timeout server ${streamTimeout}`;
+
+/** The ACL for a request to any route of a namespace with a GRPCRoute on this port. */
+export const besideStreams = 'beside_streams';
+/** See `RouteMap`. All shares of a decision have the same tenant. */
+const tenantOfRequest = 'var(txn.to),field(3,@)';
+
+/** Defines `besideStreams` in a frontend. HAProxy 2.6 has one client timeout for all requests of a port. */
+export function declareStreams(tenants: readonly string[]): readonly string[] {
+  if (tenants.length === 0) return [];
+  return [
+    ...inParts(tenants, 50).map(
+      (part) => `acl ${besideStreams} ${tenantOfRequest} -m beg -- ${part.join(' ')}`,
+    ),
+    '.if !version_atleast(3.0)',
+    `timeout client ${streamTimeout}`,
+    '.endif',
+  ];
+}
+
+/** Counts the open requests without client timeouts, by tenant. It belongs into the backend `none`. */
+export const untimedTable = 'stick-table type string len 16 size 100k expire 1m store conn_cur';
+
+/** The requests without client timeouts that one namespace may have open. Its clients could hold them for ever. */
+export function untimedQuota(maxConnections = 8000): number {
+  return Math.ceil(maxConnections / 4);
+}
+
+/**
+ * Only a frontend can set the client's timeout, so these rules follow the choice of the backend. A request beyond the
+ * quota is served with the usual timeouts.
+ */
+export function liftClientTimeouts({
+  hasStreams,
+  mostUntimed,
+}: {
+  readonly hasStreams: boolean;
+  readonly mostUntimed: number;
+}): readonly string[] {
+  const asks = '{ var(txn.to) -m beg u }';
+  const isGranted = '{ var(txn.untimed) -m found }';
+  return [
+    `http-request track-sc1 ${tenantOfRequest} table none if ${asks}`,
+    `http-request set-var(txn.untimed) bool(true) if ${asks} { sc1_conn_cur le ${mostUntimed} }`,
+    `http-request set-var(txn.to) var(txn.to),bytes(1) if ${asks}`,
+    '.if version_atleast(3.0)',
+    ...(hasStreams ? [`http-request set-timeout client ${streamTimeout} if ${besideStreams}`] : []),
+    `http-request set-timeout client ${foreverMs}ms if ${isGranted}`,
+    '.endif',
+    // The backend does not wait for the body of a request that has its own server connection. HTTP/2 does not tell
+    // whether a body without a length follows, so the method decides.
+    `http-request set-var(txn.length) req.fhdr(content-length) if ${isGranted}`,
+    `http-request set-var(txn.alone) uuid if ${isGranted} !{ method GET HEAD OPTIONS DELETE } !{ req.body_len,sub(txn.length) ge 0 }`,
+  ];
+}
+
+/** Whether a rule lifts the timeouts of its clients. */
+export function isUntimed(timeouts: HttpRouteRule['timeouts']): boolean {
+  return timeouts?.request !== undefined && parseDuration(timeouts.request) === 0;
+}
+
+const unitMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
+/** Replaces "0s", which means no limit. HAProxy accepts at most 24 days. */
+const foreverMs = 24 * 86_400_000;
+const connectMs = 5000;
+
+/** Limits each pause of a server. Before its headers the client then gets a 504, and after them a broken body. */
+export function formatTimeouts(timeouts: HttpRouteRule['timeouts']): readonly string[] {
+  const given = [timeouts?.request, timeouts?.backendRequest].flatMap((text) =>
+    text === undefined ? [] : [parseDuration(text) || foreverMs],
+  );
+  if (given.length === 0) return [];
+  const ms = Math.min(...given, foreverMs);
+  return [`timeout server ${ms}ms`, `timeout connect ${Math.min(ms, connectMs)}ms`];
+}
+
+/** Converts a duration such as `1m30s` to milliseconds. */
+function parseDuration(text: string): number {
+  return [...text.matchAll(/(\d+)(ms|h|m|s)/g)].reduce(
+    (sum, [, count, unit]) => sum + Number(count) * unitMs[unit as keyof typeof unitMs],
+    0,
+  );
+}
+
+/** More would let one request multiply the load of a failing server. */
+const mostRetries = 10;
+const usualRetries = 3;
+
+/**
+ * Repeats a request after a failed connection, one of the listed statuses, or `backendRequest`. HAProxy has no limit for
+ * all attempts together, so there are only as many as fit into `request`.
+ */
+export function formatRetries({
+  retry,
+  timeouts,
+}: Pick<HttpRouteRule, 'retry' | 'timeouts'>): readonly string[] {
+  if (retry === undefined) return [];
+  const [totalMs = 0, attemptMs = 0] = [timeouts?.request, timeouts?.backendRequest].map((text) =>
+    parseDuration(text ?? ''),
+  );
+  const fitting = attemptMs === 0 ? 0 : Math.floor((totalMs || foreverMs) / attemptMs) - 1;
+  const count = Math.min(retry.attempts ?? usualRetries, mostRetries, fitting > 0 ? fitting : Infinity);
+  const causes = ['conn-failure', 'empty-response', ...(fitting > 0 ? ['response-timeout'] : [])];
+  return [`retries ${count}`, `retry-on ${[...causes, ...new Set(retry.codes)].join(' ')}`];
+}

@@ -1,0 +1,313 @@
+import { hash } from 'node:crypto';
+import { formatObjectRef, listExternalAuth, type HttpRouteRule, type ObjectRef, type Passwords } from '#api';
+import { drainedTag } from '../configuration/log-format.ts';
+import {
+  formatAllowedConnections,
+  formatAllowedRequests,
+  type AllowList,
+} from '../configuration/allow-list.ts';
+import {
+  formatBalancing,
+  formatConnectionBalancing,
+  type RequestPolicy,
+} from '../configuration/balancing.ts';
+import { formatBasicAuth } from '../configuration/basic-auth.ts';
+import { forConnections, type BackendSection } from '../configuration/configuration.ts';
+import { formatAuthorizer } from '../configuration/external-auth.ts';
+import { formatFilters, type FilterContext } from '../configuration/filters.ts';
+import { formatActions, formatIngressHeaders } from '../configuration/ingress-actions.ts';
+import { guardMark } from '../configuration/route-map.ts';
+import { forHttp1WebSockets, forHttp2 } from '../configuration/server-connections.ts';
+import { forStreams, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
+import { findTargetChanges, type TargetChanges } from './explain-filters.ts';
+
+/** Where requests go: to real servers, or to a response from the L7 switch itself. Equal keys mean equal backends. */
+export interface Backend {
+  readonly key: string;
+  /** The key of its `FoundServers`. Backends that differ only in their directives share it, and their weights. */
+  readonly pool?: string;
+  /** The display name, such as `RealServer default/web:80`. It is empty for a handover to another listener. */
+  readonly name: string;
+  readonly object?: ObjectRef;
+  readonly lines: readonly string[];
+  /** `198.51.100.11:8080`, sorted. */
+  readonly servers: readonly string[];
+  readonly weights?: BackendSection['weights'];
+  /** Whether values are hashed to slots, so that a server needs the same slot on every L7 switch. */
+  readonly isHashed?: boolean;
+  /** The name of its persistence cookie. */
+  readonly cookie?: string | undefined;
+  /** Whether requests and responses are streams, which may last indefinitely and be idle. */
+  readonly hasStreams?: boolean;
+  /** Servers that only clients with a cookie reach, and only until their drain is over. */
+  readonly leaving?: readonly string[];
+  /** The id by which ExternalAuth filters find it. Such a backend gets no clients. */
+  readonly authorizer?: string;
+  /** The rewrites and redirects among its directives, for `routes explain`. */
+  readonly changes?: TargetChanges | undefined;
+}
+
+export interface WeighedBackend {
+  readonly backend: Backend;
+  /** With 0, the backend gets only clients that have its cookie. */
+  readonly weight: number;
+  /** Undefined for a handover to another listener. */
+  readonly rule?: RuleName | undefined;
+  /** Whether the rule lifts the timeouts of its clients. */
+  readonly isUntimed?: boolean;
+}
+
+/** A share without the servers of its backend, whose weights change between translations. */
+export type NamedShare = Omit<WeighedBackend, 'backend'> & {
+  readonly backend: Pick<Backend, 'name' | 'object' | 'changes'>;
+};
+
+export interface RuleName {
+  readonly object: ObjectRef;
+  /** Such as `HTTPRoute shop/web`. */
+  readonly route: string;
+  /** The position in `spec.rules`, from 0. */
+  readonly index: number;
+  /** A short name in the route map. It depends on no other rule, so it stays valid across changes. */
+  readonly tag: string;
+  readonly namespace: string;
+  /** The short name of the namespace in the route map. */
+  readonly tenant: string;
+}
+
+/**
+ * Marks the backends of a rule as belonging to it.
+ * @param isGuard whether the rule turns clients away
+ */
+export function withRule(
+  backends: readonly WeighedBackend[],
+  object: ObjectRef & { readonly namespace: string },
+  index: number,
+  isGuard = false,
+): readonly WeighedBackend[] {
+  const { namespace } = object;
+  const route = formatObjectRef(object);
+  const tag = (isGuard ? guardMark : '') + hash('sha256', `${route} ${index}`, 'base64url').slice(0, 8);
+  const tenant = hash('sha256', namespace, 'base64url').slice(0, 11);
+  const rule = { object, route, index, tag, namespace, tenant };
+  return backends.map(({ backend, weight }) => ({ backend, weight, rule }));
+}
+
+/** The listener of a rule. */
+export interface RuleContext extends FilterContext {
+  /** Whether the rule belongs to a GRPCRoute. */
+  readonly isGrpc: boolean;
+  readonly policy: RequestPolicy | undefined;
+  readonly allowList?: AllowList | undefined;
+  /** The users of its basic authentication, or undefined if their Secret cannot be used. */
+  readonly passwords?: Passwords | undefined;
+  /** The servers of the rule's ExternalAuth filters, in the order of `listExternalAuth`. @default none */
+  readonly authServers?: readonly (FoundServers | UnusableBackend)[];
+}
+
+/** The servers of a backend. Equal keys mean the same servers. */
+export interface FoundServers {
+  readonly key: string;
+  /** The display name, such as `RealServer default/web:80`. */
+  readonly name: string;
+  readonly object: ObjectRef;
+  readonly servers: readonly string[];
+  /** Undefined if all servers have the same weight. */
+  readonly weights?: BackendSection['weights'];
+  /** Whether only clients with a cookie reach these servers. */
+  readonly isDrained: boolean;
+  /** The draining servers, including those that are no longer in `servers`. */
+  readonly leaving: readonly string[];
+  /** Whether the servers use HTTP/2 with prior knowledge. */
+  readonly isHttp2?: boolean;
+  /** Whether they take WebSockets only by HTTP/1.1 all the same. */
+  readonly needsHttp1WebSockets?: boolean;
+  /** The directive for TLS to the servers, or undefined for plaintext. */
+  readonly tls?: string | undefined;
+}
+
+/** The response body for a backend without servers. It contains no user text. */
+export type UnusableBackend =
+  'The backend of this route does not exist.' | 'The BackendTLSPolicy of this backend cannot be used.';
+
+/**
+ * Returns the weighted backends of a rule, or a response from the L7 switch itself.
+ * @param serversOf returns the servers of the backend at an index of the rule, or the reason why it has none
+ */
+export function weighBackends(
+  rule: HttpRouteRule,
+  context: RuleContext,
+  serversOf: (index: number) => FoundServers | UnusableBackend,
+): readonly WeighedBackend[] {
+  if (rule.actions?.basicAuth && context.passwords === undefined)
+    return [{ backend: answer(500, 'The passwords of this route cannot be used.', []), weight: 1 }];
+  const filters = listExternalAuth(rule);
+  if (filters.length === 0) return shareRequests(rule, context, serversOf);
+  const asked = filters.flatMap((filter, index) => {
+    const servers = context.authServers?.[index];
+    return typeof servers === 'object' ? [{ filter, backend: authorizerOf(servers) }] : [];
+  });
+  if (asked.length < filters.length)
+    return [
+      { backend: answer(500, 'The authorization server of this route cannot be used.', []), weight: 1 },
+    ];
+  const authorizers = new Map(asked.map(({ filter, backend }) => [filter, backend.authorizer]));
+  return [
+    ...shareRequests(rule, { ...context, authorizers }, serversOf),
+    ...asked.map(({ backend }) => ({ backend, weight: 0 })),
+  ];
+}
+
+function authorizerOf(found: FoundServers): Backend & { readonly authorizer: string } {
+  const protocol = formatProtocol(found, found.isHttp2 === true);
+  const { id, lines: own } = formatAuthorizer([found.key, ...protocol].join('\n'));
+  const lines = [...own, ...protocol];
+  const servers = found.isDrained ? [] : found.servers;
+  return { ...ownServers(found), key: [found.key, ...lines].join('\n'), lines, servers, authorizer: id };
+}
+
+function formatProtocol({ tls }: FoundServers, isHttp2: boolean): readonly string[] {
+  return [...(isHttp2 ? [forHttp2] : []), ...(tls === undefined ? [] : [isHttp2 ? `${tls} alpn h2` : tls])];
+}
+
+export function isRedirect({ filters, actions }: HttpRouteRule): boolean {
+  return actions?.redirect !== undefined || filters.some(({ type }) => type === 'RequestRedirect');
+}
+
+/** Returns the directives that all backends of a rule share. */
+function formatRule(rule: HttpRouteRule, context: RuleContext): readonly string[] {
+  const { filters, actions } = rule;
+  const { allowList, policy, passwords = new Map() } = context;
+  const { cors = [], others = [] } = Object.groupBy(filters, ({ type }) =>
+    type === 'CORS' ? 'cors' : 'others',
+  );
+  const trustsProxies = (policy?.spec.requests?.trustedProxies ?? []).length > 0;
+  return [
+    ...(actions && !isRedirect(rule) ? formatIngressHeaders(trustsProxies) : []),
+    ...(allowList ? formatAllowedRequests(allowList) : []),
+    // A preflight request has no password.
+    ...formatFilters(cors, context),
+    ...(actions?.basicAuth ? formatBasicAuth(actions.basicAuth.realm, passwords) : []),
+    ...formatFilters(others, context),
+    ...(actions ? formatActions(actions) : []),
+  ];
+}
+
+function shareRequests(
+  rule: HttpRouteRule,
+  context: RuleContext,
+  serversOf: (index: number) => FoundServers | UnusableBackend,
+): readonly WeighedBackend[] {
+  const { filters, backendRefs, timeouts, retry, actions } = rule;
+  const { isGrpc } = context;
+  // gRPC clients map 503 to UNAVAILABLE, while 500 maps to no status that they know.
+  const missing = isGrpc ? 503 : 500;
+  const own = formatRule(rule, context);
+  if (isRedirect(rule)) {
+    const changes = findTargetChanges(filters, context.prefix, actions);
+    return [
+      { backend: { key: own.join('\n'), name: 'a redirect', lines: own, servers: [], changes }, weight: 1 },
+    ];
+  }
+  // Without CORS, a browser would report a forbidden origin instead of the status.
+  const corsOf = (some: typeof filters) =>
+    formatFilters(
+      some.filter(({ type }) => type === 'CORS'),
+      context,
+    );
+  const cors = corsOf(filters);
+  const found = backendRefs.map((ref, index) => {
+    const { weight } = ref;
+    const servers = serversOf(index);
+    if (typeof servers === 'string')
+      return {
+        backend: answer(missing, servers, [...cors, ...corsOf(ref.filters)]),
+        weight,
+        isDrained: false,
+        isKept: false,
+      };
+    const { policy, scheme } = context;
+    const isHttp2 = isGrpc || servers.isHttp2 === true;
+    // The cookie uses the name, because the key changes with the policy, which would break all sessions.
+    const balancing = policy && formatBalancing(policy, { backend: servers.name, scheme });
+    const lines = [
+      ...own,
+      ...formatFilters(ref.filters, context),
+      ...formatTimeouts(timeouts),
+      ...formatRetries({ retry, timeouts }),
+      ...(balancing?.lines ?? []),
+      ...formatProtocol(servers, isHttp2),
+      ...(servers.needsHttp1WebSockets === true && !isGrpc ? [forHttp1WebSockets] : []),
+      ...(isGrpc ? [forStreams] : []),
+    ];
+    const key = [servers.key, ...lines].join('\n');
+    const { isDrained } = servers;
+    const { cookie, isHashed = false } = balancing ?? {};
+    // A backend without new requests is kept for its in-flight ones, unless its servers are leaving.
+    const isKept = cookie !== undefined || servers.leaving.length === 0;
+    const changes = findTargetChanges([...filters, ...ref.filters], context.prefix, actions);
+    return {
+      backend: { ...ownServers(servers), key, lines, cookie, isHashed, hasStreams: isGrpc, changes },
+      weight,
+      isDrained,
+      isKept,
+    };
+  });
+  const weighed = found.filter(({ weight }) => weight > 0);
+  // Servers that a user has drained give their share to the others, and keep the clients that have their cookie.
+  const serving = weighed.filter(({ isDrained }) => !isDrained);
+  const kept = found
+    .filter((one) => !serving.includes(one) && one.isKept)
+    .map(({ backend }) => ({ backend, weight: 0 }));
+  if (serving.length > 0) return [...serving, ...kept];
+  return weighed.length > 0
+    ? [
+        { backend: answer(503, 'All servers of this route are drained.', [drainedTag, ...cors]), weight: 1 },
+        ...kept,
+      ]
+    : [{ backend: answer(missing, 'This route has no backend.', cors), weight: 1 }, ...kept];
+}
+
+/**
+ * Returns the weighted backends of a TLSRoute. The share of connections for a missing backend is rejected.
+ * @param serversOf returns the servers of the backend at an index of the rule, or the reason why it has none
+ */
+export function weighConnections(
+  backendRefs: readonly { readonly weight: number }[],
+  { policy, allowList }: Pick<RuleContext, 'policy' | 'allowList'>,
+  serversOf: (index: number) => FoundServers | UnusableBackend,
+): readonly WeighedBackend[] {
+  const found = backendRefs.flatMap((ref, index) => {
+    const { weight } = ref;
+    const servers = serversOf(index);
+    if (typeof servers === 'string') return [{ backend: rejection, weight }];
+    const lines = [
+      forConnections,
+      ...(allowList ? formatAllowedConnections(allowList) : []),
+      ...formatConnectionBalancing(policy),
+      ...(servers.tls === undefined ? [] : [servers.tls]),
+    ];
+    const key = [servers.key, ...lines].join('\n');
+    if (servers.isDrained && servers.leaving.length > 0) return [];
+    return [{ backend: { ...ownServers(servers), key, lines }, weight: servers.isDrained ? 0 : weight }];
+  });
+  return found.some(({ weight }) => weight > 0) ? found : [{ backend: rejection, weight: 1 }, ...found];
+}
+
+function ownServers(found: FoundServers): Omit<Backend, 'key' | 'lines'> {
+  const { key: pool, name, object, servers, weights, leaving } = found;
+  return { pool, name, object, servers, weights, leaving };
+}
+
+const rejection: Backend = {
+  key: 'refusal',
+  name: 'no server',
+  lines: [forConnections, 'tcp-request content reject'],
+  servers: [],
+};
+
+function answer(status: number, text: string, cors: readonly string[]): Backend {
+  const line = `http-request return status ${status} content-type text/plain string "${text}\\n"`;
+  const lines = [...cors, line];
+  return { key: lines.join('\n'), name: `status ${status}`, lines, servers: [] };
+}

@@ -1,0 +1,105 @@
+import type { Certificate } from '#api';
+import { compareText, formatCidr } from '#base';
+import type { Rejection } from '#plan';
+import type { Configuration } from '../configuration/configuration.ts';
+import type { Listener, ListenerTls } from '../configuration/listener.ts';
+import type { MapRow } from '../configuration/route-map.ts';
+import { listenerOf } from '../routes/listener-hosts.ts';
+import type { FoundServers, NamedShare, RuleName } from './backends.ts';
+import type { BackendAllocation } from './backend-allocations.ts';
+import type { NameUse } from './named-servers.ts';
+import type { RoutedPort } from './port-layers.ts';
+import type { BackendCheck } from './server-choice.ts';
+import type { WeighedPool } from './weighed-pools.ts';
+
+/** The desired state of HAProxy. Most parts keep their identity while they do not change. */
+export interface DesiredSwitchState {
+  readonly configuration: Configuration;
+  /** The map of all routes, in no particular order. */
+  readonly rows: readonly MapRow<readonly NamedShare[]>[];
+  /** The rules by their tags in the entries. */
+  readonly rules: ReadonlyMap<string, RuleName>;
+  readonly allocations: readonly BackendAllocation[];
+  /** The certificates and their keys in PEM, by `NAMESPACE/SECRET`. */
+  readonly certificates: ReadonlyMap<string, string>;
+  /** The parsed certificates of all listeners, by `NAMESPACE/SECRET`. */
+  readonly secrets: ReadonlyMap<string, UsedCertificate>;
+  /** The CA certificates, and the client certificates for servers, in PEM, by file name. */
+  readonly caCertificates: ReadonlyMap<string, string>;
+  /** The secrets with which L7 switches resume each other's TLS sessions, oldest first. If empty, each has its own. */
+  readonly sessionKeys: readonly string[];
+  /** The checks of all real servers that get requests. */
+  readonly checks: readonly BackendCheck[];
+  /** The DNS names of backends. */
+  readonly names: readonly NameUse[];
+  /** The backends of HTTP routes whose servers use HTTP/2. */
+  readonly http2Backends: readonly Pick<FoundServers, 'name' | 'servers' | 'tls'>[];
+  /** The servers that have load-based weights. */
+  readonly pools: readonly WeighedPool[];
+  /** The drain timeout of each serving server, in milliseconds, by `198.51.100.11:8080`. */
+  readonly serving: ReadonlyMap<string, number>;
+  /** The drain timeout of each server that is leaving and still serves clients with a cookie. */
+  readonly leaving: ReadonlyMap<string, number>;
+  /** The namespaces with too many servers, and the most that each of their backends gets. */
+  readonly limited: ReadonlyMap<string, number>;
+  readonly refusals: readonly Rejection[];
+}
+
+export interface UsedCertificate extends Certificate {
+  /** The hostname of each listener that presents it. */
+  readonly usedFor: readonly (string | undefined)[];
+}
+
+/** @param needs what its routes need beyond the usual rules */
+export function describeListener(
+  {
+    name,
+    port,
+    binds,
+    certificates,
+    clientCheck,
+    maxConnections,
+    trustedProxies,
+    by,
+    socket,
+    formerSocket,
+    isDirect,
+  }: RoutedPort,
+  needs: Pick<Listener, 'wildcardLabels' | 'streamTenants'>,
+): Listener {
+  return {
+    name,
+    port,
+    binds,
+    tls: certificates && { ...describeTls(certificates), ...(clientCheck && { clientCheck }) },
+    by,
+    socket,
+    ...(certificates && { formerSocket }),
+    maxConnections,
+    ...(isDirect && { isDirect }),
+    trustedProxies: trustedProxies.map(formatCidr),
+    ...needs,
+  };
+}
+
+function describeTls(certificates: NonNullable<RoutedPort['certificates']>): ListenerTls {
+  const names = new Set(certificates.keys());
+  // HAProxy presents the first certificate to clients without SNI.
+  const ordered = [...certificates].toSorted(
+    ([a], [b]) => Number(b === '*') - Number(a === '*') || compareText(a, b),
+  );
+  const withOwn = ordered.flatMap(([name, own]) => (own.length === 0 || name.startsWith('*') ? [] : [name]));
+  return {
+    certificates: ordered.flatMap(([listener, own]) =>
+      own.map(({ file, hostNames }) => ({
+        file,
+        hostNames: hostNames.filter((name) => listenerOf(name, names) === listener),
+        except: withOwn.filter(
+          (name) => name !== listener && hostNames.includes(name.replace(/^[^.]+/, '*')),
+        ),
+      })),
+    ),
+    hasDefault: (certificates.get('*') ?? []).some(({ isOfIngress }) => isOfIngress !== true),
+    isShared: names.size > 1,
+  };
+}

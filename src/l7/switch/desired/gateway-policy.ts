@@ -1,0 +1,42 @@
+import { apiGroup, objectRefOf, type BalancingPolicyResource } from '#api';
+import { objectKey } from '#base';
+import type { GatewayClassRecord, GatewayRecord } from '#cluster';
+import { requestFields } from '#gateway/pure';
+import type { RequestPolicy } from '../configuration/balancing.ts';
+
+/**
+ * Merges the BalancingPolicies of a Gateway and its class. For each field, the Gateway's own policy takes precedence.
+ */
+export function requestPolicyOf(
+  gateway: GatewayRecord,
+  gatewayClass: GatewayClassRecord | undefined,
+  policyBy: (key: string) => BalancingPolicyResource | undefined,
+): RequestPolicy | undefined {
+  const found = findPolicies([gateway, gatewayClass], policyBy);
+  const [nearest] = found;
+  if (nearest === undefined) return undefined;
+  const source = found.find(({ spec }) => spec.requests !== undefined) ?? nearest;
+  const { namespace, name, uid = `${namespace}-${name}` } = source.metadata;
+  const fields = requestFields.flatMap((field) => {
+    const value = found.find(({ spec }) => spec[field] !== undefined)?.spec[field];
+    return value === undefined ? [] : [[field, value] as const];
+  });
+  return {
+    id: found.map(({ metadata }) => objectKey(metadata)).join(' and '),
+    object: objectRefOf(nearest),
+    cookieKey: uid.replaceAll('.', '_'),
+    spec: Object.fromEntries(fields),
+  };
+}
+
+/** Returns the existing BalancingPolicies that these Gateways or GatewayClasses reference. */
+export function findPolicies(
+  owners: readonly (GatewayRecord | GatewayClassRecord | undefined)[],
+  policyBy: (key: string) => BalancingPolicyResource | undefined,
+): readonly BalancingPolicyResource[] {
+  return owners.flatMap((owner) => {
+    const ref = owner?.parametersRef;
+    if (ref?.group !== apiGroup || ref.kind !== 'BalancingPolicy') return [];
+    return policyBy(objectKey({ namespace: ref.namespace ?? owner?.namespace, name: ref.name })) ?? [];
+  });
+}

@@ -1,0 +1,134 @@
+import { createHash } from 'node:crypto';
+import type { Cidr } from '#base';
+import type { ServedCertificate } from '../configuration/certificate-list.ts';
+import { forConnections } from '../configuration/configuration.ts';
+import { socketFolderVariable, type ClientCheck, type Listener } from '../configuration/listener.ts';
+import type { RouteMatch } from '../routes/route-match.ts';
+import type { WeighedBackend } from './backends.ts';
+
+export type Matches = readonly RouteMatch<readonly WeighedBackend[]>[];
+
+/** `Terminate` and `Passthrough` are the modes of a TLS listener, which forwards connections instead of requests. */
+export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
+
+/** An HAProxy frontend for the requests or connections of a port. */
+export interface RoutedPort extends Pick<Listener, 'by' | 'socket' | 'formerSocket' | 'isDirect'> {
+  /** The display name. */
+  readonly name: string;
+  readonly port: number;
+  readonly binds: readonly string[];
+  /** The matches that hand connections over, for the hostname of each listener. `*` means all hosts. */
+  readonly handOvers: ReadonlyMap<string, Matches>;
+  /** It serves the routes of these listeners. The others only claim their hosts. */
+  readonly served: readonly PortListener[];
+  /** The certificates by listener hostname, or undefined if the port does not terminate TLS. */
+  readonly certificates: ReadonlyMap<string, readonly ServedCertificate[]> | undefined;
+  readonly clientCheck?: ClientCheck | undefined;
+  /** Undefined if there is no limit. */
+  readonly maxConnections: number | undefined;
+  readonly trustedProxies: readonly Cidr[];
+  /** The drain timeout of servers that leave. */
+  readonly drainMs: number;
+}
+
+/** The hosts of a port that belong to one Gateway listener. */
+export interface PortListener {
+  /** `*` means all hosts. */
+  readonly hostname: string;
+  readonly mode: ListenerMode;
+  /**
+   * The certificates of a listener that terminates TLS. Without any, it serves no clients but still claims its hosts,
+   * so that no other listener responds for them.
+   */
+  readonly certificates: readonly ServedCertificate[];
+  /** It is the same for all HTTPS listeners of a port. */
+  readonly clientCheck?: ClientCheck | undefined;
+}
+
+type OpenPort = Pick<
+  RoutedPort,
+  'name' | 'port' | 'binds' | 'isDirect' | 'maxConnections' | 'trustedProxies' | 'drainMs'
+>;
+
+/**
+ * Lays out the HAProxy frontends of a port. If its listeners use several modes, a first frontend reads the SNI, and
+ * hands over the connections that are terminated here, together with the client address.
+ * @returns an empty list if no client can be served
+ */
+export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): readonly RoutedPort[] {
+  const serving = listeners.filter((listener) => isServing(listener));
+  const modes = [...new Set(serving.map(({ mode }) => mode))].toSorted();
+  const [only, ...others] = modes;
+  if (only === undefined) return [];
+  if (others.length === 0)
+    return [{ ...port, ...serveBy(only, listeners), socket: undefined, formerSocket: socketOf(port, only) }];
+  const ending = modes.filter((mode) => mode !== 'Passthrough');
+  const sockets = new Map<ListenerMode, string>(ending.map((mode) => [mode, socketOf(port, mode)]));
+  const first = new Map(
+    listeners.map((listener): readonly [string, Matches] => {
+      const { hostname, mode } = listener;
+      const socket = sockets.get(mode);
+      return [hostname, socket === undefined || !isServing(listener) ? [] : [handOver(hostname, socket)]];
+    }),
+  );
+  const served = listeners.filter(({ mode }) => mode === 'Passthrough');
+  return [
+    { ...port, handOvers: first, served, certificates: undefined, by: 'Name', socket: undefined },
+    ...[...sockets].map(([mode, socket]) => ({
+      ...port,
+      name: `${port.name} ${mode}`,
+      binds: [],
+      maxConnections: undefined,
+      ...serveBy(mode, listeners),
+      socket,
+    })),
+  ];
+}
+
+function isServing({ mode, certificates }: PortListener): boolean {
+  return mode === 'HTTP' || mode === 'Passthrough' || certificates.length > 0;
+}
+
+/** Listeners of other modes also claim their hosts here, but without routes. */
+function serveBy(
+  mode: ListenerMode,
+  listeners: readonly PortListener[],
+): Pick<RoutedPort, 'handOvers' | 'served' | 'certificates' | 'clientCheck' | 'by'> {
+  const isOwn = (listener: PortListener) => listener.mode === mode && isServing(listener);
+  return {
+    handOvers: new Map(listeners.map(({ hostname }) => [hostname, []])),
+    served: listeners.filter(isOwn),
+    clientCheck: listeners.find(isOwn)?.clientCheck,
+    certificates:
+      mode === 'HTTPS' || mode === 'Terminate'
+        ? new Map(listeners.map((one) => [one.hostname, isOwn(one) ? one.certificates : []]))
+        : undefined,
+    by: mode === 'HTTP' || mode === 'HTTPS' ? 'Request' : 'Name',
+  };
+}
+
+/**
+ * The name is unique on this host, because no other HAProxy can have the same port. The socket is a file, because a
+ * worker cannot pause an abstract socket, and would exit instead of continuing to serve when a reload fails.
+ */
+function socketOf({ name, binds }: OpenPort, mode: ListenerMode): string {
+  const text = `${binds[0] ?? name} ${mode}`;
+  const hash = createHash('sha256').update(text).digest('hex').slice(0, 12);
+  return `"unix@\${${socketFolderVariable}}/${hash}.sock"`;
+}
+
+function handOver(host: string, socket: string): Matches[number] {
+  const lines = [forConnections, `server own ${socket} send-proxy-v2 proxy-v2-options unique-id`];
+  return {
+    ...anyConnection,
+    route: { metadata: { namespace: '', name: '' } },
+    host,
+    outcome: [{ backend: { key: lines.join('\n'), name: '', lines, servers: [] }, weight: 1 }],
+  };
+}
+
+/** A match without conditions: connections have neither paths nor headers. */
+export const anyConnection: Pick<Matches[number], 'match' | 'order'> = {
+  match: { path: { type: 'PathPrefix', value: '/' }, headers: [], queryParams: [] },
+  order: 0,
+};

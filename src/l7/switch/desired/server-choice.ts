@@ -1,0 +1,126 @@
+import type { BalancingPolicyResource, HealthCheckSpec, ObjectRef } from '#api';
+import { Caches, type IpAddress } from '#base';
+import { isPanicking, isQuorumMet, probeSpecOf, tlsReferences, type Check } from '#health/pure';
+import { checkProblem, quorumOf, serverCheck, type Rejection } from '#plan';
+
+/** Servers that are checked in the same way. */
+export interface ServerGroup {
+  /** The prefix of the ids of their checks. */
+  readonly id: string;
+  /** The display name of their backend. Sorry servers have none. */
+  readonly backend?: string;
+  readonly namespace: string;
+  readonly servers: readonly ServerAddress[];
+  readonly check: WrittenCheck | undefined;
+}
+
+export type BackendCheck = Check & { readonly backend: string | undefined; readonly server: string };
+
+export interface ServerAddress {
+  readonly ip: IpAddress;
+  readonly port: number;
+}
+
+/** A health check, with the object and field that define it. */
+export interface WrittenCheck {
+  readonly spec: HealthCheckSpec;
+  readonly object: ObjectRef;
+  readonly path: readonly string[];
+}
+
+export interface ServerChoiceOptions {
+  /** Whether a server passes its check, by the id of the check. */
+  readonly isUp: (check: string) => boolean;
+  /** Whether a server gets requests now, by `198.51.100.11:8080`. */
+  readonly isServed: (server: string) => boolean;
+  /** The same for the beginning of a check, which matters only while the check is new. */
+  readonly beginsUp: (server: string) => boolean;
+  readonly refuse: (rejection: Rejection) => void;
+}
+
+/** Selects the servers that get requests by their health, and collects the health checks that this needs. */
+export class ServerChoice {
+  readonly #options: ServerChoiceOptions;
+  readonly #caches = new Caches();
+  readonly #checks = new Map<string, BackendCheck>();
+
+  constructor(options: ServerChoiceOptions) {
+    this.#options = options;
+  }
+
+  /** The checks of all servers that were passed to `choose` so far. */
+  get checks(): readonly BackendCheck[] {
+    return [...this.#checks.values()];
+  }
+
+  /** @param sorry the sorry servers, which take over when the quorum is lost, or undefined if there are none */
+  choose(
+    group: ServerGroup,
+    sorry: ServerGroup | undefined,
+    { quorum, panicThresholdPercent = 0 }: BalancingPolicyResource['spec'] = {},
+  ): readonly string[] {
+    const all = socketsOf(group);
+    const up = this.#healthy(group);
+    if (sorry !== undefined) {
+      const standby = this.#healthy(sorry);
+      const isUsed = (socket: string) => this.#options.isServed(socket);
+      const wasMet = socketsOf(sorry).some(isUsed) ? false : all.some(isUsed) ? true : undefined;
+      const members = all.map((socket) => ({ isUp: up.includes(socket), configuredWeight: 1 }));
+      if (!isQuorumMet(quorumOf(quorum), members, wasMet) && standby.length > 0) return standby;
+    }
+    // If no server passes, the check is more likely wrong than all servers, so all are used.
+    return up.length === 0 || isPanicking(panicThresholdPercent, up.length, all.length) ? all : up;
+  }
+
+  #healthy(group: ServerGroup): readonly string[] {
+    const { check } = group;
+    if (check === undefined || !this.#canRun(check)) return socketsOf(group);
+    return socketsOf({
+      servers: group.servers.filter((server) => this.#isHealthy(group, check.spec, server)),
+    });
+  }
+
+  /** Without a check that can run, all servers count as healthy. */
+  #canRun({ spec, object, path }: WrittenCheck): boolean {
+    const problem =
+      spec.script === undefined
+        ? checkProblem(spec)
+        : { path: ['script'], message: 'The L7 switch runs no scripts; use another check.' };
+    const found = probeSpecOf(spec);
+    const needsSecrets = found.ok && tlsReferences(found.spec?.tls) !== undefined;
+    if (problem === undefined && !needsSecrets) return true;
+    this.#options.refuse({
+      object,
+      severity: 'error',
+      path: [...path, ...(problem?.path ?? [])],
+      reason: 'HealthCheckInvalid',
+      message:
+        problem?.message ??
+        'The check needs certificates, which the L7 switch does not read; use another check.',
+    });
+    return false;
+  }
+
+  #isHealthy(group: ServerGroup, spec: HealthCheckSpec, { ip, port }: ServerAddress): boolean {
+    const check = serverCheck(spec, { rip: ip, vip: ip, port }, this.#caches);
+    if (check === undefined) return true;
+    const { probe, policy, initialState } = check;
+    const { backend, namespace: tenant } = group;
+    const server = formatSocket(ip, port);
+    // A restart or a new check must not remove a server that currently gets requests.
+    const beginning: Check['beginning'] = this.#options.beginsUp(server)
+      ? { kind: 'kept', isUp: true }
+      : { kind: 'new', initialState };
+    const id = `${group.id} ${server}`;
+    this.#checks.set(id, { id, backend, server, probe, policy, tenant, beginning });
+    return this.#options.isUp(id);
+  }
+}
+
+export function formatSocket(ip: IpAddress, port: number): string {
+  return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
+}
+
+function socketsOf({ servers }: Pick<ServerGroup, 'servers'>): readonly string[] {
+  return servers.map(({ ip, port }) => formatSocket(ip, port)).toSorted();
+}

@@ -1,0 +1,65 @@
+import type { BalancingPolicyResource, Certificate, ObjectRef, Passwords } from '#api';
+import type { GatewayClassRecord, GatewayRecord, HttpRoute, PodResources, Quotas, TlsRoute } from '#cluster';
+import type { Backend, BackendWorld, CertificateRights, ProblemOfCaCertificates } from '#gateway';
+import type { ServerAddress, WrittenCheck } from './server-choice.ts';
+
+/** The objects that an L7 switch serves. `cluster` fills this from watches, and `folder` from manifests. */
+export interface SwitchWorld
+  extends Pick<BackendWorld, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
+  readonly ports: readonly BoundPort[];
+  /** Whether directors replace client addresses, unless a Gateway asks for DR or TUN. @default false */
+  readonly hasSourceNat?: boolean;
+  /** The Gateways whose routes count towards the quotas even if they have no port. */
+  readonly gateways?: readonly GatewayRecord[];
+  /** @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
+  gatewayClass(name: string): GatewayClassRecord | undefined;
+  /** Returns at least the routes that reference the Gateway at first. Keys here and below are `namespace/name`. */
+  routesOf(gateway: string): readonly (HttpRoute | TlsRoute)[];
+  labelsOf(namespace: string): Readonly<Record<string, string>> | undefined;
+  balancingPolicy(key: string): BalancingPolicyResource | undefined;
+  /** Returns undefined if the Secret has no usable certificate. */
+  certificate(secret: string): Certificate | undefined;
+  /** Returns the users of a Secret, or a sentence that says why it cannot be used. */
+  readonly passwords?: (secret: string) => Passwords | string | undefined;
+  readonly problemOfCaCertificates: ProblemOfCaCertificates;
+  /** CA certificates in PEM. @param key a ConfigMap, or `System` */
+  caCertificates(key: string): string | undefined;
+  /** Returns only addresses that may receive traffic, or undefined if the backend cannot be used. */
+  endpointsOf(backend: FoundBackend, drainsOnCordon: boolean): Endpoints | undefined;
+  /** Whether a namespace may name this address as a sorry server. */
+  mayServe(namespace: string, server: ServerAddress): boolean;
+}
+
+export type FoundBackend = Extract<Backend, { kind: 'found' }>;
+
+/** A port that clients connect to, and the sockets of this host where directors deliver their connections. */
+export interface BoundPort {
+  /** The display name. */
+  readonly name: string;
+  readonly port: number;
+  /** `198.51.100.1:8080` */
+  readonly binds: readonly string[];
+  /** The listeners that are served. With manifest files, several Gateways can share a port. */
+  readonly listeners: readonly { readonly gateway: GatewayRecord; readonly name: string }[];
+  /** The drain timeout for Gateways that set none in a policy. */
+  readonly drainMs: number;
+}
+
+/** The servers behind a port of a Service or of a RealServer. */
+export interface Endpoints {
+  /** `Service shop/cart:80`. Metrics and session cookies use it, so it must not change between releases. */
+  readonly name: string;
+  readonly object: ObjectRef;
+  readonly servers: readonly Endpoint[];
+  /** A health check that replaces that of the policy. */
+  readonly check?: WrittenCheck | undefined;
+  /** Set if a user has disabled the servers. `Quiesced` keeps their sessions, and `Drained` does until its timeout. */
+  readonly state?: 'Quiesced' | 'Drained' | undefined;
+}
+
+export interface Endpoint extends ServerAddress {
+  readonly resources?: PodResources | undefined;
+  /** It is draining while others serve, so only clients with its cookie reach it. */
+  readonly isLeaving?: boolean;
+}

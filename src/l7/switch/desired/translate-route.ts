@@ -1,0 +1,134 @@
+import { compareText } from '#base';
+import type { GatewayListener } from '#cluster';
+import {
+  commonHostnames,
+  endsTls,
+  findBackends,
+  isOfIngress,
+  takesAllPaths,
+  writtenKindOf,
+  type Backend,
+  type ServedRoute,
+} from '#gateway';
+import { prefixOf } from '#gateway/pure';
+import type { RequestPolicy } from '../configuration/balancing.ts';
+import { isUntimed } from '../configuration/timeouts.ts';
+import {
+  isRedirect,
+  weighBackends,
+  weighConnections,
+  withRule,
+  type FoundServers,
+  type UnusableBackend,
+  type WeighedBackend,
+} from './backends.ts';
+import { anyConnection, type Matches } from './port-layers.ts';
+import type { SwitchWorld } from './switch-world.ts';
+
+interface RouteContext {
+  readonly listener: GatewayListener;
+  readonly policy: RequestPolicy | undefined;
+  readonly world: SwitchWorld;
+  /** Whether connections come from a director's address instead of the client's. */
+  readonly isBehindNat: boolean;
+  /** Whether TLS is passed through to the servers. */
+  readonly keepsTls: boolean;
+  /** @param isAuth whether it authorizes requests. No policy applies then, because a sorry server would allow all. */
+  readonly serversOf: (backend: Backend | undefined, isAuth?: boolean) => FoundServers | UnusableBackend;
+}
+
+/** The Gateway API limits a rule to this many matches. */
+const maxMatches = 64;
+
+/** Returns the matches of a route at one listener. */
+export function translateRoute(route: ServedRoute, context: RouteContext): Matches {
+  return listMatches(route, context).flatMap(keepSessions);
+}
+
+function listMatches(route: ServedRoute, context: RouteContext): Matches {
+  if (!('hostnames' in route)) return [];
+  const { listener, policy, world, isBehindNat, serversOf } = context;
+  const allowList = route.sourceRanges && { cidrs: route.sourceRanges.cidrs, isBehindNat };
+  const { port } = listener;
+  const hosts = commonHostnames(listener.hostname, route.hostnames);
+  const { kind, namespace, name, createdAt } = route;
+  const ingress = isOfIngress(route) ? route.ingress : undefined;
+  // This sorts after every time, and so a default backend after every rule.
+  const creationTimestamp = ingress?.isFallback === true ? `ultimately ${createdAt}` : createdAt;
+  const origin = { metadata: { namespace, name, creationTimestamp } };
+  const object = { kind: writtenKindOf(route), namespace, name };
+  if (route.kind === 'TLSRoute' || context.keepsTls) {
+    const backends = findBackends(route, world);
+    const shares = weighConnections(route.backendRefs, { policy, allowList }, (index) =>
+      serversOf(backends[index]),
+    );
+    const outcome = withRule(shares, object, 0);
+    return hosts.map((host) => ({ ...anyConnection, host, route: origin, source: route, outcome }));
+  }
+  const scheme = endsTls(listener) ? 'https' : 'http';
+  const ofRoute = {
+    route: origin,
+    source: route,
+    hidesWider: takesAllPaths(route),
+    ...(ingress && { isForOwnHost: true }),
+  };
+  return route.rules.flatMap((record, ruleIndex) => {
+    const {
+      rule,
+      backendRefs,
+      authRefs = [],
+    } = record.kind === 'supported' ? record : { rule: record.closed, backendRefs: [], authRefs: [] };
+    if (rule === undefined) return [];
+    const backends = findBackends({ kind, namespace, backendRefs }, world);
+    const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, world).map((backend) =>
+      serversOf(backend, true),
+    );
+    const users = rule.actions?.basicAuth && world.passwords?.(rule.actions.basicAuth.secret);
+    const passwords = typeof users === 'string' ? undefined : users;
+    const isGuard = record.isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
+    return rule.matches.flatMap((match, matchIndex) => {
+      // The further matches of an Ingress's rule are other spellings of the first.
+      const [written = match] = ingress ? rule.matches : [];
+      const prefix = written.path.type === 'PathPrefix' ? prefixOf(written) : '';
+      const isGrpc = kind === 'GRPCRoute';
+      const ofRule = { prefix, port, scheme, policy, isGrpc, allowList, authServers, passwords } as const;
+      const shares = weighBackends(rule, ofRule, (index) => serversOf(backends[index]));
+      const named = withRule(shares, object, ingress?.rule ?? ruleIndex, isGuard);
+      const outcome = isUntimed(rule.timeouts)
+        ? named.map((share) => ({ ...share, isUntimed: true }))
+        : named;
+      const order = ruleIndex * maxMatches + matchIndex;
+      // An Ingress has all requests for its paths, whatever the protocol of its servers.
+      const own = ingress ? {} : { isGrpc };
+      return hosts.map((host) => ({ ...ofRoute, ...own, host, match, order, outcome }));
+    });
+  });
+}
+
+/**
+ * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, because
+ * they are more specific.
+ */
+function keepSessions(match: Matches[number]): Matches {
+  if (match.outcome.filter(({ backend }) => backend.authorizer === undefined).length < 2) return [match];
+  const sessions = match.outcome.flatMap((share) =>
+    share.backend.cookie === undefined
+      ? []
+      : [
+          {
+            ...match,
+            cookie: share.backend.cookie,
+            outcome: hasGone(share.backend) ? match.outcome : [{ ...share, weight: 1 }],
+          },
+        ],
+  );
+  // The order must not depend on weights, because a change of the conditions needs a reload.
+  return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), match];
+}
+
+/**
+ * The sessions of a backend without servers go to the others. Its condition stays, because removing it needs a reload.
+ */
+function hasGone({ servers }: WeighedBackend['backend']): boolean {
+  return servers.length === 0;
+}

@@ -1,0 +1,71 @@
+import { hasAdvisedWeights, type SchedulerName } from '#api';
+import { keepsClients } from '#gateway/pure';
+import type { WeightPolicy } from '#weight';
+import type { BackendSection } from '../configuration/configuration.ts';
+import type { RequestPolicy } from '../configuration/balancing.ts';
+
+/** Servers that share requests by their load. */
+export interface WeighedPool {
+  /** The first line in the keys of its backends. */
+  readonly key: string;
+  readonly scheduler: SchedulerName;
+  readonly policy: WeightPolicy;
+  /** By `198.51.100.11:8080`. */
+  readonly servers: ReadonlyMap<string, ServerSize | undefined>;
+}
+
+/** The CPU limit and request of a pod, in cores. Each is undefined if the pod does not set it. */
+export interface ServerSize {
+  readonly cpuLimit: number | undefined;
+  readonly cpuRequest: number | undefined;
+}
+
+/** Returns the weight of a server in HAProxy, from 0 to 256, or undefined if it is not known yet. */
+export type WeightOf = (pool: string, server: string) => number | undefined;
+
+/** The weight of an average server. It leaves room for four times as much. */
+export const usualWeight = 64;
+export const mostWeight = 256;
+
+/** Collects the servers that get their weights from a policy, and returns their current weights. */
+export class WeighedPools {
+  readonly #weightOf: WeightOf;
+  readonly #pools = new Map<string, WeighedPool>();
+
+  constructor(weightOf: WeightOf) {
+    this.#weightOf = weightOf;
+  }
+
+  get list(): readonly WeighedPool[] {
+    return [...this.#pools.values()];
+  }
+
+  /** @returns the weights of the servers, or undefined if all are equal */
+  weigh(
+    key: string,
+    policy: RequestPolicy | undefined,
+    servers: WeighedPool['servers'],
+  ): BackendSection['weights'] {
+    if (policy === undefined || !hasOwnWeights(policy)) return undefined;
+    const { scheduler = 'wrr', weightPolicy } = policy.spec;
+    const { type, minPercent, maxPercent } = weightPolicy ?? {};
+    const limits = {
+      ...(minPercent === undefined ? {} : { minPercent }),
+      ...(maxPercent === undefined ? {} : { maxPercent }),
+    };
+    this.#pools.set(key, {
+      key,
+      scheduler,
+      policy: type === 'CPULimit' ? { type } : { type: 'InFlight', ...limits },
+      servers,
+    });
+    return Object.fromEntries(
+      [...servers.keys()].map((server) => [server, this.#weightOf(key, server) ?? usualWeight]),
+    );
+  }
+}
+
+/** Whether servers can have different weights under this policy. */
+export function hasOwnWeights({ spec }: Pick<RequestPolicy, 'spec'>): boolean {
+  return hasAdvisedWeights(spec) && !keepsClients(spec);
+}

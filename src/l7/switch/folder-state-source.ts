@@ -1,0 +1,129 @@
+import { formatObjectRef } from '#api';
+import { formatErrorForPeople, type Clock } from '#base';
+import {
+  FolderSource,
+  formatManifestProblem,
+  formatPosition,
+  formatOmitted,
+  groupResources,
+  withStandIns,
+  type DrainedServers,
+  type FolderSourceOptions,
+  type FolderState,
+} from '#manifests';
+import { FolderTranslation } from './folder/translate-folder.ts';
+import type { DesiredStateSource, HostFacts } from './desired-state-source.ts';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import { listNameProblems } from './desired/named-servers.ts';
+import { SavedRoutes } from './saved-routes.ts';
+import { systemCaCertificates } from './system-ca-certificates.ts';
+import type { SwitchProblem } from './switch-report.ts';
+
+export interface FolderStateSourceOptions extends Omit<FolderSourceOptions, 'lastGood'> {
+  /** Where the objects are saved, so that a restart with a broken file loses none. */
+  readonly lastGoodFile: string;
+  /** @default no command drains a server */
+  readonly drainedServers?: DrainedServers;
+}
+
+/** Computes the desired state from a folder of manifests. */
+export class FolderStateSource implements DesiredStateSource {
+  readonly #source: FolderSource;
+  readonly #clock: Clock;
+  readonly #drained: DrainedServers | undefined;
+  readonly #lastGood: SavedRoutes;
+  #state: FolderState | undefined;
+  #translation: FolderTranslation | undefined;
+
+  constructor(options: FolderStateSourceOptions) {
+    const lastGood = new SavedRoutes(options.lastGoodFile, options);
+    this.#lastGood = lastGood;
+    this.#clock = options.clock;
+    this.#drained = options.drainedServers;
+    this.#source = new FolderSource({ ...options, lastGood }, (state) => {
+      const logged = new Set(this.#state?.notices.map(formatManifestProblem));
+      for (const note of state.notices
+        .filter(({ severity }) => severity === 'note')
+        .map(formatManifestProblem))
+        if (!logged.has(note)) options.logger.info(note);
+      this.#state = state;
+      lastGood.save(state.objects);
+    });
+  }
+
+  watch(onChange: () => void): void {
+    this.#source.watch(onChange);
+    this.#drained?.watch(() => {
+      // It is the version.
+      this.#state &&= { ...this.#state };
+      onChange();
+    });
+  }
+
+  refresh(): void {
+    this.#source.refresh();
+  }
+
+  version(): unknown {
+    return this.#state;
+  }
+
+  compute(facts: HostFacts): DesiredSwitchState {
+    const resources = groupResources(
+      this.#state === undefined ? [] : withStandIns(this.#state),
+      this.#state?.brokenObjects.values(),
+    );
+    const input = {
+      ...(this.#drained?.apply(resources) ?? resources),
+      ...facts,
+      systemCaCertificates,
+      nowMs: this.#clock.wallMs(),
+    };
+    if (this.#translation?.update(input) !== true) this.#translation = new FolderTranslation(input);
+    return this.#translation.desired;
+  }
+
+  forgetTranslation(): void {
+    this.#translation = undefined;
+  }
+
+  problems({ refusals, names }: DesiredSwitchState): readonly SwitchProblem[] {
+    if (this.#state === undefined) return [];
+    const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
+    const plain = (message: string): SwitchProblem => ({ message });
+    return [
+      ...(error === undefined ? [] : [plain(formatErrorForPeople(error))]),
+      ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map((problem) => ({
+        location: formatPosition(problem),
+        object: problem.object && formatObjectRef(problem.object),
+        message: problem.message,
+      })),
+      ...formatOmitted({ ...omitted, note: 0 }).map(plain),
+      ...(heldRemovals === 0
+        ? []
+        : [
+            plain(`The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`),
+          ]),
+      ...[...refusals, ...(this.#translation?.shadowed ?? [])].map(
+        ({ path, reason, message, ...rejection }) => {
+          const object = formatObjectRef(rejection.object);
+          const position = objects.get(object)?.locate(path);
+          return { location: position && formatPosition(position), object, reason, message };
+        },
+      ),
+      ...listNameProblems(names),
+    ];
+  }
+
+  /** Only pods have a termination deadline, and manifests contain none. */
+  deadlineOf(): undefined {}
+
+  /** With manifest files, `problems` reports these certificates. */
+  reportRejected(): void {}
+
+  async close(): Promise<void> {
+    this.#source.close();
+    this.#drained?.close();
+    this.#lastGood.flush();
+  }
+}

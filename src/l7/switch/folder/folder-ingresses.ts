@@ -1,0 +1,91 @@
+/** Gives the Ingresses of a folder their routes. */
+import { objectRefOf, validateIngress, type IngressResource } from '#api';
+import { objectKey, type Problem } from '#base';
+import { parseIngress, parseIngressClass, type Ingress } from '#cluster';
+import {
+  findIngressClass,
+  ingressController,
+  isServedDespite,
+  translateIngress,
+  type IngressRoute,
+} from '#gateway';
+import type { GroupedResources } from '#manifests';
+import type { Rejection } from '#plan';
+
+export interface FolderIngress {
+  readonly resource: IngressResource;
+  readonly routes: readonly IngressRoute[];
+  readonly problems: readonly Rejection[];
+}
+
+const known = new WeakMap<IngressResource, Ingress>();
+
+/** Leaves out the Ingresses of other controllers. */
+export function listIngresses({
+  ingresses,
+  ingressClasses,
+  gateways,
+}: GroupedResources): readonly FolderIngress[] {
+  const classes = ingressClasses.map((one) => parseIngressClass({ ...one, metadata: { ...one.metadata } }));
+  const keys = new Set(gateways.map(({ metadata }) => objectKey(metadata)));
+  return ingresses.flatMap((resource) => {
+    const ingress = known.get(resource) ?? recordOf(resource);
+    known.set(resource, ingress);
+    const found = findIngressClass(ingress.className, classes);
+    const idle = (severity: Rejection['severity'], message: string) => ({
+      resource,
+      routes: [],
+      problems: [ingressProblem(resource, { reason: 'NoMatchingParent', message, severity })],
+    });
+    if (found === undefined)
+      return idle('warning', `It is not served, because the folder has no ${describeClass(ingress)}.`);
+    if (found.controller !== ingressController) return [];
+    if (found.gateway === undefined || !keys.has(found.gateway))
+      return idle(
+        'error',
+        `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
+      );
+    const { routes, problems, ofAnnotations } = translateIngress(ingress, found.gateway, found.permissions);
+    return {
+      resource,
+      routes,
+      problems: problems.map((problem) => ingressProblem(resource, problem, ofAnnotations?.has(problem))),
+    };
+  });
+}
+
+/** @returns a warning if the Ingress is served in spite of the problem */
+export function ingressProblem(
+  resource: IngressResource,
+  { reason, message, severity: given }: Problem & { readonly severity?: Rejection['severity'] },
+  isOfAnnotation = false,
+): Rejection {
+  const severity = given ?? (isServedDespite({ reason }) ? 'warning' : 'error');
+  const path = isOfAnnotation ? ['metadata', 'annotations'] : ['spec'];
+  return { object: objectRefOf(resource), path, severity, reason, message };
+}
+
+function describeClass({ className }: Ingress): string {
+  return className === '' ? 'default IngressClass' : `IngressClass ${className}`;
+}
+
+function recordOf(resource: IngressResource): Ingress {
+  const { metadata } = resource;
+  const parsed = parseIngress({ ...resource, metadata: { ...metadata } });
+  // The names of hosts and Secrets become keys of the route map and names of files.
+  const isName = (name: string | undefined) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,252}$/.test(name ?? 'none');
+  return {
+    ...parsed,
+    // An Ingress without a creationTimestamp is the newest.
+    createdAt: metadata.creationTimestamp ?? 'never',
+    rules: parsed.rules
+      .map((rule) => ({ ...rule, host: rule.host?.toLowerCase() }))
+      .filter(({ host }) => isName(host)),
+    ...(parsed.rules.some(({ host }) => !isName(host?.toLowerCase())) && { defaultBackend: undefined }),
+    tls: parsed.tls.filter(({ secretName }) => isName(secretName)),
+    mistakes: [
+      ...(resource.isStandIn === true ? ['Its manifest is rejected.'] : []),
+      ...validateIngress(resource).map(({ message }) => `${message}.`),
+    ],
+  };
+}

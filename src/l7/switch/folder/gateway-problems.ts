@@ -1,0 +1,211 @@
+/**
+ * Finds the problems that a Gateway's status would report in a cluster, each with the field that a user must change.
+ */
+import { objectRefOf, type GatewayResource } from '#api';
+import { objectKey, parseObjectKey } from '#base';
+import { gatewayController, type GatewayListener, type GatewayRecord } from '#cluster';
+import {
+  endsTls,
+  findCertificateRefs,
+  findClientCaRefs,
+  findOwnCertificateRef,
+  needsSwitch,
+  remarksOnCertificate,
+  validateListeners,
+  type ValidatedListener,
+} from '#gateway';
+import type { Rejection } from '#plan';
+import { findPolicies } from '../desired/gateway-policy.ts';
+import { describeRejectedCertificate } from '../desired/open-ports.ts';
+import type { RuntimeFacts } from '../desired/translate.ts';
+import { locate, type FolderWorld, type RouteObjectProblem } from './folder-world.ts';
+import type { VirtualPorts } from './virtual-ports.ts';
+
+interface CertificateFacts extends Pick<RuntimeFacts, 'rejectedCertificates'> {
+  readonly nowMs: number | undefined;
+}
+
+/** Gives the listeners of Gateways their ports. */
+export function openListeners(gateways: readonly GatewayRecord[], ports: VirtualPorts): readonly Rejection[] {
+  return gateways.flatMap((gateway) =>
+    gateway.listeners.flatMap((listener) =>
+      needsSwitch(listener) ? atListener(gateway, listener, ports.add(gateway, listener)) : [],
+    ),
+  );
+}
+
+function atListener(
+  gateway: GatewayRecord,
+  listener: GatewayListener,
+  problems: readonly RouteObjectProblem[],
+): readonly Rejection[] {
+  const { set, name } = listener.origin ?? { set: undefined, name: listener.name };
+  const index = (set ?? gateway).listeners.findIndex((one) => one.name === name);
+  return locate(set ? 'ListenerSet' : 'Gateway', set ?? gateway, ['listeners', index], problems);
+}
+
+export function findGatewayProblems(
+  world: FolderWorld,
+  written: readonly GatewayResource[],
+  facts: CertificateFacts,
+): readonly Rejection[] {
+  const { gateways } = world.records;
+  const ofGateways = written.flatMap((resource) => {
+    const gateway = gateways.get(objectKey(resource.metadata));
+    if (gateway === undefined) return [];
+    return [
+      ...Object.keys(gateway.annotations).map((key) => idleAnnotation(resource, key)),
+      ...locate('Gateway', gateway, [], checkGateway(gateway, resource, world)),
+      ...locate('Gateway', gateway, ['tls'], checkClientCertificates(gateway, world, facts)),
+      ...validateListeners(gateway, { hasSwitches: true }).flatMap((one) =>
+        atListener(gateway, one.listener, [
+          ...checkListener(one),
+          ...checkCertificates(gateway, one.listener, world, facts),
+        ]),
+      ),
+    ];
+  });
+  return [...ofGateways, ...findIdleSets(world)];
+}
+
+function findIdleSets({ records: { gateways, listenerSets } }: FolderWorld): readonly Rejection[] {
+  return [...listenerSets.values()].flatMap((set) => {
+    const gateway = gateways.get(set.gateway ?? '');
+    if (gateway?.listeners.some(({ origin }) => origin?.set === set) === true) return [];
+    const message =
+      gateway === undefined
+        ? `There is no Gateway ${set.gateway}; create it, or correct the name.`
+        : `Gateway ${set.gateway} does not allow ListenerSets of namespace ${set.namespace}; see its allowedListeners.`;
+    return locate(
+      'ListenerSet',
+      set,
+      ['parentRef'],
+      [{ severity: 'warning', reason: 'NotAllowed', message }],
+    );
+  });
+}
+
+function checkClientCertificates(
+  gateway: GatewayRecord,
+  world: FolderWorld,
+  { rejectedCertificates }: CertificateFacts,
+): readonly RouteObjectProblem[] {
+  const ofClients = gateway.listeners
+    .flatMap((listener) => findClientCaRefs(gateway, listener, world))
+    .map((ref) =>
+      typeof ref === 'string'
+        ? { reason: 'InvalidCACertificateRef', message: world.problemOfCaCertificates(ref) ?? '' }
+        : ref,
+    )
+    .flatMap((problem) => (problem.message === '' ? [] : [{ ...problem, path: ['frontend'] }]));
+  const [own, path] = [findOwnCertificateRef(gateway, world), ['backend', 'clientCertificateRef']];
+  if (typeof own !== 'string') return own === undefined ? ofClients : [...ofClients, { ...own, path }];
+  const refused = rejectedCertificates.get(own);
+  if (refused === undefined && world.certificate(own) !== undefined) return ofClients;
+  const message = refused
+    ? describeRejectedCertificate(own, refused)
+    : `There is no Secret ${own} with a valid certificate, so servers get no client certificate.`;
+  return [...ofClients, { path, reason: 'InvalidClientCertificateRef', message }];
+}
+
+function idleAnnotation(gateway: GatewayResource, key: string): Rejection {
+  const message = `The annotation ${key} has no effect from files; write such settings in the VirtualService.`;
+  const path = ['metadata', 'annotations', key];
+  return { object: objectRefOf(gateway), path, severity: 'warning', reason: 'UnsupportedValue', message };
+}
+
+function checkGateway(
+  { namespace, className, parametersRef }: GatewayRecord,
+  { spec }: GatewayResource,
+  world: FolderWorld,
+): readonly RouteObjectProblem[] {
+  const problems: RouteObjectProblem[] = [];
+  if (
+    parametersRef !== undefined &&
+    world.balancingPolicy(objectKey({ ...parametersRef, namespace })) === undefined
+  ) {
+    const message =
+      `There is no BalancingPolicy ${parametersRef.name} in namespace ${namespace}; create it, ` +
+      'or correct the name.';
+    problems.push({
+      path: ['infrastructure', 'parametersRef', 'name'],
+      reason: 'InvalidParameters',
+      message,
+    });
+  }
+  for (const field of ['labels', 'annotations'] as const) {
+    if (spec.infrastructure?.[field] === undefined) continue;
+    const message = `spec.infrastructure.${field} has no effect: from files, a Gateway creates no other objects.`;
+    problems.push({
+      path: ['infrastructure', field],
+      severity: 'warning',
+      reason: 'UnsupportedValue',
+      message,
+    });
+  }
+  const { controllerName = gatewayController, parametersRef: ofClass } =
+    world.records.gatewayClasses.get(className) ?? {};
+  const path = ['gatewayClassName'];
+  if (controllerName !== gatewayController) {
+    const message = `GatewayClass ${className} belongs to ${controllerName}. The Gateway is served, without the parameters of that class; write controllerName: ${gatewayController}.`;
+    problems.push({ path, severity: 'warning', reason: 'UnsupportedValue', message });
+  } else if (
+    ofClass !== undefined &&
+    findPolicies([world.gatewayClass(className)], (key) => world.balancingPolicy(key)).length === 0
+  ) {
+    const message = `The parametersRef of GatewayClass ${className} names no BalancingPolicy of this folder; give it the group, kind, namespace and name of one.`;
+    problems.push({ path, reason: 'InvalidParameters', message });
+  }
+  return problems;
+}
+
+function checkListener({ listener, hasInvalidKinds }: ValidatedListener): readonly RouteObjectProblem[] {
+  const { protocol, port, tls } = listener;
+  if (!needsSwitch(listener)) {
+    const message = `The L7 switch leaves ${protocol} port ${port} to directors; give it a VirtualService with RealServers.`;
+    return [{ path: ['protocol'], severity: 'warning', reason: 'UnsupportedProtocol', message }];
+  }
+  const problems: RouteObjectProblem[] = [];
+  if (hasInvalidKinds) {
+    const message = `allowedRoutes.kinds lists a kind that a ${protocol} listener does not serve; remove it.`;
+    problems.push({
+      path: ['allowedRoutes', 'kinds'],
+      severity: 'warning',
+      reason: 'InvalidRouteKinds',
+      message,
+    });
+  }
+  if (tls !== undefined && tls.options.length > 0) {
+    const message = `The L7 switch does not support tls.options ${tls.options.join(', ')}; remove them.`;
+    problems.push({ path: ['tls', 'options'], severity: 'warning', reason: 'UnsupportedValue', message });
+  }
+  return problems;
+}
+
+/** A missing or invalid certificate does not affect the other certificates of its listener. */
+function checkCertificates(
+  gateway: GatewayRecord,
+  listener: GatewayListener,
+  world: FolderWorld,
+  { rejectedCertificates, nowMs }: CertificateFacts,
+): readonly RouteObjectProblem[] {
+  if (!endsTls(listener)) return [];
+  return findCertificateRefs(gateway, listener, world).flatMap(
+    (ref, index): readonly RouteObjectProblem[] => {
+      const path = ['tls', 'certificateRefs', index];
+      if (ref.kind === 'invalid') return [{ ...ref, path: [...path, 'namespace'] }];
+      const { namespace, name } = parseObjectKey(ref.secret);
+      const certificate = world.certificate(ref.secret);
+      const refused = rejectedCertificates.get(ref.secret);
+      if (certificate !== undefined && refused === undefined)
+        return remarksOnCertificate(ref.secret, certificate, { hostname: listener.hostname, nowMs }).map(
+          (message) => ({ path, reason: 'CertificateUnfit', severity: 'warning', message }),
+        );
+      const message =
+        refused === undefined
+          ? `There is no Secret ${name} with a valid certificate in namespace ${namespace}, so its hosts are not served.`
+          : describeRejectedCertificate(ref.secret, refused);
+      return [{ path: [...path, 'name'], reason: 'InvalidCertificateRef', message }];
+    },
+  );
+}

@@ -1,0 +1,45 @@
+import { objectKey } from '#base';
+import {
+  attachRoutes,
+  findShadowed,
+  shadowedAdvice,
+  validateListeners,
+  writtenKindOf,
+  type ServedRoute,
+} from '#gateway';
+import type { Rejection } from '#plan';
+import { locate } from './folder-world.ts';
+import type { FolderRecords } from './records.ts';
+
+/** Warns of the routes that get no clients at any of their listeners. It takes time for every route. */
+export function findShadowProblems(records: FolderRecords): readonly Rejection[] {
+  const routes = records.listRoutes();
+  const parents = [...routes, ...records.listIngressRoutes()].flatMap((route) =>
+    route.parentRefs.map((parent) => ({ key: records.gatewayKeyOf(parent), route })),
+  );
+  const winners = new Map<ServedRoute, ServedRoute>();
+  const serving = new Set<ServedRoute>();
+  for (const [name, own] of Map.groupBy(parents, ({ key }) => key)) {
+    const gateway = records.parent(name);
+    if (gateway === undefined) continue;
+    const options = {
+      listeners: validateListeners(gateway, { hasSwitches: true }),
+      labelsOf: records.labelsOf,
+    };
+    for (const attached of attachRoutes(
+      gateway,
+      own.map(({ route }) => route),
+      options,
+    )) {
+      const shadowed = findShadowed(attached);
+      for (const [route, winner] of shadowed) winners.set(route, winner);
+      for (const route of attached.routes) if (!shadowed.has(route)) serving.add(route);
+    }
+  }
+  return routes.flatMap((route) => {
+    const winner = winners.get(route);
+    if (winner === undefined || serving.has(route)) return [];
+    const message = `It is shadowed: ${writtenKindOf(winner)} ${objectKey(winner)} comes first and has its clients. ${shadowedAdvice}`;
+    return locate(route.kind, route, [], [{ severity: 'warning', reason: 'Shadowed', message }]);
+  });
+}

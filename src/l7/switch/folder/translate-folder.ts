@@ -1,0 +1,308 @@
+import { objectRefOf, readPasswords, type RealServerResource } from '#api';
+import { diffLists, isSameList, objectKey, type IpAddress } from '#base';
+import { gatewayController } from '#cluster';
+import type { GroupedResources } from '#manifests';
+import { compilePools, createServerPolicy, type Rejection } from '#plan';
+import type { DesiredSwitchState } from '../desired/desired-state.ts';
+import { formatSocket } from '../desired/server-choice.ts';
+import type { BoundPort, Endpoints, SwitchWorld } from '../desired/switch-world.ts';
+import { Translation, type RuntimeFacts } from '../desired/translate.ts';
+import { findGatewayProblems, openListeners } from './gateway-problems.ts';
+import type { FolderWorld } from './folder-world.ts';
+import { findIngressProblems } from './ingress-problems.ts';
+import { findPolicyProblems } from './policy-problems.ts';
+import { byName, FolderRecords, type Route } from './records.ts';
+import {
+  findBackendProblems,
+  findFilterProblems,
+  findRangeProblems,
+  RouteParents,
+} from './route-problems.ts';
+import { findShadowProblems } from './shadow-problems.ts';
+import { isBoundByName, VirtualPorts, type HostPorts } from './virtual-ports.ts';
+
+/** Without the facts of a running L7 switch, all servers are up and HAProxy accepts all certificates. */
+export interface FolderInput extends GroupedResources, HostPorts, Partial<RuntimeFacts> {
+  /**
+   * Mozilla's CA certificates, in PEM.
+   * @default not known
+   */
+  readonly systemCaCertificates?: string;
+  /**
+   * The current time, in milliseconds since the epoch.
+   * @default certificate expiry is not checked
+   */
+  readonly nowMs?: number;
+}
+
+/**
+ * Computes the desired state of HAProxy from the objects of a folder, with their problems. An invalid part affects no
+ * other.
+ */
+export function translateFolder(input: FolderInput): DesiredSwitchState {
+  return new FolderTranslation(input).desired;
+}
+
+/** The problems of a route. */
+type RouteProblems = Readonly<Record<'parents' | 'backends' | 'filters', readonly Rejection[]>>;
+
+/** Like `translateFolder`. It then follows changes of routes, their RealServers and their health. */
+export class FolderTranslation {
+  readonly #parents: RouteParents;
+  readonly #world: FolderWorld;
+  readonly #translation: Translation;
+  /** The problems of the ports of Gateways that are bound by address, and of those that are bound by name. */
+  readonly #portProblems: Readonly<Record<'byAddress' | 'byName', readonly Rejection[]>>;
+  /** Only routes that have some. */
+  readonly #routeProblems = new Map<Route, RouteProblems>();
+  #input: FolderInput;
+  #shadowed: readonly Rejection[] | undefined;
+
+  constructor(input: FolderInput) {
+    const records = new FolderRecords(input);
+    const { labelsOf } = records;
+    const ports = new VirtualPorts(input, input);
+    const gateways = [...records.gateways.values()];
+    const routes = records.listRoutes();
+    this.#input = input;
+    this.#parents = new RouteParents(records, ports, labelsOf);
+    const byAddress = openListeners(
+      gateways.filter((gateway) => !isBoundByName(gateway)),
+      ports,
+    );
+    const ofParents = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
+    this.#parents.commit();
+    this.#portProblems = { byAddress, byName: openListeners(gateways.filter(isBoundByName), ports) };
+    this.#world = makeWorld(input, records, {
+      ports: ports.list(),
+      labelsOf,
+      routes: [...routes, ...records.listIngressRoutes()],
+    });
+    this.#translation = new Translation(this.#world, factsOf(input));
+    this.#checkRoutes(ofParents);
+  }
+
+  get desired(): DesiredSwitchState {
+    const [world, input, { desired }] = [this.#world, this.#input, this.#translation];
+    const ofRoutes = byName([...this.#routeProblems.keys()]).flatMap(
+      (one) => this.#routeProblems.get(one) ?? [],
+    );
+    const refusals: readonly Rejection[] = [
+      ...this.#portProblems.byAddress,
+      ...ofRoutes.flatMap(({ parents }) => parents),
+      ...this.#portProblems.byName,
+      ...findGatewayProblems(world, input.gateways, { ...factsOf(input), nowMs: input.nowMs }),
+      ...ofRoutes.flatMap(({ backends }) => backends),
+      ...ofRoutes.flatMap(({ filters }) => filters),
+      ...findIngressProblems(world, factsOf(input)),
+      ...findPolicyProblems(world),
+      ...desired.refusals,
+    ];
+    // A route or a policy with several listeners has the same problem at each.
+    return { ...desired, refusals: [...new Map(refusals.map((one) => [JSON.stringify(one), one])).values()] };
+  }
+
+  /** These warnings are no part of `desired`, so that a change does not wait for them. */
+  get shadowed(): readonly Rejection[] {
+    return (this.#shadowed ??= findShadowProblems(this.#world.records));
+  }
+
+  /** @returns false if a new translation is needed, and this one must no longer be used */
+  update(input: FolderInput): boolean {
+    const last = this.#input;
+    this.#input = input;
+    if (!hasSameFrame(last, input)) return false;
+    const realServers = diffLists(last.realServers, input.realServers);
+    // These decide where the L7 switch listens.
+    const edited = [...realServers.removed, ...realServers.added];
+    if (edited.some(({ spec }) => spec.virtualServiceRef)) return false;
+    if (edited.some(({ metadata }) => this.#world.records.ingressBackends.has(objectKey(metadata))))
+      return false;
+    const routesOf = ({ httpRoutes, tlsRoutes }: FolderInput) => [...httpRoutes, ...tlsRoutes];
+    const routes = diffLists(routesOf(last), routesOf(input));
+    if (routes.removed.length + routes.added.length > 0) this.#shadowed = undefined;
+    const changes = this.#world.records.update(routes, realServers);
+    for (const route of changes.removed) {
+      this.#parents.count(route, -1);
+      this.#routeProblems.delete(route);
+    }
+    const ofParents = new Map(changes.added.map((route) => [route, this.#parents.count(route, 1)]));
+    if (!this.#parents.commit()) return false;
+    this.#checkRoutes(ofParents);
+    return this.#translation.update({ ...changes, services: new Set() }, factsOf(input));
+  }
+
+  #checkRoutes(ofParents: ReadonlyMap<Route, readonly Rejection[]>): void {
+    for (const [route, parents] of ofParents) {
+      const backends = findBackendProblems(route, this.#world);
+      const filters = [...findFilterProblems(route), ...findRangeProblems(route)];
+      if (parents.length + backends.length + filters.length > 0)
+        this.#routeProblems.set(route, { parents, backends, filters });
+    }
+  }
+}
+
+function factsOf(input: FolderInput): RuntimeFacts {
+  return {
+    isUp: () => true,
+    weightOf: () => undefined,
+    hasLeft: () => false,
+    allocations: [],
+    rejectedCertificates: new Map(),
+    ...input,
+  };
+}
+
+/** Whether all that a translation cannot follow is the same. The compiler asks for each new kind here. */
+function hasSameFrame(a: FolderInput, b: FolderInput): boolean {
+  const isFollowed: Readonly<Record<keyof GroupedResources, boolean>> = {
+    httpRoutes: true,
+    tlsRoutes: true,
+    realServers: true,
+    virtualServices: false,
+    addressPools: false,
+    balancingPolicies: false,
+    externalServices: false,
+    bgpPeers: false,
+    ingresses: false,
+    ingressClasses: false,
+    gateways: false,
+    listenerSets: false,
+    gatewayClasses: false,
+    referenceGrants: false,
+    backendTlsPolicies: false,
+    namespaces: false,
+    configMaps: false,
+    secrets: false,
+    passwords: false,
+    unreadableNamespaces: false,
+    unreadableVirtualServices: false,
+  };
+  const kinds = Object.keys(isFollowed) as (keyof GroupedResources)[];
+  return (
+    kinds.every((kind) => isFollowed[kind] || isSameList<unknown>(a[kind], b[kind])) &&
+    isSameList(a.ownAddresses, b.ownAddresses) &&
+    isSameList([...(a.takenPorts ?? [])], [...(b.takenPorts ?? [])])
+  );
+}
+
+function makeWorld(
+  input: FolderInput,
+  records: FolderRecords,
+  {
+    ports,
+    labelsOf,
+    routes: all,
+  }: Pick<SwitchWorld, 'ports' | 'labelsOf'> & { readonly routes: readonly Route[] },
+): FolderWorld {
+  const byKey = <Resource extends { readonly metadata: Parameters<typeof objectKey>[0] }>(
+    list: readonly Resource[],
+  ) => new Map(list.map((one) => [objectKey(one.metadata), one]));
+  const [secrets, configMaps] = [byKey(input.secrets), byKey(input.configMaps)];
+  const passwords = byKey(input.passwords);
+  // The uid is dropped, because session cookies would be derived from it, and only some copies of a file have it.
+  const policies = byKey(
+    input.balancingPolicies.map(({ metadata: { namespace, name }, ...policy }) => ({
+      ...policy,
+      metadata: { namespace, name },
+    })),
+  );
+  const parents = all.flatMap((route) =>
+    [...new Set(route.parentRefs.map((parent) => records.gatewayKeyOf(parent)))].map((key) => ({
+      key,
+      route,
+    })),
+  );
+  const routes = Map.groupBy(parents, ({ key }) => key);
+  const refusalOf = createRejectionOf(input, ports);
+  return {
+    backendKind: 'RealServer',
+    records,
+    ports,
+    labelsOf,
+    refusalOf,
+    // The limits protect the tenants of a cluster from each other, and a folder has one owner.
+    isUnlimited: true,
+    gatewaysOf: () => [],
+    gatewayClass: (name) => {
+      const found = records.gatewayClasses.get(name);
+      return found?.controllerName === gatewayController ? found : undefined;
+    },
+    routesOf: (gateway) => (routes.get(gateway) ?? []).map(({ route }) => route),
+    grantsOf: () => records.grants,
+    service: (namespace, name) => records.service(objectKey({ namespace, name })),
+    balancingPolicy: (key) => policies.get(key),
+    certificate: (key) => secrets.get(key)?.spec,
+    passwords: (key) => {
+      const secret = passwords.get(key);
+      const users = secret && readPasswords(secret.spec);
+      return typeof users === 'string'
+        ? `Secret ${key}: ${users}.`
+        : (users ?? `There is no Secret ${key} with hashes of passwords.`);
+    },
+    tlsPoliciesOf: () => records.tlsPolicies,
+    problemOfCaCertificates: (key) => (configMaps.has(key) ? '' : `There is no ConfigMap ${key}.`),
+    caCertificates: (key) => (key === 'System' ? input.systemCaCertificates : configMaps.get(key)?.spec.pem),
+    endpointsOf: ({ ref, port }) => {
+      const realServer = records.realServers.get(objectKey(ref));
+      return realServer && endpointsOf(realServer, port.port, refusalOf);
+    },
+    mayServe: (namespace, server) => refusalOf(namespace, server) === undefined,
+  };
+}
+
+function endpointsOf(
+  realServer: RealServerResource,
+  port: number,
+  refusalOf: FolderWorld['refusalOf'],
+): Endpoints | undefined {
+  const { metadata } = realServer;
+  const { addresses = [], healthCheck, weight, state, drainedAddresses = [] } = realServer.spec;
+  const servers = addresses
+    .map((ip) => ({ ip, port, ...(drainedAddresses.includes(ip) && { isLeaving: true }) }))
+    .filter((server) => refusalOf(metadata.namespace, server) === undefined);
+  if (servers.length === 0) return undefined;
+  const object = objectRefOf(realServer);
+  return {
+    name: `RealServer ${objectKey(metadata)}:${port}`,
+    object,
+    servers,
+    check: healthCheck && { spec: healthCheck, object, path: ['spec', 'healthCheck'] },
+    state: state === 'Drained' ? state : weight === 0 ? 'Quiesced' : undefined,
+  };
+}
+
+/** Applies the policy for all real servers, and also rejects servers that would loop back to the L7 switch. */
+function createRejectionOf(
+  { addressPools, virtualServices, ownAddresses = [] }: FolderInput,
+  ports: readonly BoundPort[],
+): FolderWorld['refusalOf'] {
+  const facts = {
+    ownAddresses: ownAddresses as readonly IpAddress[],
+    uplinks: [],
+    unavailableSchedulers: [],
+    reservedCidrs: [],
+  };
+  const policy = createServerPolicy({ facts, addressPools, namespaceLabels: undefined });
+  const pools = compilePools(addressPools, undefined).list;
+  const vips = new Set(virtualServices.flatMap(({ spec }) => (spec.addresses ?? []).map(({ ip }) => ip)));
+  const binds = new Set(ports.flatMap((port) => port.binds));
+  return (namespace, { ip, port }) => {
+    const rejection = policy.refusalOf({
+      address: ip,
+      namespace,
+      isPod: false,
+      ports: [{ port, endPort: port }],
+    });
+    if (rejection !== undefined && rejection.reason !== 'RealServerNotAllowed')
+      return { reason: rejection.reason, message: `${ip} ${rejection.why}; it cannot be a real server.` };
+    if (vips.has(ip) || pools.some(({ addresses }) => addresses.has(ip)) || binds.has(formatSocket(ip, port)))
+      return { reason: 'AddressIsVirtual', message: `${ip} port ${port} leads back to the L7 switch.` };
+    return (
+      rejection && {
+        reason: rejection.reason,
+        message: `${ip} ${rejection.why}; add its network there if it may receive traffic.`,
+      }
+    );
+  };
+}

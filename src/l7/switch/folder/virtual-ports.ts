@@ -1,0 +1,213 @@
+import {
+  virtualServiceKeyOf,
+  type RealServerResource,
+  type VirtualPort,
+  type VirtualServiceResource,
+} from '#api';
+import { compareText, isEqualJson, objectKey, type IpAddress } from '#base';
+import type { GatewayListener, GatewayRecord } from '#cluster';
+import { validationOf } from '#gateway';
+import type { GroupedResources } from '#manifests';
+import { joinPorts } from '#plan';
+import { formatSocket } from '../desired/server-choice.ts';
+import type { BoundPort } from '../desired/switch-world.ts';
+import type { RouteObjectProblem } from './folder-world.ts';
+import { listSwitchablePorts, virtualServiceOf } from './records.ts';
+
+export interface HostPorts {
+  /** Undefined if the host is unknown, in which case any RealServer may be on it. */
+  readonly ownAddresses: readonly string[] | undefined;
+  /** Where other programs of this host listen, as `198.51.100.1:8080`. @default nowhere */
+  readonly takenPorts?: ReadonlySet<string> | undefined;
+}
+
+interface OpenPort extends BoundPort {
+  readonly listeners: (GatewayListener & { readonly gateway: GatewayRecord })[];
+}
+
+/**
+ * Gives listeners the ports of VirtualServices, as the controller does in a cluster. A port arrives on this host at those
+ * of its RealServers that are addresses of the host. NAT hides which VIP a client meant, so no two ports share a socket.
+ */
+export class VirtualPorts {
+  readonly #host: HostPorts;
+  /** By namespace. */
+  readonly #virtualServices: ReadonlyMap<string, readonly VirtualServiceResource[]>;
+  readonly #realServers: ReadonlyMap<string | undefined, readonly RealServerResource[]>;
+  readonly #ports = new Map<string, OpenPort>();
+  /** The key of the port that holds each socket. */
+  readonly #holders = new Map<string, string>();
+
+  constructor({ virtualServices, realServers }: GroupedResources, host: HostPorts) {
+    this.#host = host;
+    this.#virtualServices = Map.groupBy(virtualServices, ({ metadata }) => metadata.namespace);
+    this.#realServers = Map.groupBy(realServers, virtualServiceKeyOf);
+  }
+
+  /** Returns the ports in a stable order. */
+  list(): readonly BoundPort[] {
+    return [...this.#ports].toSorted(([a], [b]) => compareText(a, b)).map(([, port]) => port);
+  }
+
+  /** The first listener of a port decides whether the port uses TLS, and the first to claim a hostname keeps it. */
+  add(gateway: GatewayRecord, listener: GatewayListener): readonly RouteObjectProblem[] {
+    const found = this.#findVirtualServices(gateway, listener.port);
+    if (found.length === 0) return [noVirtualService(gateway, listener.port)];
+    return found.flatMap(([virtualService, virtualPort]) => {
+      const port = this.#open(virtualService, virtualPort);
+      if ('reason' in port) return port;
+      if (port.listeners.some((one) => one.gateway === gateway && one.name === listener.name)) return [];
+      const conflict = findConflict(port, gateway, listener);
+      if (conflict === undefined) port.listeners.push({ ...listener, gateway });
+      return conflict ?? [];
+    });
+  }
+
+  /** Finds the VirtualServices with an address of the Gateway or, if it lists none, the one with the Gateway's name. */
+  #findVirtualServices(
+    gateway: GatewayRecord,
+    port: number,
+  ): readonly (readonly [VirtualServiceResource, VirtualPort])[] {
+    const all = this.#virtualServices.get(gateway.namespace) ?? [];
+    const withPort = (list: readonly VirtualServiceResource[]) =>
+      list.flatMap((one) =>
+        listSwitchablePorts(one)
+          .filter((own) => own.port === port)
+          .map((own) => [one, own] as const),
+      );
+    const desired = new Set<string | undefined>(gateway.addresses.map(({ value }) => value));
+    if (desired.size > 0)
+      return withPort(all.filter(({ spec }) => spec.addresses?.some(({ ip }) => desired.has(ip))));
+    const name = virtualServiceOf(gateway) ?? gateway.name;
+    return withPort(all.filter(({ metadata }) => metadata.name === name));
+  }
+
+  #open(virtualService: VirtualServiceResource, virtualPort: VirtualPort): OpenPort | RouteObjectProblem {
+    const { metadata, spec } = virtualService;
+    const { port } = virtualPort;
+    const key = `${objectKey(metadata)} ${port}`;
+    const known = this.#ports.get(key);
+    if (known !== undefined) return known;
+    const { ownAddresses, takenPorts } = this.#host;
+    const servers = this.#realServers.get(objectKey(metadata)) ?? [];
+    const binds = servers
+      .flatMap((server) => bindsOf(server, virtualService, virtualPort, ownAddresses))
+      .toSorted();
+    const taken = binds.find((bind) => this.#holders.has(bind));
+    if (taken !== undefined) {
+      const message = `${taken} already gets the connections of ${this.#holders.get(taken)}; give this port of VirtualService ${metadata.name} another port in its RealServer.`;
+      return { reason: 'PortTaken', message };
+    }
+    const foreign = binds.find((bind) => takenPorts?.has(bind));
+    if (foreign !== undefined) {
+      const message =
+        `Another program of this host listens on ${foreign}, so the L7 switch cannot; stop it, ` +
+        'or choose another port in the RealServer.';
+      return { reason: 'PortTaken', message };
+    }
+    if (binds.length === 0) return noSwitch(virtualService, virtualPort, ownAddresses === undefined);
+    for (const bind of binds) this.#holders.set(bind, key);
+    const name = `VirtualService ${objectKey(metadata)} port ${port}`;
+    const opened = { name, port, binds, listeners: [], drainMs: spec.drain.timeoutSeconds * 1000 };
+    this.#ports.set(key, opened);
+    return opened;
+  }
+}
+
+/**
+ * Whether a Gateway finds its VirtualService by name. Such a Gateway comes last and shares no port, so that a manifest
+ * copied from a cluster takes no traffic from one that names an address.
+ */
+export function isBoundByName(gateway: GatewayRecord): boolean {
+  return gateway.addresses.length === 0 && virtualServiceOf(gateway) === undefined;
+}
+
+function findConflict(
+  { port, listeners }: OpenPort,
+  gateway: GatewayRecord,
+  { protocol, hostname }: GatewayListener,
+): RouteObjectProblem | undefined {
+  const [first] = listeners;
+  if (first !== undefined && first.gateway !== gateway && isBoundByName(gateway)) {
+    const owner =
+      virtualServiceOf(first.gateway) === undefined
+        ? `Gateway ${objectKey(first.gateway)}`
+        : 'routes that name the VirtualService';
+    const message = `Port ${port} belongs to ${owner}. To share it, list the address in spec.addresses.`;
+    return { reason: 'PortTaken', path: ['port'], message };
+  }
+  const rival = protocol === 'HTTPS' ? listeners.find((one) => one.protocol === protocol) : undefined;
+  if (rival !== undefined && !isEqualJson(validationOf(rival.gateway, rival), validationOf(gateway, rival))) {
+    const message = `Gateway ${objectKey(rival.gateway)} has port ${port} with other client certificates; give both the same spec.tls.frontend, or use another port.`;
+    return { reason: 'ProtocolConflict', path: ['port'], message };
+  }
+  const isOtherProtocol = first !== undefined && (first.protocol === 'HTTP') !== (protocol === 'HTTP');
+  const holder = isOtherProtocol ? first : listeners.find((one) => one.hostname === hostname);
+  if (holder === undefined) return undefined;
+  const owner = `Gateway ${objectKey(holder.gateway)}`;
+  const reason = isOtherProtocol ? 'ProtocolConflict' : 'HostnameConflict';
+  if (virtualServiceOf(gateway) !== undefined)
+    return { reason, message: `Port ${port} belongs to ${owner}; name it in parentRefs, with its kind.` };
+  return isOtherProtocol
+    ? {
+        reason,
+        path: ['protocol'],
+        message: `Port ${port} is ${protocol === 'HTTP' ? 'TLS' : 'HTTP'} for ${owner}; use another port.`,
+      }
+    : {
+        reason,
+        path: ['hostname'],
+        message: `${owner} has ${hostname ?? 'all host names'} on port ${port}; choose another host name.`,
+      };
+}
+
+function noVirtualService({ namespace, name, addresses }: GatewayRecord, port: number): RouteObjectProblem {
+  const message =
+    addresses.length === 0
+      ? `This Gateway lists no addresses, so it needs a VirtualService ${name} in namespace ${namespace} with TCP ` +
+        `port ${port} and portGrouping Separate. Create it, or list the address of another VirtualService.`
+      : `No VirtualService of namespace ${namespace} has TCP port ${port} on ` +
+        `${addresses.map(({ value }) => value).join(' or ')}; create one with portGrouping Separate, so that a ` +
+        'director forwards the connections.';
+  return { path: ['port'], reason: 'NoVirtualService', message };
+}
+
+function noSwitch(
+  { metadata }: VirtualServiceResource,
+  { port }: VirtualPort,
+  isAnywhere: boolean,
+): RouteObjectProblem {
+  return {
+    reason: 'NoSwitch',
+    severity: isAnywhere ? 'error' : 'warning',
+    message: isAnywhere
+      ? `VirtualService ${metadata.name} sends port ${port} to no L7 switch; ` +
+        'create a RealServer with the address and a free port of the host that runs it.'
+      : `No RealServer of VirtualService ${metadata.name} is on this host for port ${port}, ` +
+        'so this L7 switch does not serve it.',
+  };
+}
+
+/** Addresses and ports of this host where the connections of a virtual port arrive. */
+function bindsOf(
+  { spec }: RealServerResource,
+  virtualService: VirtualServiceResource,
+  virtualPort: VirtualPort,
+  ownAddresses: readonly string[] | undefined,
+): readonly string[] {
+  const isOwn = (ip: IpAddress) => ownAddresses?.includes(ip) ?? true;
+  const method = spec.forwarding?.method ?? virtualService.spec.forwarding.method;
+  const own = (spec.addresses ?? []).filter(isOwn);
+  const only = spec.virtualServiceRef?.port;
+  const virtualPorts = virtualService.spec.ports.filter(({ name }) => (only ?? name) === name);
+  const join = joinPorts(spec.ports, virtualPorts, method);
+  const joined =
+    join.kind === 'joined' ? join.ports.find(({ virtual }) => virtual === virtualPort) : undefined;
+  if (own.length === 0 || joined === undefined) return [];
+  // DR and TUN packets are still addressed to the VIP, which is on the loopback device of the L7 switch.
+  const addresses =
+    method === 'NAT'
+      ? own
+      : (virtualService.spec.addresses ?? []).flatMap(({ ip }) => ip ?? []).filter(isOwn);
+  return addresses.map((ip) => formatSocket(ip, joined.port));
+}

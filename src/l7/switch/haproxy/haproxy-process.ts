@@ -1,0 +1,213 @@
+import { spawnSync, type ChildProcess } from 'node:child_process';
+import { existsSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { LvsError } from '#base';
+import { Daemon, findDaemonProgram } from '#runtime';
+import { inStateDirectory, readLink, replaceLink } from './files.ts';
+import { sendCommand } from './command-socket.ts';
+import { findProcesses } from './processes.ts';
+
+/** A check of 10,000 backends takes two seconds. */
+const checkMs = 60_000;
+
+/** An exit of the master that we did not ask for. */
+export interface Exit {
+  readonly pid: number;
+  /** The last alerts in HAProxy's log, or the signal, as far as they are known. */
+  readonly cause: string;
+}
+
+export interface RunningWorker {
+  /** The mark of its configuration. */
+  readonly mark: string;
+  /** Changes whenever HAProxy reads its files. */
+  readonly id: string;
+}
+
+/** The HAProxy of one folder: a long-lived master, and a worker for each configuration that still has clients. */
+export class HaproxyProcess {
+  readonly #folder: string;
+  readonly #file: string;
+  readonly #daemon: Daemon;
+  /** The master, if this process has started it. */
+  #child: ChildProcess | undefined;
+  #exit: Exit | undefined;
+  /** The last master whose exit is accounted for. */
+  #exitedPid: number | undefined;
+  /** The last known pid of the master. The pid file can be lost, and on a full disk it stays empty. */
+  #knownPid: number | undefined;
+
+  /** @param file the configuration file */
+  constructor(folder: string, file: string) {
+    this.#folder = folder;
+    this.#file = file;
+    this.#daemon = new Daemon('haproxy', {
+      pidFile: join(folder, 'haproxy.pid'),
+      logFile: join(folder, 'haproxy.log'),
+    });
+  }
+
+  /** The socket for commands to the newest worker. */
+  get socket(): string {
+    return join(this.#folder, 'haproxy.sock');
+  }
+
+  /** The master socket, through which commands reach any worker. */
+  get masterSocket(): string {
+    return join(this.#folder, 'master.sock');
+  }
+
+  get isRunning(): boolean {
+    return this.pid !== undefined;
+  }
+
+  /** Describes the newest worker, or returns undefined while HAProxy is starting. */
+  async findWorker(): Promise<RunningWorker | undefined> {
+    if (!existsSync(this.socket)) return undefined;
+    try {
+      const info = await sendCommand(this.socket, 'show info');
+      const mark = /^description: (.*)$/m.exec(info)?.[1];
+      return mark === undefined ? undefined : { mark, id: `${this.pid} ${/^Pid: (.*)$/m.exec(info)?.[1]}` };
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** @throws LvsError LVS_SWITCH_UNAVAILABLE with the first line that HAProxy rejects */
+  check(file: string): void {
+    const { status, signal, error, stderr } = spawnSync(findHaproxy(), ['-c', '-f', file], {
+      encoding: 'utf8',
+      timeout: checkMs,
+      // HAProxy repeats a warning for each backend.
+      maxBuffer: Number.POSITIVE_INFINITY,
+    });
+    if (status === 0) return;
+    if (status === null)
+      throw new LvsError(
+        'LVS_SWITCH_UNAVAILABLE',
+        `HAProxy did not finish the check of its configuration: ${error?.message ?? signal}.`,
+        { hint: 'The check is retried. Check whether this host has free CPU time and memory.' },
+      );
+    const alert = /\[ALERT\][^:]*: (.*)/.exec(stderr)?.[1] ?? stderr.trim();
+    throw new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy refuses its configuration: ${alert}`);
+  }
+
+  /** Returns each unexpected exit once. */
+  takeExit(): Exit | undefined {
+    this.#noteExit();
+    const exit = this.#exit;
+    this.#exit = undefined;
+    return exit;
+  }
+
+  /**
+   * @param pids some workers. By default, all processes are killed, because a hung worker outlives its master and
+   * keeps the ports.
+   * @returns how many processes there were
+   */
+  kill(pids = findProcesses(this.#daemon.pidFile)): number {
+    for (const pid of pids) this.#daemon.signal(pid, 'SIGKILL');
+    return pids.length;
+  }
+
+  /** Starts HAProxy, which outlives this process, so that clients are served without us. */
+  start(): void {
+    // Starting empties the log.
+    this.#noteExit();
+    const args = ['-W', '-S', `${this.masterSocket},mode,600`, '-p', this.#daemon.pidFile, '-f', this.#file];
+    const child = inStateDirectory(() => {
+      rmSync(this.#finishingMark, { force: true });
+      return this.#daemon.start(findHaproxy(), args);
+    });
+    this.#knownPid = child.pid;
+    this.#child = child;
+  }
+
+  /** The master discards signals until it has executed itself again, which it does after it has started a worker. */
+  get isLoading(): boolean {
+    const { pid } = this;
+    return pid !== undefined && this.#daemon.lacksHandler(pid, 'SIGUSR2');
+  }
+
+  /** A new worker takes over the listeners. The old one exits when its last client has left. */
+  reload(): void {
+    // Each reload logs a line for each backend, which would fill the disk.
+    if (existsSync(this.#daemon.logFile)) inStateDirectory(() => truncateSync(this.#daemon.logFile));
+    this.#daemon.signal(this.pid, 'SIGUSR2');
+  }
+
+  /** Ends an old worker with its connections. */
+  endWorker(pid: number): void {
+    this.#daemon.signal(pid, 'SIGTERM');
+  }
+
+  /** Stops HAProxy gracefully: it finishes all requests and then exits. */
+  stop(): void {
+    this.#daemon.signal(this.pid, 'SIGUSR1');
+  }
+
+  /** Stops HAProxy gracefully, and leaves a marker that tells the reconciler so. */
+  finish(): void {
+    const pid = this.pid;
+    if (pid === undefined) return;
+    replaceLink(this.#finishingMark, String(pid));
+    this.stop();
+  }
+
+  /** Whether HAProxy is finishing its last requests. A reload would cancel that shutdown. */
+  get isFinishing(): boolean {
+    const marked = readLink(this.#finishingMark);
+    return marked !== undefined && Number(marked) === this.pid;
+  }
+
+  /** Without the pid file, the next process would mistake HAProxy for an unrelated program. */
+  restorePidFile(): void {
+    const pid = this.pid;
+    if (pid !== undefined && pid !== this.#daemon.pid)
+      inStateDirectory(() => writeFileSync(this.#daemon.pidFile, `${pid}\n`));
+  }
+
+  /** The last alert or line that HAProxy has logged, for error messages. */
+  async readLastLogLine(): Promise<string> {
+    // In a pod, HAProxy is quiet and has no log file. From 2.7, its master keeps the messages of the last reload.
+    const lines = existsSync(this.#daemon.logFile)
+      ? this.#daemon.readLog()
+      : (await sendCommand(this.masterSocket, 'show startup-logs;quit').catch(() => '')).split('\n');
+    return (lines.findLast((line) => line.includes('ALERT')) ?? lines.at(-1) ?? '').replace(/^.*?\) : /, '');
+  }
+
+  #noteExit(): void {
+    const pid = this.#knownPid;
+    if (pid === undefined || pid === this.#exitedPid || this.#daemon.isOwn(pid)) return;
+    this.#exitedPid = pid;
+    if (readLink(this.#finishingMark) === String(pid)) return;
+    const signal = this.#child?.pid === pid ? this.#child.signalCode : null;
+    const alerts = this.#daemon.readLog().flatMap((line) => /^\[ALERT\].*?\) : (.*)/.exec(line)?.[1] ?? []);
+    this.#exit = { pid, cause: signal ?? (alerts.slice(-3).join('; ') || 'unknown') };
+  }
+
+  /**
+   * The marker holds the master's pid, so it does not apply to the next master. As a symlink, it needs no disk space.
+   */
+  get #finishingMark(): string {
+    return join(this.#folder, 'finishing');
+  }
+
+  /** The pid of the master, or undefined if it is not running. */
+  get pid(): number | undefined {
+    this.#noteExit();
+    const known = this.#knownPid;
+    const found = this.#daemon.pid ?? (known !== undefined && this.#daemon.isOwn(known) ? known : undefined);
+    this.#knownPid = found ?? known;
+    return found;
+  }
+}
+
+/** @throws LvsError LVS_SWITCH_UNAVAILABLE */
+export function findHaproxy(): string {
+  const found = findDaemonProgram('haproxy');
+  if (found !== undefined) return found;
+  throw new LvsError('LVS_SWITCH_UNAVAILABLE', 'haproxy is not installed on this host.', {
+    hint: 'Install the package haproxy. Its own service is not needed.',
+  });
+}

@@ -1,0 +1,452 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { isLvsError, LvsError, pause, type Clock, type Logger, type Timers } from '#base';
+import { needsAuthorization } from '../configuration/external-auth.ts';
+import type { ProcessSettings } from '../configuration/listener.ts';
+import { formatSharing } from '../configuration/open-requests.ts';
+import { listEntries } from '../configuration/route-map.ts';
+import { withServersOf } from '../desired/backend-allocations.ts';
+import type { DesiredSwitchState } from '../desired/desired-state.ts';
+import { exchangeCertificate, isTooLong } from './certificates.ts';
+import { sendCommand } from './command-socket.ts';
+import { readCounters, readServerCounters, type Counters, type ServerCounters } from './counters.ts';
+import {
+  configurationFile,
+  currentFolder,
+  folderOf,
+  inStateDirectory,
+  mostToSaveFirst,
+  readBinds,
+  readAllocations,
+  readHandOverKey,
+  saveDelayMs,
+} from './files.ts';
+import { HaproxyProcess, type RunningWorker } from './haproxy-process.ts';
+import { planMapEdits } from './map-edits.ts';
+import { findSurplusWorkers } from './old-workers.ts';
+import { exchangeSessionKeys, formatSessionKeys } from './session-keys.ts';
+import { editMap, findServerChanges, hasEntries, readServers, replaceMap } from './run-time-changes.ts';
+import { StateFiles, type FileOptions } from './state-files.ts';
+import { listWorkers, askWorker } from './workers.ts';
+
+/**
+ * How a desired state was applied. `Later` means that it was postponed: it needs a reload too soon after the last one,
+ * or HAProxy is not running yet or is shutting down. Servers change even while a reload is postponed.
+ */
+export type SwitchChange = 'Nothing' | 'Live' | 'Reload' | 'Start' | 'Later';
+
+export interface HaproxyReconcilerOptions {
+  readonly stateDirectory: string;
+  readonly logger: Pick<Logger, 'warn'>;
+  readonly settings: Omit<ProcessSettings, 'socket' | 'handOverKey' | 'hasSessionKeys' | 'socketFolder'>;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /**
+   * The minimum time between two reloads, so that a burst of changes needs only one.
+   * @default 3000
+   */
+  readonly reloadPauseMs?: number;
+  /**
+   * If false, something else starts HAProxy once its files exist, and restarts it when it exits.
+   * @default true
+   */
+  readonly startsHaproxy?: boolean;
+}
+
+/** The socket folder when HAProxy runs as another user, which cannot enter the state directory. */
+const openFolder = '/run/lvs-switch';
+const patienceMs = 30_000;
+/** The time that a request may take from choosing a backend to connecting to its server. */
+const removalDelayMs = 50;
+/** An old worker waits 5 s for a ClientHello, and a reload may take its time. */
+const handOverMs = 5000 + patienceMs;
+
+/**
+ * Reconciles HAProxy with the desired state. A change is written to the files first, so either process can restart at
+ * any moment and find the complete state. Runtime commands then apply the change, and a reload is used only for what
+ * they cannot do.
+ *
+ * The files of a large state follow its runtime commands a moment later. An HAProxy that restarts meanwhile has a
+ * complete older state. A process that starts meanwhile cannot know which backend has which number, so it reloads.
+ */
+export class HaproxyReconciler {
+  readonly #options: HaproxyReconcilerOptions;
+  readonly #haproxy: HaproxyProcess;
+  readonly #files: StateFiles;
+  readonly #handOverKey: string;
+  readonly #socketFolder: string;
+  #reloadedMs = Number.NEGATIVE_INFINITY;
+  /** The certificates of the running process, or undefined if they are unknown. */
+  #certificates: DesiredSwitchState['certificates'] | undefined;
+  /** The state that our own commands gave the running process, or undefined if it is unknown. */
+  #live: (Pick<DesiredSwitchState, 'allocations' | 'rows'> & { readonly worker: string }) | undefined;
+  /** The state that the files lack. */
+  #unsaved:
+    | { readonly desired: DesiredSwitchState; readonly options: FileOptions; readonly dueMs: number }
+    | undefined;
+  /** Whether the last process has left HAProxy ahead of the files. */
+  #needsReload: boolean;
+  /** The session ticket keys of the running process by file, or undefined if they are unknown. */
+  #sessionKeys: ReadonlyMap<string, string> | undefined;
+  /** What we applied last. Another program may remove the files while HAProxy runs. */
+  #written: Pick<DesiredSwitchState, 'allocations' | 'configuration'> | undefined;
+  /**
+   * A failed reload leaves dead files in place of the sockets. Later workers take over the old sockets by path, so no
+   * program could reach them again. Extra leading slashes make a path new to HAProxy, which then recreates the file.
+   */
+  #slashes = '';
+  /** When HAProxy was last known to hand connections over to each socket. */
+  readonly #handedOverMs = new Map<string, number>();
+
+  constructor(options: HaproxyReconcilerOptions) {
+    const { stateDirectory, settings } = options;
+    this.#options = options;
+    mkdirSync(folderOf(stateDirectory), { recursive: true, mode: 0o700 });
+    this.#socketFolder = settings.uid === undefined ? folderOf(stateDirectory) : openFolder;
+    this.#files = new StateFiles(stateDirectory);
+    this.#needsReload = this.#files.isBehind;
+    this.#handOverKey = readHandOverKey(stateDirectory);
+    this.#haproxy = new HaproxyProcess(
+      folderOf(stateDirectory),
+      join(currentFolder(stateDirectory), configurationFile),
+    );
+  }
+
+  /**
+   * @param trustsItself whether to assume that HAProxy still has what we last sent. Querying 10,000 backends takes a
+   * second.
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE, and HAProxy continues with its previous state
+   */
+  async ensure(desired: DesiredSwitchState, trustsItself = false): Promise<SwitchChange> {
+    const { settings, clock, reloadPauseMs = 3000 } = this.#options;
+    if (this.#haproxy.isFinishing) return 'Later';
+    const own = {
+      ...settings,
+      socket: this.#haproxy.socket,
+      handOverKey: this.#handOverKey,
+      hasSessionKeys: desired.sessionKeys.length > 0,
+      socketFolder: this.#socketFolder,
+    };
+    if (desired.configuration.listeners.some((listener) => listener.socket !== undefined))
+      this.#makeSocketFolder();
+    const mark = this.#files.markOf(desired, own);
+    const running = this.#haproxy.isRunning ? await this.#haproxy.findWorker() : undefined;
+    const isCurrent = running?.mark === mark && !this.#needsReload;
+    if (running !== undefined && !isCurrent && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs) {
+      await this.#sendServers(desired, running);
+      return 'Later';
+    }
+    if (running === undefined && this.#haproxy.isRunning)
+      this.#slashes = '/'.repeat((this.#slashes.length + 1) % 4);
+    const paths = { socket: this.#slashes + own.socket, socketFolder: this.#slashes + own.socketFolder };
+    const options = {
+      settings: { ...own, ...paths, recentSockets: this.#listRecentSockets(!isCurrent) },
+      mark,
+    };
+    const live = trustsItself && this.#live?.worker === running?.id ? this.#live : undefined;
+    // A process that starts from now on reads the files that are written below.
+    this.#live = undefined;
+    if (!isCurrent) return this.#load(desired, options, running);
+    const canWait = live !== undefined && isLarge(desired) && desired.certificates === this.#certificates;
+    const isWritten = canWait ? this.#writeLater(desired, options) : this.#write(desired, options);
+    this.#haproxy.restorePidFile();
+    const isChanged = await this.#sendChanges(desired, live);
+    if (!canWait) this.#files.setBehind(false);
+    this.#live = { ...desired, worker: running.id };
+    return isWritten || isChanged ? 'Live' : 'Nothing';
+  }
+
+  /** They are not part of the mark, so they go with a reload that is needed anyway. */
+  #listRecentSockets(isReload: boolean): ReadonlySet<string> {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const { socket } of this.#written?.configuration.listeners ?? [])
+      if (socket !== undefined) this.#handedOverMs.set(socket, nowMs);
+    for (const [socket, lastMs] of this.#handedOverMs)
+      if (isReload && nowMs - lastMs > handOverMs) this.#handedOverMs.delete(socket);
+    return new Set(this.#handedOverMs.keys());
+  }
+
+  /**
+   * Changes only the servers of the backends that HAProxy has, while the rest of a state must wait.
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  async ensureServers(desired: Pick<DesiredSwitchState, 'allocations'>): Promise<void> {
+    const worker = await this.#haproxy.findWorker();
+    if (worker !== undefined) await this.#sendServers(desired, worker);
+  }
+
+  /** Changes the servers of a worker that awaits a reload, so that one tenant's edits delay no other's failover. */
+  async #sendServers(desired: Pick<DesiredSwitchState, 'allocations'>, worker: RunningWorker): Promise<void> {
+    const live = this.#live;
+    if (live?.worker !== worker.id) return;
+    const allocations = withServersOf(live.allocations, desired.allocations);
+    const { additions, removals } = findServerChanges(allocations, live.allocations);
+    this.#live = undefined;
+    for (const command of [...additions, ...removals]) await sendCommand(this.#haproxy.socket, command);
+    this.#live = { ...live, allocations };
+  }
+
+  /** When `save` is due on the monotonic clock, or undefined if the files are up to date. */
+  get saveDueMs(): number | undefined {
+    return this.#unsaved?.dueMs;
+  }
+
+  /**
+   * Writes the state that the files lack. If that fails, the next `ensure` writes first, and reports the cause.
+   * @returns false if `ensure` is needed, because this has failed, or HAProxy has read the older files
+   */
+  async save(): Promise<boolean> {
+    const [unsaved, live] = [this.#unsaved, this.#live];
+    if (unsaved === undefined) return true;
+    this.#unsaved = this.#live = undefined;
+    try {
+      this.#write(unsaved.desired, unsaved.options);
+      if (live === undefined || live.worker !== (await this.#haproxy.findWorker())?.id) return false;
+      this.#files.setBehind(false);
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
+      return false;
+    }
+    this.#live = live;
+    return true;
+  }
+
+  #write(desired: DesiredSwitchState, options: FileOptions): boolean {
+    const isWritten = this.#files.write(desired, options);
+    this.#written = desired;
+    this.#unsaved = undefined;
+    return isWritten;
+  }
+
+  #writeLater(desired: DesiredSwitchState, options: FileOptions): false {
+    this.#files.setBehind(true);
+    const dueMs = this.#unsaved?.dueMs ?? this.#options.clock.monotonicMs() + saveDelayMs;
+    this.#written = desired;
+    this.#unsaved = { desired, options, dueMs };
+    return false;
+  }
+
+  #makeSocketFolder(): void {
+    inStateDirectory(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
+  }
+
+  /** Starts or reloads HAProxy with new files. */
+  async #load(
+    desired: DesiredSwitchState,
+    options: FileOptions,
+    old: RunningWorker | undefined,
+  ): Promise<SwitchChange> {
+    const { clock, startsHaproxy = true } = this.#options;
+    if (needsAuthorization(desired.allocations)) this.#makeSocketFolder();
+    this.#write(desired, { ...options, check: (file) => this.#haproxy.check(file) });
+    this.#haproxy.restorePidFile();
+    const isStart = !this.#haproxy.isRunning;
+    // A new process has nothing but the files.
+    if (isStart) this.#needsReload = false;
+    if (isStart && !startsHaproxy) return 'Later';
+    if (isStart) this.#haproxy.start();
+    else await this.#reload();
+    const { id } = await this.#waitFor((found) => found.mark === options.mark && found.id !== old?.id);
+    this.#reloadedMs = clock.monotonicMs();
+    this.#certificates = desired.certificates;
+    this.#sessionKeys = formatSessionKeys(desired.sessionKeys, desired.configuration.listeners);
+    this.#needsReload = false;
+    this.#files.setBehind(false);
+    this.#live = { ...desired, worker: id };
+    return isStart ? 'Start' : 'Reload';
+  }
+
+  /**
+   * @param live what HAProxy has, if that is known
+   * @returns whether its servers or its map have changed
+   */
+  async #sendChanges(
+    { configuration, rows, allocations, certificates, sessionKeys }: DesiredSwitchState,
+    live: Pick<DesiredSwitchState, 'allocations' | 'rows'> | undefined,
+  ): Promise<boolean> {
+    const { socket } = this.#haproxy;
+    await this.#exchangeCertificates(certificates);
+    const keys = formatSessionKeys(sessionKeys, configuration.listeners);
+    await exchangeSessionKeys(socket, keys, this.#sessionKeys);
+    this.#sessionKeys = keys;
+    const { additions, removals } = findServerChanges(
+      allocations,
+      live?.allocations ?? (await readServers(socket)),
+    );
+    const sharing = formatSharing(allocations);
+    if (live === undefined || sharing !== formatSharing(live.allocations))
+      await sendCommand(socket, `experimental-mode on; set var ${sharing}`);
+    const edits = live && planMapEdits(live.rows, rows);
+    // HAProxy loads the map only if a listener uses it.
+    const isSame =
+      configuration.listeners.length === 0 ||
+      (live === undefined ? await hasEntries(socket, listEntries(rows)) : edits?.length === 0);
+    // Servers are added before the map routes to them, and removed only after the last request has reached them.
+    for (const command of additions) await sendCommand(socket, command);
+    if (!isSame) {
+      await (edits === undefined ? replaceMap(socket, listEntries(rows)) : editMap(socket, edits));
+      if (removals.length > 0) await pause(this.#options.timers, removalDelayMs);
+    }
+    for (const command of removals) await sendCommand(socket, command);
+    return !isSame || additions.length + removals.length > 0;
+  }
+
+  /**
+   * Restarts an HAProxy that has exited, with the existing files. While new routes cannot be written, old ones are
+   * better than none.
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  async startAsBefore(): Promise<void> {
+    if (this.isRunning || !this.isConfigured || this.#options.startsHaproxy === false) return;
+    this.#live = this.#certificates = this.#sessionKeys = undefined;
+    this.#haproxy.start();
+    await this.#waitFor(() => true);
+  }
+
+  /** Kills workers that have outlived their master, and gives the kernel a moment to free their ports. */
+  async killLeftovers(): Promise<void> {
+    if (this.#haproxy.kill() > 0) await pause(this.#options.timers, 200);
+  }
+
+  /** The backend allocations of the last applied desired state. */
+  get allocations(): DesiredSwitchState['allocations'] {
+    const { stateDirectory, logger } = this.#options;
+    return this.#written?.allocations ?? readAllocations(stateDirectory, { logger, keepAside: true });
+  }
+
+  /** Where HAProxy listens for clients. */
+  get binds(): readonly string[] {
+    if (!this.isRunning) return [];
+    return (
+      this.#written?.configuration.listeners.flatMap(({ binds }) => binds) ??
+      readBinds(this.#options.stateDirectory)
+    );
+  }
+
+  /** Whether there are files that HAProxy can start with. */
+  get isConfigured(): boolean {
+    return existsSync(join(currentFolder(this.#options.stateDirectory), configurationFile));
+  }
+
+  get process(): HaproxyProcess {
+    return this.#haproxy;
+  }
+
+  get isRunning(): boolean {
+    return this.#haproxy.isRunning;
+  }
+
+  /** What HAProxy has counted. @throws LvsError LVS_SWITCH_UNAVAILABLE */
+  readCounters(): Promise<Counters> {
+    return readCounters(this.#haproxy.socket);
+  }
+
+  /**
+   * Reads the server counters of some backends.
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  readServerCounters(
+    backends: readonly number[],
+    all: number,
+  ): Promise<ReadonlyMap<number, readonly ServerCounters[]>> {
+    return readServerCounters(this.#haproxy.socket, backends, all);
+  }
+
+  /** Workers of earlier configurations, which still have clients. */
+  async countOldWorkers(): Promise<number> {
+    return (await listWorkers(this.#haproxy.masterSocket)).filter(({ isOld }) => isOld).length;
+  }
+
+  /**
+   * Terminates the remaining requests of some servers.
+   * @returns how many there were
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  endRequests(servers: ReadonlySet<string>): Promise<number> {
+    return endRequests(this.#haproxy.masterSocket, servers);
+  }
+
+  /** Stops HAProxy gracefully. */
+  async stop(): Promise<void> {
+    await this.#untilMasterCatchesSignals();
+    this.#haproxy.stop();
+  }
+
+  /** A process that we did not start may have older certificates than its files. */
+  async #exchangeCertificates(certificates: DesiredSwitchState['certificates']): Promise<void> {
+    const changed = [...certificates].filter(
+      (certificate) => !isTooLong(certificate) && this.#certificates?.get(certificate[0]) !== certificate[1],
+    );
+    for (const [file, pem] of changed) await exchangeCertificate(this.#haproxy.socket, file, pem);
+    this.#certificates = certificates;
+  }
+
+  async #untilMasterCatchesSignals(): Promise<void> {
+    const { clock, timers } = this.#options;
+    const untilMs = clock.monotonicMs() + patienceMs;
+    while (this.#haproxy.isLoading && clock.monotonicMs() < untilMs) await pause(timers, 20);
+  }
+
+  async #reload(): Promise<void> {
+    await this.#untilMasterCatchesSignals();
+    for (const { pid, streams } of await findSurplusWorkers(this.#haproxy.masterSocket)) {
+      if (streams > 0)
+        this.#options.logger.warn('an old HAProxy worker ends early, because there are too many', {
+          streams,
+        });
+      this.#haproxy.endWorker(pid);
+    }
+    // The shutdown may have begun meanwhile, and a reload would cancel it.
+    if (!this.#haproxy.isFinishing) this.#haproxy.reload();
+  }
+
+  async #waitFor(isWanted: (worker: RunningWorker) => boolean): Promise<RunningWorker> {
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + patienceMs;
+    for (;;) {
+      const worker = await this.#haproxy.findWorker();
+      if (worker !== undefined && isWanted(worker)) return worker;
+      if (!this.#haproxy.isRunning || clock.monotonicMs() > untilMs)
+        throw new LvsError(
+          'LVS_SWITCH_UNAVAILABLE',
+          `HAProxy does not accept its new configuration: ${await this.#haproxy.readLastLogLine()}`,
+        );
+      await pause(this.#options.timers, 20);
+    }
+  }
+}
+
+export function isLarge({ rows, allocations }: DesiredSwitchState): boolean {
+  return rows.length + allocations.length > mostToSaveFirst;
+}
+
+/**
+ * Terminates the remaining requests and connections of some servers, including those in old workers. Clients see a
+ * broken connection.
+ * @param master the master socket
+ * @param servers as `198.51.100.11:8080`
+ * @returns how many there were
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+async function endRequests(master: string, servers: ReadonlySet<string>): Promise<number> {
+  // HAProxy writes IPv6 addresses without brackets.
+  const addresses = new Set([...servers].map((server) => server.replaceAll(/[[\]]/g, '')));
+  let count = 0;
+  for (const worker of await listWorkers(master)) {
+    const shown = await askWorker(master, worker, 'show sess all');
+    for (const session of findSessions(shown, addresses)) {
+      await askWorker(master, worker, `shutdown session ${session}`);
+      count++;
+    }
+  }
+  return count;
+}
+
+/** Matches sessions by the address of their connection, because their slot may have another server by now. */
+function findSessions(shown: string, addresses: ReadonlySet<string>): readonly string[] {
+  return shown.split(/\n(?=0x)/).flatMap((session) => {
+    const address = /^ {2}server=.* addr=(\S+)$/m.exec(session)?.[1];
+    const id = /^0x[0-9a-f]+/.exec(session)?.[0];
+    return id !== undefined && address !== undefined && addresses.has(address) ? [id] : [];
+  });
+}

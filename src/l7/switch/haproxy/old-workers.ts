@@ -1,0 +1,40 @@
+import { isLvsError } from '#base';
+import { askWorker, listWorkers, type Worker } from './workers.ts';
+
+/** Each old worker holds a whole configuration in memory for as long as it has a client. */
+const maxOldWorkers = 20;
+
+export interface SurplusWorker extends Worker {
+  /** Its requests and tunnels. Idle connections do not count, because clients reopen them. */
+  readonly streams: number;
+}
+
+/**
+ * Chooses the old workers that must end before another reload: those with the fewest streams, and of these the newest.
+ * HAProxy's own `mworker-max-reloads` ends the oldest, even if it is the only one, so that a series of edits by one
+ * tenant would cut all established WebSockets.
+ * @param master the master socket
+ */
+export async function findSurplusWorkers(master: string): Promise<readonly SurplusWorker[]> {
+  const old = (await unlessSilent(listWorkers(master), [])).filter(({ isOld }) => isOld);
+  if (old.length < maxOldWorkers) return [];
+  const counted: SurplusWorker[] = [];
+  for (const worker of old) {
+    const shown = await unlessSilent(askWorker(master, worker, 'show sess'), '');
+    // The command itself is a stream of the frontend GLOBAL.
+    counted.push({ ...worker, streams: shown.match(/^0x.* fe=l\d/gm)?.length ?? 0 });
+  }
+  return counted
+    .toSorted((a, b) => a.streams - b.streams || b.pid - a.pid)
+    .slice(0, old.length + 1 - maxOldWorkers);
+}
+
+/** A silent process must not prevent the reload, which may be what repairs it. */
+async function unlessSilent<Result>(response: Promise<Result>, fallback: Result): Promise<Result> {
+  try {
+    return await response;
+  } catch (error) {
+    if (isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) return fallback;
+    throw error;
+  }
+}

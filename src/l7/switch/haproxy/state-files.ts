@@ -1,0 +1,103 @@
+import { createHash } from 'node:crypto';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isSameList } from '#base';
+import { formatCertificateLists } from '../configuration/certificate-list.ts';
+import { formatConfiguration } from '../configuration/configuration.ts';
+import type { ProcessSettings } from '../configuration/listener.ts';
+import { listEntries } from '../configuration/route-map.ts';
+import { describeRoutes } from '../desired/describe-routes.ts';
+import type { DesiredSwitchState } from '../desired/desired-state.ts';
+import { isTooLong } from './certificates.ts';
+import { folderOf, inStateDirectory, writeFiles } from './files.ts';
+import { formatSessionKeys } from './session-keys.ts';
+
+/** How a desired state becomes HAProxy's files. */
+export interface FileOptions {
+  readonly settings: ProcessSettings;
+  readonly mark: string;
+  /** Throws if HAProxy rejects the configuration. */
+  readonly check?: ((file: string) => void) | undefined;
+}
+
+/** Writes desired states to the files, and knows whether HAProxy is ahead of those. */
+export class StateFiles {
+  readonly #stateDirectory: string;
+  /** This file exists while HAProxy may have changes that the other files lack. */
+  readonly #marker: string;
+  #isBehind: boolean;
+  #marked: { readonly desired: DesiredSwitchState; readonly mark: string } | undefined;
+
+  constructor(stateDirectory: string) {
+    this.#stateDirectory = stateDirectory;
+    this.#marker = join(folderOf(stateDirectory), 'unsaved');
+    this.#isBehind = existsSync(this.#marker);
+  }
+
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** @throws LvsError LVS_SWITCH_UNAVAILABLE */
+  setBehind(isBehind: boolean): void {
+    if (isBehind === this.#isBehind) return;
+    inStateDirectory(() =>
+      isBehind ? writeFileSync(this.#marker, '', { mode: 0o600 }) : rmSync(this.#marker, { force: true }),
+    );
+    this.#isBehind = isBehind;
+  }
+
+  /** Returns a hash of all that only a reload can change. @param settings always the same, apart from session keys */
+  markOf(desired: DesiredSwitchState, settings: ProcessSettings): string {
+    const last = this.#marked;
+    const mark =
+      last !== undefined && hasSameShape(last.desired, desired) ? last.mark : hash(desired, settings);
+    this.#marked = { desired, mark };
+    return mark;
+  }
+
+  /**
+   * @returns whether anything has changed
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  write(desired: DesiredSwitchState, { settings, mark, check = () => {} }: FileOptions): boolean {
+    const { configuration } = desired;
+    const files = {
+      ...desired,
+      configuration: formatConfiguration(configuration, settings, mark),
+      certificateLists: formatCertificateLists(configuration.listeners),
+      sessionKeys: formatSessionKeys(desired.sessionKeys, configuration.listeners),
+      entries: listEntries(desired.rows),
+      description: describeRoutes(desired),
+    };
+    return writeFiles(this.#stateDirectory, files, check);
+  }
+}
+
+function hash(
+  { configuration, allocations, certificates }: DesiredSwitchState,
+  settings: ProcessSettings,
+): string {
+  const backends = allocations.map(({ lines, slots }) => ({ lines, slots: slots.map(() => undefined) }));
+  const certificateLists = formatCertificateLists(configuration.listeners);
+  return createHash('sha256')
+    .update(formatConfiguration({ ...configuration, backends }, settings, ''))
+    .update(JSON.stringify([...certificateLists, ...[...certificates].filter(isTooLong)]))
+    .digest('hex')
+    .slice(0, 16);
+}
+
+/** Whether two states certainly have the same hash. */
+function hasSameShape(a: DesiredSwitchState, b: DesiredSwitchState): boolean {
+  return (
+    isSameList(a.configuration.listeners, b.configuration.listeners) &&
+    a.configuration.conditionLists === b.configuration.conditionLists &&
+    a.certificates === b.certificates &&
+    a.sessionKeys.length === b.sessionKeys.length &&
+    a.allocations.length === b.allocations.length &&
+    a.allocations.every((one, index) => {
+      const other = b.allocations[index];
+      return one === other || (one.lines === other?.lines && one.slots.length === other.slots.length);
+    })
+  );
+}

@@ -1,0 +1,148 @@
+import { isLvsError, type Logger, type Timers } from '#base';
+import { sendCommand } from './command-socket.ts';
+import type { HaproxyProcess } from './haproxy-process.ts';
+import { readProcessState, type ProcessState } from './processes.ts';
+import { listWorkers, type Worker } from './workers.ts';
+
+export interface WatchdogOptions {
+  readonly haproxy: HaproxyProcess;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** Called when the master or `isResponding` has changed. */
+  readonly onChange: () => void;
+}
+
+const tickMs = 1000;
+/** A process hangs if it neither responds nor runs at this many ticks. One that is only overloaded is runnable. */
+const hangTicks = 6;
+/** HAProxy is not ready after this many ticks without a response, whatever the cause. */
+const silentTicks = 7;
+
+/**
+ * Logs the exits of HAProxy, and kills it when it hangs, so that it is started again. It has its own timer, because a
+ * reconcile waits for HAProxy.
+ */
+export class Watchdog {
+  readonly #options: WatchdogOptions;
+  readonly #masterProbe: Probe;
+  readonly #workerProbe: Probe;
+  #master: number | undefined;
+  #workers: readonly Worker[] = [];
+  /** At how many ticks each suspect process was idle. */
+  #strikes: ReadonlyMap<number, number> = new Map();
+  #silence = 0;
+  /** The last exit that was logged, until HAProxy responds again. A crash loop would log it every second. */
+  #loggedExit: string | undefined;
+  #cancel = (): void => {};
+
+  constructor(options: WatchdogOptions) {
+    const { haproxy } = options;
+    this.#options = options;
+    this.#masterProbe = new Probe(async () => (this.#workers = await listWorkers(haproxy.masterSocket)));
+    this.#workerProbe = new Probe(() => sendCommand(haproxy.socket, 'show version'));
+  }
+
+  get isResponding(): boolean {
+    return this.#silence < silentTicks;
+  }
+
+  /** Whether the worker's socket is missing or dead, which a reload repairs. */
+  get isUnreachable(): boolean {
+    return this.#silence > 1 && this.#workerProbe.state === 'Unreachable';
+  }
+
+  start(): void {
+    this.#cancel = this.#options.timers.after(tickMs, () => {
+      this.start();
+      this.#tick();
+    });
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  #tick(): void {
+    const { haproxy, onChange } = this.#options;
+    const { pid } = haproxy;
+    const [wasResponding, isNew] = [this.isResponding, pid !== this.#master];
+    this.#master = pid;
+    this.logExit();
+    // A finishing HAProxy has closed its sockets.
+    const isWatched = pid !== undefined && !haproxy.isFinishing;
+    if (isWatched && !isNew) this.#checkProcess(pid);
+    else [this.#silence, this.#strikes, this.#workers] = [0, new Map(), []];
+    if (isWatched) for (const probe of [this.#masterProbe, this.#workerProbe]) probe.send();
+    if (isNew || wasResponding !== this.isResponding) onChange();
+  }
+
+  #checkProcess(master: number): void {
+    const { haproxy, logger } = this.#options;
+    const hasResponded = this.#workerProbe.state === 'Responded';
+    this.#silence = hasResponded ? 0 : this.#silence + 1;
+    if (hasResponded) this.#loggedExit = undefined;
+    const isIdle = (state: ProcessState) => state === 'Sleeping' || state === 'Stopped';
+    this.#strikes = new Map(
+      this.#findSuspects(master).map((pid) => [
+        pid,
+        (this.#strikes.get(pid) ?? 0) + Number(isIdle(readProcessState(pid))),
+      ]),
+    );
+    for (const [pid, strikes] of this.#strikes) {
+      if (strikes < hangTicks) continue;
+      const isOld = this.#workers.some((worker) => worker.pid === pid && worker.isOld);
+      logger.error('HAProxy hangs and is killed', {
+        pid,
+        process: pid === master ? 'master' : isOld ? 'old worker' : 'worker',
+      });
+      haproxy.kill(isOld ? [pid] : undefined);
+    }
+  }
+
+  #findSuspects(master: number): readonly number[] {
+    // A worker also seems silent while the master loads its configuration.
+    if (this.#masterProbe.state === 'Waiting') return [master];
+    const old = this.#workers.filter(({ pid, isOld }) => isOld && readProcessState(pid) === 'Stopped');
+    const current = this.#workers.find(({ isOld }) => !isOld)?.pid ?? master;
+    return [...(this.#workerProbe.state === 'Waiting' ? [current] : []), ...old.map(({ pid }) => pid)];
+  }
+
+  /** Logs an exit that has not been logged yet. */
+  logExit(): void {
+    const exit = this.#options.haproxy.takeExit();
+    if (exit === undefined || exit.cause === this.#loggedExit) return;
+    this.#loggedExit = exit.cause;
+    this.#options.logger.error('HAProxy has exited', { ...exit });
+  }
+}
+
+/** A repeated query of one socket. At most one is in flight, so that queries do not fill the socket's backlog. */
+class Probe {
+  state: 'Responded' | 'Waiting' | 'Unreachable' = 'Responded';
+  readonly #ask: () => Promise<unknown>;
+  #isInFlight = false;
+
+  constructor(ask: () => Promise<unknown>) {
+    this.#ask = ask;
+  }
+
+  send(): void {
+    if (!this.#isInFlight) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isInFlight = true;
+    this.state = 'Waiting';
+    try {
+      await this.#ask();
+      this.state = 'Responded';
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
+      // A timeout has no cause, and EAGAIN means that the backlog is full.
+      const { code = 'EAGAIN' } = (error.cause ?? {}) as NodeJS.ErrnoException;
+      if (code !== 'EAGAIN') this.state = 'Unreachable';
+    } finally {
+      this.#isInFlight = false;
+    }
+  }
+}

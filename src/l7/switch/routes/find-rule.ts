@@ -1,0 +1,83 @@
+/** Routes one request by the tables, as HAProxy does by the map that is made from them. */
+import { compilePattern } from '#api';
+import { hostsAbove, normalizePath } from '#gateway/pure';
+import type { Condition, ValueMatch } from './route-match.ts';
+import { describePathKey, exactKeyOf, keysAbove, type Decision, type HostTable } from './route-table.ts';
+
+/** Each character of a text is one byte, because HAProxy compares bytes. */
+export interface SampleRequest {
+  /** In lower case, without a port. */
+  readonly host: string;
+  readonly method: string;
+  readonly path: string;
+  readonly query: string;
+  /** The names are in lower case. */
+  readonly headers: readonly (readonly [name: string, value: string])[];
+}
+
+export function findTable<Outcome>(
+  tables: readonly HostTable<Outcome>[],
+  host: string,
+): HostTable<Outcome> | undefined {
+  return hostsAbove(host).flatMap((above) => tables.find((table) => table.host === above) ?? [])[0];
+}
+
+/** Returns the decision for a path, and the path in the table, which ends with `/…` if it is a prefix. */
+export function findDecision<Outcome>(
+  { paths }: HostTable<Outcome>,
+  written: string,
+): { readonly path: string; readonly decision: Decision<Outcome> } | undefined {
+  const normal = normalizePath(written);
+  const [own, lower] = [normal, normal.toLowerCase()].map(
+    (path) =>
+      keysAbove(exactKeyOf(path)).flatMap((key) => {
+        const decision = paths.get(key);
+        return decision === undefined ? [] : [{ path: describePathKey(key), decision }];
+      })[0],
+  );
+  return (own === undefined || own.decision.ignoresCase) && lower?.decision.ignoresCase ? lower : own;
+}
+
+/** Returns the tests of a condition that a request fails. The compiler asks for each new kind of test here. */
+export function findUnmet(condition: Condition, request: SampleRequest): Required<Condition> {
+  const path = normalizePath(request.path);
+  const [, service, ...call] = path.split('/');
+  const valuesOf = (name: string) => request.headers.flatMap(([own, value]) => (own === name ? [value] : []));
+  const unlessMatches = (pattern: string | undefined, text: string | undefined) =>
+    pattern !== undefined && isMatch({ type: 'RegularExpression', value: pattern }, text)
+      ? undefined
+      : pattern;
+  const cookies = valuesOf('cookie').flatMap((line) =>
+    line.split(/[;,]/).map((pair) => pair.split('=')[0]?.trim()),
+  );
+  return {
+    isGrpc:
+      condition.isGrpc === true && !valuesOf('content-type').some((type) => /^application\/grpc/i.test(type)),
+    method: condition.method === request.method ? undefined : condition.method,
+    path: unlessMatches(condition.path, path),
+    grpcService: unlessMatches(condition.grpcService, service),
+    grpcMethod: unlessMatches(condition.grpcMethod, call.length === 0 ? undefined : call.join('/')),
+    headers: condition.headers.filter((test) => !valuesOf(test.name).some((value) => isMatch(test, value))),
+    queryParams: condition.queryParams.filter(
+      (test) => !isMatch(test, firstValueOf(test.name, request.query)),
+    ),
+    cookie: cookies.includes(condition.cookie) ? undefined : condition.cookie,
+  };
+}
+
+function isMatch({ type, value }: Omit<ValueMatch, 'name'>, text: string | undefined): boolean {
+  if (text === undefined) return false;
+  return type === 'Exact'
+    ? Buffer.from(value).toString('latin1') === text
+    : new RegExp(compilePattern(value).source).test(text);
+}
+
+/** Returns undefined if the parameter is absent, or its value cannot be decoded. */
+function firstValueOf(name: string, query: string): string | undefined {
+  const pair = normalizePath(query)
+    .split('&')
+    .find((one) => one.startsWith(`${name}=`));
+  const value = pair?.slice(name.length + 1).replaceAll('+', ' ');
+  if (value === undefined || /%(?![0-9A-F]{2})/.test(value)) return undefined;
+  return value.replaceAll(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+}

@@ -1,0 +1,135 @@
+import type { HttpRouteMatch, HttpRouteResource } from '#api';
+import { compareText } from '#base';
+import type { ServedRoute } from '#gateway';
+import { prefixOf } from '#gateway/pure';
+
+/** One match of a rule on one hostname, with the outcome for its requests. */
+export interface RouteMatch<Outcome> {
+  /** `www.example.org`, `*.example.org`, or `*` for all. */
+  readonly host: string;
+  readonly match: HttpRouteMatch;
+  readonly route: Pick<HttpRouteResource, 'metadata'>;
+  /** The route as the Gateway has it. A handover to another listener has none. */
+  readonly source?: ServedRoute;
+  /** Only requests with this cookie match. */
+  readonly cookie?: string | undefined;
+  /** Whether the match belongs to a GRPCRoute. */
+  readonly isGrpc?: boolean;
+  /** Whether its route leaves no request for this hostname to a wider one. */
+  readonly hidesWider?: boolean;
+  /** Whether narrower hostnames do not inherit it. Those of Ingresses would serve the hosts of other namespaces. */
+  readonly isForOwnHost?: boolean;
+  /** The position of the match in its route. */
+  readonly order: number;
+  readonly outcome: Outcome;
+}
+
+/** What a request must match in addition to its host and a literal path. */
+export interface Condition {
+  /** Regular expressions for the whole path, and for its first and second segment. */
+  readonly path?: string | undefined;
+  readonly grpcService?: string | undefined;
+  readonly grpcMethod?: string | undefined;
+  readonly method: string | undefined;
+  readonly headers: readonly ValueMatch[];
+  readonly queryParams: readonly ValueMatch[];
+  /** The name of a cookie that the request must have. */
+  readonly cookie?: string | undefined;
+  /** Whether the request must have the content type of gRPC. */
+  readonly isGrpc?: boolean;
+}
+
+export interface ValueMatch {
+  readonly type: 'Exact' | 'RegularExpression';
+  readonly name: string;
+  readonly value: string;
+}
+
+/** If a match lists a name twice, the Gateway API counts only the first. */
+export function conditionOf({ path, call, method, headers, queryParams }: HttpRouteMatch): Condition {
+  return {
+    path: path.type === 'RegularExpression' ? path.value : undefined,
+    grpcService: call?.service,
+    grpcMethod: call?.method,
+    method,
+    headers: firstOfEach(headers.map((header) => ({ ...header, name: header.name.toLowerCase() }))),
+    queryParams: firstOfEach(queryParams),
+  };
+}
+
+export function isAlwaysTrue({ headers, queryParams, isGrpc, ...others }: Condition): boolean {
+  const hasLists = headers.length + queryParams.length > 0;
+  return !hasLists && isGrpc !== true && Object.values(others).every((test) => test === undefined);
+}
+
+function firstOfEach(list: readonly ValueMatch[]): readonly ValueMatch[] {
+  return list.filter(({ name }, index) => list.findIndex((other) => other.name === name) === index);
+}
+
+/** Puts the winner first. The matches of Ingresses keep the order of their ranks, and are merged with the others. */
+export function orderMatches<Match extends RouteMatch<unknown>>(matches: readonly Match[]): readonly Match[] {
+  const sorted = matches.toSorted(compareMatches);
+  const ranked = sorted
+    .filter(({ match }) => match.rank !== undefined)
+    .toSorted((a, b) => (b.match.rank ?? 0) - (a.match.rank ?? 0));
+  if (ranked.length < 2) return sorted;
+  const merged = sorted
+    .filter(({ match }) => match.rank === undefined)
+    .flatMap((other) => {
+      const firstLoser = ranked.findIndex((one) => compareMatches(one, other) > 0);
+      // A literal path that wins leaves the other nothing, so all that outrank it come first, too.
+      const lastWinner = ranked.findLastIndex(
+        (one) => one.match.path.type !== 'RegularExpression' && compareMatches(one, other) < 0,
+      );
+      return [
+        ...ranked.splice(0, firstLoser < 0 ? ranked.length : Math.max(firstLoser, lastWinner + 1)),
+        other,
+      ];
+    });
+  return [...merged, ...ranked];
+}
+
+/** Orders matches by the precedence of the Gateway API, so the first one wins. Both must match the request's host. */
+export function compareMatches(a: RouteMatch<unknown>, b: RouteMatch<unknown>): number {
+  return (
+    hostRank(b.host) - hostRank(a.host) ||
+    pathRank(b) - pathRank(a) ||
+    pathLength(b) - pathLength(a) ||
+    Number(b.isGrpc === true) - Number(a.isGrpc === true) ||
+    (b.match.call?.service?.length ?? 0) - (a.match.call?.service?.length ?? 0) ||
+    (b.match.call?.method?.length ?? 0) - (a.match.call?.method?.length ?? 0) ||
+    Number(b.match.method !== undefined) - Number(a.match.method !== undefined) ||
+    conditionOf(b.match).headers.length - conditionOf(a.match).headers.length ||
+    conditionOf(b.match).queryParams.length - conditionOf(a.match).queryParams.length ||
+    compareText(ageOf(a.route), ageOf(b.route)) ||
+    // One chart may create a route and an Ingress of one name in the same second. The route wins.
+    Number(a.isForOwnHost === true) - Number(b.isForOwnHost === true) ||
+    a.order - b.order
+  );
+}
+
+/** The Gateway API leaves the rank of a regular expression open. Below prefixes, it would lose to every `/`. */
+const pathRanks = { Exact: 2, RegularExpression: 1, PathPrefix: 0 } as const;
+
+function pathRank({ match: { path, prefixLength } }: RouteMatch<unknown>): number {
+  if (prefixLength === Infinity) return pathRanks.Exact + 1;
+  return pathRanks[prefixLength === undefined ? path.type : 'PathPrefix'];
+}
+
+function pathLength({ match }: RouteMatch<unknown>): number {
+  return (
+    match.prefixLength ??
+    (match.path.type === 'RegularExpression' ? match.path.value : prefixOf(match)).length
+  );
+}
+
+/** Among hostnames that match the same host, an exact name ranks highest, and then the longest wildcard. */
+function hostRank(host: string): number {
+  return host.startsWith('*') ? host.length : 1000;
+}
+
+/** The sort key that puts the oldest route first, and then orders by name. Routes from files may have no timestamp. */
+function ageOf({ metadata }: Pick<HttpRouteResource, 'metadata'>): string {
+  const { creationTimestamp = 'never', namespace, name } = metadata;
+  return `${creationTimestamp} ${namespace}/${name}`;
+}

@@ -1,0 +1,172 @@
+import { hostsAbove, normalizePath, prefixOf } from '#gateway/pure';
+import { conditionOf, isAlwaysTrue, orderMatches, type Condition, type RouteMatch } from './route-match.ts';
+
+/** How the requests for one host and path are routed. */
+export interface Decision<Outcome> {
+  /** The conditions in order. The first one that matches wins. */
+  readonly conditional: readonly { readonly condition: Condition; readonly outcome: Outcome }[];
+  /** The outcome if no condition matches, or undefined if no route matches then. */
+  readonly otherwise: Outcome | undefined;
+  /** Such a decision yields to that for the path in lower case, if that one ignores case too. */
+  readonly ignoresCase?: true;
+}
+
+/** The decisions of one host name, by `pathKeyOf`. */
+export interface HostTable<Outcome> {
+  readonly host: string;
+  readonly paths: ReadonlyMap<string, Decision<Outcome>>;
+}
+
+/** A change of a table. */
+export interface TableEdit<Outcome> {
+  readonly host: string;
+  /** As `pathKeyOf` writes it, or undefined for the host itself. */
+  readonly path: string | undefined;
+  /** The matches that can apply there. Undefined if the table no longer has the host or path. */
+  readonly matches: readonly RouteMatch<Outcome>[] | undefined;
+}
+
+/**
+ * Returns `/a/?` for exactly the path `/a`, `/a/` for all paths below it, and `/a` for all that begin with this text.
+ * So a request belongs to the longest key with which its own exact key begins.
+ */
+function pathKeyOf({ match }: RouteMatch<unknown>): string {
+  const { path, start, ignoresCase = false } = match;
+  const key =
+    start ?? (path.type === 'Exact' ? exactKeyOf(normalizePath(path.value)) : `${prefixOf(match)}/`);
+  // The lookup in lower case also lowers the digits of escapes.
+  return ignoresCase && !/[A-Z]/.test(start ?? path.value) ? key.toLowerCase() : key;
+}
+
+/** No path contains a question mark. */
+export const exactEnding = '/?';
+
+export function exactKeyOf(path: string): string {
+  return path + exactEnding;
+}
+
+/** Returns the exact path, or the prefix followed by `/…`. */
+export function describePathKey(key: string): string {
+  return key.endsWith(exactEnding) ? key.slice(0, -exactEnding.length) : `${key}…`;
+}
+
+/** `/a/b/?` → `/a/b/?`, `/a/b/`, `/a/` and `/`. @param hasStarts whether keys may end within a segment */
+export function keysAbove(key: string, hasStarts = true): readonly string[] {
+  const found = [key];
+  for (let end = key.length - 1; end > 0; end--)
+    if (hasStarts || key[end - 1] === '/') found.push(key.slice(0, end));
+  return found;
+}
+
+/** With more changed paths, it is faster to decide all paths of a host again than to find those below them. */
+const mostPathsToCompare = 64;
+
+/**
+ * The matches of a listener by host and path. Each path of a host sees all matches that could apply, including those of
+ * less specific paths and hosts. So a request that fails a condition falls back to the next best match. A regular
+ * expression is a condition of the prefix with which it begins, so requests for other paths never run it.
+ */
+export class RouteTable<Outcome> {
+  readonly #hosts = new Map<string, Map<string, readonly RouteMatch<Outcome>[]>>();
+  /** By host, how many of its matches leave requests to wider hosts. A host without any inherits no paths. */
+  readonly #inheriting = new Map<string, number>();
+  #hasStarts = false;
+
+  /** @returns all hosts and paths that the change can affect */
+  update(
+    removed: readonly RouteMatch<Outcome>[],
+    added: readonly RouteMatch<Outcome>[],
+  ): readonly TableEdit<Outcome>[] {
+    this.#hasStarts ||= added.some(({ match }) => match.start !== undefined);
+    const gone = new Set(removed);
+    const fresh = new Set<string>();
+    const changed = new Map<string, readonly string[]>();
+    const didInherit = new Map<string, boolean>();
+    for (const [host, ofHost] of Map.groupBy([...removed, ...added], (match) => match.host)) {
+      if (!this.#hosts.has(host)) fresh.add(host);
+      const paths = this.#hosts.get(host) ?? new Map<string, readonly RouteMatch<Outcome>[]>();
+      this.#hosts.set(host, paths);
+      const byPath = Map.groupBy(ofHost, pathKeyOf);
+      for (const [path, ofPath] of byPath) {
+        const matches = [...(paths.get(path) ?? []), ...ofPath].filter((match) => !gone.has(match));
+        if (matches.length > 0) paths.set(path, matches);
+        else paths.delete(path);
+      }
+      changed.set(host, [...byPath.keys()]);
+      let count = this.#inheriting.get(host) ?? 0;
+      didInherit.set(host, count > 0);
+      for (const match of ofHost) if (match.hidesWider !== true) count += gone.has(match) ? -1 : 1;
+      if (count > 0) this.#inheriting.set(host, count);
+      else this.#inheriting.delete(host);
+    }
+    const hasWildcard = [...changed.keys()].some((host) => host.startsWith('*'));
+    const edits = [...(hasWildcard ? this.#hosts : changed).keys()].flatMap((host) =>
+      this.#editHost(host, changed, { isNew: fresh.has(host), didInherit: didInherit.get(host) }),
+    );
+    for (const host of changed.keys()) if (this.#hosts.get(host)?.size === 0) this.#hosts.delete(host);
+    return edits;
+  }
+
+  #editHost(
+    host: string,
+    changed: ReadonlyMap<string, readonly string[]>,
+    before: { readonly isNew: boolean; readonly didInherit: boolean | undefined },
+  ): readonly TableEdit<Outcome>[] {
+    const inherits = this.#inheriting.has(host);
+    const { isNew, didInherit = inherits } = before;
+    const above = inherits || didInherit ? hostsAbove(host) : [host];
+    const keys = above.flatMap((name) => changed.get(name) ?? []);
+    if (keys.length === 0) return [];
+    const levelsOf = (names: readonly string[]) => names.flatMap((name) => this.#hosts.get(name) ?? []);
+    const levels = levelsOf(inherits ? above : [host]);
+    const isGone = this.#hosts.get(host)?.size === 0;
+    const isWhole = isNew || isGone || inherits !== didInherit || keys.length > mostPathsToCompare;
+    const paths = new Set(keys);
+    for (const level of levelsOf(above))
+      for (const path of level.keys())
+        if (isWhole || keys.some((key) => path.startsWith(key))) paths.add(path);
+    const edits = [...paths].map((path): TableEdit<Outcome> => {
+      if (isGone || !levels.some((level) => level.has(path))) return { host, path, matches: undefined };
+      const matches = keysAbove(path, this.#hasStarts)
+        .flatMap((key) => levels.flatMap((level) => level.get(key) ?? []))
+        .filter((match) => match.isForOwnHost !== true || match.host === host);
+      return { host, path, matches };
+    });
+    return isNew || isGone ? [{ host, path: undefined, matches: isGone ? undefined : [] }, ...edits] : edits;
+  }
+}
+
+/** Orders the matches that can apply to a path, up to the first unconditional one. */
+export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
+  const conditional: { condition: Condition; outcome: Outcome }[] = [];
+  // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
+  const hasHttp = matches.some(({ isGrpc }) => isGrpc !== true);
+  const ordered = withoutRepeats(orderMatches(matches));
+  for (const [index, { match, cookie, isGrpc = false, outcome }] of ordered.entries()) {
+    const condition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
+    if (isAlwaysTrue(condition))
+      return { conditional, otherwise: outcome, ...caseOf(ordered.slice(0, index + 1)) };
+    conditional.push({ condition, outcome });
+  }
+  return { conditional, otherwise: undefined, ...caseOf(ordered) };
+}
+
+/** An Ingress may have one pattern at several ranks. Only the first can match. */
+function withoutRepeats<Match extends RouteMatch<unknown>>(ordered: readonly Match[]): readonly Match[] {
+  const seen = new Set<string>();
+  return ordered.filter(({ match, cookie }) => {
+    if (match.rank === undefined || match.path.type !== 'RegularExpression') return true;
+    const test = JSON.stringify([conditionOf(match), cookie]);
+    const isNew = !seen.has(test);
+    seen.add(test);
+    return isNew;
+  });
+}
+
+/** The lookup in lower case would miss the `/Admin` of an HTTPRoute. */
+function caseOf(matches: readonly RouteMatch<unknown>[]): Pick<Decision<unknown>, 'ignoresCase'> {
+  const isCaseless = ({ match }: RouteMatch<unknown>): boolean => match.ignoresCase === true;
+  return matches.some(isCaseless) && matches.every((one) => isCaseless(one) || !/[A-Z]/.test(pathKeyOf(one)))
+    ? { ignoresCase: true }
+    : {};
+}

@@ -1,0 +1,423 @@
+import { join } from 'node:path';
+import {
+  formatCount,
+  formatErrorForPeople,
+  isLvsError,
+  isSameList,
+  type Clock,
+  type Logger,
+  type Timers,
+} from '#base';
+import type { ClusterConnection, Quotas } from '#cluster';
+import { DrainedServers, openManifestFolder } from '#manifests';
+import { lockDirectory } from '#restart';
+import { ReconcileTimer } from '#runtime';
+import { AccessLog } from './access-log/access-log.ts';
+import { CertificateKeeper, recallCertificate } from './certificate-keeper.ts';
+import { ClusterStateSource } from './cluster-state-source.ts';
+import { addResponses, describeListeners, type ListenerStats } from './describe-listeners.ts';
+import { backendNameOf } from './desired/named-servers.ts';
+import { FolderStateSource } from './folder-state-source.ts';
+import type { DesiredStateSource } from './desired-state-source.ts';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import { explainRequest, type RouteExplanation, type RouteQuestion } from './desired/explain-request.ts';
+import { reweigh } from './desired/reweigh.ts';
+import type { WeightOf } from './desired/weighed-pools.ts';
+import { checkStateDirectory, folderOf } from './haproxy/files.ts';
+import { HaproxyReconciler, type HaproxyReconcilerOptions } from './haproxy/haproxy-reconciler.ts';
+import { warnOfOldHaproxy } from './haproxy/haproxy-version.ts';
+import { findTakenPorts } from './haproxy/taken-ports.ts';
+import { Watchdog } from './haproxy/watchdog.ts';
+import { Resync } from './resync.ts';
+import { ServerDrains } from './server-drains.ts';
+import { ServerHealth } from './server-health.ts';
+import { ServerLoads } from './server-loads.ts';
+import { ServerNames } from './server-names.ts';
+import { ServerProtocols } from './server-protocols.ts';
+import { SwitchReporter, unlessSilent } from './switch-reporter.ts';
+import type { SwitchReport } from './switch-report.ts';
+
+export interface RunSwitchOptions extends HaproxyReconcilerOptions {
+  /** Where the routes come from. In a cluster, `namespace` is that of the L7 switches. */
+  readonly from:
+    | { readonly manifestFolder: string }
+    | {
+        readonly connection: ClusterConnection;
+        readonly namespace: string;
+        readonly hasIngresses?: boolean | undefined;
+        readonly quotas?: Quotas | undefined;
+      };
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** Whether failed requests are logged. */
+  readonly logsRequests?: boolean;
+  /** Where all requests are logged instead. */
+  readonly accessLogger?: Logger | undefined;
+  /** The addresses that this host has now. */
+  readonly listAddresses: () => readonly string[];
+  /** Where the DNS names of backends are resolved. @default as /etc/resolv.conf says */
+  readonly nameServers?: readonly string[];
+  /** How often everything is translated without a change. @default five minutes */
+  readonly resyncMs?: number;
+}
+
+export interface RunningSwitch {
+  /** Whether HAProxy has a configuration to start with. */
+  readonly isConfigured: boolean;
+  /** Whether HAProxy is running and serves the routes. */
+  readonly isReady: boolean;
+  /** How often only a resync has changed the desired state. */
+  readonly resyncWrites: number;
+  /** Returns the current status, or undefined until the routes have been read. */
+  report(): Promise<SwitchReport | undefined>;
+  /** Explains a request by the routes that HAProxy has, or returns undefined until it has some. */
+  explain(question: RouteQuestion): readonly RouteExplanation[] | undefined;
+  /** Describes the routes and servers that HAProxy has behind the wanted listeners. */
+  describe(isWanted: (listener: string) => boolean): Promise<readonly ListenerStats[]>;
+  /** Reads the manifests again now. */
+  reload(): void;
+  /**
+   * Stops reconciling.
+   * @param withHaproxy whether to also stop HAProxy gracefully
+   */
+  stop(withHaproxy: boolean): Promise<void>;
+}
+
+/** The interval at which HAProxy and the host's addresses are checked. */
+const checkMs = 1000;
+/**
+ * HAProxy is compared with the desired state this often even without changes, because other programs can send it
+ * commands.
+ */
+const compareMs = 30_000;
+/** How long changes wait for new DNS names. A series of dead names must not hold up other namespaces. */
+const lookupMs = 4000;
+
+/**
+ * Keeps HAProxy reconciled with the routes of a folder or a cluster, and returns after the first reconcile.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE when there is no HAProxy on this host, or it cannot use the state directory
+ * @throws LvsError LVS_LEDGER_LOCKED when another L7 switch uses the state directory
+ */
+export async function runSwitch(options: RunSwitchOptions): Promise<RunningSwitch> {
+  warnOfOldHaproxy(options.logger);
+  checkStateDirectory(options.stateDirectory);
+  // Two processes would keep overwriting each other's routes in one HAProxy.
+  const unlock = lockDirectory(folderOf(options.stateDirectory), 'switch', { logger: options.logger });
+  const accessLog = options.logsRequests === true ? await AccessLog.open(options) : undefined;
+  const settings = { ...options.settings, log: accessLog?.settings };
+  const agent = new SwitchAgent({ ...options, settings }, openSource(options), { unlock, accessLog });
+  await agent.start();
+  return agent;
+}
+
+function openSource(options: RunSwitchOptions): DesiredStateSource {
+  const { from, clock, stateDirectory } = options;
+  const recall = (secret: string) => recallCertificate(stateDirectory, secret);
+  if ('connection' in from) return new ClusterStateSource({ ...from, logger: options.logger, recall });
+  return new FolderStateSource({
+    ...options,
+    folder: openManifestFolder(from.manifestFolder, clock),
+    drainedServers: new DrainedServers(options),
+    lastGoodFile: join(folderOf(stateDirectory), 'last-good.json'),
+  });
+}
+
+class SwitchAgent implements RunningSwitch {
+  readonly #options: RunSwitchOptions;
+  readonly #reconciler: HaproxyReconciler;
+  readonly #source: DesiredStateSource;
+  readonly #health: ServerHealth;
+  readonly #names: ServerNames;
+  /** Since when changes wait for DNS. */
+  #waitingSinceMs: number | undefined;
+  readonly #protocols: ServerProtocols;
+  readonly #loads: ServerLoads;
+  readonly #drains: ServerDrains;
+  readonly #unlock: () => void;
+  readonly #accessLog: AccessLog | undefined;
+  readonly #timer = new ReconcileTimer({ run: () => this.#reconcile(), nextInMs: () => checkMs });
+  /** The state that HAProxy has and the inputs that it came from, or undefined if it is not fully applied. */
+  #last:
+    | { readonly inputs: readonly unknown[]; readonly weights: number; readonly desired: DesiredSwitchState }
+    | undefined;
+  /** The last state that HAProxy has taken. */
+  #applied: DesiredSwitchState | undefined;
+  #comparedMs = Number.NEGATIVE_INFINITY;
+  readonly #reporter: SwitchReporter;
+  readonly #watchdog: Watchdog;
+  /** The ports that other programs had at the last computation. */
+  #takenPorts: ReadonlySet<string> = new Set();
+  readonly #certificates: CertificateKeeper;
+  readonly #resync: Resync;
+
+  constructor(
+    options: RunSwitchOptions,
+    source: DesiredStateSource,
+    { unlock, accessLog }: { readonly unlock: () => void; readonly accessLog: AccessLog | undefined },
+  ) {
+    this.#accessLog = accessLog;
+    this.#unlock = unlock;
+    this.#options = options;
+    this.#source = source;
+    this.#resync = new Resync(options.clock, options.resyncMs);
+    this.#reconciler = new HaproxyReconciler(options);
+    this.#certificates = new CertificateKeeper(options.stateDirectory);
+    this.#health = new ServerHealth({ ...options, onChange: () => this.#timer.wake() });
+    this.#names = new ServerNames({
+      ...options,
+      file: join(folderOf(options.stateDirectory), 'names.json'),
+      onChange: () => this.#timer.wake(),
+    });
+    this.#protocols = new ServerProtocols({ ...options, onChange: () => this.#timer.wake() });
+    this.#loads = new ServerLoads(this.#reconciler.allocations);
+    this.#drains = new ServerDrains({ ...options, deadlineOf: (server) => source.deadlineOf(server) });
+    this.#watchdog = new Watchdog({
+      ...options,
+      haproxy: this.#reconciler.process,
+      onChange: () => void this.#reporter.refresh(),
+    });
+    this.#reporter = new SwitchReporter({
+      ...options,
+      reconciler: this.#reconciler,
+      watchdog: this.#watchdog,
+    });
+  }
+
+  async start(): Promise<void> {
+    this.#source.watch(() => this.#timer.wake());
+    this.#source.refresh();
+    // The first reconcile may already find a hung HAProxy.
+    this.#watchdog.start();
+    try {
+      await this.#timer.start(async () => void (await this.#reconcile()));
+    } catch (error) {
+      this.#watchdog.stop();
+      this.#names.close();
+      this.#protocols.close();
+      throw error;
+    }
+    this.#options.logger.info('switch serves', { pid: process.pid });
+  }
+
+  get isConfigured(): boolean {
+    return this.#reconciler.isConfigured;
+  }
+
+  get isReady(): boolean {
+    return this.#reporter.isServing;
+  }
+
+  get resyncWrites(): number {
+    return this.#resync.repairs;
+  }
+
+  report(): Promise<SwitchReport | undefined> {
+    return this.#reporter.read();
+  }
+
+  explain(question: RouteQuestion): readonly RouteExplanation[] | undefined {
+    return this.#applied && explainRequest(this.#applied, question);
+  }
+
+  async describe(isWanted: (listener: string) => boolean): Promise<readonly ListenerStats[]> {
+    const counted = await this.#reporter.readResponses();
+    const listeners = this.#applied
+      ? describeListeners(this.#applied, this.#health.listFailing(), isWanted)
+      : [];
+    return listeners.map((listener) => addResponses(listener, counted));
+  }
+
+  reload(): void {
+    this.#source.refresh();
+    this.#timer.wake();
+  }
+
+  async stop(withHaproxy: boolean): Promise<void> {
+    const stopped = this.#timer.stop();
+    await this.#source.close();
+    await stopped;
+    await this.#reconciler.save();
+    this.#watchdog.stop();
+    this.#names.close();
+    this.#protocols.close();
+    await this.#health.close();
+    if (withHaproxy) await this.#reconciler.stop();
+    this.#accessLog?.close();
+    this.#unlock();
+  }
+
+  async #reconcile(): Promise<boolean> {
+    // A watch reports its events one by one, and one reconcile should see them all.
+    await Promise.resolve();
+    await this.#run();
+    const { saveDueMs = Infinity } = this.#reconciler;
+    if (this.#options.clock.monotonicMs() >= saveDueMs && !(await this.#reconciler.save())) {
+      this.#last = undefined;
+      this.#timer.wake();
+    }
+    await this.#reporter.update();
+    return true;
+  }
+
+  async #run(): Promise<void> {
+    const { listAddresses, clock } = this.#options;
+    const version = this.#source.version();
+    if (version === undefined) return;
+    const ownAddresses = listAddresses();
+    await this.#weigh();
+    this.#drains.update();
+    const inputs = [
+      version,
+      ownAddresses.join(' '),
+      this.#health.version,
+      this.#drains.version,
+      this.#names.version,
+      this.#protocols.version,
+    ];
+    const { version: weights } = this.#loads;
+    const { isRunning } = this.#reconciler;
+    if (!isRunning) this.#watchdog.logExit();
+    // In a pod, leftover workers end with their container.
+    if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killLeftovers();
+    const isDue =
+      clock.monotonicMs() - this.#comparedMs >= compareMs ||
+      !isRunning ||
+      this.#watchdog.isUnreachable ||
+      findTakenPorts([...this.#takenPorts]).size < this.#takenPorts.size;
+    const isAtRest = isSameList(inputs, this.#last?.inputs ?? []);
+    const last = isAtRest && !isDue && !this.#resync.isDue ? this.#last : undefined;
+    if (last?.weights === weights) return;
+    if (isDue) this.#comparedMs = clock.monotonicMs();
+    this.#last = undefined;
+    const compute = () => this.#resync.compute(this.#source, () => this.#compute(ownAddresses), isAtRest);
+    let desired: DesiredSwitchState | undefined;
+    try {
+      // With thousands of servers, the weight of one changes nearly every second.
+      desired = last === undefined ? compute() : reweigh(last.desired, this.#weightOf);
+      if (this.#applied === undefined) desired = await this.#learnServers(desired, ownAddresses);
+      void this.#names.follow(desired.names.map(({ name }) => name));
+      void this.#protocols.follow(desired.http2Backends);
+      this.#names.save();
+      const isDone = await this.#apply(desired, isDue).finally(() => {
+        // Clients do not wait for this, which takes milliseconds with thousands of servers.
+        if (last === undefined && desired !== undefined) this.#follow(desired);
+      });
+      if (isDone) this.#applied = desired;
+      if (isDone && (await this.#endRequests())) this.#last = { inputs, weights, desired };
+      this.#reporter.noteReconcile(desired, isDone, this.#source.problems(desired));
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
+      const problems = desired === undefined ? [] : this.#source.problems(desired);
+      this.#reporter.noteReconcile(desired, false, [...problems, { message: formatErrorForPeople(error) }]);
+      await unlessSilent(() => this.#reconciler.startAsBefore());
+    }
+  }
+
+  /** A new process must not undo what the last one has learned about the servers that HAProxy has. */
+  async #learnServers(
+    desired: DesiredSwitchState,
+    ownAddresses: readonly string[],
+  ): Promise<DesiredSwitchState> {
+    await this.#names.follow(desired.names.map(({ name }) => name));
+    const resolved = desired.names.length === 0 ? desired : this.#compute(ownAddresses);
+    await this.#protocols.follow(resolved.http2Backends);
+    return resolved.http2Backends.length === 0 ? resolved : this.#compute(ownAddresses);
+  }
+
+  /** HAProxy keeps its routes until their new names are resolved. The servers of other backends change meanwhile. */
+  async #waitsForNames({ names, allocations }: DesiredSwitchState): Promise<boolean> {
+    const unknown = new Set(names.filter(({ addresses }) => addresses === undefined).map(backendNameOf));
+    if (unknown.size === 0 || !this.#reconciler.isRunning) return false;
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#waitingSinceMs ??= nowMs;
+    if (nowMs - this.#waitingSinceMs >= lookupMs) return false;
+    await this.#reconciler.ensureServers({
+      allocations: allocations.filter(({ name = '' }) => !unknown.has(name)),
+    });
+    return true;
+  }
+
+  #compute(ownAddresses: readonly string[]): DesiredSwitchState {
+    const facts = {
+      ownAddresses,
+      isUp: (check: string) => this.#health.isUp(check),
+      weightOf: this.#weightOf,
+      hasLeft: (server: string) => this.#drains.hasLeft(server),
+      hasHttp2WebSockets: this.#protocols.hasHttp2WebSockets,
+      addressesOf: this.#names.addressesOf,
+      allocations: this.#reconciler.allocations,
+      takenPorts: new Set<string>(),
+      rejectedCertificates: new Map(),
+    };
+    const whole = this.#source.compute(facts);
+    const takenPorts = this.#findTakenPorts(whole);
+    this.#takenPorts = takenPorts;
+    const rejectedCertificates = this.#certificates.review(whole.secrets, this.#options.clock.wallMs());
+    const desired =
+      takenPorts.size + rejectedCertificates.size === 0
+        ? whole
+        : this.#source.compute({ ...facts, takenPorts, rejectedCertificates });
+    this.#accessLog?.setNames(desired);
+    this.#drains.setServers(desired);
+    this.#source.reportRejected(rejectedCertificates);
+    return desired;
+  }
+
+  #follow(desired: DesiredSwitchState): void {
+    this.#health.setChecks(desired.checks);
+    this.#loads.setPools(desired);
+  }
+
+  readonly #weightOf: WeightOf = (pool, server) => this.#loads.weightOf(pool, server);
+
+  async #weigh(): Promise<void> {
+    const { counted, backendCount } = this.#loads;
+    const counters = await unlessSilent(() => this.#reconciler.readServerCounters(counted, backendCount));
+    this.#loads.update(counters ?? new Map(), this.#options.clock.monotonicMs());
+  }
+
+  /**
+   * Terminates the requests of servers after their drain. Clients are routed elsewhere first, so no new ones arrive.
+   * @returns whether HAProxy has done it
+   */
+  async #endRequests(): Promise<boolean> {
+    const { overdue } = this.#drains;
+    if (overdue.size === 0) return true;
+    const count = await unlessSilent(() => this.#reconciler.endRequests(overdue));
+    if (count === undefined) return false;
+    this.#drains.noteEnd(overdue);
+    if (count > 0)
+      this.#options.logger.info('the drain of real servers is over, and their last requests have ended', {
+        realServers: [...overdue].join(' '),
+        requests: count,
+      });
+    return true;
+  }
+
+  #findTakenPorts({ configuration }: DesiredSwitchState): ReadonlySet<string> {
+    const own = new Set(this.#reconciler.binds);
+    return findTakenPorts(
+      configuration.listeners.flatMap(({ binds }) => binds).filter((bind) => !own.has(bind)),
+    );
+  }
+
+  /**
+   * @returns whether HAProxy has the desired state
+   * @throws LvsError LVS_SWITCH_UNAVAILABLE
+   */
+  async #apply(desired: DesiredSwitchState, isThorough: boolean): Promise<boolean> {
+    const change = (await this.#waitsForNames(desired))
+      ? 'Later'
+      : await this.#reconciler.ensure(desired, !isThorough);
+    if (change !== 'Later') this.#waitingSinceMs = undefined;
+    this.#reporter.noteChange(change);
+    if (change === 'Nothing' || change === 'Later') return change === 'Nothing';
+    this.#options.logger.info('HAProxy has the routes', {
+      change,
+      listeners: formatCount(desired.configuration.listeners.length, 'listener'),
+      entries: desired.rows.reduce((sum, { entries }) => sum + entries.length, 0),
+    });
+    return true;
+  }
+}

@@ -1,0 +1,88 @@
+import { dirname } from 'node:path';
+import type { Resource } from '#api';
+import type { Logger, Timers } from '#base';
+import { readSavedObjects, takeSource, writeNetworksAsText, type ManifestObject } from '#manifests';
+import { ensureDirectory, loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import { mostToSaveFirst, saveDelayMs } from './haproxy/files.ts';
+
+type Objects = ReadonlyMap<string, ManifestObject>;
+
+export const savedRoutesFormat: StoredFormat<readonly { readonly file: string; readonly value: unknown }[]> =
+  {
+    version: 1,
+    earlierVersions: [undefined],
+    schema: stored.list(stored.object({ file: stored.text, value: stored.anything })),
+    fallback: 'The L7 switch uses only the objects that it can read now.',
+  };
+
+/** The last good objects of an L7 switch that runs from files. */
+export class SavedRoutes {
+  readonly #file: string;
+  readonly #logger: Logger;
+  readonly #timers: Timers;
+  readonly #texts = new WeakMap<Resource, string>();
+  /**
+   * The objects that the previous process saved, kept until the first save. Empty if the file is missing or damaged.
+   */
+  #loaded: Objects;
+  #saved = '';
+  #unsaved: Objects | undefined;
+  #cancel: (() => void) | undefined;
+
+  constructor(file: string, { logger, timers }: { readonly logger: Logger; readonly timers: Timers }) {
+    this.#timers = timers;
+    this.#file = file;
+    this.#logger = logger;
+    const options = { logger, keepAside: true };
+    const saved = loadStoredFile(file, savedRoutesFormat, options) ?? [];
+    this.#loaded = readSavedObjects(
+      file,
+      saved.map(({ file: source, value }) => ({ file: source, resource: value })),
+      options,
+    );
+  }
+
+  load(): { readonly objects: Objects } {
+    return { objects: this.#loaded };
+  }
+
+  listNames(): Objects {
+    return this.#loaded;
+  }
+
+  /** Many objects are saved a moment later, so that their change does not wait for the disk. */
+  save(objects: Objects): void {
+    this.#loaded = new Map();
+    this.#unsaved = objects;
+    if (objects.size <= mostToSaveFirst) this.flush();
+    else this.#cancel ??= this.#timers.after(saveDelayMs, () => this.flush());
+  }
+
+  flush(): void {
+    const objects = this.#unsaved;
+    this.#cancel?.();
+    this.#unsaved = this.#cancel = undefined;
+    if (objects === undefined) return;
+    const text = `[${[...objects.values()].map((object) => this.#format(object)).join(',\n')}]\n`;
+    if (text === this.#saved) return;
+    try {
+      ensureDirectory(dirname(this.#file));
+      writeFileAtomically(this.#file, text);
+      this.#saved = text;
+    } catch (error) {
+      this.#logger.warn('the last good routes were not saved', { error });
+    }
+  }
+
+  /** Stores an object as it was written, because loading applies defaults and parses addresses again. */
+  #format({ resource, file }: ManifestObject): string {
+    const known = this.#texts.get(resource);
+    if (known !== undefined) return known;
+    const text = JSON.stringify(
+      { schemaVersion: savedRoutesFormat.version, file, value: takeSource(resource)?.value ?? resource },
+      writeNetworksAsText,
+    );
+    this.#texts.set(resource, text);
+    return text;
+  }
+}

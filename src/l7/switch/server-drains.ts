@@ -1,0 +1,146 @@
+import { join } from 'node:path';
+import type { Clock, Logger } from '#base';
+import { defaultDrainSettings } from '#plan';
+import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import { folderOf, readAllocations } from './haproxy/files.ts';
+
+interface Drain {
+  /** When the drain began, in milliseconds since the epoch. It is stored for the next process. */
+  readonly sinceMs: number;
+  /** When the drain began on the monotonic clock, so that a clock change terminates no requests early. */
+  readonly beganMs: number;
+  readonly patienceMs: number;
+  /** When the server will terminate by itself, in milliseconds since the epoch. */
+  readonly ownDeadlineMs: number | undefined;
+  /** With Over, no client reaches the server any more, and its last requests are about to be terminated. */
+  readonly state: 'Running' | 'Over' | 'Ended';
+}
+
+/** `beganMs` is not stored, because the next process has a different monotonic clock. */
+type StoredDrain = Omit<Drain, 'beganMs'>;
+
+/** The drains by server. The schema version is stored next to them, where version 0.1.0 tolerates it. */
+export const drainsFormat: StoredFormat<Readonly<Record<string, StoredDrain>>> = {
+  version: 1,
+  earlierVersions: [undefined],
+  schema: stored.map(
+    stored.object<StoredDrain>({
+      sinceMs: stored.number,
+      patienceMs: stored.number,
+      ownDeadlineMs: stored.optional(stored.number),
+      state: stored.oneOf('Running', 'Over', 'Ended'),
+    }),
+  ),
+  fallback: 'The drain of each server starts again.',
+};
+
+export interface ServerDrainsOptions {
+  readonly stateDirectory: string;
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, 'warn'>;
+  /** When a server will terminate by itself, in milliseconds since the epoch, or undefined if that is unknown. */
+  readonly deadlineOf: (server: string) => number | undefined;
+}
+
+/**
+ * Tracks how long leaving servers keep their requests. It is as long as they keep their connections behind a director.
+ */
+export class ServerDrains {
+  readonly #options: ServerDrainsOptions;
+  readonly #file: string;
+  readonly #drains: Map<string, Drain>;
+  #serving: DesiredSwitchState['serving'];
+  #version = 0;
+  #written = '';
+
+  constructor(options: ServerDrainsOptions) {
+    const { stateDirectory, clock, logger } = options;
+    this.#options = options;
+    this.#file = join(folderOf(stateDirectory), 'drains.json');
+    const saved = loadStoredFile(this.#file, drainsFormat, { logger, keepAside: true }) ?? {};
+    this.#drains = new Map(
+      Object.entries(saved).map(([server, drain]) => {
+        const ageMs = Math.max(0, clock.wallMs() - drain.sinceMs);
+        return [server, { ...drain, beganMs: clock.monotonicMs() - ageMs }];
+      }),
+    );
+    // Servers that were removed while no process was running get the default drain timeout.
+    const servers = readAllocations(stateDirectory, { logger, keepAside: true }).flatMap(
+      ({ slots }) => slots,
+    );
+    this.#serving = new Map(
+      servers.flatMap((server) =>
+        server === undefined ? [] : [[server, defaultDrainSettings.timeoutMs] as const],
+      ),
+    );
+  }
+
+  /** Increases when a drain times out. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Whether the drain of a server has timed out. */
+  hasLeft(server: string): boolean {
+    return (this.#drains.get(server)?.state ?? 'Running') !== 'Running';
+  }
+
+  /** Marks the drains that have timed out. */
+  update(): void {
+    const { clock, deadlineOf } = this.#options;
+    for (const [server, drain] of this.#drains) {
+      if (drain.state !== 'Running') continue;
+      const ownDeadlineMs = deadlineOf(server) ?? drain.ownDeadlineMs;
+      // Terminating a pod's requests before its own deadline would lose them needlessly.
+      const isOver =
+        ownDeadlineMs === undefined
+          ? clock.monotonicMs() - drain.beganMs >= drain.patienceMs
+          : clock.wallMs() >= ownDeadlineMs;
+      if (isOver) this.#version++;
+      this.#drains.set(server, { ...drain, ownDeadlineMs, state: isOver ? 'Over' : 'Running' });
+    }
+  }
+
+  /** Starts and cancels drains for the desired state that HAProxy is about to get. */
+  setServers({ serving, leaving }: Pick<DesiredSwitchState, 'serving' | 'leaving'>): void {
+    const { clock } = this.#options;
+    for (const [server, { state }] of this.#drains)
+      if (serving.has(server) || (state === 'Ended' && !leaving.has(server))) this.#drains.delete(server);
+    const drain = (patienceMs: number, server: string): void => {
+      if (serving.has(server)) return;
+      const begun = { sinceMs: clock.wallMs(), beganMs: clock.monotonicMs(), ownDeadlineMs: undefined };
+      const known = this.#drains.get(server) ?? { ...begun, state: 'Running' };
+      this.#drains.set(server, { ...known, patienceMs });
+    };
+    if (serving !== this.#serving) this.#serving.forEach(drain);
+    leaving.forEach(drain);
+    this.#serving = serving;
+    this.#write();
+  }
+
+  /** The servers that have passed their drain timeout and may still have requests. */
+  get overdue(): ReadonlySet<string> {
+    return new Set([...this.#drains].flatMap(([server, { state }]) => (state === 'Over' ? [server] : [])));
+  }
+
+  noteEnd(servers: ReadonlySet<string>): void {
+    for (const server of servers) {
+      const drain = this.#drains.get(server);
+      if (drain !== undefined) this.#drains.set(server, { ...drain, state: 'Ended' });
+    }
+    this.#write();
+  }
+
+  #write(): void {
+    const document = { schemaVersion: drainsFormat.version, ...Object.fromEntries(this.#drains) };
+    const text = JSON.stringify(document, (key, value: unknown) => (key === 'beganMs' ? undefined : value));
+    if (text === this.#written) return;
+    try {
+      writeFileAtomically(this.#file, text, { sync: false });
+      this.#written = text;
+    } catch {
+      // On a full disk, the next desired state retries. Only a process that starts in between would restart the drains.
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import type { Clock, Logger, Timers } from '#base';
+import { Checker, sharedNowMs, startProbeWorker, type Check, type FailureReason } from '#health';
+import { describeCheck, describeResult } from '#health/pure';
+import { TransitionLog } from '#runtime';
+
+export interface ServerHealthOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** Called when a server goes down or comes up. */
+  readonly onChange: () => void;
+}
+
+/** The health checks of the servers behind an L7 switch. */
+export class ServerHealth {
+  readonly #checker: Checker;
+  readonly #log: TransitionLog;
+  #failing = new Set<string>();
+  /** The failing checks that were logged. A new server fails too, until it is probed. */
+  #logged = new Set<string>();
+  #checks: readonly Check[] = [];
+  #version = 0;
+
+  constructor(options: ServerHealthOptions) {
+    this.#log = new TransitionLog(options.logger, options.timers);
+    this.#checker = new Checker({
+      ...options,
+      nowMs: sharedNowMs,
+      startWorker: startProbeWorker,
+      onCheckStates: () => {
+        if (this.#compare()) options.onChange();
+      },
+    });
+  }
+
+  /** Increases when a server goes down or comes up. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** A server counts as up until its check is known. */
+  isUp(check: string): boolean {
+    return !this.#failing.has(check);
+  }
+
+  /** Why each server is down, by the id of its check. */
+  listFailing(): ReadonlyMap<string, FailureReason | undefined> {
+    return new Map([...this.#failing].map((id) => [id, this.#checker.stateOf(id)?.reason]));
+  }
+
+  /** Sets all checks that should run. */
+  setChecks(checks: readonly Check[]): void {
+    if (checks === this.#checks) return;
+    this.#checks = checks;
+    this.#checker.setChecks(checks);
+    // A check may begin with a server that is down.
+    this.#compare();
+  }
+
+  async close(): Promise<void> {
+    await this.#checker.close();
+    this.#log.flush();
+  }
+
+  #compare(): boolean {
+    const failing = new Set<string>();
+    const logged = new Set<string>();
+    for (const { id, probe } of this.#checks) {
+      const { isUp = true, reason, status } = this.#checker.stateOf(id) ?? {};
+      if (isUp && this.#failing.has(id)) {
+        const cause = `${describeCheck(probe.spec)}: passed`;
+        this.#log.write('info', 'a real server passes its check again', { realServer: id, cause });
+      }
+      if (isUp) continue;
+      failing.add(id);
+      if (reason === undefined) continue;
+      logged.add(id);
+      if (this.#logged.has(id)) continue;
+      const cause = `${describeCheck(probe.spec)}: ${describeResult(probe.spec, reason, status)}`;
+      this.#log.write('warn', 'a real server fails its check', { realServer: id, reason, cause });
+    }
+    const isChange = failing.size !== this.#failing.size || [...failing].some((id) => !this.#failing.has(id));
+    this.#logged = logged;
+    this.#failing = failing;
+    if (isChange) this.#version++;
+    return isChange;
+  }
+}

@@ -1,0 +1,135 @@
+import {
+  createWeightController,
+  meanEffectiveWeight,
+  type ConnectionReading,
+  type WeightController,
+} from '#weight';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import type { BackendAllocation } from './desired/backend-allocations.ts';
+import { mostWeight, usualWeight, type WeighedPool } from './desired/weighed-pools.ts';
+import type { ServerCounters } from './haproxy/counters.ts';
+
+interface Weighing {
+  readonly pool: WeighedPool;
+  readonly controller: WeightController;
+  /** The numbers of its backends. */
+  readonly backends: readonly number[];
+}
+
+/**
+ * Computes server weights from the requests that this L7 switch sends. Each L7 switch computes its own, because the
+ * response times that it sees also reflect the other work of a server.
+ */
+export class ServerLoads {
+  /** By pool and server. */
+  readonly #weights = new Map<string, Map<string, number>>();
+  #weighings = new Map<string, Weighing>();
+  #allocations: readonly BackendAllocation[];
+  #version = 0;
+
+  /** @param allocations the allocations of the previous process, from which the weights continue */
+  constructor(allocations: readonly BackendAllocation[]) {
+    this.#allocations = allocations;
+    for (const { pool, weights = {} } of allocations)
+      for (const [server, weight] of Object.entries(weights)) this.#setWeight(pool ?? '', server, weight);
+  }
+
+  /** Increases when a weight changes. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Returns the weight of a server in HAProxy, or undefined if it is not known yet. */
+  weightOf(pool: string, server: string): number | undefined {
+    return this.#weights.get(pool)?.get(server);
+  }
+
+  /** The numbers of the backends that need their requests counted. */
+  get counted(): readonly number[] {
+    return [...this.#weighings.values()].flatMap(({ pool, backends }) =>
+      pool.policy.type === 'InFlight' ? backends : [],
+    );
+  }
+
+  /** The number of all backends in HAProxy, counted or not. */
+  get backendCount(): number {
+    return this.#allocations.length;
+  }
+
+  /** Sets all servers that have weights. */
+  setPools({ pools, allocations }: Pick<DesiredSwitchState, 'pools' | 'allocations'>): void {
+    this.#allocations = allocations;
+    const numbers = Map.groupBy(
+      pools.length === 0 ? [] : allocations.keys(),
+      (index) => allocations[index]?.pool,
+    );
+    const last = this.#weighings;
+    this.#weighings = new Map(
+      pools.map((pool) => {
+        const known = last.get(pool.key);
+        const isSame =
+          known?.pool.scheduler === pool.scheduler &&
+          JSON.stringify(known.pool.policy) === JSON.stringify(pool.policy);
+        const controller = isSame ? known.controller : createWeightController(pool);
+        const scale = usualWeight / meanEffectiveWeight(pool.scheduler);
+        controller.observeRealServers(
+          [...pool.servers].map(([name, resources]) => {
+            const weight = isSame ? undefined : this.weightOf(pool.key, name);
+            return {
+              name,
+              ...(weight === undefined ? {} : { effectiveWeight: weight / scale }),
+              ...(resources?.cpuLimit === undefined ? {} : { cpuLimitCores: resources.cpuLimit }),
+              ...(resources?.cpuRequest === undefined ? {} : { cpuRequestCores: resources.cpuRequest }),
+            };
+          }),
+        );
+        const backends = (numbers.get(pool.key) ?? []).map((index) => index + 1);
+        return [pool.key, { pool, controller, backends }];
+      }),
+    );
+    for (const pool of this.#weights.keys()) if (!this.#weighings.has(pool)) this.#weights.delete(pool);
+  }
+
+  /** @param counters the counters of the counted backends, by backend number */
+  update(counters: ReadonlyMap<number, readonly ServerCounters[]>, nowMs: number): void {
+    for (const { pool, controller, backends } of this.#weighings.values()) {
+      controller.observeConnections(
+        backends.flatMap((number) => this.#readingsOf(number, counters.get(number) ?? [], nowMs)),
+      );
+      const { weights } = controller.tick(nowMs);
+      const most = Math.max(...[...weights.values()].map(({ effectiveWeight }) => effectiveWeight));
+      const scale = Math.min(usualWeight / meanEffectiveWeight(pool.scheduler), mostWeight / most);
+      for (const [server, { effectiveWeight }] of weights) {
+        const weight = Math.max(1, Math.round(effectiveWeight * scale));
+        if (this.weightOf(pool.key, server) === weight) continue;
+        this.#setWeight(pool.key, server, weight);
+        this.#version++;
+      }
+    }
+  }
+
+  #setWeight(pool: string, server: string, weight: number): void {
+    this.#weights.set(pool, (this.#weights.get(pool) ?? new Map<string, number>()).set(server, weight));
+  }
+
+  #readingsOf(
+    backend: number,
+    servers: readonly ServerCounters[],
+    atMs: number,
+  ): readonly ConnectionReading[] {
+    const slots = this.#allocations[backend - 1]?.slots ?? [];
+    return servers.flatMap(({ slot, requests, openRequests, responseMs }) => {
+      const realServer = slots[slot - 1];
+      if (realServer === undefined) return [];
+      // Each backend has its own counters, so it is treated like a separate director.
+      const reading = { realServer, director: `b${backend}`, atMs };
+      return {
+        ...reading,
+        totalConnections: requests,
+        activeConnections: openRequests,
+        // HAProxy reports whole milliseconds, so a difference of one is not significant.
+        ...(responseMs === undefined ? {} : { probeMs: responseMs + 5 }),
+      };
+    });
+  }
+}

@@ -1,0 +1,54 @@
+import type { Clock, Logger, Timers } from '#base';
+import {
+  healthPage,
+  isLoopback,
+  openEndpoint,
+  openProcessEndpoint,
+  type Endpoint,
+  type EndpointGuard,
+  type HealthCheck,
+  type ListenAddress,
+} from '#http-server';
+import type { RunningSwitch } from './run-switch.ts';
+import { createSwitchMetrics } from './switch-metrics.ts';
+
+export interface SwitchEndpointOptions {
+  readonly listen: ListenAddress;
+  /** Undefined if there is no API server to authorize requests for `/metrics`. */
+  readonly guard: EndpointGuard | undefined;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  readonly version: string;
+  /** Returns undefined before the first reconcile. */
+  readonly running: () =>
+    Pick<RunningSwitch, 'isConfigured' | 'isReady' | 'report' | 'resyncWrites'> | undefined;
+}
+
+/**
+ * Serves `/healthz` and `/readyz`. Healthy means that HAProxy has a configuration to start with, and ready means that
+ * it serves the routes. Neither depends on any application. `/metrics` is available to programs on this host and, in a
+ * cluster, to clients with permission to read it.
+ */
+export function openSwitchEndpoint(options: SwitchEndpointOptions): Promise<Endpoint> {
+  const { running, listen, guard } = options;
+  const check = (name: string, isFine: boolean | undefined, problem: string): readonly HealthCheck[] => [
+    { name, problem: isFine === true ? undefined : problem },
+  ];
+  const liveness = () => check('configuration', running()?.isConfigured, 'the routes have not been read yet');
+  const readiness = () => check('haproxy', running()?.isReady, 'HAProxy does not serve the routes yet');
+  if (guard !== undefined || isLoopback(listen)) {
+    const metrics = createSwitchMetrics(
+      async () => running()?.report(),
+      () => running()?.resyncWrites,
+    );
+    return openProcessEndpoint({ ...options, metrics, liveness, readiness });
+  }
+  return openEndpoint({
+    ...options,
+    pages: new Map([
+      ['/healthz', healthPage(liveness)],
+      ['/readyz', healthPage(readiness)],
+    ]),
+  });
+}

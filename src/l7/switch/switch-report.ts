@@ -1,0 +1,178 @@
+import { join } from 'node:path';
+import {
+  ensureDirectory,
+  readStoredFile,
+  stored,
+  writeFileAtomically,
+  type StoredFile,
+  type StoredFormat,
+} from '#runtime';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import {
+  addBackends,
+  storedBackendCounters,
+  storedListenerCounters,
+  type BackendCounters,
+  type Counters,
+  type ListenerCounters,
+} from './haproxy/counters.ts';
+import { folderOf } from './haproxy/files.ts';
+import { readProcessState } from './haproxy/processes.ts';
+
+/** The status of an L7 switch, for users and for Prometheus. */
+export interface SwitchReport {
+  /** The pid of the process that reconciles HAProxy. */
+  readonly pid: number;
+  /** ISO 8601 */
+  readonly updatedAt: string;
+  readonly isServing: boolean;
+  /** The pid of HAProxy's master, if it is running. */
+  readonly haproxyPid?: number | undefined;
+  readonly listeners: readonly ({
+    readonly name: string;
+    readonly binds: readonly string[];
+  } & ListenerCounters)[];
+  readonly backends: readonly ({
+    readonly name: string;
+    /** The weights by server, if they differ. A server with 0 is terminating and keeps only its sessions. */
+    readonly weights?: Readonly<Record<string, number>> | undefined;
+  } & BackendCounters)[];
+  /** The number of changes of each kind since the process started. */
+  readonly changes: Readonly<Record<'Live' | 'Reload' | 'Start', number>>;
+  readonly oldWorkers: number;
+  readonly certificates: readonly {
+    readonly secret: string;
+    readonly startsAt: string;
+    readonly expiresAt: string;
+  }[];
+  readonly problems: readonly string[];
+  /** The same problems in their parts. Release 0.3.0 lacks them. */
+  readonly causes?: readonly SwitchProblem[] | undefined;
+}
+
+export interface SwitchProblem {
+  /** `FILE:LINE:COLUMN` */
+  readonly location?: string | undefined;
+  /** Such as `HTTPRoute shop/web`. */
+  readonly object?: string | undefined;
+  readonly reason?: string | undefined;
+  readonly message: string;
+}
+
+export function formatSwitchProblem({ location, object, message }: SwitchProblem): string {
+  return [location, object, message].filter((part) => part !== undefined).join(': ');
+}
+
+/** Joins the counters of HAProxy with the names of what they count. */
+export function nameCounters(
+  { configuration, allocations }: Pick<DesiredSwitchState, 'configuration' | 'allocations'>,
+  counters: Counters,
+): Pick<SwitchReport, 'listeners' | 'backends'> {
+  const byName = new Map<string, SwitchReport['backends'][number]>();
+  for (const [index, { name, slots, weights }] of allocations.entries()) {
+    const counted = counters.backends.get(index + 1);
+    if (!name || counted === undefined) continue;
+    const servers = slots.flatMap((server) =>
+      server === undefined ? [] : [[server, weights?.[server] ?? 1]],
+    );
+    const own = {
+      name,
+      ...(weights === undefined ? {} : { weights: Object.fromEntries(servers) }),
+      ...counted,
+    };
+    const known = byName.get(name);
+    byName.set(name, known === undefined ? own : { ...own, ...addBackends(known, own) });
+  }
+  return {
+    listeners: configuration.listeners.flatMap(({ name, binds }, index) => {
+      const own = counters.listeners.get(index + 1);
+      return own === undefined ? [] : [{ name, binds, ...own }];
+    }),
+    backends: [...byName.values()],
+  };
+}
+
+/**
+ * Returns a message for each listener at which a connection limit has rejected connections since the last report.
+ * @param before the last report
+ */
+export function findFullLimits(
+  { listeners }: Pick<SwitchReport, 'listeners'>,
+  before: Pick<SwitchReport, 'listeners'> | undefined,
+  limits: ReadonlyMap<string, number | undefined>,
+): readonly string[] {
+  return listeners.flatMap(({ name, refusedConnections, openConnections }) => {
+    const last = before?.listeners.find((listener) => listener.name === name)?.refusedConnections ?? 0;
+    if (refusedConnections <= last) return [];
+    const limit = limits.get(name);
+    return limit !== undefined && openConnections >= limit
+      ? [`${name} is full: it has ${openConnections} connections, and requests.maxConnections is ${limit}.`]
+      : [`${name} refuses connections of clients that have more than --max-connections-per-client.`];
+  });
+}
+
+const { flag, list, map, number, object, optional, text } = stored;
+export const reportFormat: StoredFormat<SwitchReport> = {
+  version: 1,
+  earlierVersions: [undefined],
+  schema: object<SwitchReport>({
+    pid: number,
+    updatedAt: text,
+    isServing: flag,
+    haproxyPid: optional(number),
+    listeners: list(
+      object<SwitchReport['listeners'][number]>({
+        name: text,
+        binds: list(text),
+        ...storedListenerCounters,
+      }),
+    ),
+    backends: list(
+      object<SwitchReport['backends'][number]>({
+        name: text,
+        weights: optional(map(number)),
+        ...storedBackendCounters,
+      }),
+    ),
+    changes: object({ Live: number, Reload: number, Start: number }),
+    oldWorkers: number,
+    certificates: list(object({ secret: text, startsAt: text, expiresAt: text })),
+    problems: list(text),
+    causes: optional(
+      list(
+        object<SwitchProblem>({
+          location: optional(text),
+          object: optional(text),
+          reason: optional(text),
+          message: text,
+        }),
+      ),
+    ),
+  }),
+  fallback: 'The status of the L7 switch is unknown until it writes one that can be read.',
+};
+
+/** Corrects a stored report whose HAProxy has exited or stopped since. */
+export function confirmServing(report: SwitchReport): SwitchReport {
+  const isGone = ['Exited', 'Stopped'].includes(readProcessState(report.haproxyPid));
+  return report.haproxyPid !== undefined && isGone ? { ...report, isServing: false } : report;
+}
+
+function fileOf(stateDirectory: string): string {
+  return join(folderOf(stateDirectory), 'status.json');
+}
+
+/** @throws if the disk is full or read-only */
+export function writeReport(stateDirectory: string, report: SwitchReport): void {
+  const document = JSON.stringify({ schemaVersion: reportFormat.version, ...report }, undefined, 2);
+  ensureDirectory(folderOf(stateDirectory));
+  writeFileAtomically(fileOf(stateDirectory), `${document}\n`, { sync: false });
+}
+
+/** The result has no value if no L7 switch uses this state directory. */
+export function readReport(
+  stateDirectory: string,
+  { keepAside } = { keepAside: false },
+): StoredFile<SwitchReport> {
+  return readStoredFile(fileOf(stateDirectory), reportFormat, { keepAside });
+}

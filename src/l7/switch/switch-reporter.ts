@@ -1,0 +1,161 @@
+import { X509Certificate } from 'node:crypto';
+import { isEqualJson, isLvsError, type Clock, type Logger } from '#base';
+import type { Responses } from '#overview';
+import { warnUnusable } from '#runtime';
+import type { DesiredSwitchState } from './desired/desired-state.ts';
+import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
+import type { Watchdog } from './haproxy/watchdog.ts';
+import { RecentResponses } from './recent-responses.ts';
+import {
+  findFullLimits,
+  formatSwitchProblem,
+  nameCounters,
+  readReport,
+  writeReport,
+  type SwitchProblem,
+  type SwitchReport,
+} from './switch-report.ts';
+
+export interface SwitchReporterOptions {
+  readonly stateDirectory: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly reconciler: Pick<HaproxyReconciler, 'process' | 'readCounters' | 'countOldWorkers'>;
+  readonly watchdog: Pick<Watchdog, 'isResponding'>;
+}
+
+/** `lvs-operator status` shows numbers of at most this age. */
+const writeMs = 10_000;
+
+/** Tracks the status of an L7 switch, logs each problem once, and writes the file that `lvs-operator status` reads. */
+export class SwitchReporter {
+  readonly #options: SwitchReporterOptions;
+  readonly #changes = { Live: 0, Reload: 0, Start: 0 };
+  readonly #recent = new RecentResponses();
+  #desired: DesiredSwitchState | undefined;
+  /** Whether HAProxy has had all routes at least once. After that, it can lack only later changes. */
+  #hasServed = false;
+  #problems: readonly SwitchProblem[] = [];
+  #full: readonly string[] = [];
+  #logged = new Set<string>();
+  #last: SwitchReport | undefined;
+  #writtenMs = Number.NEGATIVE_INFINITY;
+  #isFailing = false;
+
+  constructor(options: SwitchReporterOptions) {
+    this.#options = options;
+    // The file is read only to keep a damaged or newer one from being overwritten.
+    const { problem } = readReport(options.stateDirectory, { keepAside: true });
+    if (problem !== undefined) warnUnusable(options.logger, problem);
+  }
+
+  get isServing(): boolean {
+    const { reconciler, watchdog } = this.#options;
+    return this.#hasServed && watchdog.isResponding && reconciler.process.isRunning;
+  }
+
+  /** Writes the status now, because HAProxy has stopped or begun to serve. */
+  refresh(): Promise<void> {
+    this.#writtenMs = Number.NEGATIVE_INFINITY;
+    return this.update();
+  }
+
+  noteChange(change: SwitchChange): void {
+    if (change !== 'Nothing' && change !== 'Later') this.#changes[change]++;
+    if (change === 'Reload' || change === 'Start') this.#recent.reset(this.#options.clock.monotonicMs());
+  }
+
+  /**
+   * @param desired undefined if the reconcile failed before computing it
+   * @param isDone whether HAProxy has the desired state
+   */
+  noteReconcile(
+    desired: DesiredSwitchState | undefined,
+    isDone: boolean,
+    problems: readonly SwitchProblem[],
+  ): void {
+    const isNews = (isDone && !this.#hasServed) || !isEqualJson(problems, this.#problems);
+    // The counters of thousands of backends take long to read, and the next change would wait for them.
+    if (isNews || desired === undefined || !isLarge(desired)) this.#writtenMs = Number.NEGATIVE_INFINITY;
+    this.#desired = desired ?? this.#desired;
+    this.#hasServed ||= isDone;
+    this.#problems = problems;
+    this.#log();
+  }
+
+  /** Returns undefined before the first reconcile. */
+  async read(): Promise<SwitchReport | undefined> {
+    const desired = this.#desired;
+    if (desired === undefined) return undefined;
+    const { clock, reconciler, watchdog } = this.#options;
+    const ask = <Value>(read: () => Promise<Value>) =>
+      watchdog.isResponding ? unlessSilent(read) : undefined;
+    const counters = await ask(() => reconciler.readCounters());
+    const oldWorkers = (await ask(() => reconciler.countOldWorkers())) ?? 0;
+    return {
+      pid: process.pid,
+      updatedAt: new Date(clock.wallMs()).toISOString(),
+      isServing: this.isServing,
+      haproxyPid: reconciler.process.pid,
+      ...(counters === undefined ? { listeners: [], backends: [] } : nameCounters(desired, counters)),
+      changes: { ...this.#changes },
+      oldWorkers,
+      certificates: [...desired.certificates].map(([secret, pem]) => {
+        const { validFrom, validTo } = new X509Certificate(pem);
+        const format = (time: string) => new Date(time).toISOString();
+        return { secret, startsAt: format(validFrom), expiresAt: format(validTo) };
+      }),
+      ...this.#listProblems(),
+    };
+  }
+
+  /** Returns the recent responses by the name of the listener or backend. */
+  async readResponses(): Promise<ReadonlyMap<string, Responses>> {
+    const report = await this.read();
+    return report === undefined ? new Map() : this.#recent.until(report, this.#options.clock.monotonicMs());
+  }
+
+  /** Called once a second. */
+  async update(): Promise<void> {
+    const { clock, stateDirectory, logger } = this.#options;
+    if (clock.monotonicMs() - this.#writtenMs < writeMs) return;
+    const report = await this.read();
+    if (report === undefined) return;
+    this.#writtenMs = clock.monotonicMs();
+    const limits = new Map(
+      this.#desired?.configuration.listeners.map(({ name, maxConnections }) => [name, maxConnections]),
+    );
+    this.#full = findFullLimits(report, this.#last, limits);
+    this.#last = report;
+    this.#recent.add(report, this.#writtenMs);
+    this.#log();
+    try {
+      writeReport(stateDirectory, { ...report, ...this.#listProblems() });
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing) logger.warn('the status was not saved', { error });
+      this.#isFailing = true;
+    }
+  }
+
+  #listProblems(): Pick<SwitchReport, 'problems' | 'causes'> {
+    const causes = [...this.#problems, ...this.#full.map((message) => ({ message }))];
+    return { problems: causes.map(formatSwitchProblem), causes };
+  }
+
+  #log(): void {
+    const { problems } = this.#listProblems();
+    for (const text of problems) if (!this.#logged.has(text)) this.#options.logger.error(text);
+    this.#logged = new Set(problems);
+  }
+}
+
+/** Returns undefined if HAProxy does not respond, because it may be stopped or still starting. */
+export async function unlessSilent<Value>(read: () => Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
+    return undefined;
+  }
+}

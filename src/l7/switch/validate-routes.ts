@@ -1,0 +1,104 @@
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { formatObjectRef, objectRefOf, type Resource } from '#api';
+import { isLvsError, objectKey } from '#base';
+import {
+  formatPosition,
+  groupResources,
+  type GroupedResources,
+  type ManifestObject,
+  type ManifestReading,
+} from '#manifests';
+import type { Rejection } from '#plan';
+import { findDaemonProgram } from '#runtime';
+import type { RejectedCertificate } from './desired/open-ports.ts';
+import { findShadowProblems } from './folder/shadow-problems.ts';
+import { findRejectedCertificates } from './haproxy/certificates.ts';
+import { translateFolder } from './folder/translate-folder.ts';
+import { FolderRecords } from './folder/records.ts';
+
+export interface RouteMessage {
+  /** `FILE:LINE`, or the object if its position is unknown. */
+  readonly where: string;
+  readonly severity: 'error' | 'warning';
+  readonly message: string;
+}
+
+/** Finds the problems in the routes of a manifest reading, regardless of the host on which the L7 switch runs. */
+export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): readonly RouteMessage[] {
+  const resources = groupResources(reading.objects.values());
+  const { refusals } = translateFolder({
+    ...resources,
+    ownAddresses: undefined,
+    rejectedCertificates: tryCertificates(resources.secrets),
+  });
+  const records = new FolderRecords(resources);
+  const { gateways, gatewayClasses } = records;
+  const named = new Set(
+    [...records.listRoutes(), ...records.listIngressRoutes()].flatMap(({ backendRefs }) =>
+      backendRefs.map(objectKey),
+    ),
+  );
+  const unused = resources.realServers.filter(
+    ({ metadata, spec }) => spec.virtualServiceRef === undefined && !named.has(objectKey(metadata)),
+  );
+  const policies = new Set(
+    [...gateways.values(), ...gatewayClasses.values()].map(({ namespace, parametersRef: ref }) =>
+      objectKey({ namespace: ref?.namespace ?? namespace, name: ref?.name ?? '' }),
+    ),
+  );
+  const unusedPolicies = resources.balancingPolicies.filter(
+    ({ metadata }) => !policies.has(objectKey(metadata)),
+  );
+  return [
+    ...refusals,
+    ...findShadowProblems(records),
+    ...unused.map(warnOfUnused('It has no virtualServiceRef, and no route names it, so it is unused.')),
+    ...unusedPolicies.map(
+      warnOfUnused(
+        'No Gateway names it, so it is unused. For a VirtualService alone, write its fields there.',
+      ),
+    ),
+  ].map((rejection) => describeRejection(rejection, reading.objects));
+}
+
+/** What OpenSSL accepts differs between hosts, so only an installed HAProxy can tell. */
+function tryCertificates(secrets: GroupedResources['secrets']): ReadonlyMap<string, RejectedCertificate> {
+  if (secrets.length === 0 || findDaemonProgram('haproxy') === undefined) return new Map();
+  const certificates = new Map(secrets.map(({ metadata, spec }) => [objectKey(metadata), spec.pem]));
+  try {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'lvs-operator-'));
+    return new Map(
+      [...findRejectedCertificates(folder.path, certificates)].map(([file, why]) => [file, { why }]),
+    );
+  } catch (error) {
+    // The other checks need no writable folder.
+    if (isLvsError(error, 'LVS_SWITCH_UNAVAILABLE') || (error instanceof Error && 'syscall' in error))
+      return new Map();
+    throw error;
+  }
+}
+
+function warnOfUnused(message: string): (resource: Resource) => Rejection {
+  return (resource) => ({
+    object: objectRefOf(resource),
+    path: ['spec'],
+    severity: 'warning',
+    reason: 'Unused',
+    message,
+  });
+}
+
+export function describeRejection(
+  { object, path, severity, message }: Rejection,
+  objects: ReadonlyMap<string, ManifestObject>,
+): RouteMessage {
+  const name = formatObjectRef(object);
+  const found = objects.get(name);
+  return {
+    where: found === undefined ? name : formatPosition(found.locate(path)),
+    severity,
+    message: `${name}: ${message}`,
+  };
+}

@@ -1,0 +1,164 @@
+import { createHash } from 'node:crypto';
+import { formatErrorForPeople, isRecord, type Clock, type Logger } from '#base';
+import { RateLimit, type KubeTransport } from '#kube';
+
+/** `unavailable` means that the API server did not respond, or that a limit on reviews was reached. */
+export type AccessDecision = 'allowed' | 'unauthenticated' | 'forbidden' | 'unavailable';
+
+export interface AccessReviewOptions {
+  readonly transport: Pick<KubeTransport, 'request'>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly logger: Logger;
+}
+
+interface Known {
+  readonly decision: AccessDecision;
+  readonly untilMs: number;
+}
+
+/** How long a decision is cached. A denial expires sooner, because an administrator may be granting the permission. */
+const allowedLastsMs = 60_000;
+const rejectedLastsMs = 10_000;
+/** ServiceAccount tokens are shorter than this. */
+const longestToken = 16 * 1024;
+/** Allowed and denied decisions have separate caches of this size, so a flood of bad tokens cannot evict valid ones. */
+const mostKnown = 256;
+/** The limits of concurrent reviews: in total, for unknown tokens, and for the unknown tokens of one client. */
+const mostReviews = 48;
+const mostForUnknown = 32;
+const mostForUnknownOfClient = 2;
+/** Limits the reviews that one client can cause with unknown tokens. */
+const unknownTokenRate = { burst: 10, refillMs: 500 };
+const timeoutMs = 5000;
+
+/**
+ * The audience of the token that a controller sends to directors. The API server rejects such a token for its own
+ * requests, so a compromised director cannot use it there.
+ */
+export const directorAudience = 'networking.lvs-operator.io/directors';
+/** These paths require that audience. Prometheus reads `/metrics` with an ordinary token. */
+const directorPaths = new Set(['/v1/counters']);
+
+/**
+ * Decides whether the bearer of a token may `get` a path, as other Kubernetes components do: a TokenReview identifies
+ * the user, and a SubjectAccessReview for the nonResourceURL applies RBAC.
+ *
+ * While the API server does not respond, only cached tokens are allowed. Requests with the same token and path share
+ * one review, and a flood of unknown tokens causes only bounded memory use and load on the API server.
+ */
+export class AccessReview {
+  readonly #options: AccessReviewOptions;
+  readonly #allowed = new Map<string, Known>();
+  readonly #refused = new Map<string, Known>();
+  readonly #running = new Map<string, Promise<AccessDecision>>();
+  /** Running reviews by client. */
+  readonly #runningOf = new Map<string, number>();
+  readonly #unknownTokens = new RateLimit(unknownTokenRate);
+  #lastFailure = '';
+
+  constructor(options: AccessReviewOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Never rejects.
+   * @param authorization the request header
+   * @param client identifies the client. Each has its own share of the reviews, so its bad tokens cannot lock out
+   * others.
+   */
+  async review(authorization: string | undefined, path: string, client = ''): Promise<AccessDecision> {
+    const token = /^Bearer +(\S+)$/i.exec(authorization ?? '')?.[1] ?? '';
+    if (token === '' || token.length > longestToken) return 'unauthenticated';
+    const key = `${createHash('sha256').update(token).digest('base64')} ${path}`;
+    const nowMs = this.#options.clock.monotonicMs();
+    const wasAllowed = this.#allowed.get(key);
+    const known = wasAllowed ?? this.#refused.get(key);
+    if (known !== undefined && nowMs < known.untilMs) return known.decision;
+    const running = this.#running.get(key);
+    if (running !== undefined) return running;
+    if (wasAllowed === undefined && !this.#mayReview(client, nowMs)) return 'unavailable';
+    if (this.#running.size >= mostReviews) return 'unavailable';
+    this.#runningOf.set(client, (this.#runningOf.get(client) ?? 0) + 1);
+    const review = this.#review(key, token, path).finally(() => {
+      this.#running.delete(key);
+      const left = (this.#runningOf.get(client) ?? 1) - 1;
+      if (left === 0) this.#runningOf.delete(client);
+      else this.#runningOf.set(client, left);
+    });
+    this.#running.set(key, review);
+    return review;
+  }
+
+  #mayReview(client: string, nowMs: number): boolean {
+    if (this.#running.size >= mostForUnknown) return false;
+    if ((this.#runningOf.get(client) ?? 0) >= mostForUnknownOfClient) return false;
+    return this.#unknownTokens.take(client, nowMs);
+  }
+
+  async #review(key: string, token: string, path: string): Promise<AccessDecision> {
+    const { clock, logger } = this.#options;
+    let decision: AccessDecision;
+    try {
+      decision = await this.#decide(token, path);
+      this.#lastFailure = '';
+    } catch (error) {
+      const failure = formatErrorForPeople(error);
+      if (failure !== this.#lastFailure)
+        logger.warn(
+          'the API server does not respond to access reviews; new readers of the endpoint are refused',
+          { error },
+        );
+      this.#lastFailure = failure;
+      return 'unavailable';
+    }
+    const isAllowed = decision === 'allowed';
+    this.#allowed.delete(key);
+    this.#refused.delete(key);
+    const untilMs = clock.monotonicMs() + (isAllowed ? allowedLastsMs : rejectedLastsMs);
+    remember(isAllowed ? this.#allowed : this.#refused, key, { decision, untilMs });
+    return decision;
+  }
+
+  /** @throws KubeError */
+  async #decide(token: string, path: string): Promise<AccessDecision> {
+    const audiences = directorPaths.has(path) ? [directorAudience] : undefined;
+    const spec = audiences === undefined ? { token } : { token, audiences };
+    const review = await this.#create('authentication.k8s.io', 'TokenReview', spec);
+    if (review['authenticated'] !== true || !isRecord(review['user'])) return 'unauthenticated';
+    // An authenticator without support for audiences accepts the token, but returns no audience.
+    const valid: unknown = review['audiences'];
+    if (audiences !== undefined && !(Array.isArray(valid) && valid.includes(directorAudience)))
+      return 'unauthenticated';
+    const { username, uid, groups, extra } = review['user'];
+    if (typeof username !== 'string') return 'unauthenticated';
+    const access = await this.#create('authorization.k8s.io', 'SubjectAccessReview', {
+      user: username,
+      ...(uid === undefined ? {} : { uid }),
+      ...(groups === undefined ? {} : { groups }),
+      ...(extra === undefined ? {} : { extra }),
+      nonResourceAttributes: { path, verb: 'get' },
+    });
+    return access['allowed'] === true && access['denied'] !== true ? 'allowed' : 'forbidden';
+  }
+
+  /** @returns the status of the created review; empty when it has none. */
+  async #create(group: string, kind: string, spec: unknown): Promise<Readonly<Record<string, unknown>>> {
+    const answer = await this.#options.transport.request({
+      method: 'POST',
+      path: `/apis/${group}/v1/${kind.toLowerCase()}s`,
+      body: { apiVersion: `${group}/v1`, kind, metadata: {}, spec },
+      timeoutMs,
+    });
+    const status = isRecord(answer) ? answer['status'] : undefined;
+    return isRecord(status) ? status : {};
+  }
+}
+
+/** Drops the oldest entries above the limit. */
+function remember(known: Map<string, Known>, key: string, entry: Known): void {
+  known.set(key, entry);
+  for (const oldest of known.keys()) {
+    if (known.size <= mostKnown) return;
+    known.delete(oldest);
+  }
+}

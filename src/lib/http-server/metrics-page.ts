@@ -1,0 +1,19 @@
+import type { Metrics, processMetrics } from '#metrics';
+import type { Endpoint } from './open-endpoint.ts';
+import type { Page } from './page.ts';
+
+export function metricsPage(metrics: Pick<Metrics<typeof processMetrics>, 'contentType' | 'text'>): Page {
+  return {
+    isPublic: false,
+    answer: () => ({ status: 200, contentType: metrics.contentType, body: metrics.text() }),
+  };
+}
+
+export function provideResponseMetrics(
+  metrics: Metrics<typeof processMetrics>,
+  endpoint: Pick<Endpoint, 'answers'>,
+): void {
+  metrics.provide('lvs_operator_http_requests_total', () =>
+    endpoint.answers.map(({ path, status, count }) => [{ path, code: String(status) }, count]),
+  );
+}

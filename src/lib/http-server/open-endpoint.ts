@@ -1,0 +1,200 @@
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { formatErrorForPeople, type Logger, type Timers } from '#base';
+import type { AccessReview, AccessDecision } from './access-review.ts';
+import { ConnectionBudget, clientOf } from './connection-budget.ts';
+import type { ListenAddress } from './listen-address.ts';
+import type { Page, PageResponse } from './page.ts';
+import type { SelfSignedCertificate } from './self-signed-certificate.ts';
+import { sendResponse, textResponse } from './send-response.ts';
+
+export interface EndpointOptions {
+  readonly listen: ListenAddress;
+  /** The pages by path. */
+  readonly pages: ReadonlyMap<string, Page>;
+  /** Finds pages that have an object name in their path. */
+  readonly findPage?: ((path: string) => Page | undefined) | undefined;
+  /** Without a certificate, the server uses plain HTTP. */
+  readonly certificate?: SelfSignedCertificate | undefined;
+  /** Without access control, all pages are public. */
+  readonly access?: Pick<AccessReview, 'review'> | undefined;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+export interface Endpoint {
+  /** Undefined while the port is taken. */
+  readonly port: number | undefined;
+  /** Responses so far, by path and status. Unknown paths are counted as `other`. */
+  readonly answers: readonly { readonly path: string; readonly status: number; readonly count: number }[];
+  /** Closes all connections. */
+  close(): Promise<void>;
+}
+
+const limits: ServerOptions = {
+  maxHeaderSize: 16 * 1024,
+  headersTimeout: 5000,
+  requestTimeout: 10_000,
+  /** Longer than a usual scrape interval, so that Prometheus keeps its connection. */
+  keepAliveTimeout: 65_000,
+  connectionsCheckingInterval: 1000,
+};
+/** Connections without traffic are closed after this time. */
+const idleMs = 30_000;
+/** The limit of concurrent responses for protected pages, each of which may be long. */
+const mostAnswers = 8;
+const retryMs = 5000;
+
+/**
+ * Serves the pages. Resolves after the first attempt to listen; while the port is taken, it tries again every few
+ * seconds.
+ */
+export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> {
+  const { certificate, listen, timers, logger } = options;
+  const answers = new Map<string, { path: string; status: number; count: number }>();
+  const handler = new RequestHandler(options, (path, status) => {
+    const key = `${path} ${status}`;
+    const known = answers.get(key);
+    if (known === undefined) answers.set(key, { path, status, count: 1 });
+    else known.count++;
+  });
+  const handle = (request: IncomingMessage, response: ServerResponse): void =>
+    void handler.handle(request, response);
+  const server: Server =
+    certificate === undefined
+      ? createServer(limits, handle)
+      : createTlsServer(
+          {
+            ...limits,
+            key: certificate.key,
+            cert: certificate.cert,
+            minVersion: 'TLSv1.2',
+            handshakeTimeout: 5000,
+          },
+          handle,
+        );
+  const budget = new ConnectionBudget();
+  server.on('connection', (socket) => budget.take(socket));
+  server.setTimeout(idleMs, (socket) => socket.destroy());
+  // A failure to accept a connection, for example for lack of file descriptors, must not terminate the process.
+  server.on('error', () => {});
+  let cancelRetry = (): void => {};
+  let isClosed = false;
+  let failure = '';
+  const tryToListen = async (): Promise<void> => {
+    try {
+      await startListening(server, listen);
+      logger.info('endpoint open', { address: listen.host ?? '*', port: portOf(server) });
+    } catch (error) {
+      const reason = formatErrorForPeople(error);
+      if (reason !== failure) logger.warn('the HTTP endpoint cannot listen; retrying', { reason });
+      failure = reason;
+      if (!isClosed) cancelRetry = timers.after(retryMs, () => void tryToListen());
+    }
+  };
+  await tryToListen();
+  return {
+    get port() {
+      return server.listening ? portOf(server) : undefined;
+    },
+    get answers() {
+      return [...answers.values()];
+    },
+    close: async () => {
+      isClosed = true;
+      cancelRetry();
+      const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      server.closeAllConnections();
+      await closed;
+    },
+  };
+}
+
+class RequestHandler {
+  readonly #options: EndpointOptions;
+  readonly #count: (path: string, status: number) => void;
+  #running = 0;
+
+  constructor(options: EndpointOptions, count: (path: string, status: number) => void) {
+    this.#options = options;
+    this.#count = count;
+  }
+
+  /** Never rejects. */
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const path = (request.url ?? '').replace(/\?.*$/s, '');
+    const fixed = this.#options.pages.get(path);
+    const page = fixed ?? this.#options.findPage?.(path);
+    const send = (answer: PageResponse): Promise<void> => {
+      this.#count(fixed === undefined ? 'other' : path, answer.status);
+      return sendResponse(request, response, answer);
+    };
+    if (request.method !== 'GET' && request.method !== 'HEAD') {
+      response.setHeader('Allow', 'GET, HEAD');
+      return send(textResponse(405, 'Use GET or HEAD.'));
+    }
+    if (page === undefined) return send(textResponse(404, 'Page not found.'));
+    if (page.isPublic) return send(await this.#ask(page));
+    const { access } = this.#options;
+    const decision =
+      access === undefined
+        ? 'allowed'
+        : await access.review(request.headers.authorization, path, clientOf(request.socket.remoteAddress));
+    if (decision !== 'allowed') {
+      if (decision === 'unauthenticated') response.setHeader('WWW-Authenticate', 'Bearer');
+      return send(refusals[decision]);
+    }
+    if (this.#running >= mostAnswers)
+      return send(textResponse(503, 'Too many requests at a time; try again.'));
+    this.#running++;
+    try {
+      await send(await this.#ask(page));
+    } finally {
+      this.#running--;
+    }
+  }
+
+  async #ask(page: Page): Promise<PageResponse> {
+    try {
+      return await page.answer();
+    } catch (error) {
+      this.#options.logger.warn('a page failed', { error });
+      return textResponse(500, 'This page failed. The log of the process shows the reason.');
+    }
+  }
+}
+
+const refusals: Readonly<Record<Exclude<AccessDecision, 'allowed'>, PageResponse>> = {
+  unauthenticated: textResponse(401, 'Send a ServiceAccount token: Authorization: Bearer TOKEN.'),
+  forbidden: textResponse(
+    403,
+    'This ServiceAccount may not get this path. It needs a ClusterRole with the path in nonResourceURLs.',
+  ),
+  unavailable: textResponse(503, 'The API server does not respond, so your token cannot be checked.'),
+};
+
+async function startListening(server: Server, { host, port }: ListenAddress): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    const fail = (error: Error): void => {
+      server.off('listening', succeed);
+      reject(error);
+    };
+    const succeed = (): void => {
+      server.off('error', fail);
+      resolve();
+    };
+    server.once('error', fail).once('listening', succeed);
+    server.listen({ port, ...(host === undefined ? {} : { host }) });
+  });
+}
+
+function portOf(server: Server): number | undefined {
+  const address = server.address();
+  return typeof address === 'object' && address !== null ? address.port : undefined;
+}

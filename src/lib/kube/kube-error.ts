@@ -1,0 +1,143 @@
+import { isRecord, LvsError, type ErrorCode } from '#base';
+
+export interface KubeErrorFields {
+  /** The request: `GET /api/v1/pods`. */
+  readonly operation: string;
+  /** The HTTP status; undefined if there was no response. */
+  readonly status?: number | undefined;
+  /** The API server's reason: `AlreadyExists` or `Expired`. */
+  readonly reason?: string | undefined;
+  readonly retryAfterMs?: number | undefined;
+  /** The API server's message. @default the error's message */
+  readonly answer?: string;
+  readonly cause?: unknown;
+}
+
+/** A failed request. `isRetryable`: the same request may succeed later. */
+export class KubeError extends LvsError {
+  readonly status: number | undefined;
+  readonly reason: string | undefined;
+  /** The delay that the API server requests before the next attempt. */
+  readonly retryAfterMs: number | undefined;
+
+  /** The API server's message, or why there is none, without the request. */
+  readonly answer: string;
+
+  constructor(code: ErrorCode, message: string, fields: KubeErrorFields) {
+    super(code, message, { operation: fields.operation, cause: fields.cause });
+    this.name = 'KubeError';
+    this.status = fields.status;
+    this.reason = fields.reason;
+    this.retryAfterMs = fields.retryAfterMs;
+    this.answer = fields.answer ?? message;
+  }
+
+  /**
+   * Whether the API server rejected the request because of a missing permission, a quota, a policy or a webhook. A
+   * webhook that does not respond counts too. A terminating namespace does not.
+   */
+  get isRejection(): boolean {
+    if (this.answer.includes('because it is being terminated')) return false;
+    if (this.code === 'LVS_KUBE_SERVER') return this.answer.includes('webhook');
+    return this.code === 'LVS_KUBE_DENIED' || this.code === 'LVS_KUBE_REFUSED';
+  }
+
+  /**
+   * Whether a role lacks the permission. The authorizer has one wording for that; other denials are quotas and
+   * policies.
+   */
+  get isRightMissing(): boolean {
+    const { code, status, answer } = this;
+    return code === 'LVS_KUBE_DENIED' && (status === 401 || / cannot \S+ (resource|path) /.test(answer));
+  }
+
+  get isRetryable(): boolean {
+    return retryableCodes.has(this.code);
+  }
+}
+
+const retryableCodes: ReadonlySet<ErrorCode> = new Set([
+  'LVS_KUBE_UNREACHABLE',
+  'LVS_KUBE_TIMEOUT',
+  'LVS_KUBE_THROTTLED',
+  'LVS_KUBE_SERVER',
+]);
+
+/** The upper limit for a server's Retry-After. */
+const longestRetryAfterMs = 120_000;
+
+export function isKubeError(error: unknown, code?: ErrorCode): error is KubeError {
+  return error instanceof KubeError && (code === undefined || error.code === code);
+}
+
+/**
+ * Creates an error from an unsuccessful response.
+ * @param body the decoded response; a `Status` object adds details to the status code
+ * @param retryAfter the Retry-After header, in seconds; dates are ignored, since the API server does not use them
+ */
+export function kubeErrorFromResponse(
+  operation: string,
+  status: number,
+  body: unknown,
+  retryAfter?: string,
+): KubeError {
+  const answer = isRecord(body) ? body : {};
+  const details = isRecord(answer['details']) ? answer['details'] : {};
+  const text =
+    typeof answer['message'] === 'string' ? answer['message'].slice(0, 1024) : `HTTP status ${status}`;
+  return new KubeError(codeOfStatus(status), `${operation}: ${text}`, {
+    operation,
+    status,
+    reason: typeof answer['reason'] === 'string' ? answer['reason'] : undefined,
+    answer: text,
+    retryAfterMs: readRetryAfterMs(retryAfter) ?? readRetryAfterMs(details['retryAfterSeconds']),
+  });
+}
+
+/** Creates an error from a watch event of type ERROR, which contains a `Status`. */
+export function kubeErrorFromStatusObject(operation: string, status: unknown): KubeError {
+  const code = isRecord(status) && typeof status['code'] === 'number' ? status['code'] : 500;
+  return kubeErrorFromResponse(operation, code, status);
+}
+
+/** Creates the error for a request that got no complete response. */
+export function kubeErrorFromNetwork(operation: string, cause: unknown): KubeError {
+  const text = cause instanceof Error ? cause.message : String(cause);
+  return new KubeError('LVS_KUBE_UNREACHABLE', `${operation}: ${text}`, { operation, cause, answer: text });
+}
+
+export function kubeTimeout(operation: string, timeoutMs: number): KubeError {
+  const answer = `no response in ${timeoutMs} ms`;
+  return new KubeError('LVS_KUBE_TIMEOUT', `${operation}: ${answer}`, { operation, answer });
+}
+
+export function kubeMalformed(operation: string, what: string): KubeError {
+  return new KubeError('LVS_KUBE_MALFORMED', `${operation}: ${what}`, { operation, answer: what });
+}
+
+function codeOfStatus(status: number): ErrorCode {
+  if (status >= 500) return 'LVS_KUBE_SERVER';
+  switch (status) {
+    case 401:
+    case 403:
+      return 'LVS_KUBE_DENIED';
+    case 404:
+      return 'LVS_KUBE_NOT_FOUND';
+    case 408:
+      return 'LVS_KUBE_TIMEOUT';
+    case 409:
+      return 'LVS_KUBE_CONFLICT';
+    case 410:
+      return 'LVS_KUBE_EXPIRED';
+    case 429:
+      return 'LVS_KUBE_THROTTLED';
+    default:
+      return status >= 400 ? 'LVS_KUBE_REFUSED' : 'LVS_KUBE_MALFORMED';
+  }
+}
+
+function readRetryAfterMs(seconds: unknown): number | undefined {
+  const value = typeof seconds === 'string' && /^\d+$/.test(seconds) ? Number(seconds) : seconds;
+  if (typeof value !== 'number' || !(value > 0)) return undefined;
+  return Math.min(longestRetryAfterMs, value * 1000);
+}

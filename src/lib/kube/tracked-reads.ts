@@ -1,0 +1,177 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { isDeepStrictEqual } from 'node:util';
+import type { ObjectKey } from '#base';
+import { KeyIndex } from './key-index.ts';
+import { sidesOf, type ReadableStore, type StoreChange } from './store.ts';
+
+/** Reads that are recorded, also when they find nothing. */
+export interface TrackedView<T, I extends string = never> {
+  get(key: ObjectKey): T | undefined;
+  values(): Iterable<T>;
+  byIndex(index: I, value: string): readonly T[];
+}
+
+export interface TrackedStore<T, I extends string = never>
+  extends TrackedView<T, I>, Pick<ReadableStore<T, I>, 'entry' | 'observedVersion'> {
+  readonly malformed: Pick<ReadonlySet<ObjectKey>, 'has'>;
+  /**
+   * Shows only a part of each object, so that changes of the rest enqueue nothing.
+   * @param partOf the same function in every call. It must depend on the object alone.
+   */
+  part<Part>(partOf: (object: T) => Part): TrackedView<Part, I>;
+}
+
+/**
+ * Records what each reconcile reads, and enqueues its key when any of that changes. Istio's krt is the model.
+ *
+ * The asynchronous context assigns each read to its reconcile, so helpers need not know the key. A result
+ * that is cached between reconciles hides its reads: the cache must then enqueue its users.
+ */
+export class TrackedReads {
+  readonly #enqueue: (key: string) => void;
+  readonly #current = new AsyncLocalStorage<string>();
+  /** What the last reconcile of each key has read. */
+  readonly #reads = new Map<string, { readonly indexes: KeyIndex[]; readonly values: string[] }>();
+  /** What to do instead of enqueuing, by the key under which a shared result reads. */
+  readonly #shared = new Map<string, () => void>();
+  readonly #polls: (() => unknown)[] = [];
+  readonly #unsubscribe: (() => void)[] = [];
+
+  constructor(enqueue: (key: string) => void) {
+    this.#enqueue = enqueue;
+  }
+
+  /** Runs a reconcile. Its reads replace those of the last one with this key. */
+  run<Result>(key: string, reconcile: () => Result): Result {
+    this.forget(key);
+    this.#reads.set(key, { indexes: [], values: [] });
+    return this.#current.run(key, reconcile);
+  }
+
+  forget(key: string): void {
+    const { indexes = [], values = [] } = this.#reads.get(key) ?? {};
+    for (const [at, value] of values.entries()) indexes[at]?.delete(value, key);
+    this.#reads.delete(key);
+  }
+
+  track<T extends object, I extends string>(store: ReadableStore<T, I>): TrackedStore<T, I> {
+    const { view, readKey, readList } = this.#watch<T, I, T>(store, (object) => object, false);
+    const parts = new Map<unknown, TrackedView<unknown, I>>();
+    return {
+      ...view,
+      entry: (key) => store.entry(readKey(key)),
+      malformed: { has: (key) => store.malformed.has(readKey(key)) },
+      // Callers ask whether a write of theirs has arrived. If it sends no event for its key, a list has skipped it.
+      get observedVersion() {
+        readList();
+        return store.observedVersion;
+      },
+      part: <Part>(partOf: (object: T) => Part) => {
+        if (!parts.has(partOf)) parts.set(partOf, this.#watch(store, once(partOf), true).view);
+        return parts.get(partOf) as TrackedView<Part, I>;
+      },
+    };
+  }
+
+  /** Tracks a value that changes without an event. `poll` finds its changes. */
+  trackValue<Value>(read: () => Value): () => Value {
+    const readers = new KeyIndex();
+    let last = read();
+    const update = (): Value => {
+      const before = last;
+      last = read();
+      if (last !== before) this.#wake(readers, '');
+      return last;
+    };
+    this.#polls.push(update);
+    return () => {
+      update();
+      this.#record(readers, '');
+      return last;
+    };
+  }
+
+  /**
+   * Computes a result for many reconciles, and again only after something that it has read has changed. Such a change
+   * enqueues only this key, whose reconcile must get the result and enqueue those that it affects.
+   */
+  share<Result>(key: string, compute: () => Result): () => Result {
+    const reader = `shared ${key}`;
+    let known: { readonly result: Result } | undefined;
+    this.#shared.set(reader, () => {
+      known = undefined;
+      this.#enqueue(key);
+    });
+    return () => (known ??= { result: this.run(reader, compute) }).result;
+  }
+
+  poll(): void {
+    for (const update of this.#polls) update();
+  }
+
+  close(): void {
+    for (const unsubscribe of this.#unsubscribe) unsubscribe();
+  }
+
+  #watch<T, I extends string, Part>(
+    store: ReadableStore<T, I>,
+    partOf: (object: T) => Part,
+    isPart: boolean,
+  ) {
+    const [ofKeys, ofStore] = [new KeyIndex(), new KeyIndex()];
+    const ofIndexes = new Map<I, KeyIndex>();
+    const readKey = (key: ObjectKey): ObjectKey => this.#record(ofKeys, key);
+    const onChange = (change: StoreChange<T>): void => {
+      if (change.kind === 'listed') return this.#wake(ofStore, 'list');
+      const isSame =
+        isPart && change.kind === 'changed' && isDeepStrictEqual(partOf(change.before), partOf(change.after));
+      if (!isSame) this.#wake(ofKeys, change.key);
+      if (!isSame) this.#wake(ofStore, 'values');
+      for (const [index, readers] of ofIndexes) {
+        const [before = [], after = []] = sidesOf(change).map((object) => store.indexValues(index, object));
+        if (!isSame || !isDeepStrictEqual(before, after))
+          for (const value of [...before, ...after]) this.#wake(readers, value);
+      }
+    };
+    this.#unsubscribe.push(store.subscribe(onChange));
+    const view: TrackedView<Part, I> = {
+      get: (key) => {
+        const object = store.get(readKey(key));
+        return object === undefined ? undefined : partOf(object);
+      },
+      values: () => {
+        this.#record(ofStore, 'values');
+        return [...store.values()].map(partOf);
+      },
+      byIndex: (index, value) => {
+        const readers = ofIndexes.get(index) ?? new KeyIndex();
+        ofIndexes.set(index, readers);
+        return store.byIndex(index, this.#record(readers, value)).map(partOf);
+      },
+    };
+    return { view, readKey, readList: () => this.#record(ofStore, 'list') };
+  }
+
+  #record(readers: KeyIndex, value: string): string {
+    const key = this.#current.getStore() ?? '';
+    const reads = this.#reads.get(key);
+    if (reads !== undefined && readers.add(value, key)) {
+      reads.indexes.push(readers);
+      reads.values.push(value);
+    }
+    return value;
+  }
+
+  #wake(readers: KeyIndex, value: string): void {
+    for (const key of readers.get(value)) (this.#shared.get(key) ?? this.#enqueue)(key);
+  }
+}
+
+/** An unchanged object keeps the identity of its part. */
+function once<T extends object, Part>(partOf: (object: T) => Part): (object: T) => Part {
+  const parts = new WeakMap<T, Part>();
+  return (object) => {
+    if (!parts.has(object)) parts.set(object, partOf(object));
+    return parts.get(object) as Part;
+  };
+}

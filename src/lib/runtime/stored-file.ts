@@ -1,0 +1,100 @@
+import { copyFileSync, existsSync, readFileSync, renameSync } from 'node:fs';
+import type { Logger } from '#base';
+import { errnoOf, readText } from './files.ts';
+import { decodeDocument, type StoredFormat } from './stored-format.ts';
+
+export interface ReadOptions {
+  /** Whether a file that cannot be used is moved aside. Only the process that is about to write it may do that. */
+  readonly keepAside: boolean;
+  /** The prefix for the name of the moved file. @default its path */
+  readonly asidePath?: string;
+}
+
+export interface LoadOptions extends ReadOptions {
+  readonly logger: Pick<Logger, 'warn'>;
+}
+
+export interface StoredFile<Value> {
+  /** The decoded document, or undefined if the file is missing or unusable. */
+  readonly value?: Value;
+  /** The text that `value` was parsed from. */
+  readonly text?: string;
+  /** If the file is unusable, a message with its name, the reason and the fallback. */
+  readonly problem?: string;
+  readonly isForbidden?: true;
+}
+
+/** Reads a versioned file. It never throws, and a missing file is not reported as a problem. */
+export function readStoredFile<Value>(
+  path: string,
+  format: StoredFormat<Value>,
+  options: ReadOptions,
+): StoredFile<Value> {
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (error) {
+    const errno = errnoOf(error);
+    if (errno === 'ENOENT' || errno === 'ENOTDIR') return {};
+    const problem = reportUnusable(path, `cannot be read (${errno})`, format, options);
+    return errno === 'EACCES' ? { problem, isForbidden: true } : { problem };
+  }
+  const decoded = decodeDocument(format, text);
+  return decoded.ok
+    ? { value: decoded.value, text }
+    : { problem: reportUnusable(path, decoded.reason, format, options) };
+}
+
+/** Like `readStoredFile`, but logs the problem and returns only the value. */
+export function loadStoredFile<Value>(
+  path: string,
+  format: StoredFormat<Value>,
+  options: LoadOptions,
+): Value | undefined {
+  const { value, problem } = readStoredFile(path, format, options);
+  if (problem !== undefined) warnUnusable(options.logger, problem);
+  return value;
+}
+
+export const unusableWarning = 'stored data cannot be used';
+
+export function warnUnusable(logger: Pick<Logger, 'warn'>, problem: string): void {
+  logger.warn(unusableWarning, { problem });
+}
+
+/** Moves a file aside if the options say so, and returns the text for `StoredFile.problem`. */
+export function reportUnusable(
+  path: string,
+  reason: string,
+  { fallback }: Pick<StoredFormat<unknown>, 'fallback'>,
+  { keepAside, asidePath = path }: ReadOptions,
+): string {
+  const problem = `${path} ${reason}. ${fallback}`;
+  if (!keepAside) return problem;
+  const aside = findAsideName(asidePath, readText(path));
+  try {
+    renameSync(path, aside);
+    return `${problem} The file was moved to ${aside}.`;
+  } catch (error) {
+    return `${problem} The file could not be moved aside (${errnoOf(error)}).`;
+  }
+}
+
+/** Keeps a copy of a file that is only partly usable. @returns a sentence that tells where the copy is */
+export function copyAside(path: string): string {
+  const aside = findAsideName(path, readText(path));
+  try {
+    copyFileSync(path, aside);
+    return `The file was copied to ${aside}.`;
+  } catch (error) {
+    return `The file could not be copied (${errnoOf(error)}).`;
+  }
+}
+
+/** Reuses a name only for identical content, so that nothing is lost and a crash loop does not fill the disk. */
+function findAsideName(path: string, text: string | undefined): string {
+  for (let count = 1; ; count++) {
+    const name = `${path}.unreadable${count === 1 ? '' : `.${count}`}`;
+    if (!existsSync(name) || (text !== undefined && readText(name) === text)) return name;
+  }
+}

@@ -1,7 +1,0 @@
-import { LvsError } from '../base/index.ts';
-
-/** @param source the name of the queried source, as shown to users */
-export function loadError(source: string, what: string, cause?: unknown): LvsError {
-  const options = { subject: source, ...(cause === undefined ? {} : { cause }) };
-  return new LvsError('LVS_LOAD_SOURCE', `${source} ${what}.`, options);
-}

@@ -1,0 +1,294 @@
+import { ipFamily, type IpAddress, type Problem } from '#base';
+import { directorConditions } from './director-conditions.ts';
+import type { DirectorResource } from './director.ts';
+import {
+  flag,
+  integer,
+  ipAddress,
+  lenientFields,
+  list,
+  objectName,
+  set,
+  text,
+  timestamp,
+  words,
+} from '../schema/fields.ts';
+import {
+  commonStatus,
+  count,
+  readStatus,
+  resourceVersion,
+  progressConditionTypes,
+  type StatusOf,
+} from '../schema/status-fields.ts';
+
+/** The maximum length of each list of exceptions in the status. `counts` has the totals. */
+export const maxDirectorExceptions = 200;
+
+/** The reason for a VIP that no router learns by BGP. */
+export const noBgpSession = 'NoBGPSession';
+export const maxBgpSessions = 64;
+export const maxAnnouncedPrefixes = 100;
+
+const bgpSessionSchema = lenientFields({
+  peer: objectName('the name of a BGPPeer').describe('The BGPPeer.'),
+  address: words('an address', 64).describe('Address of the router.'),
+  state: words('a word in CamelCase', 64).describe(
+    'Established, Connecting, or Idle if BIRD does not run or does not have the session.',
+  ),
+  since: timestamp().describe('Time when the director process saw the session come up or go down.'),
+  error: words('a sentence', 1024).optional().describe('Why the session is down.'),
+  announced: count().describe('Number of announced prefixes.'),
+  prefixes: list(words('a prefix', 64), 0, maxAnnouncedPrefixes).describe('Announced prefixes. At most 100.'),
+});
+
+export const directorStatusSchema = lenientFields({
+  ...commonStatus({
+    ...Object.fromEntries(Object.entries(directorConditions).map(([type, row]) => [type, row.meaning])),
+    ...progressConditionTypes,
+  }),
+  version: words('a version', 64).optional().describe('Version of lvs-operator on the node.'),
+  nodeName: objectName('the name of a node').optional().describe('Node that the director runs on.'),
+  kernel: lenientFields({
+    release: words('a release', 128).describe('Kernel release, as printed by uname -r.'),
+    ipvsVersion: words('a version', 32).describe('IPVS version of the kernel.'),
+    connectionTableSize: integer(0, 2 ** 32).describe(
+      'Size of the IPVS connection hash table. It does not limit the number of connections.',
+    ),
+  })
+    .optional()
+    .describe('The kernel of the node.'),
+  maintenance: lenientFields({
+    since: timestamp().describe('Time when the maintenance began.'),
+    active: count().describe('Open connections.'),
+    inactive: count().describe('Number of closing connections and UDP flows.'),
+  })
+    .optional()
+    .describe('Remaining connections. Present only during maintenance.'),
+  sharedConnections: count()
+    .optional()
+    .describe(
+      'Number of open connections to shared VIPs that this director knows, both local and synchronized. If a ' +
+        'backup knows fewer than the VRRP master, the difference is lost in a failover. Counted every 30 seconds; ' +
+        'changes below 10% are not reported. Present only while VIPs are shared with another director.',
+    ),
+  bgp: lenientFields({
+    sessions: list(bgpSessionSchema, 0, maxBgpSessions).describe('One session for each BGPPeer. At most 64.'),
+    unannouncedPools: list(
+      lenientFields({
+        name: objectName('the name of an AddressPool').describe('The AddressPool.'),
+        family: words('an IP family', 4).describe('IPv4 or IPv6.'),
+        message: words('a sentence', 1024).describe('Human-readable cause.'),
+      }),
+      0,
+      maxDirectorExceptions,
+    ).describe('Routed pools with addresses of a family that no established session carries. At most 200.'),
+  })
+    .optional()
+    .describe('BGP on this node. Present only if BGPPeers are in use.'),
+  bgpEstablished: words('a share', 32)
+    .optional()
+    .describe(
+      'Established BGP sessions, out of all, such as "1/2". Absent while the director does not report.',
+    ),
+  endpoint: lenientFields({
+    port: integer(1, 65535).describe('Port on the node addresses.'),
+    certificateSHA256: text('64 hexadecimal digits in lower case', /^[0-9a-f]{64}$/, 64).describe(
+      'SHA-256 fingerprint of the certificate (DER) on that port. The director generates a new certificate at ' +
+        'every start.',
+    ),
+  })
+    .optional()
+    .describe('HTTPS endpoint on which the director serves counters and metrics.'),
+  schedulers: set(words('the name of a scheduler', 16), 0, 32)
+    .optional()
+    .describe('Schedulers that the kernel supports.'),
+  programmedThrough: lenientFields({
+    virtualServices: resourceVersion().describe('Resource version of the VirtualServices.'),
+    realServers: resourceVersion().describe('Resource version of the RealServers.'),
+    realServerSlices: resourceVersion().describe('Resource version of the RealServerSlices.'),
+    addressPools: resourceVersion().describe('Resource version of the AddressPools.'),
+  })
+    .optional()
+    .describe(
+      'Newest resource version of each kind that is programmed in the kernel, except for the objects in ' +
+        '`refused`.',
+    ),
+  releasing: set(ipAddress(), 0, maxDirectorExceptions)
+    .optional()
+    .describe('VIPs that are still bound on the node but no longer have a VirtualService. At most 200.'),
+  addressesInUse: list(
+    lenientFields({
+      ip: ipAddress().describe('The address.'),
+      hardwareAddress: words('a hardware address', 64)
+        .optional()
+        .describe('MAC address of the other host. Absent if the address is a next hop of the director.'),
+      bound: flag().describe(
+        'Whether the director has also bound the address. If so, some clients reach the other host.',
+      ),
+      directReturn: flag().optional().describe('Whether the address is a VIP with DR or TUN servers.'),
+      realServer: ipAddress()
+        .optional()
+        .describe('The other host, if it is known to be one of these servers.'),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe(
+      'VIPs and other AddressPool addresses that another host on the network uses. They are not allocated to ' +
+        'VirtualServices. At most 200.',
+    ),
+  drains: list(
+    lenientFields({
+      service: words('a virtual service', 128).describe(
+        'The IPVS virtual service, such as TCP 192.0.2.10:80.',
+      ),
+      realServer: words('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
+      reason: words('a word in CamelCase', 64).describe(
+        'Reason for the drain: Removed (its object or endpoint is gone), Drained (by its state or a failed ' +
+          'health check) or ServiceRemoved.',
+      ),
+      active: count().describe('Open connections.'),
+      inactive: count().describe('Number of closing connections and UDP flows.'),
+      persistent: count()
+        .optional()
+        .describe(
+          'Number of persistent clients of this real server. A drain by `state: Drained` waits for them.',
+        ),
+      since: timestamp().describe('Time when the drain began.'),
+      deadline: timestamp().describe('Time when the remaining connections are terminated.'),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe('Real servers that are draining and still have connections. At most 200.'),
+  failing: list(
+    lenientFields({
+      service: words('a virtual service', 128).describe(
+        'The IPVS virtual service, such as TCP 192.0.2.10:80.',
+      ),
+      realServer: words('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
+      object: words('an object', 600).describe('The RealServer, or the VirtualService for a sorry server.'),
+      reason: words('a word in CamelCase', 64).describe(
+        'Reason for the last failure, such as ConnectTimeout. NotAskedYet means that it has not been probed yet, ' +
+          'and Flapping that it failed too often.',
+      ),
+      cause: words('a sentence', 1024)
+        .optional()
+        .describe(
+          'The check and its result, such as "GET /healthz: 404, expected 200-399". Set only for a pod of the same ' +
+            'namespace. The log of the director has it for all servers.',
+        ),
+      since: timestamp().describe('Time when it was marked down.'),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe(
+      'Real servers that get no new connections because they fail their health checks on this node. At most 200.',
+    ),
+  failingRealServers: list(
+    lenientFields({
+      object: words('an object', 600).describe('The RealServer.'),
+      failing: count().describe('Number of addresses that fail on at least one port.'),
+      total: count().describe('Number of addresses that are checked.'),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe('RealServers with failing addresses on this node. At most 200.'),
+  failingServices: list(
+    lenientFields({
+      object: words('an object', 600).describe('The VirtualService.'),
+      service: words('a virtual service', 128).describe(
+        'The IPVS virtual service, such as TCP 192.0.2.10:80.',
+      ),
+      reason: words('a word in CamelCase', 64).describe(
+        'Degraded: some real servers fail, but the quorum is met. QuorumLost: too few are up. SorryServer: the ' +
+          'sorry server is in use. HealthIgnored: fewer than panicThresholdPercent are up. NoneUp: all real ' +
+          'servers fail.',
+      ),
+      cause: words('a sentence', 1024)
+        .optional()
+        .describe('The check and its result for one failing pod of the same namespace.'),
+      up: count().describe('Number of real servers that are up.'),
+      total: count().describe('Number of real servers that should be up.'),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe('Virtual services with failing real servers on this node. At most 200.'),
+  unservedServices: list(
+    lenientFields({
+      object: words('an object', 600).describe('The VirtualService.'),
+      reason: words('a word in CamelCase', 64).describe(
+        'NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled or VipProbeFailed.',
+      ),
+      message: words('a sentence', 1024).describe('The real servers, the likely cause and the remedy.'),
+      outage: flag().describe(
+        'Whether no real server serves one of its ports, by evidence that no stranger can have faked.',
+      ),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe('VirtualServices with real servers that get connections and do not serve them. At most 200.'),
+  refused: list(
+    lenientFields({
+      object: words('an object', 600).describe('The object, such as RealServer default/web.'),
+      reason: words('a word in CamelCase', 128).describe('Machine-readable reason in CamelCase.'),
+      message: words('a sentence', 1024).describe('Human-readable cause and remedy.'),
+    }),
+    0,
+    maxDirectorExceptions,
+  )
+    .optional()
+    .describe('Objects that this director rejected in whole or in part. At most 200.'),
+  counts: lenientFields({
+    virtualServices: count().describe('Number of VirtualServices on this node.'),
+    services: count().describe(
+      'Number of IPVS virtual services. There is one for each address and port, or for each port group.',
+    ),
+    realServers: count().describe('Number of real servers in all IPVS virtual services.'),
+    vips: count().describe('Number of VIPs bound on the node.'),
+    releasing: count().describe('Number of VIPs that are being released.'),
+    drains: count().describe('Number of draining real servers.'),
+    checked: count()
+      .optional()
+      .describe('Number of real servers with a health check, counted once for each virtual service.'),
+    failing: count().optional().describe('Number of real servers that fail their health checks.'),
+    refused: count().describe('Number of rejected objects, including those that do not fit in `refused`.'),
+  })
+    .optional()
+    .describe('Totals of this director.'),
+});
+
+export type DirectorStatus = StatusOf<typeof directorStatusSchema>;
+export type BgpSessionStatus = NonNullable<DirectorStatus['bgp']>['sessions'][number];
+export type UnannouncedPool = NonNullable<DirectorStatus['bgp']>['unannouncedPools'][number];
+export type DirectorDrain = DirectorStatus['drains'][number];
+export type DirectorTroubledService = DirectorStatus['failingServices'][number];
+export type DirectorUnservedService = DirectorStatus['unservedServices'][number];
+export type DirectorRejection = DirectorStatus['refused'][number];
+
+/** Returns why a director does not announce one of these VIPs, if that is so. */
+export function findUnannouncedVip(
+  pools: readonly UnannouncedPool[],
+  addresses: readonly { readonly ip: IpAddress; readonly pool?: string | undefined }[],
+): Problem | undefined {
+  const found = pools.find(({ name, family }) =>
+    addresses.some(({ ip, pool }) => pool === name && ipFamily(ip) === family),
+  );
+  return found && { reason: noBgpSession, message: found.message };
+}
+
+/** Reads the status and omits malformed or missing fields. Never throws. */
+export function readDirectorStatus({ status }: Pick<DirectorResource, 'status'>): DirectorStatus {
+  return readStatus(directorStatusSchema, status);
+}

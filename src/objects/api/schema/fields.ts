@@ -1,0 +1,267 @@
+import * as z from 'zod';
+import {
+  LvsError,
+  parseCidr,
+  parseIpAddress,
+  parseIpRange,
+  type Cidr,
+  type IpAddress,
+  type IpRange,
+} from '#base';
+import { isCidrCel, isIpAddressCel, isIpRangeCel } from './cel.ts';
+import { describeForeignKeyword } from './foreign-keywords.ts';
+import { nearestWord } from './nearest-word.ts';
+import { describeValue } from './describe-value.ts';
+
+/**
+ * The building blocks of our schemas. Each is a structural OpenAPI type with a limit, and has its own error message,
+ * which states what is expected, what was found, and how to fix common YAML mistakes.
+ */
+
+/** What zod passes to an error function. `input` is the invalid value. */
+interface Misfit {
+  readonly code?: string | undefined;
+  readonly input?: unknown;
+  readonly expected?: unknown;
+  readonly keys?: readonly string[];
+  /** The problems of an invalid map key. */
+  readonly issues?: readonly { readonly message?: string }[];
+}
+
+/**
+ * An object that rejects unknown fields.
+ * @param hints messages for well-known fields that are not supported here, by field name.
+ */
+export function fields<Shape extends z.ZodRawShape>(
+  shape: Shape,
+  hints: Readonly<Record<string, string>> = {},
+) {
+  return z.strictObject(shape, {
+    error: (misfit: Misfit) => {
+      if (misfit.code !== 'unrecognized_keys')
+        return desired('a mapping of fields', misfit) + describeForm(shape, misfit.input);
+      return unknownFieldMessages(misfit.keys ?? [], Object.keys(shape), hints).join('\n');
+    },
+  });
+}
+
+/** Shows how to write a mapping that was given as something else. */
+function describeForm(shape: z.ZodRawShape, input: unknown): string {
+  if (input === undefined || input === null) return '';
+  const names = Object.keys(shape);
+  const required = Object.entries(shape).flatMap(([name, field]) =>
+    z.safeParse(field, undefined).success ? [] : name,
+  );
+  const shown = typeof input === 'string' && names.includes(input) ? [input] : required;
+  if (shown.length > 0) return `; write { ${shown.map((name) => `${name}: …`).join(', ')} }`;
+  return names.length === 0 ? '; write {}' : `; write { ${names[0]}: … }, with any of ${names.join(', ')}`;
+}
+
+/** Returns one message per unknown key, in the order of `keys`. The problem collector splits them again. */
+function unknownFieldMessages(
+  keys: readonly string[],
+  known: readonly string[],
+  hints: Readonly<Record<string, string>>,
+): string[] {
+  return keys.map((key) => {
+    const hint = Object.hasOwn(hints, key) ? hints[key] : undefined;
+    if (hint !== undefined) return hint;
+    const nearest = nearestWord(key, known);
+    if (nearest === undefined && known.includes('matchLabels'))
+      return 'is not a field here; labels go below matchLabels, as in { matchLabels: { app: web } }';
+    const foreign = describeForeignKeyword(key, nearest);
+    if (foreign !== undefined) return foreign;
+    if (known.length === 0) return 'is not a field here; no field is';
+    return nearest === undefined
+      ? `is not a field here; known fields are ${known.join(', ')}`
+      : `is not a field here; did you mean "${nearest}"?`;
+  });
+}
+
+/**
+ * An object that ignores unknown fields. It is for statuses and for objects that our own programs exchange, because
+ * they may be one version apart. The API server prunes fields that its CRD does not define.
+ */
+export function lenientFields<Shape extends z.ZodRawShape>(shape: Shape) {
+  return z.object(shape, { error: (misfit: Misfit) => desired('a mapping of fields', misfit) });
+}
+
+/** An integer within inclusive limits. @param advise says what to write instead of a wrong value, if it knows */
+export function integer(minimum: number, maximum: number, advise?: (input: unknown) => string | undefined) {
+  const error = ({ input }: Misfit) =>
+    [desired(`a whole number from ${minimum} to ${maximum}`, { input }), advise?.(input)]
+      .filter(Boolean)
+      .join('; ');
+  return z.int({ error }).min(minimum, { error }).max(maximum, { error });
+}
+
+/** A number within inclusive limits. */
+export function decimal(minimum: number, maximum: number) {
+  const error = (misfit: Misfit) => desired(`a number from ${minimum} to ${maximum}`, misfit);
+  return z.number({ error }).min(minimum, { error }).max(maximum, { error });
+}
+
+export function flag() {
+  return z.boolean({ error: (misfit: Misfit) => desired('true or false', misfit) });
+}
+
+/** A string enum. Its error message suggests the nearest value. */
+export function choice<const Words extends readonly [string, ...string[]]>(words: Words) {
+  return z.enum(words, {
+    error: (misfit: Misfit) => {
+      const nearest = typeof misfit.input === 'string' ? nearestWord(misfit.input, words) : undefined;
+      const suggestion = nearest === undefined ? '' : `; did you mean "${nearest}"?`;
+      return `${desired(`one of ${words.join(', ')}`, misfit)}${suggestion}`;
+    },
+  });
+}
+
+/** The schema metadata key that describes the format of a string for the reference. CRDs do not contain it. */
+export const formKey = 'x-lvs-form';
+
+/** A string that matches a pattern. `what` describes the format to users. */
+export function text(what: string, pattern: RegExp, maxLength: number) {
+  const error = (misfit: Misfit) => desired(what, misfit);
+  return z
+    .string({ error })
+    .max(maxLength, { error })
+    .regex(pattern, { error })
+    .meta({ [formKey]: what });
+}
+
+/** A DNS-1123 label, as Kubernetes requires for namespaces and port names. */
+export function label(what: string) {
+  return text(
+    `${what}: at most 63 lower-case letters, digits and "-", beginning and ending with a letter or digit`,
+    /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/,
+    63,
+  );
+}
+
+/** A DNS-1123 subdomain, as Kubernetes requires for object names. */
+export function objectName(what: string) {
+  return text(
+    `${what}: at most 253 lower-case letters, digits, "-" and ".", beginning and ending with a letter or digit`,
+    /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
+    253,
+  );
+}
+
+export function namespaceOrAll() {
+  return text('the name of a namespace, or "*" for all', /^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$/, 63);
+}
+
+/** Human-readable text, which may contain any characters. */
+export function words(what: string, maxLength: number) {
+  const error = (misfit: Misfit) => desired(`${what}, at most ${maxLength} characters`, misfit);
+  return z
+    .string({ error })
+    .max(maxLength, { error })
+    .meta({ [formKey]: what });
+}
+
+/** An RFC 3339 timestamp that `Date.parse` accepts. */
+export function timestamp() {
+  const what = 'a time such as 2026-01-31T12:00:00Z';
+  return text(what, /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/, 64)
+    .refine((written) => Number.isFinite(Date.parse(written)), {
+      error: (misfit: Misfit) => desired(what, misfit),
+    })
+    .meta({ [formKey]: what, format: 'date-time' });
+}
+
+/**
+ * A map from strings to strings, such as labels.
+ * @param key the schema of the keys.
+ */
+export function textMap<Key extends z.ZodType<string, string>, Value extends z.ZodType>(
+  key: Key,
+  value: Value,
+  maxProperties: number,
+) {
+  const error = (misfit: Misfit) =>
+    misfit.code === 'invalid_key'
+      ? (misfit.issues?.[0]?.message ?? 'is not an allowed key')
+      : desired('a mapping of text to text', misfit);
+  return z
+    .record(key, value, { error })
+    .refine((map) => Object.keys(map).length <= maxProperties, {
+      error: () => `must have at most ${maxProperties} entries`,
+    })
+    .meta({ maxProperties });
+}
+
+/** A list with limits on its length. In Kubernetes, the client that applies it owns the whole list. */
+export function list<Element extends z.ZodType>(element: Element, minimum: number, maximum: number) {
+  return limitedList(element, minimum, maximum).meta({ 'x-kubernetes-list-type': 'atomic' });
+}
+
+/** An unordered list of scalars, to which several clients may contribute. A separate rule checks for duplicates. */
+export function set<Element extends z.ZodType>(element: Element, minimum: number, maximum: number) {
+  return limitedList(element, minimum, maximum).meta({ 'x-kubernetes-list-type': 'set' });
+}
+
+/** A list of entries that are identified by key fields. Each key field is required or has a default. */
+export function keyedList<Element extends z.ZodType>(
+  element: Element,
+  keys: readonly string[],
+  minimum: number,
+  maximum: number,
+) {
+  return limitedList(element, minimum, maximum).meta({
+    'x-kubernetes-list-type': 'map',
+    'x-kubernetes-list-map-keys': keys,
+  });
+}
+
+function limitedList<Element extends z.ZodType>(element: Element, minimum: number, maximum: number) {
+  const error = (misfit: Misfit) =>
+    Array.isArray(misfit.input)
+      ? `must have ${minimum} to ${maximum} entries, not ${misfit.input.length}`
+      : desired('a list', misfit) +
+        (misfit.input === undefined ? '' : '; write [ … ], or begin each entry with "- "');
+  return z.array(element, { error }).min(minimum, { error }).max(maximum, { error });
+}
+
+/** The longest spelling of an address, a CIDR or a range of two IPv6 addresses, plus a margin. */
+const maxAddressTextLength = 100;
+
+export function ipAddress() {
+  return addressText<IpAddress>('an IP address', parseIpAddress, isIpAddressCel);
+}
+
+export function cidr() {
+  return addressText<Cidr>('a network such as 192.0.2.0/24 or 2001:db8::/32', parseCidr, isCidrCel);
+}
+
+export function ipRange() {
+  return addressText<IpRange>(
+    'a network (192.0.2.0/24) or a range (192.0.2.10-192.0.2.20)',
+    parseIpRange,
+    isIpRangeCel,
+  );
+}
+
+function addressText<Parsed>(what: string, parse: (text: string) => Parsed, rule: string) {
+  const error = (misfit: Misfit) => desired(what, misfit);
+  return z
+    .string({ error })
+    .max(maxAddressTextLength, { error })
+    .meta({ [formKey]: what, 'x-kubernetes-validations': [{ rule, message: `must be ${what}` }] })
+    .transform((written, context): Parsed => {
+      try {
+        return parse(written);
+      } catch (cause) {
+        if (!(cause instanceof LvsError)) throw cause;
+        context.issues.push({ code: 'custom', input: written, message: `must be ${what}: ${cause.message}` });
+        return z.NEVER;
+      }
+    });
+}
+
+function desired(what: string, { input, expected }: Misfit): string {
+  if (input === undefined) return `is required: ${what}`;
+  const isBare = typeof input === 'boolean' || (Number.isSafeInteger(input) && Number(input) >= 0);
+  const advice = expected === 'string' && isBare ? ` (put it in quotes: "${JSON.stringify(input)}")` : '';
+  return `must be ${what}, not ${describeValue(input)}${advice}`;
+}

@@ -1,0 +1,163 @@
+import * as z from 'zod';
+import { assert, isRecord } from '#base';
+import type { CelRule, CelValidation } from './cel.ts';
+import { formKey } from './fields.ts';
+
+/**
+ * A structural OpenAPI v3 schema, as a CRD requires: every node has one type, and only `properties`, `items` and
+ * `additionalProperties` (a map with arbitrary keys) have children.
+ */
+export interface OpenApiSchema {
+  readonly type: 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
+  readonly description?: string;
+  readonly format?: string;
+  readonly default?: unknown;
+  readonly enum?: readonly string[];
+  readonly pattern?: string;
+  readonly minLength?: number;
+  readonly maxLength?: number;
+  readonly minimum?: number;
+  readonly maximum?: number;
+  readonly minItems?: number;
+  readonly maxItems?: number;
+  readonly maxProperties?: number;
+  readonly properties?: Readonly<Record<string, OpenApiSchema>>;
+  readonly required?: readonly string[];
+  readonly items?: OpenApiSchema;
+  /** The value schema of a map with arbitrary keys. It is never combined with `properties`. */
+  readonly additionalProperties?: OpenApiSchema;
+  readonly anyOf?: readonly object[];
+  readonly 'x-kubernetes-map-type'?: 'atomic' | 'granular';
+  readonly 'x-kubernetes-list-type'?: 'atomic' | 'set' | 'map';
+  readonly 'x-kubernetes-list-map-keys'?: readonly string[];
+  readonly 'x-kubernetes-validations'?: readonly CelValidation[];
+  /** The format of a string, for the reference. A CRD must not contain it, so CRDs use `forms: false`. */
+  readonly [formKey]?: string;
+}
+
+export interface OpenApiOptions {
+  /** Whether to keep the format descriptions of strings. */
+  readonly forms: boolean;
+}
+
+/** The keys that are copied unchanged, in reading order. */
+const plainKeys = [
+  'description',
+  'type',
+  'format',
+  'default',
+  'enum',
+  'pattern',
+  'minLength',
+  'maxLength',
+  'minimum',
+  'maximum',
+  'minItems',
+  'maxItems',
+  'maxProperties',
+] as const;
+const structureKeys = [
+  'x-kubernetes-map-type',
+  'x-kubernetes-list-type',
+  'x-kubernetes-list-map-keys',
+] as const;
+/** A structural schema cannot constrain the keys of a map, so a CEL rule does that instead. */
+const droppedKeys = ['propertyNames'] as const;
+const childKeys = ['properties', 'required', 'items', 'additionalProperties'] as const;
+const knownKeys = new Set<string>([
+  ...plainKeys,
+  ...structureKeys,
+  ...droppedKeys,
+  ...childKeys,
+  'x-kubernetes-validations',
+  'examples',
+  formKey,
+]);
+
+/**
+ * Converts a zod schema to a structural schema of its input, before defaults and parsing. Asserts that this is
+ * possible, which it is not for unions, references and free-form objects.
+ */
+export function openApiSchema(schema: z.ZodType, options: OpenApiOptions): OpenApiSchema {
+  return structural(z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }), options, []);
+}
+
+function structural(node: unknown, options: OpenApiOptions, path: readonly string[]): OpenApiSchema {
+  assert(isRecord(node), `${path.join('.')} has no schema`);
+  const unknown = Object.keys(node).filter((key) => !knownKeys.has(key));
+  assert(unknown.length === 0, `${path.join('.')} has no structural form: ${unknown.join(', ')}`);
+  const written: Record<string, unknown> = {};
+  const copy = (keys: readonly string[]) => {
+    for (const key of keys) if (node[key] !== undefined) written[key] = node[key];
+  };
+  copy(plainKeys);
+  if (written['minItems'] === 0) delete written['minItems'];
+  if (node['type'] === 'integer') written['format'] = integerFormat(node['maximum']);
+  if (node['examples'] !== undefined) written['anyOf'] = showOnNumbers(node['examples']);
+  if (options.forms) copy([formKey]);
+  // The API server drops empty `properties`, and Argo CD would report that as a permanent difference.
+  if (isRecord(node['properties']) && Object.keys(node['properties']).length > 0) {
+    written['properties'] = Object.fromEntries(
+      Object.entries(node['properties']).map(([name, child]) => [
+        name,
+        structural(child, options, [...path, name]),
+      ]),
+    );
+  }
+  copy(['required']);
+  // Next to `properties`, it only marks the strictness of `fields`, and the API server rejects unknown fields itself.
+  if (node['properties'] === undefined && isRecord(node['additionalProperties'])) {
+    written['additionalProperties'] = structural(node['additionalProperties'], options, [...path, '*']);
+  }
+  if (node['items'] !== undefined) written['items'] = structural(node['items'], options, [...path, '[]']);
+  copy([...structureKeys, 'x-kubernetes-validations']);
+  assertIsStructural(written, path);
+  return written;
+}
+
+/**
+ * For a number in place of a string, the API server names only the type, and evaluates no CEL rule. This makes it list
+ * the quoted examples too. Every string passes, because the limit of the second form applies only to numbers.
+ */
+function showOnNumbers(examples: unknown): readonly object[] {
+  return [{ enum: examples }, { maximum: 0 }];
+}
+
+function assertIsStructural(
+  node: object,
+  path: readonly string[],
+): asserts node is object & Pick<OpenApiSchema, 'type'> {
+  assert(
+    'type' in node && typeof node.type === 'string',
+    `${path.join('.')} has no type of its own; a union or a free-form value has no place in a CRD`,
+  );
+}
+
+/** The API server stores integers in 64 bits. The format is int32 where that is enough. */
+function integerFormat(maximum: unknown): 'int32' | 'int64' {
+  return typeof maximum === 'number' && maximum < 2 ** 31 ? 'int32' : 'int64';
+}
+
+/** Attaches each rule to its node of the schema. Asserts that the node exists. */
+export function withRules(schema: OpenApiSchema, rules: readonly CelRule[]): OpenApiSchema {
+  return rules.reduce((grown, { at, ...validation }) => withValidation(grown, at, validation), schema);
+}
+
+function withValidation(
+  schema: OpenApiSchema,
+  at: readonly string[],
+  validation: CelValidation,
+): OpenApiSchema {
+  const [step, ...rest] = at;
+  if (step === undefined) {
+    const others = schema['x-kubernetes-validations'] ?? [];
+    return { ...schema, 'x-kubernetes-validations': [...others, validation] };
+  }
+  if (step === '[]') {
+    assert(schema.items !== undefined, 'the rule stands at the entries of a list');
+    return { ...schema, items: withValidation(schema.items, rest, validation) };
+  }
+  const child = schema.properties?.[step];
+  assert(child !== undefined, `the rule stands at a field that exists: ${step}`);
+  return { ...schema, properties: { ...schema.properties, [step]: withValidation(child, rest, validation) } };
+}

@@ -1,0 +1,74 @@
+/** The users of basic authentication. No message quotes a hash. */
+import { isRecord } from '#base';
+
+/** The entries of a Secret, as text. */
+export type SecretEntries = Readonly<Record<string, string>>;
+
+/** The hash of each user's password. */
+export type Passwords = ReadonlyMap<string, string>;
+
+/** Each backend of an Ingress has its own copy. */
+export const mostPasswordBytes = 8000;
+/** HAProxy computes each hash of crypt(3) once at every reload. */
+const mostCryptHashes = 20;
+
+const ofApache = /^(?:\$apr1\$[./\w]{1,8}\$[./\w]{22}|\{SHA\}[+/\w]{27}=)$/;
+/** Any client can make HAProxy compute a hash while other requests wait, so none may take more than about 5 ms. */
+const ofCrypt = [
+  /^\$2[aby]\$0[4-6]\$[./A-Za-z0-9]{53}$/,
+  /^\$[56]\$(?:rounds=(?:[1-4]\d{3}|5000)\$)?[./A-Za-z0-9]{1,16}\$[./A-Za-z0-9]{43,86}$/,
+  /^\$1\$[./A-Za-z0-9]{1,8}\$[./A-Za-z0-9]{22}$/,
+];
+
+/** Whether crypt(3) knows the hash. The other kinds are Apache's own. */
+export function isCryptHash(hash: string): boolean {
+  return ofCrypt.some((pattern) => pattern.test(hash));
+}
+
+export function readSecretEntries({ data, stringData }: Readonly<Record<string, unknown>>): SecretEntries {
+  const decode = (map: unknown, encoding: 'base64' | 'utf8') =>
+    Object.entries(isRecord(map) ? map : {}).map(
+      ([name, value]) =>
+        [name, typeof value === 'string' ? Buffer.from(value, encoding).toString() : ''] as const,
+    );
+  return Object.fromEntries([...decode(data, 'base64'), ...decode(stringData, 'utf8')]);
+}
+
+/** Tells a Secret with hashes of passwords from those of applications. */
+export function hasPasswords(entries: SecretEntries): boolean {
+  const isHash = (text: string): boolean => /^(?:\$\w{1,10}\$|\{[A-Z]+\})/.test(text);
+  return (
+    !('tls.crt' in entries || 'tls.key' in entries) && listUsers(entries).some(([, hash]) => isHash(hash))
+  );
+}
+
+/** The entry `auth` is a file of htpasswd. Without one, each entry is a user. */
+function listUsers(entries: SecretEntries): readonly (readonly [user: string, hash: string])[] {
+  const { auth = '' } = entries;
+  if (!auth.includes(':')) return Object.entries(entries).map(([user, hash]) => [user, hash.trim()]);
+  return auth
+    .split('\n')
+    .filter((line) => !/^(?:#|\s*$)/.test(line))
+    .map((line) => line.split(':'))
+    .map(([user = '', hash = '']) => [user, hash.trim()]);
+}
+
+/** Returns a clause about the Secret if it cannot be used. */
+export function readPasswords(entries: SecretEntries): Passwords | string {
+  const users = listUsers(entries);
+  const invalid = users.findIndex(
+    ([user, hash]) => !/^[-\p{L}\w.@+]{1,128}$/u.test(user) || !(ofApache.test(hash) || isCryptHash(hash)),
+  );
+  if (users.length === 0) return 'it has no users';
+  if (invalid >= 0)
+    return (
+      `user ${invalid + 1} needs a name of letters, digits and "-_.@+", and a hash that is quick to check: ` +
+      'use htpasswd -m, or htpasswd -B with a cost of at most 6'
+    );
+  if (Buffer.byteLength(users.join()) > mostPasswordBytes)
+    return `its users take more than ${mostPasswordBytes} bytes; use auth-url`;
+  if (users.filter(([, hash]) => isCryptHash(hash)).length > mostCryptHashes)
+    return `it has more than ${mostCryptHashes} hashes of bcrypt or crypt; use htpasswd -m, or auth-url`;
+  // As in nginx, the first line of a user counts.
+  return new Map(users.toReversed());
+}

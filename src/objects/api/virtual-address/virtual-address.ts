@@ -1,0 +1,81 @@
+import type * as z from 'zod';
+import { tryParseIpAddress, type IpAddress } from '#base';
+import { flag, label, lenientFields, list, objectName, timestamp } from '../schema/fields.ts';
+import { maxPorts } from '../schema/port-name-rules.ts';
+import type { Immutable } from '../schema/immutable.ts';
+import type { Metadata, apiVersion } from '../schema/metadata.ts';
+import { resourceVersion } from '../schema/status-fields.ts';
+import { acceptedPort } from '../virtual-service/virtual-service-status.ts';
+
+/** The maximum number of VirtualServices that share one address, each with its own ports. */
+export const maxAddressHolders = 1000;
+
+const holderSchema = lenientFields({
+  namespace: label('the name of a namespace').describe('Namespace of the VirtualService.'),
+  name: objectName('the name of a VirtualService').describe('Name of the VirtualService.'),
+  since: timestamp().optional().describe('Time when the address was allocated to the VirtualService.'),
+  served: flag()
+    .optional()
+    .describe(
+      'Whether a director has served the address for this VirtualService, or its Service had or asked for it. ' +
+        'Otherwise, an address conflict with another host causes a new allocation from the pool.',
+    ),
+  pool: objectName('the name of an AddressPool')
+    .optional()
+    .describe(
+      'AddressPool that the VirtualService requests, if the address was allocated from an overlapping pool.',
+    ),
+  ports: list(acceptedPort, 1, maxPorts).describe('Ports that the VirtualService holds on this address.'),
+  releasedAt: timestamp()
+    .optional()
+    .describe(
+      'Time when the VirtualService released the address or was deleted. After a deletion, the ports stay ' +
+        'reserved for the same namespace and name for keepReleasedSeconds of the AddressPool. Absent while it ' +
+        'holds the address.',
+    ),
+  releasedVersion: resourceVersion().describe(
+    'Resource version of the VirtualServices from which this one no longer claims the address. A director that ' +
+      'has programmed this version no longer serves the address for it.',
+  ),
+});
+
+export const virtualAddressSpecSchema = lenientFields({
+  pool: objectName('the name of an AddressPool')
+    .optional()
+    .describe('AddressPool that the address was allocated from. Absent if no pool contained it.'),
+  adopting: flag()
+    .optional()
+    .describe(
+      'Set while the controller creates the first VirtualAddresses from the statuses of VirtualServices. The next ' +
+        'leader then completes that work.',
+    ),
+  holders: list(holderSchema, 1, maxAddressHolders).describe(
+    'VirtualServices that hold the address. It belongs to the namespace of the first one.',
+  ),
+});
+
+/** The VirtualServices that hold a VIP. */
+export type VirtualAddressSpec = Immutable<z.output<typeof virtualAddressSpecSchema>>;
+export type AddressHolder = VirtualAddressSpec['holders'][number];
+
+/** Records one VIP that is in use. It is named after the address, so the API server keeps it unique. */
+export interface VirtualAddressResource {
+  readonly apiVersion: typeof apiVersion;
+  readonly kind: 'VirtualAddress';
+  readonly metadata: Metadata;
+  readonly spec: VirtualAddressSpec;
+}
+
+/**
+ * Returns the object name for an address. Names cannot contain colons, and must begin and end with a letter or digit,
+ * so `2001:db8::10` becomes `2001-db8--10` and `2001:db8::` becomes `2001-db8--0`.
+ */
+export function virtualAddressName(ip: IpAddress): string {
+  return ip.replace(/^:/, '0:').replace(/:$/, ':0').replaceAll(':', '-');
+}
+
+/** Returns the address that an object is named after, or undefined if the name is not that of an address. */
+export function addressOfName(name: string): IpAddress | undefined {
+  const ip = tryParseIpAddress(name.replaceAll('-', ':'));
+  return ip !== undefined && virtualAddressName(ip) === name ? ip : undefined;
+}

@@ -1,0 +1,75 @@
+import { objectKey } from '#base';
+import { textMapOf, textOf, type Metadata } from '../read-fields.ts';
+
+/** An annotation of another load balancer, as written. */
+export interface AddressHint {
+  readonly key: string;
+  readonly value: string;
+}
+
+/** What the metadata of a Service or Gateway says about its addresses, apart from the annotations that users write for us. */
+export interface AddressHints {
+  readonly addresses: AddressHint | undefined;
+  readonly pool: AddressHint | undefined;
+  readonly sharingKey: AddressHint | undefined;
+  /** Whether MetalLB has ever given the Service an address. */
+  readonly isFromMetalLB: boolean;
+  /** The addresses that the controller has recorded on this Service. */
+  readonly assigned: readonly string[];
+}
+
+/** The annotations of MetalLB, kube-vip and Cilium. The first one that is set counts. */
+const hintKeys = {
+  addresses: [
+    'metallb.io/loadBalancerIPs',
+    'metallb.universe.tf/loadBalancerIPs',
+    'kube-vip.io/loadbalancerIPs',
+    'lbipam.cilium.io/ips',
+    'io.cilium/lb-ipam-ips',
+  ],
+  pool: ['metallb.io/address-pool', 'metallb.universe.tf/address-pool'],
+  sharingKey: [
+    'metallb.io/allow-shared-ip',
+    'metallb.universe.tf/allow-shared-ip',
+    'lbipam.cilium.io/sharing-key',
+    'io.cilium/lb-ipam-sharing-key',
+  ],
+  allocation: ['metallb.io/ip-allocated-from-pool', 'metallb.universe.tf/ip-allocated-from-pool'],
+};
+
+/**
+ * Backup programs drop statuses but keep annotations. The prefix is not our API group, in which earlier releases reject
+ * an unknown annotation.
+ */
+const assignedKey = 'lvs-operator.io/assigned-addresses';
+
+/** @param passedOn the annotations that other Gateway controllers copy to the Service that they generate */
+export function parseAddressHints(
+  metadata: Metadata,
+  passedOn: Readonly<Record<string, string>> = {},
+): AddressHints {
+  const annotations = { ...textMapOf(metadata.annotations), ...passedOn };
+  const first = (keys: readonly string[]): AddressHint | undefined =>
+    keys.map((key) => ({ key, value: annotations[key]?.trim() ?? '' })).find(({ value }) => value !== '');
+  const [owner, assigned] = annotations[assignedKey]?.split('=') ?? [];
+  return {
+    addresses: first(hintKeys.addresses),
+    pool: first(hintKeys.pool),
+    sharingKey: first(hintKeys.sharingKey),
+    isFromMetalLB: first(hintKeys.allocation) !== undefined,
+    assigned: owner === objectKey(metadata) ? (assigned?.split(',') ?? []) : [],
+  };
+}
+
+/** Returns the annotation that records addresses. It names its Service, so that a copy of the Service ignores it. */
+export function assignedAnnotation(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  addresses: readonly string[],
+): Readonly<Record<string, string>> {
+  return { [assignedKey]: `${namespace}/${name}=${addresses.join(',')}` };
+}
+
+/** Whether Velero, or a backup program that is built on it, has created the object. */
+export function isRestored(metadata: Metadata): boolean {
+  return textOf(textMapOf(metadata.labels)['velero.io/restore-name']) !== undefined;
+}

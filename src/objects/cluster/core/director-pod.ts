@@ -1,0 +1,118 @@
+import type { KubeObject, ListOptions, V1ContainerStatus, V1Pod, V1PodSpec, V1PodStatus } from '#kube';
+import { asModel, fieldsOf, listOf, textOf, type Fields, type Unchecked } from '../read-fields.ts';
+
+/** The pod that runs the director of a node. */
+export interface DirectorPodRecord {
+  readonly namespace: string;
+  readonly name: string;
+  /** The node that it runs on, or that it is meant for. */
+  readonly nodeName: string | undefined;
+  /** Whether the process of the director runs now. */
+  readonly isRunning: boolean;
+  /** Whether the director's container has restarted. */
+  readonly hasRestarted: boolean;
+  /** Why it does not run, as far as Kubernetes says. */
+  readonly trouble: DirectorPodTrouble | undefined;
+}
+
+export interface DirectorPodTrouble {
+  readonly kind: 'ImageNotPulled' | 'Crashing' | 'NotStarted' | 'NotScheduled' | 'Withdrawn';
+  /** A description that is stable across the kubelet's attempts. */
+  readonly detail: string;
+}
+
+/**
+ * Selects the director pods, including failed ones.
+ * @param namespace of the directors; a tenant can set these labels in other namespaces
+ */
+export function directorPods(namespace: string): ListOptions {
+  return {
+    namespace,
+    labelSelector: 'app.kubernetes.io/name=lvs-operator,app.kubernetes.io/component=director',
+  };
+}
+
+export function parseDirectorPod(object: KubeObject): DirectorPodRecord {
+  const { metadata, spec, status } = asModel<V1Pod>(object);
+  const container = directorContainer(listOf(fieldsOf(status).containerStatuses));
+  // Before an uninstall the pods of the DaemonSet only clean up.
+  const isWithdrawn = listOf(fieldsOf(spec).containers).some(
+    (each) => listOf(fieldsOf(each).args)[0] === 'cleanup',
+  );
+  const isRunning =
+    !isWithdrawn && container !== undefined && fieldsOf(container.state).running !== undefined;
+  const { restartCount } = container ?? {};
+  return {
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    nodeName: textOf(fieldsOf(spec).nodeName) ?? intendedNode(fieldsOf(spec)),
+    isRunning,
+    hasRestarted: typeof restartCount === 'number' && restartCount > 0,
+    trouble: isWithdrawn
+      ? { kind: 'Withdrawn', detail: '' }
+      : isRunning
+        ? undefined
+        : readTrouble(fieldsOf(spec), fieldsOf(status), container),
+  };
+}
+
+/** Finds the director's container by name, because clusters may inject sidecars. */
+function directorContainer(
+  containers: readonly Unchecked<V1ContainerStatus>[],
+): Fields<V1ContainerStatus> | undefined {
+  const all = containers.map(fieldsOf);
+  return all.find(({ name }) => name === 'director') ?? all[0];
+}
+
+/** Reads the node affinity by which a DaemonSet pins a pod to its node, even while it cannot be scheduled. */
+function intendedNode({ affinity }: Fields<V1PodSpec>): string | undefined {
+  const { requiredDuringSchedulingIgnoredDuringExecution: required } = fieldsOf(
+    fieldsOf(affinity).nodeAffinity,
+  );
+  const fields = listOf(fieldsOf(required).nodeSelectorTerms).flatMap((term) =>
+    listOf(fieldsOf(term).matchFields).map(fieldsOf),
+  );
+  return textOf(listOf(fields.find(({ key }) => key === 'metadata.name')?.values)[0]);
+}
+
+const imageReasons = new Set([
+  'ErrImagePull',
+  'ImagePullBackOff',
+  'InvalidImageName',
+  'ErrImageNeverPull',
+  'ImageInspectError',
+  'RegistryUnavailable',
+]);
+
+function readTrouble(
+  spec: Fields<V1PodSpec>,
+  { reason, conditions }: Fields<V1PodStatus>,
+  container: Fields<V1ContainerStatus> | undefined,
+): DirectorPodTrouble | undefined {
+  const state = fieldsOf(container?.state);
+  const waiting = textOf(fieldsOf(state.waiting).reason);
+  if (waiting !== undefined && imageReasons.has(waiting)) {
+    const [first] = listOf(spec.containers).map(fieldsOf);
+    return {
+      kind: 'ImageNotPulled',
+      detail: textOf(container?.image ?? first?.image) ?? 'its image',
+    };
+  }
+  const ended = state.terminated ?? fieldsOf(container?.lastState).terminated;
+  if (ended !== undefined) {
+    const { exitCode, reason: why } = fieldsOf(ended);
+    return { kind: 'Crashing', detail: `exit code ${String(exitCode)}, ${textOf(why) ?? 'Error'}` };
+  }
+  const unscheduled = listOf(conditions)
+    .map(fieldsOf)
+    .find(({ type, status }) => type === 'PodScheduled' && status === 'False');
+  if (unscheduled !== undefined)
+    return {
+      kind: 'NotScheduled',
+      detail: textOf(unscheduled.message) ?? 'the scheduler gives no reason',
+    };
+  const why = waiting ?? textOf(reason);
+  // These are normal states before a pod's first start.
+  if (why === undefined || why === 'ContainerCreating' || why === 'PodInitializing') return undefined;
+  return { kind: 'NotStarted', detail: why };
+}

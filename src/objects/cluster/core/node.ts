@@ -1,0 +1,61 @@
+import type { Cidr, IpAddress } from '#base';
+import type { KubeObject, V1Node } from '#kube';
+import { readAddresses, readNetworks } from './networks.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
+
+/** What the operator needs to know of a Node; the rest of a Node is large and changes every few minutes. */
+export interface NodeRecord {
+  readonly name: string;
+  readonly uid: string;
+  /** Both internal and external addresses. None of them may become a VIP. */
+  readonly addresses: readonly IpAddress[];
+  /** The addresses at which other nodes reach it. */
+  readonly internalAddresses: readonly IpAddress[];
+  readonly podCidrs: readonly Cidr[];
+  readonly isReady: boolean;
+  /** Set while the network plug-in reports that the node has no pod network. */
+  readonly isNetworkUnavailable?: true;
+  /** Whether the node is cordoned. */
+  readonly isUnschedulable: boolean;
+  /** Whether a user has drained the node, so that its real servers get no new connections. */
+  readonly isDraining: boolean;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/** Nodes with this label, whatever its value, are directors. */
+export const directorLabel = 'networking.lvs-operator.io/director';
+
+/** Real servers on nodes with this annotation are drained. Its value is free text for the reason. */
+export const drainAnnotation = 'networking.lvs-operator.io/drain';
+
+export function isDirectorNode(node: Pick<NodeRecord, 'labels'>): boolean {
+  return Object.hasOwn(node.labels, directorLabel);
+}
+
+export function parseNode(object: KubeObject): NodeRecord {
+  const { metadata, spec, status } = asModel<V1Node>(object);
+  const { podCIDR, podCIDRs, unschedulable } = fieldsOf(spec);
+  const { addresses, conditions } = fieldsOf(status);
+  const podNetworks = textsOf(podCIDRs);
+  const internal = listOf(addresses).flatMap((entry) => {
+    const { type, address } = fieldsOf(entry);
+    return type === 'InternalIP' ? [textOf(address) ?? ''] : [];
+  });
+  const has = (wanted: string): boolean =>
+    listOf(conditions).some((condition) => {
+      const { type, status: holds } = fieldsOf(condition);
+      return type === wanted && holds === 'True';
+    });
+  return {
+    name: metadata.name,
+    uid: metadata.uid ?? '',
+    addresses: readAddresses(listOf(addresses).map((entry) => textOf(fieldsOf(entry).address) ?? '')),
+    internalAddresses: readAddresses(internal),
+    podCidrs: readNetworks(podNetworks.length > 0 ? podNetworks : [textOf(podCIDR) ?? '']),
+    isReady: has('Ready'),
+    ...(has('NetworkUnavailable') && { isNetworkUnavailable: true }),
+    isUnschedulable: unschedulable === true,
+    isDraining: Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation),
+    labels: textMapOf(metadata.labels),
+  };
+}

@@ -1,0 +1,128 @@
+import { parseQuantity } from './quantity.ts';
+import { asModel, fieldsOf, listOf, textOf, type Unchecked } from '../read-fields.ts';
+import type { KubeObject, V1Pod, V1ResourceRequirements } from '#kube';
+
+/** CPU and memory that are in force. A value is undefined if it is not set. */
+interface Bounds {
+  /** In cores. */
+  readonly cpuLimit: number | undefined;
+  readonly cpuRequest: number | undefined;
+  /** In bytes. */
+  readonly memoryLimit: number | undefined;
+}
+
+/** The resources of the container that counts as the application. */
+export interface ContainerResources extends Bounds {
+  /** Its name. Metrics may also list the sandbox, an init container or a debugger. */
+  readonly container?: string;
+  /** Whether it is the pod's default container. Absent if the pod has no other one. */
+  readonly isDefault?: boolean;
+  /** What all containers may use together. Absent if the pod has no other one. */
+  readonly ofPod?: Bounds;
+}
+
+interface Container extends ContainerResources {
+  readonly container: string;
+  /** The declared ports. None for a native sidecar, which is never the application unless a policy names it. */
+  readonly ports: readonly number[];
+}
+
+/** The resources of a pod's default container, as kubectl chooses it. */
+export interface PodResources extends ContainerResources {
+  /** All containers, if there are several. */
+  readonly containers?: readonly Container[];
+}
+
+/**
+ * Chooses the container that does the work. Limits hold for each container, so their sum says little about a pod with
+ * sidecars. The first match wins: the name, the container that declares one of the ports, the default container.
+ */
+export function applicationOf(
+  pod: PodResources,
+  name: string | undefined,
+  ports: readonly number[],
+): ContainerResources {
+  const { containers } = pod;
+  if (containers === undefined) return pod;
+  const listening = containers.filter((one) => one.ports.some((port) => ports.includes(port)));
+  const named = containers.find(({ container }) => container === name);
+  // A service often has a port of an exporter beside that of the application.
+  const candidates = listening.length > 0 ? listening : containers;
+  return named ?? candidates.find(({ isDefault }) => isDefault === true) ?? candidates[0] ?? pod;
+}
+
+/** The cache is cleared at this size. Replicas of a workload share one entry. */
+const poolMax = 4096;
+
+/** Interns equal resources, as `SharedValues` does for labels. */
+export class SharedResources {
+  readonly #pool = new Map<string, PodResources>();
+
+  read(pod: KubeObject): PodResources {
+    const resources = readResources(pod);
+    const key = JSON.stringify(resources);
+    const known = this.#pool.get(key);
+    if (known !== undefined) return known;
+    if (this.#pool.size >= poolMax) this.#pool.clear();
+    this.#pool.set(key, resources);
+    return resources;
+  }
+}
+
+/** The status has the resources in force. The spec differs while an in-place resize is pending. */
+function readResources(object: KubeObject): PodResources {
+  const { metadata, spec, status } = asModel<V1Pod>(object);
+  const { containers, initContainers, resources } = fieldsOf(spec);
+  const { containerStatuses, initContainerStatuses, resources: enacted } = fieldsOf(status);
+  const ofPod = readBounds(resources === undefined ? undefined : (enacted ?? resources));
+  const statuses = [...listOf(containerStatuses), ...listOf(initContainerStatuses)].map(fieldsOf);
+  // A native sidecar is an init container with `restartPolicy: Always` (KEP-753).
+  const sidecars = listOf(initContainers).filter((one) => fieldsOf(one).restartPolicy === 'Always');
+  const all = [...listOf(containers), ...sidecars].map((entry): Container => {
+    const { name, ports, resources: wanted } = fieldsOf(entry);
+    const own = readBounds(statuses.find((one) => one.name === name)?.resources ?? wanted);
+    const declared = sidecars.includes(entry) ? [] : listOf(ports);
+    return {
+      container: textOf(name) ?? '',
+      ports: declared.map((port) => Number(fieldsOf(port).containerPort)),
+      cpuLimit: lower(own.cpuLimit, ofPod.cpuLimit),
+      cpuRequest: own.cpuRequest ?? ofPod.cpuRequest,
+      memoryLimit: lower(own.memoryLimit, ofPod.memoryLimit),
+    };
+  });
+  const annotated = fieldsOf(metadata.annotations)['kubectl.kubernetes.io/default-container'];
+  const main = all.find(({ container }) => container === annotated) ?? all[0];
+  const { cpuLimit, cpuRequest, memoryLimit } = main ?? ofPod;
+  const bounds = { cpuLimit, cpuRequest, memoryLimit };
+  if (main === undefined) return bounds;
+  const chosen = { ...bounds, container: main.container };
+  if (all.length === 1) return chosen;
+  const whole: Bounds = {
+    cpuLimit: ofPod.cpuLimit ?? sumOf(all, 'cpuLimit'),
+    cpuRequest: ofPod.cpuRequest ?? sumOf(all, 'cpuRequest'),
+    memoryLimit: ofPod.memoryLimit ?? sumOf(all, 'memoryLimit'),
+  };
+  return { ...chosen, containers: all.map((one) => ({ ...one, isDefault: one === main, ofPod: whole })) };
+}
+
+/** If one container has no such bound, the pod has none. */
+function sumOf(containers: readonly Bounds[], bound: keyof Bounds): number | undefined {
+  const sum = containers.reduce((total, one) => total + (one[bound] ?? Number.NaN), 0);
+  return Number.isNaN(sum) ? undefined : sum;
+}
+
+function readBounds(resources: Unchecked<V1ResourceRequirements>): Bounds {
+  const read = (kind: 'limits' | 'requests', resource: string): number | undefined => {
+    const value = parseQuantity(fieldsOf(fieldsOf(resources)[kind])[resource]);
+    return value !== undefined && value > 0 ? value : undefined;
+  };
+  return {
+    cpuLimit: read('limits', 'cpu'),
+    cpuRequest: read('requests', 'cpu'),
+    memoryLimit: read('limits', 'memory'),
+  };
+}
+
+function lower(a: number | undefined, b: number | undefined): number | undefined {
+  return a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
+}

@@ -1,0 +1,341 @@
+import {
+  apiGroup,
+  certificatesOption,
+  takesIngressCertificates,
+  type Condition,
+  type LabelSelector,
+} from '#api';
+import { objectKey } from '#base';
+import type { KubeObject } from '#kube';
+import { isRestored, parseAddressHints, type AddressHints } from '../core/address-hints.ts';
+import { sourceRangesAnnotation } from '../core/service.ts';
+import type { Quotas } from '../quotas.ts';
+import { conditionsOf } from '../read-conditions.ts';
+import { fieldsOf, listOf, textMapOf, textOf, type Fields } from '../read-fields.ts';
+import type { ReferredObject } from './reference-grant.ts';
+import { gatewayType, secretType } from '../resource-types.ts';
+
+/** The name of this controller in GatewayClasses and in route statuses. */
+export const gatewayController = 'networking.lvs-operator.io/gateway';
+
+/** The metadata that we read from every Gateway API object. */
+export interface GatewayObject {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** The generation of the spec, which conditions report as `observedGeneration`. */
+  readonly generation: number;
+  /** RFC 3339. */
+  readonly createdAt: string;
+}
+
+export interface GatewayClassRecord extends GatewayObject {
+  readonly controllerName: string;
+  readonly parametersRef: ParametersRef | undefined;
+  readonly conditions: readonly Condition[];
+  readonly supportedFeatures: readonly string[];
+}
+
+export interface ParametersRef {
+  readonly group: string;
+  readonly kind: string;
+  /** Undefined for a Gateway, which can only name an object of its own namespace. */
+  readonly namespace: string | undefined;
+  readonly name: string;
+}
+
+export interface GatewayRecord extends GatewayObject {
+  /** What the administrator allows its listeners. @default defaultQuotas */
+  readonly quotas?: Quotas | undefined;
+  /** Whether it is being deleted. A finalizer may keep it for a while. */
+  readonly isDeleting: boolean;
+  /** Whether a backup program has marked it as restored. */
+  readonly isRestored: boolean;
+  readonly hints: AddressHints;
+  /** The keys of `spec.infrastructure.annotations` that look like settings for us, but have no effect there. */
+  readonly misplacedAnnotations: readonly string[];
+  /** Only the annotations of our API group. */
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly className: string;
+  readonly addresses: readonly GatewayAddress[];
+  readonly listeners: readonly GatewayListener[];
+  readonly parametersRef: ParametersRef | undefined;
+  readonly tls: GatewayTls;
+  /** The namespaces whose ListenerSets may add listeners. */
+  readonly allowedListeners: AllowedNamespaces;
+  readonly status: GatewayStatus;
+}
+
+/** Listeners that are added to a Gateway, often from another namespace. */
+export interface ListenerSetRecord extends GatewayObject {
+  /** The Gateway as `namespace/name`, or undefined if the parent is of another kind. */
+  readonly gateway: string | undefined;
+  readonly listeners: readonly GatewayListener[];
+  readonly status: ListenerSetStatus;
+}
+
+export type ListenerSetStatus = Pick<GatewayStatus, 'conditions' | 'listeners'>;
+
+/** The TLS settings of a Gateway, apart from the certificates of its listeners. */
+export interface GatewayTls {
+  /** How the certificates of HTTPS clients are verified. Undefined if they need none. */
+  readonly validation: ClientValidation | undefined;
+  /** Per-port overrides of `validation`. */
+  readonly ports: readonly { readonly port: number; readonly validation: ClientValidation | undefined }[];
+  /** The client certificate that the Gateway presents to backends. */
+  readonly ownCertificateRef: ReferredObject | undefined;
+}
+
+export interface ClientValidation {
+  readonly caCertificateRefs: readonly ReferredObject[];
+  /** Whether clients without a valid certificate are served too. */
+  readonly isOptional: boolean;
+}
+
+export interface GatewayAddress {
+  /** `IPAddress`, `Hostname` or an implementation-specific type. */
+  readonly type: string;
+  /** If empty, the implementation chooses an address of this type. */
+  readonly value: string;
+}
+
+/** A port of a Gateway, and the routes that may attach to it. */
+export interface GatewayListener {
+  readonly name: string;
+  readonly port: number;
+  readonly protocol: string;
+  /** The hostname that requests must match. Undefined matches all. */
+  readonly hostname: string | undefined;
+  readonly allowedNamespaces: AllowedNamespaces;
+  /** If empty, the route kinds that suit the protocol are allowed. */
+  readonly allowedKinds: readonly RouteKind[];
+  /** Undefined if the listener has no `tls` field. */
+  readonly tls: ListenerTls | undefined;
+  /** Set if it comes from a ListenerSet. Its name is then `NAMESPACE/SET/LISTENER`. */
+  readonly origin?: { readonly set: ListenerSetRecord; readonly name: string };
+}
+
+export interface ListenerTls {
+  /** `Terminate` or `Passthrough`. */
+  readonly mode: string;
+  readonly certificateRefs: readonly ReferredObject[];
+  /** The keys of the options that we do not support. */
+  readonly options: readonly string[];
+  /** Its `frontendValidation`, which the experimental CRDs had instead of the Gateway's `spec.tls` until 1.3. */
+  readonly validation?: ClientValidation;
+  /** Whether it also presents the certificates of its Ingresses. */
+  readonly isForIngresses?: true;
+}
+
+export type AllowedNamespaces =
+  | { readonly from: 'All' | 'Same' | 'None' }
+  | { readonly from: 'Selector'; readonly selector: LabelSelector };
+
+export interface RouteKind {
+  readonly group: string;
+  readonly kind: string;
+}
+
+export interface GatewayStatus {
+  readonly conditions: readonly Condition[];
+  readonly addresses: readonly GatewayAddress[];
+  readonly listeners: readonly ListenerStatus[];
+  /** Absent until there has been one, because older CRDs lack the field. */
+  readonly attachedListenerSets?: number;
+}
+
+export interface ListenerStatus {
+  readonly name: string;
+  readonly supportedKinds: readonly RouteKind[];
+  readonly attachedRoutes: number;
+  readonly conditions: readonly Condition[];
+}
+
+export function parseGatewayClass(object: KubeObject): GatewayClassRecord {
+  const spec = fieldsOf(object['spec']);
+  return {
+    ...gatewayObject(object),
+    controllerName: textOf(spec['controllerName']) ?? '',
+    parametersRef: parametersRefOf(spec),
+    conditions: conditionsOf(object['status']),
+    supportedFeatures: listOf(fieldsOf(object['status'])['supportedFeatures']).flatMap(
+      (feature) => textOf(fieldsOf(feature)['name']) ?? [],
+    ),
+  };
+}
+
+export function parseGateway(object: KubeObject): GatewayRecord {
+  const { metadata } = object;
+  const spec = fieldsOf(object['spec']);
+  const status = fieldsOf(object['status']);
+  const { attachedListenerSets } = status;
+  const passedOn = textMapOf(fieldsOf(spec['infrastructure'])['annotations']);
+  return {
+    ...gatewayObject(object),
+    isDeleting: typeof metadata['deletionTimestamp'] === 'string',
+    isRestored: isRestored(metadata),
+    hints: parseAddressHints(metadata, passedOn),
+    misplacedAnnotations: Object.keys(passedOn).filter(
+      (key) => key.startsWith(`${apiGroup}/`) || key === sourceRangesAnnotation,
+    ),
+    annotations: Object.fromEntries(
+      Object.entries(textMapOf(metadata['annotations'])).filter(([key]) => key.startsWith(`${apiGroup}/`)),
+    ),
+    className: textOf(spec['gatewayClassName']) ?? '',
+    addresses: listOf(spec['addresses']).map(parseAddress),
+    listeners: listOf(spec['listeners']).map((listener) =>
+      parseListener(fieldsOf(listener), metadata.namespace ?? ''),
+    ),
+    parametersRef: parametersRefOf(fieldsOf(spec['infrastructure'])),
+    tls: parseGatewayTls(fieldsOf(spec['tls']), metadata.namespace ?? ''),
+    allowedListeners: parseNamespaces({
+      from: 'None',
+      ...fieldsOf(fieldsOf(spec['allowedListeners'])['namespaces']),
+    }),
+    status: {
+      conditions: conditionsOf(status),
+      addresses: listOf(status['addresses']).map(parseAddress),
+      listeners: listOf(status['listeners']).map((listener) => parseListenerStatus(fieldsOf(listener))),
+      ...(typeof attachedListenerSets === 'number' && { attachedListenerSets }),
+    },
+  };
+}
+
+export function parseListenerSet(object: KubeObject): ListenerSetRecord {
+  const set = gatewayObject(object);
+  const { parentRef, listeners } = fieldsOf(object['spec']);
+  const status = fieldsOf(object['status']);
+  const { group, kind } = gatewayType;
+  const parent = parseRef({ group, kind, ...fieldsOf(parentRef) }, set.namespace);
+  return {
+    ...set,
+    gateway: parent.group === group && parent.kind === kind ? objectKey(parent) : undefined,
+    listeners: listOf(listeners).map((listener) => parseListener(fieldsOf(listener), set.namespace)),
+    status: {
+      conditions: conditionsOf(status),
+      listeners: listOf(status['listeners']).map((listener) => parseListenerStatus(fieldsOf(listener))),
+    },
+  };
+}
+
+export const listenerSetIndexes = {
+  gateway: ({ gateway }: ListenerSetRecord) => (gateway === undefined ? [] : [gateway]),
+  namespace: ({ namespace }: ListenerSetRecord) => [namespace],
+};
+
+export function gatewayObject({ metadata }: KubeObject): GatewayObject {
+  const { generation } = metadata;
+  return {
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    uid: metadata.uid ?? '',
+    generation: typeof generation === 'number' ? generation : 0,
+    createdAt: textOf(metadata['creationTimestamp']) ?? '',
+  };
+}
+
+function parametersRefOf(fields: Fields): ParametersRef | undefined {
+  const { parametersRef } = fields;
+  if (parametersRef === undefined) return undefined;
+  const { group, kind, namespace, name } = fieldsOf(parametersRef);
+  return {
+    group: textOf(group) ?? '',
+    kind: textOf(kind) ?? '',
+    namespace: textOf(namespace),
+    name: textOf(name) ?? '',
+  };
+}
+
+function parseGatewayTls({ frontend, backend }: Fields, namespace: string): GatewayTls {
+  const { default: byDefault, perPort } = fieldsOf(frontend);
+  const validationOf = (tls: unknown): ClientValidation | undefined => {
+    const { validation } = fieldsOf(tls);
+    return validation === undefined ? undefined : parseValidation(fieldsOf(validation), namespace);
+  };
+  const { clientCertificateRef: own } = fieldsOf(backend);
+  return {
+    validation: validationOf(byDefault),
+    ports: listOf(perPort).map((entry) => {
+      const { port, tls } = fieldsOf(entry);
+      return { port: typeof port === 'number' ? port : 0, validation: validationOf(tls) };
+    }),
+    ownCertificateRef: own === undefined ? undefined : parseRef(own, namespace),
+  };
+}
+
+function parseValidation({ caCertificateRefs, mode }: Fields, namespace: string): ClientValidation {
+  return {
+    caCertificateRefs: listOf(caCertificateRefs).map((ref) => parseRef(ref, namespace)),
+    isOptional: mode === 'AllowInsecureFallback',
+  };
+}
+
+/** @param ownNamespace the default, as is the kind Secret */
+function parseRef(ref: unknown, ownNamespace: string): ReferredObject {
+  const { group, kind, namespace, name } = fieldsOf(ref);
+  return {
+    group: textOf(group) ?? secretType.group,
+    kind: textOf(kind) ?? secretType.kind,
+    namespace: textOf(namespace) ?? ownNamespace,
+    name: textOf(name) ?? '',
+  };
+}
+
+function parseAddress(address: unknown): GatewayAddress {
+  const { type, value } = fieldsOf(address);
+  return { type: textOf(type) ?? 'IPAddress', value: textOf(value) ?? '' };
+}
+
+function parseListener(
+  { name, port, protocol, hostname, allowedRoutes, tls }: Fields,
+  namespace: string,
+): GatewayListener {
+  const { namespaces, kinds } = fieldsOf(allowedRoutes);
+  return {
+    name: textOf(name) ?? '',
+    port: typeof port === 'number' ? port : 0,
+    protocol: textOf(protocol) ?? '',
+    hostname: textOf(hostname) || undefined,
+    allowedNamespaces: parseNamespaces(fieldsOf(namespaces)),
+    allowedKinds: listOf(kinds).map(parseRouteKind),
+    tls: tls === undefined ? undefined : parseTls(fieldsOf(tls), namespace),
+  };
+}
+
+/** @param namespace of the Gateway, which is the default */
+function parseTls(
+  { mode, certificateRefs, options, frontendValidation }: Fields,
+  namespace: string,
+): ListenerTls {
+  const isForIngresses = takesIngressCertificates(options);
+  return {
+    mode: textOf(mode) ?? 'Terminate',
+    options: Object.keys(fieldsOf(options)).filter((key) => !isForIngresses || key !== certificatesOption),
+    ...(isForIngresses && { isForIngresses }),
+    ...(frontendValidation !== undefined && {
+      validation: parseValidation(fieldsOf(frontendValidation), namespace),
+    }),
+    certificateRefs: listOf(certificateRefs).map((ref) => parseRef(ref, namespace)),
+  };
+}
+
+/** An unknown value from a later API version allows no namespace. */
+function parseNamespaces({ from = 'Same', selector }: Fields): AllowedNamespaces {
+  if (from === 'Selector' && selector !== undefined) return { from, selector: fieldsOf(selector) };
+  return { from: from === 'All' || from === 'Same' ? from : 'None' };
+}
+
+function parseRouteKind(value: unknown): RouteKind {
+  const { group, kind } = fieldsOf(value);
+  return { group: textOf(group) ?? gatewayType.group, kind: textOf(kind) ?? '' };
+}
+
+function parseListenerStatus(listener: Fields): ListenerStatus {
+  const { name, supportedKinds, attachedRoutes } = listener;
+  return {
+    name: textOf(name) ?? '',
+    supportedKinds: listOf(supportedKinds).map(parseRouteKind),
+    attachedRoutes: typeof attachedRoutes === 'number' ? attachedRoutes : 0,
+    conditions: conditionsOf(listener),
+  };
+}

@@ -1,0 +1,140 @@
+import {
+  isGuarded,
+  listClosedMatches,
+  listExternalAuth,
+  parseRouteRule,
+  type HttpRouteMatch,
+  type HttpRouteRule,
+} from '#api';
+import type { Problem } from '#base';
+import type { KubeObject } from '#kube';
+import { parseBackendRef, parseGatewayRoute, type BackendRef, type GatewayRoute } from './gateway-route.ts';
+import { fieldsOf, listOf, textsOf, type Fields } from '../read-fields.ts';
+
+/** A route that matches HTTP requests. gRPC method matches are translated into HTTP matches. */
+export interface HttpRoute extends GatewayRoute {
+  readonly kind: 'HTTPRoute' | 'GRPCRoute';
+  /** An empty list matches all hostnames. */
+  readonly hostnames: readonly string[];
+  readonly rules: readonly HttpRouteRuleRecord[];
+  /** The backends and authorization servers of all supported rules. */
+  readonly backendRefs: readonly BackendRef[];
+  /** Set if the route is a part of the Ingress with its name. */
+  readonly ingress?: IngressOrigin;
+}
+
+export interface IngressOrigin {
+  /** The position in `spec.rules`. The default backend comes after the last rule. */
+  readonly rule: number;
+  /** Whether it is the default backend, which loses to every rule for `/`. */
+  readonly isFallback?: boolean;
+  /** Set if only listeners of this protocol get the route. */
+  readonly protocol?: 'HTTP' | 'HTTPS';
+  /** The Secret with the certificate of its host. */
+  readonly secretName?: string | undefined;
+  /** Whether `spec.tls` lists its host. */
+  readonly hasTls?: boolean;
+  /** Whether it serves HTTP only because it has no `tls` of its own. */
+  readonly lacksRedirect?: boolean;
+  /** The beginnings of the paths that an annotation closes for all Ingresses of the host. */
+  readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
+  /** The other names of its host in ingress-nginx. */
+  readonly aliases?: readonly string[] | undefined;
+  /** Whether it only closes the protected paths of such a name. */
+  readonly isAlias?: boolean;
+  /** The backend that gets the TLS connections of its host, if the listener allows that. */
+  readonly passthrough?: BackendRef | undefined;
+  /** Those that depend on the other Ingresses of its host. */
+  readonly problems?: readonly Problem[];
+}
+
+/** A path of an Ingress. Its rules for HTTP and HTTPS share this object. */
+export interface WrittenPath {
+  readonly path: string;
+  /** `Default` for a default backend. */
+  readonly pathType: string;
+  /** Whether its annotations make it a regular expression in ingress-nginx. */
+  readonly isPattern: boolean;
+  readonly isProtected: boolean;
+  /** What it matches by itself, or undefined if it gets no requests. */
+  readonly match: Omit<HttpRouteMatch, 'headers' | 'queryParams'> | undefined;
+}
+
+export type HttpRouteRuleRecord = {
+  /** Whether its author wants some clients turned away, so that no wider rule may get its requests. */
+  readonly isProtected?: boolean;
+  readonly written?: WrittenPath;
+} & (
+  | {
+      readonly kind: 'supported';
+      /** Its `backendRefs` have weights and filters. What they refer to is in the list below, in the same order. */
+      readonly rule: HttpRouteRule;
+      readonly backendRefs: readonly BackendRef[];
+      /** The servers of its ExternalAuth filters, in the order of `listExternalAuth`. @default none */
+      readonly authRefs?: readonly BackendRef[];
+    }
+  | {
+      readonly kind: 'unsupported';
+      readonly message: string;
+      /** Its matches without a backend, so that their requests fail. Undefined if no match is supported. */
+      readonly closed: HttpRouteRule | undefined;
+    }
+);
+
+/** Returns the rule that gets the requests of a record. */
+export function ruleOf(record: HttpRouteRuleRecord): HttpRouteRule | undefined {
+  return record.kind === 'supported' ? record.rule : record.closed;
+}
+
+export function parseHttpRoute(object: KubeObject): HttpRoute {
+  return parseRoute('HTTPRoute', object);
+}
+
+export function parseGrpcRoute(object: KubeObject): HttpRoute {
+  return parseRoute('GRPCRoute', object);
+}
+
+function parseRoute(kind: HttpRoute['kind'], object: KubeObject): HttpRoute {
+  const route = parseGatewayRoute(kind, object);
+  const { hostnames, rules: written } = fieldsOf(object['spec']);
+  const rules = listOf(written).map((rule, index) => parseRule(fieldsOf(rule), index, { ...route, kind }));
+  return {
+    ...route,
+    kind,
+    hostnames: textsOf(hostnames),
+    rules,
+    backendRefs: rules.flatMap(listRefs),
+  };
+}
+
+/** Returns all Services that a rule needs. */
+export function listRefs(rule: HttpRouteRuleRecord): readonly BackendRef[] {
+  return rule.kind === 'supported' ? [...rule.backendRefs, ...(rule.authRefs ?? [])] : [];
+}
+
+function parseRule(
+  rule: Fields,
+  index: number,
+  route: Pick<HttpRoute, 'kind' | 'namespace' | 'sourceRanges'>,
+): HttpRouteRuleRecord {
+  const backends = listOf(rule['backendRefs']).map(fieldsOf);
+  const parsed = parseRouteRule(route.kind, rule);
+  const protection = (route.sourceRanges !== undefined || isGuarded(rule)) && { isProtected: true };
+  if (parsed.ok)
+    return {
+      ...protection,
+      kind: 'supported',
+      rule: parsed.value,
+      backendRefs: backends.map((backend) => parseBackendRef(backend, route)),
+      authRefs: listExternalAuth(parsed.value).map(({ backendRef }) => parseBackendRef(backendRef, route)),
+    };
+  const matches = listClosedMatches(route.kind, rule, route.sourceRanges !== undefined);
+  const bare = matches.length === 0 ? undefined : parseRouteRule(route.kind, { matches });
+  const messages = parsed.problems.map(({ message }) => message);
+  return {
+    ...protection,
+    kind: 'unsupported',
+    closed: bare?.ok === true ? bare.value : undefined,
+    message: messages.join(' ').replaceAll('spec.rules[0]', `spec.rules[${index}]`),
+  };
+}

@@ -1,0 +1,135 @@
+import { apiGroup as ownGroup, routeRangesAnnotation } from '#api';
+import { objectKey } from '#base';
+import type { KubeObject, V1Ingress, V1IngressBackend, V1IngressClass, V1IngressRule } from '#kube';
+import { gatewayObject, type GatewayObject } from '../gateway-api/gateway.ts';
+import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf, type Fields } from '../read-fields.ts';
+import { gatewayType } from '../resource-types.ts';
+
+export interface IngressClassRecord {
+  readonly name: string;
+  readonly controller: string;
+  /** Whether it also has the Ingresses that name no class. */
+  readonly isDefault: boolean;
+  /** The Gateway in its parameters, as `namespace/name`. */
+  readonly gateway: string | undefined;
+  readonly permissions: IngressPermissions;
+}
+
+/** What an administrator allows all Ingresses of a class. */
+export interface IngressPermissions {
+  /** The Services that `auth-url` may name from any namespace, as `namespace/name`. */
+  readonly loginServices?: readonly string[];
+  /** Whether servers without a BackendTLSPolicy may get TLS without verification. */
+  readonly allowsUnverified?: boolean;
+}
+
+export interface Ingress extends GatewayObject {
+  /** Empty if it names no class. */
+  readonly className: string;
+  /** Only those of ingress controllers. */
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly rules: readonly IngressRule[];
+  readonly defaultBackend: IngressBackend | undefined;
+  readonly tls: readonly { readonly hosts: readonly string[]; readonly secretName: string | undefined }[];
+  /** The addresses and host names in its status. */
+  readonly addresses: readonly string[];
+  /** Why its manifest file cannot be served. An API server stores no such object. */
+  readonly mistakes?: readonly string[];
+}
+
+export interface IngressRule {
+  readonly host: string | undefined;
+  readonly paths: readonly IngressPath[];
+}
+
+export interface IngressPath {
+  readonly path: string;
+  readonly pathType: string;
+  readonly backend: IngressBackend;
+}
+
+export interface IngressBackend {
+  readonly group: string;
+  readonly kind: string;
+  readonly name: string;
+  /** The number or the name of a port of the Service. */
+  readonly port: number | string | undefined;
+}
+
+const ofControllers =
+  /^(?:(?:[\w-]+\.)?ingress\.kubernetes\.io|haproxy\.(?:org|com)|haproxy-ingress\.github\.io|nginx\.(?:org|com))\//;
+
+export function parseIngressClass(object: KubeObject): IngressClassRecord {
+  const { metadata, spec } = asModel<V1IngressClass>(object);
+  const { controller, parameters } = fieldsOf(spec);
+  const reference = fieldsOf(parameters);
+  const [namespace, name] = [textOf(reference.namespace), textOf(reference.name)];
+  const annotations = textMapOf(metadata.annotations);
+  const isGateway = reference.apiGroup === gatewayType.group && reference.kind === gatewayType.kind;
+  return {
+    name: metadata.name,
+    controller: textOf(controller) ?? '',
+    isDefault: annotations['ingressclass.kubernetes.io/is-default-class'] === 'true',
+    gateway: isGateway && namespace && name ? objectKey({ namespace, name }) : undefined,
+    permissions: {
+      loginServices: annotations[`${ownGroup}/login-services`]?.split(/[\s,]+/) ?? [],
+      allowsUnverified: annotations[`${ownGroup}/allow-unverified-backends`] === 'true',
+    },
+  };
+}
+
+export function parseIngress(object: KubeObject): Ingress {
+  const { metadata, spec, status } = asModel<V1Ingress>(object);
+  const { ingressClassName, rules, defaultBackend, tls } = fieldsOf(spec);
+  const annotations = textMapOf(metadata.annotations);
+  const published = listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).map(fieldsOf);
+  return {
+    ...gatewayObject(object),
+    className: textOf(ingressClassName) ?? annotations['kubernetes.io/ingress.class'] ?? '',
+    annotations: Object.fromEntries(
+      Object.entries(annotations).filter(([key]) => ofControllers.test(key) || key === routeRangesAnnotation),
+    ),
+    rules: listOf(rules).map(fieldsOf).map(parseRule),
+    defaultBackend: defaultBackend ? parseBackend(fieldsOf(defaultBackend)) : undefined,
+    tls: listOf(tls)
+      .map(fieldsOf)
+      .map(({ hosts, secretName }) => ({
+        hosts: textsOf(hosts),
+        secretName: textOf(secretName) || undefined,
+      })),
+    addresses: published.flatMap(({ ip, hostname }) => textOf(ip) ?? textOf(hostname) ?? []),
+  };
+}
+
+function parseRule({ host, http }: Fields<V1IngressRule>): IngressRule {
+  return {
+    host: textOf(host) || undefined,
+    paths: listOf(fieldsOf(http).paths)
+      .map(fieldsOf)
+      .map(({ path, pathType, backend }) => ({
+        path: textOf(path) || '/',
+        pathType: textOf(pathType) ?? 'ImplementationSpecific',
+        backend: parseBackend(fieldsOf(backend)),
+      })),
+  };
+}
+
+function parseBackend({ service, resource }: Fields<V1IngressBackend>): IngressBackend {
+  if (resource) {
+    const { apiGroup, kind, name } = fieldsOf(resource);
+    return {
+      group: textOf(apiGroup) ?? '',
+      kind: textOf(kind) ?? '',
+      name: textOf(name) ?? '',
+      port: undefined,
+    };
+  }
+  const { name, port } = fieldsOf(service);
+  const { number, name: portName } = fieldsOf(port);
+  return {
+    group: '',
+    kind: 'Service',
+    name: textOf(name) ?? '',
+    port: typeof number === 'number' && number > 0 ? number : textOf(portName),
+  };
+}

@@ -1,0 +1,185 @@
+import { basename } from 'node:path';
+import { formatObjectRef, type DirectorConfiguration, type FieldPath, type ObjectRef } from '#api';
+import type { Problem } from '#base';
+import { locateInDocument } from './manifest-document.ts';
+import type { ManifestEntry } from './manifest-entry.ts';
+import type { LocatedDocument } from './manifest-file.ts';
+import { formatPosition, positionInDocument, type SourcePosition } from './position.ts';
+import type { SkippedFile } from './scan-folder.ts';
+import { Shortlist, type Counts, type Severity } from './shortlist.ts';
+
+/** A mistake in a file, or something in it that is skipped. */
+export interface ManifestProblem extends SourcePosition, Problem {
+  readonly severity: Severity;
+  /** The object, or undefined if it cannot be named. */
+  readonly object: ObjectRef | undefined;
+}
+
+/** What a reading has to tell users. */
+export interface ManifestReport {
+  /** The errors. */
+  readonly problems: readonly ManifestProblem[];
+  /** The warnings and notes. */
+  readonly notices: readonly ManifestProblem[];
+  /** How many more there are than listed. */
+  readonly omitted: Counts;
+  /** The valid DirectorConfigurations among the manifests. */
+  readonly configurations: readonly {
+    readonly position: SourcePosition;
+    readonly value: DirectorConfiguration;
+  }[];
+  /** The Services of type LoadBalancer, which only a cluster serves. */
+  readonly services?: readonly WrittenService[];
+}
+
+interface WrittenService {
+  readonly position: SourcePosition;
+  readonly value: Readonly<Record<string, unknown>>;
+}
+
+/** Returns a line such as `web.yaml:12:5: VirtualService default/web: spec.scheduler must be one of …`. */
+export function formatManifestProblem(problem: ManifestProblem): string {
+  const subject = problem.object === undefined ? '' : `${formatObjectRef(problem.object)}: `;
+  return `${formatPosition(problem)}: ${subject}${problem.message}`;
+}
+
+/** An entry with the place where it is written. */
+export class WrittenObject {
+  readonly file: string;
+  readonly placed: LocatedDocument;
+  readonly entry: ManifestEntry;
+
+  constructor(file: string, placed: LocatedDocument, entry: ManifestEntry) {
+    this.file = file;
+    this.placed = placed;
+    this.entry = entry;
+  }
+
+  locate(path: FieldPath): SourcePosition {
+    return positionIn(this.file, this.placed, locateInDocument(this.placed.document, this.entry, path));
+  }
+
+  /** Whether it is certainly no object of ours. A kustomization need not say its kind. */
+  get isOther(): boolean {
+    const { foreign, configuration, ref, problems } = this.entry;
+    if (foreign !== undefined || configuration !== undefined) return true;
+    return (
+      ref === undefined &&
+      problems[0]?.reason === 'MissingField' &&
+      /^kustomization\.ya?ml$/.test(basename(this.file))
+    );
+  }
+}
+
+function positionIn(file: string, placed: LocatedDocument, offset: number): SourcePosition {
+  return { file, ...positionInDocument({ ...placed, text: placed.document.text }, offset) };
+}
+
+type UnplacedProblem = Pick<ManifestProblem, 'severity' | 'reason' | 'message'> & {
+  readonly object?: ObjectRef | undefined;
+};
+
+/** Collects the findings of a reading. */
+export class ProblemList {
+  readonly #list = new Shortlist<ManifestProblem>();
+  readonly #configurations: ManifestReport['configurations'][number][] = [];
+  readonly #services: WrittenService[] = [];
+
+  addFailure(
+    file: string,
+    { message, ...position }: Omit<SourcePosition, 'file'> & { readonly message: string },
+  ): void {
+    this.#add(file, { severity: 'error', reason: 'FileUnreadable', message }, () => ({ file, ...position }));
+  }
+
+  addSkippedFile({ path: file, ...finding }: SkippedFile): void {
+    this.#add(file, { ...finding, reason: 'FileSkipped' }, () => ({ file, line: 1, column: 1 }));
+  }
+
+  addDocument(file: string, placed: LocatedDocument): void {
+    const { yamlProblems, warnings } = placed.document;
+    for (const { offset, message, ref: object } of yamlProblems)
+      this.#add(file, { severity: 'error', reason: 'InvalidYaml', message, object }, () =>
+        positionIn(file, placed, offset),
+      );
+    for (const { offset, message, ref: object } of warnings)
+      this.#add(file, { severity: 'warning', reason: 'AmbiguousYaml', message, object }, () =>
+        positionIn(file, placed, offset),
+      );
+  }
+
+  addObject(written: WrittenObject): void {
+    const { ref: object, problems, moreProblems = 0, configuration } = written.entry;
+    for (const { path, message, reason } of problems)
+      this.#addAt(written, path, { severity: 'error', reason, message, object });
+    this.#list.omitted.error += moreProblems;
+    if (typeof configuration === 'object')
+      this.#configurations.push({ position: written.locate(['kind']), value: configuration });
+  }
+
+  /** @param isOurs whether the files define an object with this key */
+  addOther(written: WrittenObject, isOurs: (key: string) => boolean): void {
+    const { foreign, configuration } = written.entry;
+    if (configuration !== undefined) return this.addObject(written);
+    const {
+      name = 'Kustomization',
+      why = 'it is for another program',
+      isSurprising = false,
+      targets = [],
+    } = foreign ?? {};
+    if (foreign?.service !== undefined)
+      this.#services.push({
+        value: foreign.service,
+        // Only `validate` needs it, and it takes a second parse.
+        get position() {
+          return written.locate(['kind']);
+        },
+      });
+    const reason = 'ForeignKind';
+    const target = targets.find(({ ref }) => isOurs(formatObjectRef(ref)));
+    if (target === undefined) {
+      const severity = isSurprising ? 'warning' : 'note';
+      return this.#addAt(written, ['kind'], { severity, reason, message: `${name} is skipped: ${why}` });
+    }
+    const message =
+      `${name} is for another program, so ${formatObjectRef(target.ref)} is served without it; ` +
+      'remove it, or remove what it should protect';
+    this.#addAt(written, target.path, { severity: 'error', reason, message });
+  }
+
+  /** It is unknown which copy is right, so none is used and the last good version stays in force. */
+  addDuplicate(first: WrittenObject, copy: WrittenObject): void {
+    const path = ['metadata', 'name'];
+    this.#list.add('error', copy.file, () => ({
+      ...copy.locate(path),
+      severity: 'error',
+      message: `is written at ${formatPosition(first.locate(path))} already; keep one of them`,
+      reason: 'DuplicateObject',
+      object: first.entry.ref,
+    }));
+  }
+
+  finish(): ManifestReport {
+    const listed = this.#list.listed.toSorted(compareProblems);
+    return {
+      problems: listed.filter(({ severity }) => severity === 'error'),
+      notices: listed.filter(({ severity }) => severity !== 'error'),
+      omitted: this.#list.omitted,
+      configurations: this.#configurations,
+      ...(this.#services.length > 0 && { services: this.#services }),
+    };
+  }
+
+  #addAt(written: WrittenObject, path: FieldPath, finding: UnplacedProblem): void {
+    this.#add(written.file, finding, () => written.locate(path));
+  }
+
+  #add(file: string, finding: UnplacedProblem, locate: () => SourcePosition): void {
+    this.#list.add(finding.severity, file, () => ({ ...locate(), object: undefined, ...finding }));
+  }
+}
+
+function compareProblems(a: ManifestProblem, b: ManifestProblem): number {
+  if (a.file !== b.file) return a.file < b.file ? -1 : 1;
+  return a.line - b.line || a.column - b.column;
+}

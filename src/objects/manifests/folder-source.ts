@@ -1,0 +1,188 @@
+import {
+  LvsError,
+  isLvsError,
+  evaluateRemoval,
+  listEdits,
+  type Clock,
+  type HeldRemoval,
+  type Logger,
+  type RemovalLimits,
+  type Timers,
+} from '#base';
+import { ProblemList, type ManifestReport } from './findings.ts';
+import { keepLastGood, keepRejected } from './last-good.ts';
+import type { ManifestFolder } from './manifest-folder.ts';
+import type { ManifestObject, ManifestReading } from './reading.ts';
+
+/** Objects, keyed by `formatObjectRef`. */
+type Objects = ReadonlyMap<string, ManifestObject>;
+
+export interface FolderSourceOptions {
+  readonly folder: ManifestFolder;
+  /** The objects that an earlier process has accepted. */
+  readonly lastGood: { load(): { readonly objects: Objects }; listNames(): ReadonlySet<string> | Objects };
+  /** @default the limits defined in `base` */
+  readonly removalLimits?: RemovalLimits;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+/** The objects in effect after the folder has been read. */
+export interface FolderState extends ManifestReport {
+  readonly objects: Objects;
+  /** Objects that are present in a file but invalid. */
+  readonly brokenObjects: ManifestReading['brokenObjects'];
+  readonly rejected: ManifestReading['rejected'];
+  /** Why the folder itself cannot be read. */
+  readonly error: LvsError | undefined;
+  /** The number of missing objects that are kept until a second read confirms their removal. */
+  readonly heldRemovals: number;
+  /** Whether each object of the folder is known, at least in its last good version. */
+  readonly isComplete: boolean;
+}
+
+/** A timer may fire this much early. */
+const timerSlackMs = 5;
+/** While the folder cannot be read, a held removal is checked again this often. */
+const recheckMs = 1000;
+
+/**
+ * Watches a folder of manifests for a director or an L7 switch. An object that becomes unreadable keeps its last good
+ * version. If a read lacks most of the known objects, none is removed until a second read confirms it.
+ */
+export class FolderSource {
+  readonly #options: FolderSourceOptions;
+  readonly #onReading: (state: FolderState) => void;
+  #state: FolderState | undefined;
+  #held: HeldRemoval | undefined;
+  #lastReading: ManifestReading | LvsError | undefined;
+  #onChange: (() => void) | undefined;
+  #cancelRecheck = (): void => {};
+
+  /** @param onReading gets each new state */
+  constructor(options: FolderSourceOptions, onReading: (state: FolderState) => void) {
+    this.#options = options;
+    this.#onReading = onReading;
+  }
+
+  /** Reads the folder after every change, and calls back if that gave a new state. */
+  watch(onChange: () => void): void {
+    this.#onChange = onChange;
+    const { folder } = this.#options;
+    folder.watch(() => {
+      // Only a complete reading can confirm a removal.
+      if (this.#take(() => (this.#held === undefined ? folder.readChanged() : folder.read()), true))
+        onChange();
+    });
+  }
+
+  /** Reads the whole folder now. */
+  refresh(): void {
+    this.#take(() => this.#options.folder.read());
+  }
+
+  close(): void {
+    this.#onChange = undefined;
+    this.#cancelRecheck();
+    this.#options.folder.close();
+  }
+
+  /**
+   * @param isHint whether the read follows a watch event, in which case an unchanged result produces no new state
+   * @returns whether there is a new state
+   */
+  #take(read: () => ManifestReading, isHint = false): boolean {
+    const askedMs = this.#options.clock.monotonicMs();
+    const result = tryReading(read);
+    if (isHint && result === this.#lastReading) return false;
+    this.#lastReading = result;
+    const [reading, error] = result instanceof LvsError ? [undefined, result] : [result, undefined];
+    const last = this.#state;
+    const before = last?.objects ?? this.#loadLastGood(reading);
+    const objects =
+      reading === undefined ? before : this.#holdMassRemoval(before, keepLastGood(before, reading), askedMs);
+    const { problems, notices, omitted, configurations } = reading ?? new ProblemList().finish();
+    this.#state = {
+      objects,
+      brokenObjects: reading?.brokenObjects ?? last?.brokenObjects ?? new Map(),
+      rejected: reading === undefined ? (last?.rejected ?? []) : keepRejected(last?.rejected ?? [], reading),
+      problems,
+      notices,
+      omitted,
+      configurations,
+      error,
+      heldRemovals: this.#held?.keys.size ?? 0,
+      isComplete: (last?.isComplete ?? before.size > 0) || reading?.isComplete === true,
+    };
+    this.#onReading(this.#state);
+    this.#scheduleRecheck();
+    return true;
+  }
+
+  /** Loads the last good objects only if the first read needs them, because parsing thousands takes seconds. */
+  #loadLastGood(reading: ManifestReading | undefined): Objects {
+    const { lastGood, clock, removalLimits } = this.#options;
+    if (reading?.isComplete === true) {
+      const nowMs = clock.monotonicMs();
+      const list = compareNames(lastGood.listNames(), reading.objects);
+      if (evaluateRemoval({ ...list, askedMs: nowMs, nowMs }, undefined, removalLimits) === undefined)
+        return new Map();
+    }
+    return lastGood.load().objects;
+  }
+
+  /** @returns the objects of the reading, and the missing ones while their removal is held */
+  #holdMassRemoval(before: Objects, read: Objects, askedMs: number): Objects {
+    const { clock, logger, removalLimits } = this.#options;
+    const last = this.#held;
+    if (last === undefined && listEdits(before, read).every(({ is }) => is !== undefined)) return read;
+    const list = compareNames(before, read);
+    const held = evaluateRemoval({ ...list, askedMs, nowMs: clock.monotonicMs() }, last, removalLimits);
+    const { removed, knownCount } = list;
+    this.#held = held && { ...held, keys: removed };
+    if (held === undefined) {
+      if (last !== undefined)
+        logger.info('a second reading decided which objects are removed', { removed: removed.size });
+      return read;
+    }
+    // A read that lacks a different set of objects restarts the wait.
+    if (held !== last)
+      logger.warn('most objects are missing from the folder; they stay until a second reading agrees', {
+        known: knownCount,
+        missing: removed.size,
+      });
+    return new Map([...read, ...[...before].filter(([name]) => removed.has(name))]);
+  }
+
+  #scheduleRecheck(): void {
+    this.#cancelRecheck();
+    const { clock, timers } = this.#options;
+    if (this.#held === undefined || this.#onChange === undefined) return;
+    const waitMs = this.#held.confirmableMs - clock.monotonicMs() + timerSlackMs;
+    this.#cancelRecheck = timers.after(Math.max(waitMs, recheckMs), () => {
+      this.refresh();
+      this.#onChange?.();
+    });
+  }
+}
+
+function tryReading(read: () => ManifestReading): ManifestReading | LvsError {
+  try {
+    return read();
+  } catch (error) {
+    if (isLvsError(error, 'LVS_MANIFEST_FOLDER')) return error;
+    throw error;
+  }
+}
+
+function compareNames(
+  known: ReadonlySet<string> | Objects,
+  listed: Objects,
+): { removed: Set<string>; knownCount: number; listedCount: number } {
+  const removed = new Set<string>();
+  known.forEach((_: unknown, name: string) => {
+    if (!listed.has(name)) removed.add(name);
+  });
+  return { removed, knownCount: known.size, listedCount: listed.size };
+}

@@ -1,0 +1,69 @@
+import { formatFieldPath, type FieldPath, type FieldProblem } from '#api';
+import { isRecord } from '#base';
+import type { AmbiguousScalar } from './yaml-value.ts';
+
+type Result = { readonly ok: true } | { readonly ok: false; readonly problems: readonly FieldProblem[] };
+
+/** One correction can uncover the next, because rules are checked only once the structure is valid. */
+const maxRounds = 3;
+
+/**
+ * Parses an object. Where it is rejected for a form that kubectl or the API server would have converted, it converts
+ * that field of `value` in place and tries again. What is valid as written never changes its meaning.
+ * @param ambiguous the scalars of the object, with paths from its root
+ * @returns the result, and the ambiguous scalars that were left as they are
+ */
+export function parseAsKubectl<Parsed extends Result>(
+  value: unknown,
+  ambiguous: readonly AmbiguousScalar[],
+  parse: (value: unknown) => Parsed,
+): { readonly result: Parsed; readonly ambiguous: readonly AmbiguousScalar[] } {
+  let result = parse(value);
+  if (result.ok) return { result, ambiguous };
+  const left = new Map(ambiguous.map((scalar) => [formatFieldPath(scalar.path), scalar]));
+  for (let round = 0; round < maxRounds; round++) {
+    const current: Result = result;
+    if (current.ok || current.problems.filter((problem) => convert(value, problem, left)).length === 0) break;
+    result = parse(value);
+  }
+  return { result, ambiguous: [...left.values()] };
+}
+
+/** @returns whether the field has changed */
+function convert(
+  root: unknown,
+  { path, reason, expected }: FieldProblem,
+  ambiguous: Map<string, AmbiguousScalar>,
+): boolean {
+  const parent = path
+    .slice(0, -1)
+    .reduce<unknown>((node, step) => (isObject(node) ? node[step] : undefined), root);
+  const key = path.at(-1);
+  if (key === undefined || !isObject(parent) || !Object.hasOwn(parent, key)) return false;
+  const field = formatFieldPath(path);
+  const written = parent[key];
+  if (isIgnoredMetadata(field, parent, reason)) return Reflect.deleteProperty(parent, key);
+  if (written === null && isRecord(parent))
+    return isAnnotation(path) ? Reflect.set(parent, key, '') : Reflect.deleteProperty(parent, key);
+  const scalar = ambiguous.get(field);
+  if (scalar === undefined || typeof scalar.kubectlValue !== expected) return false;
+  return ambiguous.delete(field) && Reflect.set(parent, key, scalar.kubectlValue);
+}
+
+/** kustomize gives a namespace to all kinds that it does not know, and exported objects keep their `generateName`. */
+function isIgnoredMetadata(
+  field: string,
+  { name, namespace }: Readonly<Record<string, unknown>>,
+  reason: string,
+): boolean {
+  if (field === 'metadata.generateName') return name !== undefined;
+  return field === 'metadata.namespace' && (reason === 'UnknownField' || namespace === '');
+}
+
+function isAnnotation(path: FieldPath): boolean {
+  return path.length === 3 && path[0] === 'metadata' && path[1] === 'annotations';
+}
+
+function isObject(value: unknown): value is Record<string | number, unknown> {
+  return typeof value === 'object' && value !== null;
+}

@@ -1,0 +1,46 @@
+import { formatObjectRef, readStandInRef } from '#api';
+import type { ManifestObject, ManifestReading, RejectedObject } from './reading.ts';
+
+/**
+ * Returns what the director should serve after a read: all valid objects, and the last good version of those that are
+ * present but unreadable. An object is kept from `last` if the reading lists it as broken, if its file (or a folder
+ * above it) is incomplete, or if its file is gone while another one is incomplete, because the object may have moved
+ * there. All other missing objects were removed by a user.
+ * @param last the result of the previous read, keyed by `formatObjectRef`
+ */
+export function keepLastGood(
+  last: ReadonlyMap<string, ManifestObject>,
+  reading: ManifestReading,
+): ReadonlyMap<string, ManifestObject> {
+  if (reading.isComplete) return reading.objects;
+  const { objects, brokenObjects } = reading;
+  const isUnknown = unknownFilesOf(reading);
+  const kept = new Map(objects);
+  for (const [key, object] of last) {
+    if (!kept.has(key) && (brokenObjects.has(key) || isUnknown(object.file))) kept.set(key, object);
+  }
+  return kept;
+}
+
+/** Returns the rejected objects of a reading, and the earlier ones in files that cannot be read now. */
+export function keepRejected(
+  last: readonly RejectedObject[],
+  reading: ManifestReading,
+): readonly RejectedObject[] {
+  if (reading.isComplete) return reading.rejected;
+  const isUnknown = unknownFilesOf(reading);
+  const keyOf = ({ value }: RejectedObject) => {
+    const ref = readStandInRef(value);
+    return ref === undefined ? '' : formatObjectRef(ref);
+  };
+  const read = new Set(reading.rejected.map(keyOf));
+  const isLost = (one: RejectedObject) => !read.has(keyOf(one)) && !reading.objects.has(keyOf(one));
+  return [...reading.rejected, ...last.filter((one) => isUnknown(one.file) && isLost(one))];
+}
+
+function unknownFilesOf({ files, incompletePaths }: ManifestReading): (file: string) => boolean {
+  const present = new Set(files);
+  return (file) =>
+    incompletePaths.some((path) => file === path || file.startsWith(`${path}/`)) ||
+    (incompletePaths.length > 0 && !present.has(file));
+}

@@ -1,0 +1,356 @@
+import {
+  formatObjectRef,
+  readStandInRef,
+  toRequestRoute,
+  type FieldPath,
+  type ObjectRef,
+  type RequestRoute,
+  type Resource,
+} from '#api';
+import {
+  append,
+  compareText,
+  isEqualJson,
+  isSameList,
+  haveSameOrder,
+  listEdits,
+  objectKey,
+  withEdits,
+} from '#base';
+import { ProblemList, WrittenObject, type ManifestReport } from './findings.ts';
+import type { ManifestFile, LocatedDocument } from './manifest-file.ts';
+import type { SourcePosition } from './position.ts';
+import type { SkippedFile } from './scan-folder.ts';
+
+/** One object of a file. */
+export interface ManifestObject {
+  readonly ref: ObjectRef;
+  readonly resource: Resource;
+  readonly file: string;
+  /** Returns the position of a field, or of its nearest ancestor if the field is missing. */
+  locate(path: FieldPath): SourcePosition;
+}
+
+/** A rejected route or BackendTLSPolicy, as it was written. See `withStandIns`. */
+export interface RejectedObject {
+  readonly file: string;
+  readonly value: unknown;
+  readonly isDuplicate: boolean;
+}
+
+/** The result of reading all files. */
+export interface ManifestReading extends ManifestReport {
+  /** Files that were read or tried, sorted. */
+  readonly files: readonly string[];
+  /** Valid and unique objects, by `formatObjectRef`. */
+  readonly objects: ReadonlyMap<string, ManifestObject>;
+  /** Rejected objects, keyed by `formatObjectRef`. They are in a file, but cannot be used. */
+  readonly brokenObjects: ReadonlyMap<string, ObjectRef>;
+  readonly rejected: readonly RejectedObject[];
+  /**
+   * Files and folders with possibly unknown objects: unreadable, not YAML, without a readable name, or partly saved.
+   * Objects that were read there before do not count as removed; see `keepLastGood`.
+   */
+  readonly incompletePaths: readonly string[];
+  /** Whether there is no broken object and no incomplete path. Then every missing object was removed by a user. */
+  readonly isComplete: boolean;
+}
+
+type ListOf<Kind extends Resource['kind']> = readonly Extract<Resource, { kind: Kind }>[];
+
+export interface GroupedResources {
+  /** The rejected VirtualServices, as `namespace/name`. */
+  readonly unreadableVirtualServices: readonly string[];
+  readonly unreadableNamespaces: readonly string[];
+  readonly virtualServices: ListOf<'VirtualService'>;
+  readonly realServers: ListOf<'RealServer'>;
+  readonly addressPools: ListOf<'AddressPool'>;
+  readonly bgpPeers: ListOf<'BGPPeer'>;
+  readonly balancingPolicies: ListOf<'BalancingPolicy'>;
+  /** HTTPRoutes, and GRPCRoutes converted to the same form. */
+  readonly httpRoutes: readonly RequestRoute[];
+  readonly tlsRoutes: ListOf<'TLSRoute'>;
+  readonly externalServices: ListOf<'Service'>;
+  readonly ingresses: ListOf<'Ingress'>;
+  readonly ingressClasses: ListOf<'IngressClass'>;
+  readonly gateways: ListOf<'Gateway'>;
+  readonly listenerSets: ListOf<'ListenerSet'>;
+  readonly gatewayClasses: ListOf<'GatewayClass'>;
+  readonly referenceGrants: ListOf<'ReferenceGrant'>;
+  readonly backendTlsPolicies: ListOf<'BackendTLSPolicy'>;
+  readonly namespaces: ListOf<'Namespace'>;
+  readonly configMaps: ListOf<'ConfigMap'>;
+  readonly secrets: readonly Exclude<ListOf<'Secret'>[number], { type: 'Opaque' }>[];
+  readonly passwords: readonly Extract<Resource, { type: 'Opaque' }>[];
+}
+
+/**
+ * Groups the resources of a reading, or of the result of `keepLastGood`, by kind.
+ * @param broken the rejected objects
+ */
+export function groupResources(
+  objects: Iterable<Pick<ManifestObject, 'resource'>>,
+  broken: Iterable<ObjectRef> = [],
+): GroupedResources {
+  const byKind = Map.groupBy(
+    Array.from(objects, ({ resource }) => resource),
+    ({ kind }) => kind,
+  );
+  const listOf = <Kind extends Resource['kind']>(kind: Kind) =>
+    (byKind.get(kind) ?? []) as unknown as ListOf<Kind>;
+  const unreadable = [...broken];
+  return {
+    unreadableNamespaces: unreadable.filter(({ kind }) => kind === 'Namespace').map(({ name }) => name),
+    unreadableVirtualServices: unreadable.filter(({ kind }) => kind === 'VirtualService').map(objectKey),
+    virtualServices: listOf('VirtualService'),
+    realServers: listOf('RealServer'),
+    addressPools: listOf('AddressPool'),
+    bgpPeers: listOf('BGPPeer'),
+    balancingPolicies: listOf('BalancingPolicy'),
+    httpRoutes: [...listOf('HTTPRoute'), ...listOf('GRPCRoute').map(toRequestRoute)],
+    tlsRoutes: listOf('TLSRoute'),
+    externalServices: listOf('Service'),
+    ingresses: listOf('Ingress'),
+    ingressClasses: listOf('IngressClass'),
+    gateways: listOf('Gateway'),
+    listenerSets: listOf('ListenerSet'),
+    gatewayClasses: listOf('GatewayClass'),
+    referenceGrants: listOf('ReferenceGrant'),
+    backendTlsPolicies: listOf('BackendTLSPolicy'),
+    namespaces: listOf('Namespace'),
+    configMaps: listOf('ConfigMap'),
+    secrets: listOf('Secret').filter((one) => one.type !== 'Opaque'),
+    passwords: listOf('Secret').filter((one) => one.type === 'Opaque'),
+  };
+}
+
+/** The lists that hold resources as they are. */
+const listOfKind: Partial<Record<Resource['kind'], 'virtualServices' | 'realServers'>> = {
+  VirtualService: 'virtualServices',
+  RealServer: 'realServers',
+};
+
+/**
+ * Updates the result of `groupResources` after VirtualServices and RealServers were edited. It is the same object if no
+ * resource has changed.
+ * @returns undefined if more has changed
+ */
+export function regroupResources(
+  grouped: GroupedResources,
+  before: ReadonlyMap<string, ManifestObject>,
+  after: ReadonlyMap<string, ManifestObject>,
+): GroupedResources | undefined {
+  const edits = listEdits(before, after).filter(({ was, is }) => was?.resource !== is?.resource);
+  if (edits.length > mostRegrouped || !haveSameOrder(before, after)) return undefined;
+  let result = grouped;
+  for (const { was, is } of edits) {
+    if (was === undefined || is === undefined) return undefined;
+    const name = listOfKind[is.resource.kind];
+    if (name === undefined) return undefined;
+    const list: readonly Resource[] = result[name];
+    result = { ...result, [name]: list.with(list.indexOf(was.resource), is.resource) };
+  }
+  return result;
+}
+
+/** Each edit copies a list, so grouping anew is faster for more. */
+const mostRegrouped = 16;
+
+export interface ReadingInput {
+  readonly files: readonly ManifestFile[];
+  /** Other paths that could not be read. */
+  readonly unreadable: readonly { readonly path: string; readonly message: string }[];
+  readonly skipped: readonly SkippedFile[];
+  /** Paths that may be partly saved. */
+  readonly changingPaths: readonly string[];
+}
+
+/**
+ * Combines the files, and rejects objects that are defined more than once. It is a pure function.
+ * @param last an earlier result, from which unchanged parts are reused
+ */
+export function combineFiles(
+  input: ReadingInput,
+  last?: { readonly input: ReadingInput; readonly reading: ManifestReading },
+): ManifestReading {
+  return (last === undefined ? undefined : replaceFiles(input, last)) ?? combineAll(input);
+}
+
+/**
+ * The fast path for an ordinary edit: if there were no problems, and all objects of the changed files were and are valid,
+ * only those files are looked at.
+ * @returns undefined when more has changed
+ */
+function replaceFiles(
+  input: ReadingInput,
+  last: { readonly input: ReadingInput; readonly reading: ManifestReading },
+): ManifestReading | undefined {
+  const { files, unreadable, changingPaths } = input;
+  const { reading, input: before } = last;
+  if (!reading.isComplete || reading.problems.length > 0) return undefined;
+  if (unreadable.length > 0 || changingPaths.length > 0 || !isEqualJson(input.skipped, before.skipped))
+    return undefined;
+  const { removed, added } = compareFiles(before.files, files);
+  if (![...removed, ...added].every(({ failure, documents }) => !failure && documents.every(isFullyValid)))
+    return undefined;
+  const written = added.flatMap(({ path, documents }) =>
+    documents.flatMap((placed) =>
+      placed.document.entries.map((entry) => new WrittenObject(path, placed, entry)),
+    ),
+  );
+  const edits = new Map<string, ManifestObject>();
+  for (const one of written) {
+    const object = describeObject(one);
+    if (one.entry.key !== undefined && object !== undefined) edits.set(one.entry.key, object);
+  }
+  if (edits.size < written.length) return undefined;
+  const isInPlace =
+    files.length === before.files.length &&
+    added.every((file, index) => file.path === removed[index]?.path && holdsSameNames(file, removed[index]));
+  if (isInPlace) return { ...reading, objects: withEdits(reading.objects, edits) };
+  // What is said about an object of another program depends on the names of ours.
+  const { notices, omitted } = reading;
+  if (omitted.warning + omitted.note > 0 || notices.some(({ reason }) => reason === 'ForeignKind'))
+    return undefined;
+  const objects = listObjects(files, (key) => edits.get(key) ?? reading.objects.get(key));
+  return objects && { ...reading, objects, files: files.map(({ path }) => path) };
+}
+
+/** Returns the files that are in only one of two lists, which are sorted by path. */
+function compareFiles(
+  before: readonly ManifestFile[],
+  after: readonly ManifestFile[],
+): Record<'removed' | 'added', readonly ManifestFile[]> {
+  const removed: ManifestFile[] = [];
+  const added: ManifestFile[] = [];
+  let next = 0;
+  for (const file of after) {
+    let old = before[next];
+    if (Object.is(old, file)) {
+      next++;
+      continue;
+    }
+    for (; old !== undefined && compareText(old.path, file.path) <= 0; old = before[++next]) {
+      if (
+        old.path === file.path &&
+        old.documents === file.documents &&
+        isEqualJson(old.failure, file.failure)
+      )
+        break;
+      removed.push(old);
+    }
+    if (old?.path === file.path) next++;
+    else added.push(file);
+  }
+  return { removed: removed.concat(before.slice(next)), added };
+}
+
+function holdsSameNames(a: ManifestFile, b: ManifestFile): boolean {
+  return isSameList([...a.keys], [...b.keys]);
+}
+
+/** Returns the objects in the order of the files, or undefined if two files have the same name. */
+function listObjects(
+  files: readonly ManifestFile[],
+  find: (key: string) => ManifestObject | undefined,
+): ReadonlyMap<string, ManifestObject> | undefined {
+  const objects = new Map<string, ManifestObject>();
+  let count = 0;
+  for (const { keys } of files) {
+    count += keys.size;
+    for (const key of keys) {
+      const object = find(key);
+      if (object !== undefined) objects.set(key, object);
+    }
+  }
+  return objects.size === count ? objects : undefined;
+}
+
+function isFullyValid({ document }: LocatedDocument): boolean {
+  return (
+    document.yamlProblems.length === 0 &&
+    document.warnings.length === 0 &&
+    document.entries.every(
+      ({ key, resource, problems }) => key !== undefined && resource !== undefined && problems.length === 0,
+    )
+  );
+}
+
+function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput): ManifestReading {
+  const findings = new ProblemList();
+  for (const { path, message } of unreadable) findings.addFailure(path, { message, line: 1, column: 1 });
+  const { named, unnamed, others, incomplete } = sortObjects(files, findings);
+  const objects = new Map<string, ManifestObject>();
+  const brokenObjects = new Map<string, ObjectRef>();
+  const rejected = unnamed.flatMap((object) => describeRejected(object, false));
+  for (const [key, copies] of named) {
+    const [first, ...more] = copies;
+    const ref = first?.entry.ref;
+    if (first === undefined || ref === undefined) continue;
+    const object = more.length === 0 ? describeObject(first) : undefined;
+    if (object !== undefined) objects.set(key, object);
+    else {
+      brokenObjects.set(key, ref);
+      append(
+        rejected,
+        copies.flatMap((copy) => describeRejected(copy, more.length > 0)),
+      );
+      for (const copy of more) findings.addDuplicate(first, copy);
+    }
+  }
+  // A name that is in doubt must not harm the object that really has it.
+  for (const { ref } of unnamed.map(({ entry }) => entry))
+    if (ref !== undefined && !named.has(formatObjectRef(ref))) brokenObjects.set(formatObjectRef(ref), ref);
+  for (const other of others) findings.addOther(other, (key) => named.has(key));
+  for (const file of skipped) findings.addSkippedFile(file);
+  const incompletePaths = new Set([...changingPaths, ...unreadable.map(({ path }) => path), ...incomplete]);
+  return {
+    ...findings.finish(),
+    files: files.map(({ path }) => path),
+    objects,
+    brokenObjects,
+    rejected,
+    incompletePaths: [...incompletePaths].sort(),
+    isComplete: incompletePaths.size === 0 && brokenObjects.size === 0,
+  };
+}
+
+/** Sorts the objects into ours by key, those with an unknown key, and others. Reports what is wrong with ours. */
+function sortObjects(files: readonly ManifestFile[], findings: ProblemList) {
+  const named = new Map<string, WrittenObject[]>();
+  const unnamed: WrittenObject[] = [];
+  const others: WrittenObject[] = [];
+  const incomplete = new Set<string>();
+  const sort = (object: WrittenObject): void => {
+    if (object.isOther) return void others.push(object);
+    findings.addObject(object);
+    const { key } = object.entry;
+    if (key === undefined) {
+      incomplete.add(object.file);
+      unnamed.push(object);
+    } else if (named.get(key)?.push(object) === undefined) named.set(key, [object]);
+  };
+  for (const { path, failure, documents } of files) {
+    if (failure !== undefined) {
+      findings.addFailure(path, failure);
+      incomplete.add(path);
+    }
+    for (const placed of documents) {
+      findings.addDocument(path, placed);
+      if (placed.document.yamlProblems.length > 0) incomplete.add(path);
+      for (const entry of placed.document.entries) sort(new WrittenObject(path, placed, entry));
+    }
+  }
+  return { named, unnamed, others, incomplete };
+}
+
+function describeObject(written: WrittenObject): ManifestObject | undefined {
+  const { ref, resource } = written.entry;
+  if (ref === undefined || resource === undefined) return undefined;
+  return { ref, resource, file: written.file, locate: (path) => written.locate(path) };
+}
+
+function describeRejected({ file, entry }: WrittenObject, isDuplicate: boolean): readonly RejectedObject[] {
+  const value = entry.rejected ?? entry.resource;
+  return readStandInRef(value) === undefined ? [] : [{ file, value, isDuplicate }];
+}

@@ -1,0 +1,42 @@
+import { formatFieldPath, formatObjectRef, objectRefOf, parseResource } from '#api';
+import { copyAside, warnUnusable, type LoadOptions } from '#runtime';
+import type { ManifestObject } from './reading.ts';
+
+/** The warning names at most this many invalid objects. */
+const namedObjects = 10;
+
+/**
+ * Parses the objects of a last-good file, keyed by `formatObjectRef`. If an object occurs twice, the later entry wins.
+ * Invalid objects are skipped with a warning.
+ */
+export function readSavedObjects(
+  path: string,
+  entries: readonly { readonly file: string; readonly resource: unknown }[],
+  { logger, keepAside }: LoadOptions,
+): ReadonlyMap<string, ManifestObject> {
+  const objects = new Map<string, ManifestObject>();
+  const invalid: string[] = [];
+  for (const { file, resource: saved } of entries) {
+    // A later release may have added fields, and a saved slice has `metadata.controller`, which the parser derives.
+    const parsed = parseResource(saved, { unknownFields: 'ignore' });
+    if (parsed.ok) {
+      const { resource } = parsed;
+      const ref = objectRefOf(resource);
+      objects.set(formatObjectRef(ref), {
+        ref,
+        resource,
+        file,
+        locate: () => ({ file, line: 1, column: 1 }),
+      });
+    } else {
+      const name = parsed.object === undefined ? 'an object without a name' : formatObjectRef(parsed.object);
+      invalid.push(`${name} (${formatFieldPath(parsed.problems[0]?.path ?? [])})`);
+    }
+  }
+  if (invalid.length > 0) {
+    const names = [...invalid.slice(0, namedObjects), ...(invalid.length > namedObjects ? ['…'] : [])];
+    const problem = `${path} has invalid objects: ${names.join(', ')}. Only the other objects are used.`;
+    warnUnusable(logger, keepAside ? `${problem} ${copyAside(path)}` : problem);
+  }
+  return objects;
+}

@@ -1,0 +1,21 @@
+import { formatObjectRef, makeStandIn, readStandInRef, type Resource } from '#api';
+import type { ManifestObject, RejectedObject } from './reading.ts';
+
+/**
+ * Lists the objects for an L7 switch: the accepted ones, and the stand-ins that make rejected ones fail closed.
+ * @param objects includes the last good versions of rejected objects
+ */
+export function withStandIns({
+  objects,
+  rejected,
+}: {
+  readonly objects: ReadonlyMap<string, ManifestObject>;
+  readonly rejected: readonly RejectedObject[];
+}): readonly { readonly resource: Resource }[] {
+  const standIns = rejected.flatMap(({ value, isDuplicate }) => {
+    const ref = readStandInRef(value);
+    const lastGood = ref && objects.get(formatObjectRef(ref))?.resource;
+    return makeStandIn(value, { lastGood, isDuplicate }) ?? [];
+  });
+  return [...objects.values(), ...standIns.map((resource) => ({ resource }))];
+}

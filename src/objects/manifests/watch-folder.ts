@@ -1,0 +1,258 @@
+import { statSync, watch, type FSWatcher } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import type { Clock } from '#base';
+import { isManifestPath, scanFolderInParts, type FolderScan, type ScannedFolder } from './scan-folder.ts';
+
+/** Events are debounced by `quietMs`, for at most `longestBurstMs`, because an editor or `git pull` causes many. */
+const quietMs = 5;
+const longestBurstMs = 100;
+/**
+ * How often all files are compared, which finds changes without events (network file systems, links out of the
+ * folder). It uses at most half a percent of one CPU, so a folder with thousands of files is compared less often.
+ */
+const shortestPollMs = 2000;
+const neededPoll = { share: 1 / 200, longestMs: 10_000 };
+/** Where inotify should report every change, the poll only has to catch events that the kernel dropped. */
+const sparePoll = { share: 1 / 1000, longestMs: 60_000 };
+/** The pause between two chunks of a poll, so that an edit does not wait for thousands of files. */
+const pollPauseMs = 5;
+/** With more changed files than this, comparing everything is cheaper, and events may have been lost. */
+const maxPathsPerBurst = 256;
+
+/** Paths of files that may have changed, or `all` if folders or links have changed. */
+export type FolderChanges = ReadonlySet<string> | 'all';
+
+export interface FolderWatch {
+  /** Requests one more call of `onChange` after this delay. */
+  notifyIn(delayMs: number): void;
+  close(): void;
+}
+
+/**
+ * Calls `onChange` after every kind of change in a folder tree: files written in place or replaced, swapped links (as
+ * the kubelet does for a ConfigMap), and the folder itself replaced, removed or created again.
+ *
+ * inotify watches every folder of the tree, and the parent in case the folder is replaced. An event starts the debounce
+ * timer, after which `onChange` receives the files that the events named. If an event concerns a folder or names no
+ * file, it receives `all`, and new folders are watched. A slow poll also compares the signatures of all files, to find
+ * changes without events. At the latest one poll after a file's last change, a call names that file or passes `all`.
+ * Calls may also come without a change.
+ * @param clock measures the cost of a poll; without one, polls are as frequent as allowed
+ */
+export function watchFolder(
+  folder: string,
+  onChange: (changes: FolderChanges) => void,
+  clock?: Pick<Clock, 'monotonicMs'>,
+): FolderWatch {
+  return new FolderWatcher(folder, onChange, clock ?? { monotonicMs: () => 0 });
+}
+
+/** The state that a poll compares. */
+interface ScanSummary {
+  readonly signatures: ReadonlyMap<string, string>;
+  /** Folders, and paths that could not be read. */
+  readonly frame: string;
+}
+
+class FolderWatcher implements FolderWatch {
+  readonly #folder: string;
+  readonly #onChange: (changes: FolderChanges) => void;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #watchers = new Map<string, { readonly watcher: FSWatcher; readonly identity: string }>();
+  /** Every folder of the tree, watched or not. */
+  #folders: ReadonlySet<string> = new Set();
+  /** Whether the last scan had problems. Paths behind a problem have no watch. */
+  #hasProblems = false;
+  #pace = neededPoll;
+  #pending: Set<string> | 'all' = new Set();
+  #poll: NodeJS.Timeout;
+  #quiet: NodeJS.Timeout | undefined;
+  #longest: NodeJS.Timeout | undefined;
+  #later: NodeJS.Timeout | undefined;
+  #lastPoll: ScanSummary;
+  /** The poll that is under way. */
+  #scan: { readonly parts: Generator<void, FolderScan>; tookMs: number } | undefined;
+  #isClosed = false;
+
+  constructor(folder: string, onChange: (changes: FolderChanges) => void, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#folder = folder;
+    this.#onChange = onChange;
+    this.#clock = clock;
+    this.#lastPoll = this.#scanNow();
+    this.#poll = setTimeout(() => this.#compare(), shortestPollMs);
+  }
+
+  notifyIn(delayMs: number): void {
+    clearTimeout(this.#later);
+    this.#later = setTimeout(() => this.#notify(new Set()), delayMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#poll);
+    clearTimeout(this.#quiet);
+    clearTimeout(this.#longest);
+    clearTimeout(this.#later);
+    for (const { watcher } of this.#watchers.values()) watcher.close();
+    this.#watchers.clear();
+  }
+
+  /** @param path undefined: anything may have changed */
+  #onEvent(path: string | undefined): void {
+    if (path === undefined || this.#pending === 'all' || this.#pending.size >= maxPathsPerBurst)
+      this.#pending = 'all';
+    else this.#pending.add(path);
+    clearTimeout(this.#quiet);
+    this.#quiet = setTimeout(() => this.#endBurst(), quietMs);
+    this.#longest ??= setTimeout(() => this.#endBurst(), longestBurstMs);
+  }
+
+  #endBurst(): void {
+    clearTimeout(this.#quiet);
+    clearTimeout(this.#longest);
+    this.#longest = undefined;
+    const pending = this.#pending;
+    this.#pending = new Set();
+    if (pending !== 'all' && !this.#hasProblems && ![...pending].some((path) => this.#mayBeFolder(path))) {
+      const files = new Set([...pending].filter(isManifestPath));
+      if (files.size > 0) this.#notify(files);
+      return;
+    }
+    const watchedBefore = this.#watched();
+    // The callback comes first, and the watches are updated afterwards. A new folder is therefore watched a moment
+    // late, which one more call makes up for.
+    this.#notify('all');
+    if (this.#isClosed) return;
+    // The state for the poll is not updated here, because a change that only the poll can see may have happened
+    // before this scan.
+    this.#scanNow();
+    // A poll in progress has an outdated list of folders, so it restarts.
+    this.#scan = undefined;
+    if (this.#watched() !== watchedBefore) this.#notify('all');
+  }
+
+  #mayBeFolder(path: string): boolean {
+    if (this.#folders.has(path)) return true;
+    try {
+      return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+    } catch {
+      return true;
+    }
+  }
+
+  #watched(): string {
+    return [...this.#watchers].map(([path, { identity }]) => `${path}\0${identity}`).join('\n');
+  }
+
+  #compare(): void {
+    const scan = (this.#scan ??= { parts: scanFolderInParts(this.#folder), tookMs: 0 });
+    const startMs = this.#clock.monotonicMs();
+    const scanNow = this.#scanFurther(scan.parts);
+    scan.tookMs += this.#clock.monotonicMs() - startMs;
+    if (scanNow === undefined) {
+      this.#poll = setTimeout(() => this.#compare(), pollPauseMs);
+      return;
+    }
+    const before = this.#lastPoll;
+    this.#scan = undefined;
+    this.#lastPoll = scanNow;
+    this.#poll = setTimeout(
+      () => this.#compare(),
+      Math.min(this.#pace.longestMs, Math.max(shortestPollMs, scan.tookMs / this.#pace.share)),
+    );
+    if (scanNow.frame !== before.frame) this.#notify('all');
+    else {
+      const changed = differences(before.signatures, scanNow.signatures);
+      if (changed.size > 0) this.#notify(changed);
+    }
+  }
+
+  #notify(changes: FolderChanges): void {
+    if (!this.#isClosed) this.#onChange(changes);
+  }
+
+  /** Watches the existing folders, and returns the state of all files. A missing folder is a state too. */
+  #scanNow(): ScanSummary {
+    const parts = scanFolderInParts(this.#folder);
+    let scanNow: ScanSummary | undefined;
+    while (scanNow === undefined) scanNow = this.#scanFurther(parts);
+    return scanNow;
+  }
+
+  /** Advances the scan by one chunk. @returns undefined until the scan is complete */
+  #scanFurther(parts: Generator<void, FolderScan>): ScanSummary | undefined {
+    try {
+      const part = parts.next();
+      if (part.done !== true) return undefined;
+      const { files, folders, problems, sharedPaths, isOnNetwork, hasLinks } = part.value;
+      this.#watchOnly(folders);
+      this.#hasProblems = problems.length > 0;
+      const isWatched = folders.every(({ path }) => this.#watchers.has(path));
+      const changesElsewhere = isOnNetwork || hasLinks || sharedPaths.length > 0;
+      const hasEvents = isWatched && !this.#hasProblems && !changesElsewhere;
+      this.#pace = hasEvents ? sparePoll : neededPoll;
+      return {
+        signatures: new Map(files.map(({ path, signature }) => [path, signature])),
+        frame: JSON.stringify([folders, problems]),
+      };
+    } catch (error) {
+      this.#watchOnly([]);
+      this.#pace = neededPoll;
+      return { signatures: new Map(), frame: `unreadable: ${String(error)}` };
+    }
+  }
+
+  #watchOnly(folders: readonly ScannedFolder[]): void {
+    const parent = dirname(resolve(this.#folder));
+    this.#folders = new Set(folders.map(({ path }) => path));
+    const desired = new Map(folders.map(({ path, identity }) => [path, identity]));
+    for (const [path, { watcher, identity }] of this.#watchers) {
+      if (path === parentKey || desired.get(path) === identity) continue;
+      watcher.close();
+      this.#watchers.delete(path);
+    }
+    const ownName = basename(resolve(this.#folder));
+    this.#watch(parentKey, parent, parent, (name) => {
+      if (name === null || name === ownName) this.#onEvent(undefined);
+    });
+    for (const [path, identity] of desired) {
+      // The removal of the folder itself is reported under its own name.
+      const folderName = basename(resolve(path));
+      this.#watch(path, path, identity, (name) => {
+        if (name === null || name === folderName || name.startsWith('..')) this.#onEvent(undefined);
+        else if (!name.startsWith('.')) this.#onEvent(join(path, name));
+      });
+    }
+  }
+
+  #watch(key: string, path: string, identity: string, onName: (name: string | null) => void): void {
+    if (this.#watchers.has(key)) return;
+    try {
+      const watcher = watch(path, (_event, name) => onName(name));
+      // There are no inotify watches left, or the folder was just removed. The poll still finds changes.
+      watcher.on('error', () => this.#forget(key));
+      this.#watchers.set(key, { watcher, identity });
+    } catch {
+      // As with the `error` event, the poll still finds changes.
+    }
+  }
+
+  #forget(key: string): void {
+    this.#watchers.get(key)?.watcher.close();
+    this.#watchers.delete(key);
+  }
+}
+
+/** The key of the parent folder's watcher. It cannot collide with a folder's path. */
+const parentKey = '';
+
+/** Files that were added, removed or changed. */
+function differences(
+  before: ScanSummary['signatures'],
+  after: ScanSummary['signatures'],
+): ReadonlySet<string> {
+  const changed = new Set<string>();
+  for (const [path, signature] of after) if (before.get(path) !== signature) changed.add(path);
+  for (const path of before.keys()) if (!after.has(path)) changed.add(path);
+  return changed;
+}

@@ -1,0 +1,129 @@
+import type { ObjectRef } from '#api';
+import { LvsError, objectKey, tryParseIpAddress } from '#base';
+import { findService, keyOf } from './objects.ts';
+import type { Gap, Overview } from './overview.ts';
+import { ipOf } from './with-stats.ts';
+
+/** An entry of the connection table of IPVS. */
+export interface Connection {
+  readonly director: string;
+  /** With its port. A sticky entry has only an address or a network. */
+  readonly client: string;
+  /** What the client has connected to, such as `TCP 192.0.2.10:80`. */
+  readonly destination: string;
+  /** `namespace/name`. Absent if the service belongs to another program. */
+  readonly virtualService?: string | undefined;
+  readonly server: string;
+  readonly podName?: string | undefined;
+  /** The kernel's, or `STICKY` for a persistence entry, which chooses the server of the client's next connections. */
+  readonly state: string;
+  readonly expiresSeconds: number;
+}
+
+export interface ConnectionList {
+  readonly schemaVersion: 1;
+  /** Sticky entries first, then established connections. */
+  readonly connections: readonly Connection[];
+  /** Includes the entries beyond the limit. */
+  readonly matched: number;
+  /** Empty unless the answer is partial. */
+  readonly gaps: readonly Gap[];
+}
+
+interface Search {
+  /** A CIDR. */
+  readonly client?: string | undefined;
+  readonly namespace?: string | undefined;
+  /** Both are for each director. */
+  readonly limit: number;
+  readonly seconds: number;
+}
+
+/** What a user asks for. */
+export interface ConnectionFilter extends Search {
+  readonly service?: ObjectRef | undefined;
+  /** An address, with or without a port, or the name of a pod. */
+  readonly server?: string | undefined;
+}
+
+/** The same in the terms of a director. */
+export interface ConnectionQuery extends Search {
+  readonly virtualServices?: readonly string[] | undefined;
+  readonly servers?: readonly string[] | undefined;
+}
+
+export const searchLimits = {
+  limit: { usual: 100, most: 10_000 },
+  seconds: { usual: 3, most: 120 },
+} as const;
+
+/** @throws LvsError LVS_CONFIG_INVALID for a name that the overview lacks */
+export function resolveFilter(
+  { service, server, ...search }: ConnectionFilter,
+  overview: Overview,
+): ConnectionQuery {
+  const unknown = (what: string, hint: string): LvsError =>
+    new LvsError('LVS_CONFIG_INVALID', `There is no ${what}.`, { hint });
+  const found =
+    service &&
+    (findService(overview, service) ?? findService(overview, { ...service, kind: 'VirtualService' }));
+  if (service !== undefined && found === undefined)
+    throw unknown(keyOf(service), '"lvs-operator status" lists the services.');
+  const virtualServices = found?.virtualServices.map((name) => objectKey({ ...found.object, name }));
+  if (server === undefined) return { ...search, virtualServices };
+  const isAddress = server.includes(':') || tryParseIpAddress(server) !== undefined;
+  const servers = isAddress
+    ? [server]
+    : listPods(overview).flatMap(({ ip, podName }) => (podName === server ? ip : []));
+  if (servers.length === 0)
+    throw unknown(`pod ${server} among the real servers`, 'Name the server by its address.');
+  return { ...search, virtualServices, servers: [...new Set(servers)] };
+}
+
+/** Joins the answers of directors, and names the pods. */
+export function joinConnections(
+  lists: readonly (ConnectionList | Gap)[],
+  overview: Overview,
+): ConnectionList {
+  const answers = lists.filter((one) => 'connections' in one);
+  const gaps = lists.flatMap((one) => ('connections' in one ? one.gaps : one));
+  const pods = new Map(
+    listPods(overview).map(({ virtualService, ip, podName }) => [`${virtualService} ${ip}`, podName]),
+  );
+  return {
+    schemaVersion: 1,
+    connections: answers
+      .flatMap(({ connections }) => connections)
+      .map((one) => ({
+        ...one,
+        podName: pods.get(`${one.virtualService} ${ipOf({ address: one.server })}`),
+      })),
+    matched: answers.reduce((sum, { matched }) => sum + matched, 0),
+    // A missing permission is the same gap for all directors.
+    gaps: [...new Map(gaps.map((gap) => [gap.message, gap])).values()],
+  };
+}
+
+function listPods({ services }: Overview) {
+  return services.flatMap(({ object, virtualServices, realServers = [] }) =>
+    virtualServices.flatMap((name) =>
+      realServers.map(({ address, podName }) => ({
+        virtualService: objectKey({ ...object, name }),
+        ip: ipOf({ address }),
+        podName,
+      })),
+    ),
+  );
+}
+
+/** @returns undefined if the line is not a document of this version */
+export function parseConnectionList(line: string): ConnectionList | undefined {
+  try {
+    const value = JSON.parse(line) as ConnectionList;
+    return value.schemaVersion === 1 && [value.connections, value.gaps].every((list) => Array.isArray(list))
+      ? value
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}

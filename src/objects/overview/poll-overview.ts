@@ -1,0 +1,37 @@
+import { pause, type Timers } from '#base';
+import type { Gap, Overview } from './overview.ts';
+
+/**
+ * Implements `OverviewSource.follow` by reading again and again. A failed reading repeats the last
+ * with a gap and unknown states.
+ */
+export async function* pollOverview(
+  read: () => Promise<Overview>,
+  timers: Timers,
+  { intervalMs, signal }: { readonly intervalMs: number; readonly signal: AbortSignal },
+): AsyncGenerator<Overview> {
+  let last = await read();
+  let next = last;
+  while (!signal.aborted) {
+    yield next;
+    await pause(timers, intervalMs, signal);
+    if (signal.aborted) return;
+    try {
+      next = last = await read();
+    } catch (error) {
+      const gap = describeFailure(error, last);
+      const unknown = { state: 'Unknown', reason: gap.reason, message: gap.message } as const;
+      next = {
+        ...last,
+        gaps: [gap, ...last.gaps],
+        directors: last.directors.map((director) => ({ ...director, ...unknown })),
+        services: last.services.map((service) => ({ ...service, ...unknown })),
+      };
+    }
+  }
+}
+
+function describeFailure(error: unknown, { readAt }: Overview): Gap {
+  const cause = error instanceof Error ? error.message : String(error);
+  return { subject: 'everything', reason: 'Unreadable', message: `This is the state of ${readAt}. ${cause}` };
+}

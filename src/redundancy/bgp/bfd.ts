@@ -1,0 +1,52 @@
+import type { BgpSessionStatus } from '#api';
+import type { Clock, IpAddress } from '#base';
+import type { BgpWarning } from './bgp-state.ts';
+import { readSessions } from './bird-configuration.ts';
+import type { BirdProcess } from './bird-process.ts';
+import { parseBfdNeighbours } from './bird-replies.ts';
+import type { Session } from './sessions.ts';
+
+/** BFD starts after BGP, with a packet a second. */
+const patienceMs = 15_000;
+const handshakeMs = 3000;
+
+/**
+ * Finds the established sessions whose BFD is not up. They work, so nothing else would show that failover has become
+ * slow. A young one is `unsteady`: the router may still have the previous BFD session, and ends BGP when that expires.
+ */
+export async function checkBfd(
+  sessions: readonly Session[],
+  statuses: readonly BgpSessionStatus[],
+  { bird, clock }: { readonly bird: Pick<BirdProcess, 'ask'>; readonly clock: Clock },
+): Promise<{ readonly warnings: readonly BgpWarning[]; readonly unsteady: readonly string[] }> {
+  const due = sessions.flatMap(({ protocol, spec: { bfd }, kept }, index) => {
+    const status = statuses[index];
+    if (bfd === undefined || kept?.hasBfd === false || status?.state !== 'Established') return [];
+    const ageMs = clock.wallMs() - Date.parse(status.since);
+    return { ...status, protocol, ageMs, expiryMs: bfd.multiplier * bfd.transmitMilliseconds };
+  });
+  const up =
+    due.length === 0 ? [] : await bird.ask('show bfd sessions').then(parseBfdNeighbours, () => undefined);
+  const down = due.filter(({ address }) => up?.includes(address) === false);
+  return {
+    unsteady: down.flatMap(({ protocol, ageMs, expiryMs }) =>
+      ageMs < expiryMs + handshakeMs ? protocol : [],
+    ),
+    warnings: down
+      .filter(({ ageMs }) => ageMs >= patienceMs)
+      .map(({ peer, address }) => ({
+        kind: 'BGPPeer',
+        name: peer,
+        reason: 'BFDDown',
+        message:
+          `BFD with ${address} is not up, so the router notices a dead director only after the hold time. Enable ` +
+          'BFD on the router, and admit its packets.',
+      })),
+  };
+}
+
+export function listBfdRouters(configuration = ''): readonly IpAddress[] {
+  return [...readSessions(configuration).values()].flatMap(({ hasBfd, address }) =>
+    hasBfd ? (address ?? []) : [],
+  );
+}

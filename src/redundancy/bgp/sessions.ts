@@ -1,0 +1,222 @@
+/** Computes the BGP sessions of one director from the BGPPeers and AddressPools. */
+import { createHash } from 'node:crypto';
+import {
+  isLoopbackPeer,
+  matchesLabels,
+  type AddressPoolResource,
+  type BgpPeerResource,
+  type BgpPeerSpec,
+} from '#api';
+import {
+  compareIpAddresses,
+  compareText,
+  formatCidr,
+  ipBits,
+  ipFamily,
+  ipFromBytes,
+  isInCidr,
+  maskAddress,
+  type IpAddress,
+  type IpRange,
+} from '#base';
+import type { ObservedAddress } from '#host-network/pure';
+
+type Routed = NonNullable<NonNullable<AddressPoolResource['spec']['announce']>['routed']>;
+
+export interface RoutedPool extends Routed {
+  readonly name: string;
+  readonly ranges: readonly IpRange[];
+}
+
+export interface Session {
+  readonly peer: string;
+  /** The name of its protocol in BIRD. */
+  readonly protocol: string;
+  readonly spec: BgpPeerSpec;
+  readonly routerId: IpAddress;
+  /** Undefined if BIRD or the kernel chooses the source address. */
+  readonly source: IpAddress | undefined;
+  /** Undefined if it is the source address. */
+  readonly nextHop: IpAddress | undefined;
+  readonly multihop: number | undefined;
+  readonly password: string | undefined;
+  /** The pools that it announces, with the ranges of its family. */
+  readonly pools: readonly RoutedPool[];
+  /** Why BIRD does not get this session. */
+  readonly obstacle: string | undefined;
+  /** Set while it keeps the settings that BIRD has, instead of these. */
+  readonly kept?: RunningSession | undefined;
+}
+
+/** A session in BIRD's configuration. */
+export interface RunningSession {
+  readonly settings: string;
+  readonly channel: string;
+  readonly password: string | undefined;
+  readonly address: IpAddress | undefined;
+  readonly routerId: IpAddress | undefined;
+  /** The address of this host that it names as its source or next hop. */
+  readonly own: IpAddress | undefined;
+  readonly hasBfd: boolean;
+}
+
+export type OwnAddress = Pick<ObservedAddress, 'ip' | 'prefixLength' | 'device'>;
+
+export interface SessionsInput {
+  readonly peers: readonly BgpPeerResource[];
+  readonly pools: readonly RoutedPool[];
+  /** The labels of this director's node. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** The global addresses of the host that never move to another one. */
+  readonly addresses: readonly OwnAddress[];
+  /** The interfaces of the default routes. */
+  readonly defaultDevices: readonly string[];
+  /** The sessions that BIRD has, by protocol. They keep their addresses when the host gets more. */
+  readonly running: ReadonlyMap<string, RunningSession>;
+  /** The protocols of those that are established. */
+  readonly established: readonly string[];
+  /** Returns the password of a peer that has one, or why there is none. */
+  readonly passwordOf: (peer: BgpPeerResource) => string | { readonly problem: string };
+}
+
+/** Sorted by name, so that the first one decides about an address that two pools contain. */
+export function listRoutedPools(pools: readonly AddressPoolResource[]): readonly RoutedPool[] {
+  return pools
+    .flatMap(({ metadata: { name }, spec: { announce, addresses, floatingAddresses = [] } }) => {
+      const ranges = [...addresses, ...floatingAddresses.map((ip) => ({ first: ip, last: ip }))];
+      return announce?.routed === undefined ? [] : { ...announce.routed, name, ranges };
+    })
+    .toSorted((a, b) => compareText(a.name, b.name));
+}
+
+/** The labels of a host without a cluster. */
+export function standaloneLabels(hostname: string): SessionsInput['labels'] {
+  return { 'kubernetes.io/hostname': hostname.toLowerCase() };
+}
+
+export function selectPeers({
+  peers,
+  labels,
+}: Pick<SessionsInput, 'peers' | 'labels'>): readonly BgpPeerResource[] {
+  return peers
+    .filter(({ spec }) => matchesLabels(spec.nodeSelector ?? {}, labels))
+    .toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
+}
+
+export function computeSessions(input: SessionsInput): readonly Session[] {
+  const byRouter = new Map<string, string>();
+  return selectPeers(input).map((peer) => {
+    const session = computeSession(peer, input);
+    if (session.obstacle !== undefined) return session;
+    const router = `${peer.spec.address} port ${peer.spec.port}`;
+    const first = byRouter.get(router);
+    if (first === undefined) {
+      byRouter.set(router, session.peer);
+      return session;
+    }
+    return { ...session, obstacle: `BGPPeer ${first} already connects to ${router}. Remove one of them.` };
+  });
+}
+
+/** A symbol of BIRD has at most 64 letters, digits and underscores. The hash keeps similar names apart. */
+export function protocolOf(peer: string): string {
+  return `peer_${peer.replaceAll(/\W/g, '_').slice(0, 40)}_${hash(peer).toString('hex', 0, 4)}`;
+}
+
+function computeSession(peer: BgpPeerResource, input: SessionsInput): Session {
+  const { metadata, spec } = peer;
+  const family = ipFamily(spec.address);
+  const protocol = protocolOf(metadata.name);
+  const { problem, ...addresses } = chooseAddresses(spec, protocol, input);
+  const password = spec.passwordSecretRef && input.passwordOf(peer);
+  // The first password waits for its Secret, but no new session starts without it.
+  const isKept = typeof password === 'object' && input.established.includes(protocol);
+  return {
+    peer: metadata.name,
+    protocol,
+    spec,
+    ...addresses,
+    password: typeof password === 'string' ? password : undefined,
+    pools: input.pools
+      .filter(({ peers }) => peers?.includes(metadata.name) ?? true)
+      .map((pool) => ({ ...pool, ranges: pool.ranges.filter(({ first }) => ipFamily(first) === family) }))
+      .filter(({ ranges }) => ranges.length > 0),
+    obstacle: isKept ? undefined : typeof password === 'object' ? password.problem : problem,
+    kept: isKept ? input.running.get(protocol) : undefined,
+  };
+}
+
+function chooseAddresses(
+  spec: BgpPeerSpec,
+  protocol: string,
+  input: SessionsInput,
+): Pick<Session, 'routerId' | 'source' | 'nextHop' | 'multihop'> & { readonly problem: string | undefined } {
+  const { address, sourceAddress: given, bfd } = spec;
+  const family = ipFamily(address);
+  const isLocal = isLoopbackPeer(address) || input.addresses.some(({ ip }) => ip === address);
+  // BIRD takes no address of its own host for that of a neighbour.
+  const multihop = spec.multihop ?? (isLocal ? 2 : undefined);
+  const loopback =
+    given?.prefixLength === ipBits(family) && isLoopbackPeer(given.address) ? given.address : undefined;
+  const isOnLoopback = isLoopbackPeer(address) && (given === undefined || loopback !== undefined);
+  const sourceAddress = isOnLoopback ? undefined : given;
+  const running = input.running.get(protocol);
+  const own = findOwnAddress({ address, sourceAddress }, input, running?.own ?? running?.routerId);
+  // BIRD cannot run multihop BFD without a source address.
+  const needsSource = sourceAddress !== undefined || (bfd !== undefined && multihop !== undefined);
+  const source = (isOnLoopback ? loopback : undefined) ?? (needsSource ? own?.ip : undefined);
+  const wanted = sourceAddress === undefined ? `for ${family}` : `in ${formatCidr(sourceAddress)}`;
+  let problem: string | undefined;
+  if (own === undefined && (needsSource || isOnLoopback))
+    problem = `This host has no address ${wanted}. Add one, or correct sourceAddress or nodeSelector.`;
+  else if (isLocal && !isOnLoopback && (source ?? address) === address)
+    problem = `${address} is an address of this host. Use a loopback address for the peer, or another sourceAddress.`;
+  const keptId = input.established.includes(protocol) ? running?.routerId : undefined;
+  const isStillOwn = input.addresses.some(({ ip }) => ip === keptId || deriveRouterId(ip) === keptId);
+  return {
+    routerId: keptId !== undefined && isStillOwn ? keptId : chooseRouterId(own, input.addresses),
+    source,
+    // A loopback address is no valid next hop.
+    nextHop: isOnLoopback ? own?.ip : undefined,
+    multihop,
+    problem,
+  };
+}
+
+/** Prefers an address in the router's subnet, then one on the interface of a default route, then the current one. */
+function findOwnAddress(
+  { address, sourceAddress }: Pick<BgpPeerSpec, 'address' | 'sourceAddress'>,
+  { addresses, defaultDevices }: SessionsInput,
+  current: IpAddress | undefined,
+): OwnAddress | undefined {
+  const candidates = addresses
+    .filter(({ ip }) => ipFamily(ip) === ipFamily(address))
+    .filter(({ ip }) => sourceAddress === undefined || isInCidr(ip, sourceAddress))
+    .toSorted(
+      (a, b) => Number(b.ip === current) - Number(a.ip === current) || compareIpAddresses(a.ip, b.ip),
+    );
+  return (
+    candidates.find(
+      ({ ip, prefixLength }) => maskAddress(ip, prefixLength) === maskAddress(address, prefixLength),
+    ) ??
+    candidates.find(({ device }) => defaultDevices.includes(device)) ??
+    candidates[0]
+  );
+}
+
+/** BIRD's own choice could be a VIP, which all directors have. */
+function chooseRouterId(own: OwnAddress | undefined, addresses: readonly OwnAddress[]): IpAddress {
+  const ipv4 = [own, ...addresses.filter(({ device }) => device === own?.device)].find(
+    (address) => address !== undefined && ipFamily(address.ip) === 'IPv4',
+  );
+  return ipv4?.ip ?? deriveRouterId(own?.ip ?? '');
+}
+
+/** Any 32 bits but zero will do (RFC 6286). Some routers still refuse what is no unicast address. */
+function deriveRouterId(ip: string): IpAddress {
+  return ipFromBytes(Uint8Array.of(10, ...hash(ip).subarray(0, 3)));
+}
+
+function hash(text: string): Buffer {
+  return createHash('sha256').update(text).digest();
+}

@@ -1,0 +1,353 @@
+import {
+  maxAnnouncedPrefixes,
+  type AddressPoolResource,
+  type BgpPeerResource,
+  type BgpPeerSpec,
+  type BgpSessionStatus,
+} from '#api';
+import {
+  formatErrorForPeople,
+  formatTime,
+  isEqualJson,
+  type Clock,
+  type IpAddress,
+  type Logger,
+  type Timers,
+} from '#base';
+import { checkBfd, listBfdRouters } from './bfd.ts';
+import {
+  findUnannounced,
+  listCarriedPools,
+  warnOfMissingPeers,
+  type BgpState,
+  type BgpWarning,
+} from './bgp-state.ts';
+import {
+  formatBirdConfiguration,
+  formatSettings,
+  isUsablePassword,
+  readSessions,
+} from './bird-configuration.ts';
+import type { BirdProcess } from './bird-process.ts';
+import { parsePrefixes, parseProtocols, type ProtocolReport } from './bird-replies.ts';
+import { EditTurns, type TurnPeers } from './edit-turns.ts';
+import {
+  computeSessions,
+  listRoutedPools,
+  protocolOf,
+  selectPeers,
+  type Session,
+  type SessionsInput,
+} from './sessions.ts';
+
+/** Returns the content of a Secret's key, or a clause that says why it is missing. It never throws. */
+export type PasswordReader = (
+  reference: NonNullable<BgpPeerSpec['passwordSecretRef']>,
+) => Promise<string | { readonly problem: string }>;
+
+type Running = Pick<SessionsInput, 'running' | 'established'>;
+
+export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf' | keyof Running> {
+  readonly addressPools: readonly AddressPoolResource[];
+  /** While it is false, a missing peer may only be unread. */
+  readonly isComplete: boolean;
+}
+
+export interface SpeakerOptions {
+  readonly bird: Pick<BirdProcess, 'configuration' | 'version' | 'ensure' | 'stop' | 'ask'>;
+  readonly readPassword: PasswordReader;
+  readonly host?: { keepBfdPorts(routers: readonly IpAddress[]): void } | undefined;
+  /** The other directors. Without them, an edit applies at once. */
+  readonly peers?: TurnPeers | undefined;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** Called when `state` has changed. */
+  readonly onChange: () => void;
+}
+
+interface PasswordReading {
+  readonly password: string | undefined;
+  readonly problem: string | undefined;
+  readonly dueMs: number;
+}
+
+const checkMs = 1000;
+const passwordRefreshMs = 60_000;
+const passwordRetryMs = 15_000;
+/** A BIRD that has just been started needs a moment to open its socket. */
+const patienceMs = 3000;
+/** An edit that waits for longer is reported. */
+const turnPatienceMs = 60_000;
+
+/** Keeps BIRD configured, and reads the state of its sessions. It runs beside the reconcile loop, which never waits for it. */
+export class BgpSpeaker {
+  readonly #options: SpeakerOptions;
+  readonly #turns: EditTurns | undefined;
+  /** The protocols that were established when BIRD last replied. */
+  #established: readonly string[] | undefined;
+  /** Those of them that BFD may still end. */
+  #unsteady: readonly string[] = [];
+  #state: BgpState | undefined;
+  /** By the reference to the Secret, as JSON. */
+  #passwords = new Map<string, PasswordReading>();
+  #prefixes = new Map<string, { readonly revision: string; readonly list: readonly string[] }>();
+  #input: SpeakerInput | undefined;
+  #failingSinceMs: number | undefined;
+  #running: Promise<void> | undefined;
+  #cancel: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(options: SpeakerOptions) {
+    this.#options = options;
+    this.#turns = options.peers && new EditTurns(options.peers, options.clock);
+  }
+
+  /** Undefined if neither a BGPPeer nor a pool asks for BGP. */
+  get state(): BgpState | undefined {
+    return this.#state;
+  }
+
+  /** Whether there is something to report, or a BIRD to stop. */
+  get isInUse(): boolean {
+    return this.#running !== undefined || (this.#state ?? this.#options.bird.configuration) !== undefined;
+  }
+
+  /** Checks now, and then every second for as long as BGP is in use. */
+  update(input: SpeakerInput): void {
+    this.#input = input;
+    if (this.#running !== undefined || this.#isClosed) return;
+    this.#cancel?.();
+    const { logger, timers } = this.#options;
+    this.#running = this.#check(input)
+      .catch((error: unknown) => logger.error('BGP could not be checked', { error }))
+      .finally(() => {
+        this.#running = undefined;
+        const next = this.#input ?? input;
+        if (next !== input) this.update(next);
+        else if (this.isInUse && !this.#isClosed)
+          this.#cancel = timers.after(checkMs, () => this.update(next));
+      });
+  }
+
+  /** BIRD keeps its sessions. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancel?.();
+    await this.#running;
+  }
+
+  async #check(input: SpeakerInput): Promise<void> {
+    const { bird, clock } = this.#options;
+    await this.#readPasswords(selectPeers(input));
+    const pools = listRoutedPools(input.addressPools);
+    const names = input.peers.map(({ metadata }) => metadata.name);
+    const warnings = warnOfMissingPeers(pools, names);
+    // A new process must know which sessions it could end.
+    if (this.#established === undefined && bird.configuration !== undefined)
+      await this.#observe().catch(() => {});
+    const running = readSessions(bird.configuration ?? '');
+    const now = {
+      running,
+      established: (this.#established ?? []).filter((protocol) => running.has(protocol)),
+    };
+    const passwordOf = (peer: BgpPeerResource) => this.#choosePassword(peer, now, warnings);
+    const sessions = this.#awaitTurns(
+      computeSessions({ ...input, ...now, pools, passwordOf }),
+      now,
+      warnings,
+    );
+    let reports: ReadonlyMap<string, ProtocolReport> = new Map();
+    let problem: string | undefined;
+    try {
+      // The sessions are reported even if a new configuration cannot be written or loaded.
+      await this.#configure(sessions, input).catch(
+        (error: unknown) => (problem = formatErrorForPeople(error)),
+      );
+      this.#options.host?.keepBfdPorts(listBfdRouters(bird.configuration));
+      if (bird.configuration !== undefined) reports = await this.#observe();
+    } catch (error) {
+      problem ??= formatErrorForPeople(error);
+    }
+    const nowMs = clock.monotonicMs();
+    this.#failingSinceMs = problem === undefined ? undefined : (this.#failingSinceMs ?? nowMs);
+    if (nowMs - (this.#failingSinceMs ?? nowMs) < patienceMs) problem = undefined;
+    else if (reports.size === 0) this.#established = [];
+    const statuses = sessions.map((session) => this.#describe(session, reports.get(session.protocol)));
+    const bfd = await checkBfd(sessions, statuses, this.#options);
+    warnings.push(...bfd.warnings);
+    this.#unsteady = bfd.unsteady;
+    const hasPeers = names.length > 0;
+    const seen = sessions.map((session) => ({
+      ...session,
+      isEstablished: reports.get(session.protocol)?.state === 'Established',
+    }));
+    const ofPools = {
+      unannounced: findUnannounced(pools, hasPeers, seen),
+      ...listCarriedPools(sessions, (one) => this.#isSteady(one)),
+    };
+    const isInUse = hasPeers || warnings.length > 0;
+    this.#publish(isInUse ? { sessions: statuses, problem, warnings, ...ofPools } : undefined);
+  }
+
+  #isSteady({ protocol }: Session): boolean {
+    return this.#established?.includes(protocol) === true && !this.#unsteady.includes(protocol);
+  }
+
+  /** An established session keeps its settings until it is this director's turn, even if the new ones cannot work. */
+  #awaitTurns(
+    sessions: readonly Session[],
+    { running, established }: Running,
+    warnings: BgpWarning[],
+  ): readonly Session[] {
+    const { bird, clock } = this.#options;
+    const list = (matches: (session: Session) => boolean) =>
+      sessions.filter(matches).map(({ protocol }) => protocol);
+    const isUp = ({ protocol }: Session) => established.includes(protocol);
+    const isEdited = (session: Session) =>
+      session.obstacle !== undefined ||
+      formatSettings(session, bird.version) !== running.get(session.protocol)?.settings;
+    const waiting = this.#turns?.take({
+      up: list((session) => this.#isSteady(session)),
+      down: list((session) => !this.#isSteady(session)),
+      edited: list((session) => isUp(session) && session.kept === undefined && isEdited(session)),
+    });
+    return sessions.map((session) => {
+      const sinceMs = waiting?.get(session.protocol);
+      if (sinceMs === undefined) return session;
+      const message =
+        'The session keeps its previous settings until those of the other directors work. If one stays down, ' +
+        'correct the BGPPeer or the router. A reset of this session on the router applies the edit at once.';
+      if (clock.monotonicMs() - sinceMs >= turnPatienceMs)
+        warnings.push({ kind: 'BGPPeer', name: session.peer, reason: 'BGPEditWaiting', message });
+      return { ...session, obstacle: undefined, kept: running.get(session.protocol) };
+    });
+  }
+
+  async #configure(sessions: readonly Session[], { isComplete }: SpeakerInput): Promise<void> {
+    const { bird } = this.#options;
+    const { configuration } = bird;
+    const usable = sessions.filter(({ obstacle }) => obstacle === undefined);
+    const endsSession = [...readSessions(configuration ?? '').keys()].some(
+      (protocol) => !usable.some((session) => session.protocol === protocol),
+    );
+    if (configuration !== undefined && endsSession && !isComplete) await bird.ensure(configuration);
+    else if (usable.length > 0) await bird.ensure(formatBirdConfiguration(usable, bird.version));
+    else if (configuration !== undefined) await bird.stop();
+  }
+
+  /** Lists the routes of a session only after they have changed, because there may be thousands. */
+  async #observe(): Promise<ReadonlyMap<string, ProtocolReport>> {
+    const { bird } = this.#options;
+    const reports = parseProtocols(await bird.ask('show protocols all'));
+    this.#established = [...reports].flatMap(([protocol, { state }]) =>
+      state === 'Established' ? protocol : [],
+    );
+    const before = this.#prefixes;
+    this.#prefixes = new Map();
+    for (const [protocol, { state, revision }] of reports) {
+      if (state !== 'Established') continue;
+      const known = before.get(protocol);
+      // The session may have ended since the first command.
+      const list =
+        known?.revision === revision
+          ? known.list
+          : await bird.ask(`show route export ${protocol}`).then(listFirstPrefixes, () => undefined);
+      if (list !== undefined) this.#prefixes.set(protocol, { revision, list });
+    }
+    return reports;
+  }
+
+  #describe(
+    { peer, protocol, spec, obstacle, kept }: Session,
+    report: ProtocolReport | undefined,
+  ): BgpSessionStatus {
+    const isEstablished = report?.state === 'Established';
+    const last = this.#state?.sessions.find((session) => session.peer === peer);
+    const isSame = last !== undefined && (last.state === 'Established') === isEstablished;
+    // BIRD passes through several states with each attempt, and each change of the status is a write.
+    const error = isEstablished ? undefined : (obstacle ?? report?.lastError);
+    return {
+      peer,
+      address: kept?.address ?? spec.address,
+      state: isEstablished ? 'Established' : report === undefined ? 'Idle' : 'Connecting',
+      since: isSame ? last.since : formatTime(this.#options.clock.wallMs()),
+      ...(error !== undefined && { error: error.slice(0, 1024) }),
+      announced: isEstablished ? report.exported : 0,
+      prefixes: isEstablished ? (this.#prefixes.get(protocol)?.list ?? []) : [],
+    };
+  }
+
+  async #readPasswords(peers: readonly BgpPeerResource[]): Promise<void> {
+    const { readPassword, clock } = this.#options;
+    const references = new Map(
+      peers.flatMap(({ spec: { passwordSecretRef: one } }) => (one ? [[JSON.stringify(one), one]] : [])),
+    );
+    const readings = [...references].map(async ([id, reference]): Promise<[string, PasswordReading]> => {
+      const last = this.#passwords.get(id);
+      if (last !== undefined && clock.monotonicMs() < last.dueMs) return [id, last];
+      const { password, problem } = checkPassword(await readPassword(reference));
+      const dueMs = clock.monotonicMs() + (problem === undefined ? passwordRefreshMs : passwordRetryMs);
+      return [id, { password, problem, dueMs }];
+    });
+    this.#passwords = new Map(await Promise.all(readings));
+  }
+
+  /** A Secret that cannot be read ends no session, even after a restart: BIRD's configuration has the last password. */
+  #choosePassword(
+    { metadata: { name }, spec }: BgpPeerResource,
+    { running, established }: Running,
+    warnings: BgpWarning[],
+  ): ReturnType<SessionsInput['passwordOf']> {
+    const { password, problem } = this.#passwords.get(JSON.stringify(spec.passwordSecretRef)) ?? {};
+    if (password !== undefined) return password;
+    const last = running.get(protocolOf(name))?.password;
+    const message = `passwordSecretRef: ${problem ?? 'the Secret is not read yet'}.`;
+    const effect =
+      last === undefined ? 'The session continues without a password.' : 'The previous password is used.';
+    if (last !== undefined || established.includes(protocolOf(name)))
+      warnings.push({
+        kind: 'BGPPeer',
+        name,
+        reason: 'BGPPasswordUnusable',
+        message: `${message} ${effect}`,
+      });
+    return last ?? { problem: message };
+  }
+
+  #publish(state: BgpState | undefined): void {
+    const { logger, onChange } = this.#options;
+    const before = this.#state;
+    if (isEqualJson(state, before)) return;
+    this.#state = state;
+    if (state?.problem !== undefined && state.problem !== before?.problem)
+      logger.error('BGP does not work', { reason: state.problem });
+    for (const { kind, name, reason, message } of state?.warnings ?? [])
+      if (before?.warnings.some((known) => known.name === name && known.message === message) !== true)
+        logger.warn(message, { object: `${kind} ${name}`, reason });
+    for (const { peer, state: now, error } of state?.sessions ?? []) {
+      const last = before?.sessions.find((session) => session.peer === peer);
+      if (now === 'Established') {
+        if (last?.state !== now) logger.info('the BGP session is established', { peer });
+      } else if (last?.state === 'Established' || (error !== undefined && error !== last?.error))
+        logger.warn('the BGP session is down', { peer, reason: error });
+    }
+    onChange();
+  }
+}
+
+function listFirstPrefixes(reply: string): readonly string[] {
+  return parsePrefixes(reply).toSorted().slice(0, maxAnnouncedPrefixes);
+}
+
+function checkPassword(found: Awaited<ReturnType<PasswordReader>>): Omit<PasswordReading, 'dueMs'> {
+  if (typeof found !== 'string') return { password: undefined, problem: found.problem };
+  // Editors and echo add a line break.
+  const password = found.replace(/\r?\n$/, '');
+  return isUsablePassword(password)
+    ? { password, problem: undefined }
+    : {
+        password: undefined,
+        problem: 'the password must have 1 to 80 printable ASCII characters, and no double quote',
+      };
+}

@@ -1,0 +1,135 @@
+import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { ipBits, ipFamily, isSameList, type IpAddress } from '#base';
+import { isOwnAddress, routedVipDevice, type Link, type VipBinding } from '#host-network';
+import { writeFileAtomically } from '#runtime';
+import type { RoutedMaster } from '../keepalived/keepalived-configuration.ts';
+
+type RoutedLink = Pick<Link, 'observeAddresses' | 'limitVips' | 'keepLocalRoutes'>;
+
+/** How often the lifetimes are renewed. */
+const renewMs = 15_000;
+/**
+ * How long an election result outlasts keepalived, which may be down briefly, and in a pod exits just before the
+ * director. Its last notify command makes the VIPs expire after a minute, so their lifetime must be reset before then.
+ */
+const patienceMs = 30_000;
+
+/**
+ * Manages the VIPs on `lvs0`, which a BGP speaker announces on each director. They expire on a director that stops
+ * renewing them, so that routers send clients to the others. On the routed master, they are permanent. When another
+ * director becomes routed master, keepalived changes the lifetimes on both hosts, without a director process.
+ *
+ * Routers need a moment to converge, and static routes never do. A local route therefore remains, through which the
+ * kernel serves the traffic that still arrives.
+ */
+export class RoutedAddresses {
+  readonly #link: RoutedLink;
+  readonly #commands: RoutedMaster['commands'];
+  readonly #lifetimeSeconds: number;
+  #written: readonly IpAddress[] | undefined;
+  #renewed: string | undefined;
+  #routes: readonly IpAddress[] = [];
+  #renewedMs = Number.NEGATIVE_INFINITY;
+  #elected: { readonly routedMaster: 'This' | 'Other'; readonly atMs: number } | undefined;
+
+  constructor(link: RoutedLink, commands: RoutedMaster['commands'], lifetimeSeconds: number) {
+    this.#link = link;
+    this.#lifetimeSeconds = lifetimeSeconds;
+    this.#commands = commands;
+  }
+
+  /**
+   * Renews the lifetimes. Call it once a second.
+   * @param vips the VIPs that this director wants on `lvs0`. VIPs that remain there for a drain are renewed too.
+   * @param elected the routed master: `Unknown` if keepalived is not running, undefined if there is no election
+   */
+  reconcile(
+    vips: readonly IpAddress[],
+    elected: 'This' | 'Other' | 'Unknown' | undefined,
+    nowMs: number,
+  ): void {
+    if (elected === 'This' || elected === 'Other') this.#elected = { routedMaster: elected, atMs: nowMs };
+    else if (this.#elected !== undefined && nowMs - this.#elected.atMs >= patienceMs)
+      this.#elected = undefined;
+    const routedMaster = this.#elected?.routedMaster;
+    const mayExpire = (routedMaster ?? elected) !== undefined;
+    // A new VIP is permanent already, and the kernel searches all addresses for each one that is set.
+    const desired = mayExpire ? `${routedMaster} ${vips.join()}` : 'permanent';
+    const isDue = routedMaster !== undefined && nowMs - this.#renewedMs >= renewMs;
+    if (desired === this.#renewed && !isDue) return;
+    const own = limitRoutedVips(this.#link, routedMaster === 'Other' ? this.#lifetimeSeconds : undefined);
+    this.#keepRoutes(mayExpire ? own : []);
+    this.#renewed = desired;
+    this.#renewedMs = nowMs;
+  }
+
+  /**
+   * Removes the local routes. Call it before the VIPs are released, because no iptables rule guards them afterwards.
+   */
+  release(bindings: readonly VipBinding[]): void {
+    const released = new Set(bindings.map(({ vip }) => vip));
+    const left = this.#routes.filter((vip) => !released.has(vip));
+    if (left.length < this.#routes.length) this.#keepRoutes(left);
+  }
+
+  #keepRoutes(vips: readonly IpAddress[]): void {
+    this.#link.keepLocalRoutes(vips);
+    this.#routes = vips;
+  }
+
+  /** Writes the ip(8) batch files. Call it before keepalived starts or reloads, because it uses them at once. */
+  writeCommands(vips: readonly IpAddress[]): void {
+    const { keep, limit } = this.#commands;
+    if (isSameList(vips, this.#written) && existsSync(keep)) return;
+    try {
+      mkdirSync(dirname(keep), { recursive: true, mode: 0o700 });
+      for (const [file, lifetime] of [
+        [keep, 'forever'],
+        [limit, String(this.#lifetimeSeconds)],
+      ] as const)
+        replaceFile(file, vips.map((vip) => formatCommand(vip, lifetime)).join(''));
+      this.#written = vips;
+    } catch {
+      // The next reconcile retries. The director itself needs none of these files.
+    }
+  }
+}
+
+/**
+ * Sets the lifetime of the VIPs on `lvs0`. Addresses of other programs are left alone.
+ * @param seconds the lifetime, or undefined for permanent
+ * @returns the addresses that were changed
+ */
+export function limitRoutedVips(link: RoutedLink, seconds: number | undefined): readonly IpAddress[] {
+  const own = link
+    .observeAddresses()
+    .filter(
+      (address) =>
+        address.device === routedVipDevice &&
+        address.prefixLength === ipBits(address.family) &&
+        isOwnAddress(address, true),
+    )
+    .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
+  link.limitVips(own, seconds);
+  return own.map(({ vip }) => vip);
+}
+
+/** Replaces a file, in place if the disk is full. With stale commands, keepalived would restore released VIPs. */
+function replaceFile(file: string, text: string): void {
+  try {
+    writeFileAtomically(file, text, { sync: false });
+  } catch {
+    writeFileSync(file, text, { flag: 'r+' });
+    truncateSync(file, text.length);
+  }
+}
+
+function formatCommand(vip: IpAddress, lifetime: string): string {
+  const family = ipFamily(vip);
+  const preferred = family === 'IPv4' ? lifetime : '0 nodad';
+  return (
+    `address replace ${vip}/${ipBits(family)} dev ${routedVipDevice} valid_lft ${lifetime} preferred_lft ${preferred} ` +
+    'noprefixroute\n'
+  );
+}

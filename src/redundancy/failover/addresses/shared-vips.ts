@@ -1,0 +1,225 @@
+import { ipBits, ipFamily, LvsError, type IpAddress } from '#base';
+import {
+  findAdoptable,
+  isAnnouncedOn,
+  routedVipDevice,
+  vipAddressProtocol,
+  withdrawnVipDevice,
+  type Link,
+  type ObservedAddress,
+  type VipBinding,
+  type VipOutcome,
+} from '#host-network';
+import { attempt } from '../attempt.ts';
+import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
+import type { RoutedAddresses } from './routed-addresses.ts';
+import { SharingPolicy, type Sharing, type SharingChange } from '../keepalived/sharing.ts';
+import { isMasterOf, listAddresses, toBinding } from '../vrrp/vrrp-instances.ts';
+import { locate } from '../vrrp/vrrp-peers.ts';
+import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
+
+export type VipLink = Pick<Link, 'observeAddresses' | 'pollAddressesChanged' | 'bindVips' | 'releaseVips'>;
+
+/**
+ * Binds and releases VIPs as the host's `Link` does. A shared VIP counts as bound once it is in keepalived's
+ * configuration, on the master and the backups alike. Other VIPs are passed on to the host.
+ */
+export class SharedVips implements VipLink {
+  readonly #router: VrrpRouter;
+  readonly #link: VipLink;
+  readonly #routed: Pick<RoutedAddresses, 'release'>;
+  /** While an uplink is down, the director binds its VIPs to another device. keepalived keeps them on the uplink. */
+  readonly #vips = new Map<IpAddress, { readonly binding: VipBinding; readonly uplink: string }>();
+  #all: readonly AddressOnDevice[] | undefined;
+  /** The kernel sends no event for a VIP that another director holds. */
+  #hasChanged = false;
+  /** Whether keepalived's configuration still has VIPs that are no longer shared. */
+  #hasSurplus = false;
+  /** The dual VIPs that the director has withdrawn to `lo`. Kernels before 5.18 do not mark them as ours. */
+  readonly #withdrawn = new Set<IpAddress>();
+  /** The kernel's addresses at the last `observeAddresses`. */
+  lastObserved: readonly ObservedAddress[] = [];
+
+  constructor(router: VrrpRouter, link: VipLink, routed: Pick<RoutedAddresses, 'release'>) {
+    this.#routed = routed;
+    this.#router = router;
+    this.#link = link;
+    const vips = listAddresses(router.instances).filter(({ ip }) => !router.policy.isGateway(ip));
+    for (const vip of vips) this.#vips.set(vip.ip, { binding: toBinding(vip), uplink: vip.device });
+    router.handover.resume(vips.map(toBinding));
+  }
+
+  get size(): number {
+    return this.#vips.size;
+  }
+
+  /** Each VIP, with the uplink on which keepalived puts it. The list keeps its identity while unchanged. */
+  get all(): readonly AddressOnDevice[] {
+    return (this.#all ??= [...this.#vips.values()].map(({ binding, uplink }) => ({
+      ip: binding.vip,
+      device: uplink,
+    })));
+  }
+
+  has(vip: IpAddress): boolean {
+    return this.#vips.has(vip);
+  }
+
+  /** Records what is to be shared, without changing the host. The next reconcile hands those VIPs over. */
+  follow(sharing: Sharing): SharingChange | undefined {
+    const { policy: last, keepalived, handover } = this.#router;
+    const { directors, addressPools, isComplete } = sharing;
+    if (!isComplete && keepalived.configuration !== undefined) return undefined;
+    if (last.source?.addressPools === addressPools && last.source.directors === directors) return undefined;
+    const policy = new SharingPolicy(last.configuration, sharing, this.#isAloneAmong(directors));
+    this.#router.policy = policy;
+    const leaving = [...this.#vips.keys()].filter((ip) => !policy.isShared(ip));
+    const released = handover.scheduleReturn(leaving, leaving.length === 0 ? [] : this.#router.observeHeld());
+    this.#remove(released);
+    this.#hasChanged = true;
+    return {
+      // The last remaining director does not wait for one that is leaving.
+      released: policy.isAlone ? [] : released,
+      isNewlyShared: (vip) => policy.isSharedByPool(vip) && !last.isSharedByPool(vip),
+    };
+  }
+
+  /** Advances the handovers. Call it once a second, before `configure`. */
+  advanceHandover(): void {
+    const { handover, keepalived } = this.#router;
+    this.#remove(handover.beginReturn(() => this.#router.observeHeld()));
+    handover.finish(this.#listReturning(), keepalived.isRunning);
+  }
+
+  /** Passes the VIPs to keepalived. It returns an error instead of throwing it, because the next reconcile retries. */
+  configure(): LvsError | undefined {
+    this.#hasSurplus = false;
+    return attempt(() => this.#router.configure(this.all));
+  }
+
+  pollAddressesChanged(): boolean {
+    const hasChanged = this.#hasChanged;
+    this.#hasChanged = false;
+    return this.#link.pollAddressesChanged() || hasChanged;
+  }
+
+  observeAddresses(): ObservedAddress[] {
+    const { policy, handover, instances } = this.#router;
+    const host = this.#link.observeAddresses();
+    this.lastObserved = host;
+    const isRouted = ({ ip, device, protocol }: ObservedAddress): boolean =>
+      device === routedVipDevice ||
+      (device === withdrawnVipDevice &&
+        !handover.has(ip) &&
+        (protocol === vipAddressProtocol || this.#withdrawn.has(ip)));
+    const adoptable = findAdoptable(host, policy.configuration);
+    const isHidden = (address: ObservedAddress): boolean =>
+      (adoptable.has(address) && policy.isShared(address.ip)) ||
+      ((this.has(address.ip) || handover.has(address.ip)) && !isRouted(address)) ||
+      this.#isLeftOver(address) ||
+      // Newer kernels tag a placeholder with our protocol when its lifetime is renewed.
+      (address.device === 'lo' && instances.some((one) => isMasterOf(one.virtualRouterId, [address])));
+    const bound = [...this.#vips.values()].map(({ binding }) => binding).concat(this.#listReturning());
+    return [...host.filter((address) => !isHidden(address)), ...bound.map(toObserved)];
+  }
+
+  bindVips(bindings: readonly VipBinding[]): VipOutcome[] {
+    const { policy } = this.#router;
+    const isShared = ({ vip, announce, isDual }: VipBinding): boolean =>
+      announce ? this.has(vip) || policy.isShared(vip) : this.has(vip) && isDual !== true;
+    const shared = new Set(bindings.filter(isShared));
+    for (const { vip, device, isDual } of bindings)
+      if (isDual === true && device === withdrawnVipDevice) this.#withdrawn.add(vip);
+    if (this.#hasSurplus) this.configure();
+    const others = this.#link.bindVips(bindings.filter((binding) => !shared.has(binding)));
+    for (const binding of shared) {
+      const kept = binding.announce ? undefined : this.#vips.get(binding.vip);
+      this.#vips.set(binding.vip, { binding, uplink: kept?.uplink ?? binding.device });
+      this.#all = undefined;
+    }
+    if (shared.size > 0) this.#releaseLeftOvers();
+    return this.#commit(bindings, shared, others);
+  }
+
+  releaseVips(bindings: readonly VipBinding[]): VipOutcome[] {
+    const { handover } = this.#router;
+    this.#routed.release(bindings);
+    const shared = new Set(
+      bindings.filter(({ vip, device }) => this.#vips.get(vip)?.binding.device === device),
+    );
+    this.#remove([...shared].map(({ vip }) => vip));
+    // A VIP that was routed and is shared now stays on this host until keepalived has elected its master.
+    const onceRouted = bindings.filter(({ vip, device }) => this.has(vip) && !isAnnouncedOn(device));
+    handover.begin(
+      onceRouted.map(({ vip, device }) =>
+        toBinding({ ip: vip, device: this.#vips.get(vip)?.uplink ?? device }),
+      ),
+    );
+    for (const binding of onceRouted) shared.add(binding);
+    for (const { vip, device } of bindings) if (!isAnnouncedOn(device)) this.#withdrawn.delete(vip);
+    const others = this.#link.releaseVips(bindings.filter((binding) => !shared.has(binding)));
+    handover.end(bindings.filter(({ vip }) => handover.has(vip) && !this.has(vip)));
+    return this.#commit(bindings, shared, others);
+  }
+
+  /** Configures keepalived if shared VIPs have changed. @returns the outcomes in the order of `bindings` */
+  #commit(
+    bindings: readonly VipBinding[],
+    shared: ReadonlySet<VipBinding>,
+    others: VipOutcome[],
+  ): VipOutcome[] {
+    if (shared.size === 0) return others;
+    this.#hasChanged = true;
+    const outcome = { isChanged: true, isForeign: false, error: this.configure(), warning: undefined };
+    const byBinding = new Map(others.map((other) => [other.binding, other]));
+    return bindings.map((binding) => byBinding.get(binding) ?? { binding, ...outcome });
+  }
+
+  #remove(vips: readonly IpAddress[]): void {
+    if (vips.length === 0) return;
+    for (const vip of vips) this.#vips.delete(vip);
+    this.#all = undefined;
+    this.#hasSurplus = this.#hasChanged = true;
+  }
+
+  #isAloneAmong(directors: Sharing['directors']): boolean {
+    if (directors === undefined || directors.length < 2) return directors !== undefined;
+    const found = locate(directors, this.#link.observeAddresses());
+    return !(found instanceof LvsError) && found.others.length === 0;
+  }
+
+  /** Lists the addresses that the director gets back from keepalived. */
+  #listReturning(): readonly VipBinding[] {
+    const { policy, handover } = this.#router;
+    return handover.bindings.filter(
+      ({ vip }) => !policy.isShared(vip) && !this.has(vip) && !policy.isGateway(vip),
+    );
+  }
+
+  /** Whether the director bound this address itself before it became shared. */
+  #isLeftOver({ ip, device, protocol }: ObservedAddress): boolean {
+    return protocol === vipAddressProtocol && isAnnouncedOn(device) && this.#router.policy.isShared(ip);
+  }
+
+  #releaseLeftOvers(): void {
+    const leftOvers = this.#link.observeAddresses().filter((address) => this.#isLeftOver(address));
+    if (leftOvers.length === 0) return;
+    // Newer kernels tag keepalived's addresses with our protocol when the director renews their lifetime.
+    const held = new Set(this.#router.observeHeld().map(({ vip }) => vip));
+    const bindings = leftOvers.filter(({ ip }) => !held.has(ip)).map(toBinding);
+    this.#router.handover.begin(bindings.filter(({ vip }) => this.has(vip)));
+    this.#link.releaseVips(bindings);
+  }
+}
+
+function toObserved({ vip, device }: VipBinding): ObservedAddress {
+  const family = ipFamily(vip);
+  return {
+    ip: vip,
+    prefixLength: ipBits(family),
+    device,
+    family,
+    protocol: vipAddressProtocol,
+    isTentative: false,
+  };
+}

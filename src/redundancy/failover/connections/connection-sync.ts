@@ -1,0 +1,95 @@
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { compareIpAddresses, ipToBigInt, LvsError } from '#base';
+import type { IpvsClient, SyncDaemon } from '#ipvs';
+import { repairSubjects } from '#plan';
+import { readText } from '#runtime';
+import { openGate, type RepairGate } from '../repair-gate.ts';
+import type { VrrpInterface } from '../keepalived/keepalived-configuration.ts';
+
+export type SyncDaemons = Pick<
+  IpvsClient,
+  'getTimeouts' | 'listSyncDaemons' | 'startSyncDaemon' | 'stopSyncDaemon'
+>;
+
+/** A director runs both sync daemons: it sends the connections of its own VIPs, and receives all others. */
+const roles = ['master', 'backup'] as const;
+
+/**
+ * Manages the kernel's IPVS sync daemons, which keep running without a director process. keepalived could start them
+ * only for a host that holds either all VIPs or none.
+ */
+export class ConnectionSync {
+  readonly #daemons: SyncDaemons;
+  readonly #gate: RepairGate;
+  /** A marker file that tells the next process that the daemons are ours. It holds `#boundTo`. */
+  readonly #file: string;
+  /**
+   * The interface index and the address of the daemons' sockets. The kernel lists only the name, which a new interface
+   * can have too. Empty if unknown.
+   */
+  #boundTo: string;
+  #isStarted = false;
+
+  constructor(daemons: SyncDaemons, stateDirectory: string, gate = openGate) {
+    this.#daemons = daemons;
+    this.#gate = gate;
+    this.#file = join(stateDirectory, 'connection-sync');
+    this.#boundTo = readText(this.#file) ?? '';
+  }
+
+  /**
+   * Starts both daemons unless they already run with these settings.
+   * @returns whether one was lost, so that connections may have been missed
+   * @throws LvsError LVS_KERNEL_REFUSED, or LVS_SYNC_FAILED while the repair backs off
+   */
+  ensure(vrrpInterface: VrrpInterface, linkIndex: number): boolean {
+    const desired = { interface: vrrpInterface.device, syncId: syncId(vrrpInterface) };
+    const boundTo = `${linkIndex} ${vrrpInterface.ip}`;
+    const isStale = ![boundTo, ''].includes(this.#boundTo);
+    const found = this.#daemons.listSyncDaemons();
+    const isWanted = (daemon: SyncDaemon): boolean =>
+      !isStale && daemon.interface === desired.interface && daemon.syncId === desired.syncId;
+    const missing = roles.filter((state) => !found.some((one) => one.state === state && isWanted(one)));
+    const start = (): readonly string[] => {
+      for (const { state } of found.filter((one) => !isWanted(one))) this.#daemons.stopSyncDaemon(state);
+      if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#file))) this.#sign(boundTo);
+      this.#boundTo = boundTo;
+      for (const state of missing) this.#daemons.startSyncDaemon({ state, ...desired });
+      return missing.map((state) => `${state} sync daemon on ${desired.interface}`);
+    };
+    const isLost = (isStale && found.length > 0) || (this.#isStarted && found.length < roles.length);
+    if (!isLost) start();
+    else if (!this.#gate.run(repairSubjects.syncDaemons, start))
+      throw new LvsError('LVS_SYNC_FAILED', 'The sync daemons of IPVS are lost again and again.', {
+        hint: 'Find out which program stops them, or creates their interface anew.',
+      });
+    this.#isStarted = true;
+    return isLost;
+  }
+
+  /** Stops the daemons, unless another program started them. It is idempotent. */
+  end(): void {
+    this.#isStarted = false;
+    if (!existsSync(this.#file)) return;
+    for (const state of roles) this.#daemons.stopSyncDaemon(state);
+    rmSync(this.#file, { force: true });
+  }
+
+  #sign(boundTo: string): void {
+    try {
+      writeFileSync(this.#file, boundTo);
+    } catch {
+      // On a full disk, synchronizing connections matters more than letting a later process stop the daemons.
+    }
+  }
+}
+
+/**
+ * Derives a sync ID that all directors in a network share, and that differs from another cluster's on the same network.
+ * Otherwise, the kernel would import that cluster's connections.
+ */
+export function syncId({ ip, others }: VrrpInterface): number {
+  const [first = ip] = [ip, ...others].toSorted(compareIpAddresses);
+  return Number(ipToBigInt(first) % 255n) + 1;
+}

@@ -1,0 +1,58 @@
+/** The reasons why connections to routed VIPs break when routers move them, each with its remedy. */
+import { LvsError, type IpAddress } from '#base';
+import { ringTunnel, type Link, type RingRoute } from '#host-network';
+
+export const forwardingPaths = { IPv4: 'net/ipv4/ip_forward', IPv6: 'net/ipv6/conf/all/forwarding' } as const;
+
+export function describeRejection(cause: LvsError): LvsError {
+  return new LvsError('LVS_SYNC_FAILED', `Connections to routed VIPs are not relayed: ${cause.message}`, {
+    cause,
+    hint: 'Install the kernel modules ip_set_hash_ipmark, xt_set, xt_HMARK, xt_hl, xt_HL and xt_TEE, or set failover.relay to Off.',
+  });
+}
+
+export function describeRecording(): LvsError {
+  return new LvsError(
+    'LVS_SYNC_FAILED',
+    'This director relays nothing yet, because it has connections that are older than the relay.',
+    {
+      hint: 'Wait until this warning ends before you drain or add a director.',
+    },
+  );
+}
+
+export function suggestTunnel([first]: readonly IpAddress[]): LvsError {
+  return new LvsError(
+    'LVS_SYNC_FAILED',
+    `The director ${first} is in another subnet, so connections break when routers move them there.`,
+    {
+      hint: `Set failover.relay to AcrossSubnets, and let UDP and TCP port ${ringTunnel.port} pass between the directors.`,
+    },
+  );
+}
+
+/** These settings protect the host, so the director leaves them to its owner. */
+export function findSysctlProblem(
+  { device, families, copies: [copied], tunnelSource }: RingRoute,
+  defaultDevices: readonly string[],
+  link: Pick<Link, 'observeSysctls'>,
+): LvsError | undefined {
+  const isOne = (...paths: string[]) =>
+    Math.max(...[...link.observeSysctls(paths).values()].map(Number)) === 1;
+  const isAside = tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);
+  const filter = `net/ipv4/conf/${device}/rp_filter`;
+  if (isAside && families.includes('IPv4') && isOne('net/ipv4/conf/all/rp_filter', filter))
+    return new LvsError(
+      'LVS_SYNC_FAILED',
+      `The strict reverse path filter of ${device} drops the relayed packets of clients behind the default route.`,
+      { hint: `Set the sysctl ${filter} to 2, or failover.relay to AcrossSubnets.` },
+    );
+  // A copy passes LOCAL_OUT, where IPVS takes it for a new connection.
+  if (copied !== undefined && isOne('net/ipv4/vs/sloppy_tcp'))
+    return new LvsError(
+      'LVS_SYNC_FAILED',
+      `Beside a routed VIP with the scheduler mh, ${copied} connections are relayed only by a host that forwards packets.`,
+      { hint: `Set the sysctl ${forwardingPaths[copied]} to 1.` },
+    );
+  return undefined;
+}

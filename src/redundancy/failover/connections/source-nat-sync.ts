@@ -1,0 +1,181 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isLvsError, type Clock, type IpAddress, type LvsError } from '#base';
+import type { SourceNatEntry, ConntrackTable } from '#host-network';
+import { readConntrack } from '#runtime';
+
+/** The shortest time between two reads of the conntrack table. It is below a second, so that no tick is missed. */
+const readMs = 800;
+/**
+ * A large table is read less often, so that this takes a fifth of a core at most. The pause follows from the entries that
+ * were listed and that the kernel had to search. A measured time would include all other work of the process.
+ */
+const pauseMs = { listed: 0.05, searched: 0.002 };
+/** Each read repeats one part of all entries, which renews their replicas and makes up for lost datagrams. */
+const parts = 30;
+/** Reads that are rarer than this repeat several parts, so that no replica expires before its turn. */
+const partMs = 10_000;
+/** Entries are handed on in batches of at least this size, which fill their datagrams. */
+const batchEntries = 256;
+/** Writing a replica takes up to 70 µs, so the other directors would drop datagrams at a higher rate. */
+const entriesPerMs = 8;
+/** How often a new entry is sent if its VIP has moved away. The new master cannot repeat what it has missed. */
+const partingCopies = 3;
+/** A replica outlives the IPVS timeout by this much. IPVS normally deletes it earlier, together with its connection. */
+const marginSeconds = 600;
+
+/** The entries to send to the other directors. */
+export interface SourceNatNews {
+  /** Connections that were established since the last read. The kernel's sync daemon may not have sent them yet. */
+  readonly young: readonly SourceNatEntry[];
+  readonly others: readonly SourceNatEntry[];
+}
+
+/**
+ * Replicates SNAT state, which the IPVS sync daemon does not know. Each director gets the exact source port of each
+ * connection. Deriving it from the client's port would need no messages, but two clients with the same port could then
+ * end up in each other's connection after a failover.
+ *
+ * The table is polled, because events would cost time for every connection, and most end within a second.
+ */
+export class SourceNatSync {
+  readonly #table: Pick<ConntrackTable, 'list' | 'replicate'>;
+  readonly #clock: Clock;
+  readonly #countAll: () => number;
+  /** The entries that this host had created at the last read. */
+  #reads: ReadCounts | undefined;
+  #held: ReadonlySet<IpAddress> = new Set();
+  #startedMs: number | undefined;
+  #dueMs = Number.NEGATIVE_INFINITY;
+  #isReading = false;
+  #part = 0;
+  #repeat: 'Entries' | 'Connections' | undefined = 'Entries';
+  /** The VIPs that have moved away since the last complete read began. */
+  #parting: ReadonlySet<IpAddress> = new Set();
+  #problem: LvsError | undefined;
+
+  constructor(
+    table: Pick<ConntrackTable, 'list' | 'replicate'>,
+    clock: Clock,
+    countAll = (): number => readConntrack()?.entries ?? 0,
+  ) {
+    this.#countAll = countAll;
+    this.#table = table;
+    this.#clock = clock;
+  }
+
+  /** Why the last read has failed. */
+  get problem(): LvsError | undefined {
+    return this.#problem;
+  }
+
+  /** Whether this director has held the VIP, and may not have sent the state of its youngest connections yet. */
+  isHandingOver(vip: IpAddress): boolean {
+    return this.#held.has(vip) || this.#parting.has(vip);
+  }
+
+  /**
+   * Makes the next read send all entries of the VIPs that this director holds.
+   * @param asYoung whether IPVS on the other directors has to learn their connections too
+   */
+  repeatAll(asYoung = false): void {
+    this.#repeat = asYoung || this.#repeat === 'Connections' ? 'Connections' : 'Entries';
+  }
+
+  /**
+   * Reads the table if that is due, or if a VIP has moved away. Young connections are sent even then.
+   * @param held the VIPs that this director holds
+   */
+  async collect(held: ReadonlySet<IpAddress>, send: (news: SourceNatNews) => void): Promise<void> {
+    const lost = [...this.#held].filter((vip) => !held.has(vip));
+    // A new master has to send its young connections, however long the pause was.
+    if (held.size > this.#held.size) this.#dueMs = Number.NEGATIVE_INFINITY;
+    if (lost.length > 0) this.#parting = new Set([...this.#parting, ...lost]);
+    this.#held = held;
+    const parting = this.#parting;
+    const startMs = this.#clock.monotonicMs();
+    if (this.#isReading || (startMs < this.#dueMs && parting.size === 0)) return;
+    this.#isReading = true;
+    try {
+      const listed = await this.#read(held, startMs, send);
+      const searched = this.#countAll();
+      this.#dueMs = startMs + Math.max(readMs, listed * pauseMs.listed + searched * pauseMs.searched);
+      this.#problem = undefined;
+    } catch (error) {
+      if (!isLvsError(error)) throw error;
+      this.#problem = error;
+    } finally {
+      this.#isReading = false;
+    }
+    if (this.#parting === parting) this.#parting = new Set();
+  }
+
+  /** @returns the number of entries */
+  async #read(
+    held: ReadonlySet<IpAddress>,
+    startMs: number,
+    send: (news: SourceNatNews) => void,
+  ): Promise<number> {
+    let listed = 0;
+    const [firstPart, repeat] = [this.#part, this.#repeat];
+    const dueParts = Math.max(1, Math.ceil((startMs - (this.#startedMs ?? startMs)) / partMs));
+    this.#startedMs = startMs;
+    this.#part = (firstPart + dueParts) % parts;
+    this.#repeat = undefined;
+    const reads = new ReadCounts();
+    const young: SourceNatEntry[] = [];
+    const others: SourceNatEntry[] = [];
+    const flush = (): void => send({ young: young.splice(0), others: others.splice(0) });
+    for await (const entries of this.#table.list(held.size > 0)) {
+      listed += entries.length;
+      for (const entry of entries) {
+        const before = entry.isReplica ? partingCopies : (this.#reads?.get(entry) ?? partingCopies);
+        if (!entry.isReplica) reads.set(entry, Math.min(before + 1, partingCopies));
+        const isHeld = held.has(entry.vip);
+        const isDue = isHeld
+          ? repeat !== undefined || (entry.sourcePort + parts - firstPart) % parts < dueParts
+          : before < partingCopies;
+        const isUnknown = before === 0 || (isHeld && repeat === 'Connections');
+        if (isUnknown && entry.state === 'Established') young.push(entry);
+        else if (isUnknown || isDue) others.push(entry);
+      }
+      const waiting = young.length + others.length;
+      if (waiting < batchEntries) continue;
+      flush();
+      await sleep(waiting / entriesPerMs);
+    }
+    flush();
+    this.#reads = reads;
+    return listed;
+  }
+
+  /** @param idleSeconds the IPVS timeout of TCP connections @throws LvsError */
+  replicate(entries: readonly SourceNatEntry[], held: ReadonlySet<IpAddress>, idleSeconds: number): void {
+    for (const entry of entries)
+      this.#table.replicate(entry, idleSeconds + marginSeconds, held.has(entry.vip));
+  }
+}
+
+/**
+ * How many reads have returned each entry, up to 3. The entries of a real server are small integers in a map of their
+ * own, because one map of a million strings would stall the process whenever it grows or is collected.
+ */
+class ReadCounts {
+  readonly #byServer = new Map<string, Map<number, number>>();
+
+  get(entry: SourceNatEntry): number {
+    const value = this.#byServer.get(serverKey(entry))?.get(entry.sourcePort) ?? 0;
+    // Another client port means that a new connection has got this source port.
+    return value >> 2 === entry.clientPort ? value & 3 : 0;
+  }
+
+  set(entry: SourceNatEntry, count: number): void {
+    const key = serverKey(entry);
+    const ports = this.#byServer.get(key) ?? new Map<number, number>();
+    if (ports.size === 0) this.#byServer.set(key, ports);
+    ports.set(entry.sourcePort, (entry.clientPort << 2) | count);
+  }
+}
+
+function serverKey({ vip, rip, serverPort }: SourceNatEntry): string {
+  return `${vip} ${rip} ${serverPort}`;
+}

@@ -1,0 +1,98 @@
+import { LvsError, type IpAddress } from '#base';
+import type { ProcConnections } from '#ipvs';
+import type { Peers } from '#peers';
+import type { SharedGroup } from '../keepalived/address-groups.ts';
+
+/** Counts the kernel's connections to each list of VIPs. */
+export type CountConnections = (lists: readonly (readonly IpAddress[])[]) => readonly ProcConnections[];
+
+const roundMs = 10_000;
+/** The counts of a large table are up to 30 seconds old, and a new backup first has to get the master's table. */
+const roundsUntilProblem = 5;
+
+/** An `LN` message has a version, and then for each VRRP instance its VRID (1 byte) and its open connections (4). */
+const magic = Buffer.from('LN\u0001', 'latin1');
+const entryBytes = 5;
+
+/** Notices a backup whose kernel lacks the master's connections, although the datagrams may reach its host. */
+export class SyncComparison {
+  readonly #peers: Pick<Peers, 'send'> | undefined;
+  /** By VRID. */
+  readonly #reports = new Map<
+    number,
+    { readonly master: IpAddress; readonly open: number; readonly round: number }
+  >();
+  #lacking: ReadonlyMap<number, number> = new Map();
+  #neighbours: readonly IpAddress[] = [];
+  #round = 0;
+  #roundAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(peers: Pick<Peers, 'send' | 'listen'> | undefined) {
+    this.#peers = peers;
+    peers?.listen('LN', (bytes, from) => this.#hear(bytes, from));
+  }
+
+  /** Call it once a second. @param neighbours the directors of this network; those of others have the same VRIDs */
+  check(
+    groups: readonly SharedGroup[],
+    neighbours: readonly IpAddress[],
+    count: CountConnections,
+    nowMs: number,
+  ): LvsError | undefined {
+    this.#neighbours = neighbours;
+    if (nowMs >= this.#roundAtMs) {
+      this.#roundAtMs = nowMs + roundMs;
+      this.#compare(groups, count);
+    }
+    const behind = groups.find(
+      ({ virtualRouterId, isOwner }) =>
+        !isOwner && (this.#lacking.get(virtualRouterId) ?? 0) >= roundsUntilProblem,
+    );
+    const master = behind && this.#reports.get(behind.virtualRouterId)?.master;
+    if (master === undefined) return undefined;
+    return new LvsError(
+      'LVS_SYNC_FAILED',
+      `This director knows less than half of the open connections of the master ${master}. The others would be lost in a failover.`,
+      {
+        hint: 'Check that both directors have the same real servers and MTU, and the defaults of net.ipv4.vs.sync_ports and sync_persist_mode.',
+      },
+    );
+  }
+
+  #compare(all: readonly SharedGroup[], count: CountConnections): void {
+    this.#round++;
+    // The rounds of two directors drift, so a report counts twice.
+    for (const [id, { round }] of this.#reports) if (this.#round - round > 2) this.#reports.delete(id);
+    const groups = all.filter(
+      ({ virtualRouterId, isOwner }) => isOwner || this.#reports.has(virtualRouterId),
+    );
+    const counts = groups.length === 0 ? [] : count(groups.map(({ vips }) => vips));
+    const entries: Buffer[] = [];
+    const lacking = new Map<number, number>();
+    for (const [index, { virtualRouterId: id, isOwner }] of groups.entries()) {
+      const { active = 0, inactive = 0 } = counts[index] ?? {};
+      if (isOwner && active > 0) entries.push(encodeEntry(id, active));
+      // Short connections have ended by the time that a backup learns them.
+      if (!isOwner && 2 * (active + inactive) < (this.#reports.get(id)?.open ?? 0))
+        lacking.set(id, (this.#lacking.get(id) ?? 0) + 1);
+    }
+    this.#lacking = lacking;
+    if (entries.length > 0) this.#peers?.send(Buffer.concat([magic, ...entries]));
+  }
+
+  #hear(bytes: Buffer, master: IpAddress): void {
+    if (!this.#neighbours.includes(master) || !magic.equals(bytes.subarray(0, magic.length))) return;
+    for (let at = magic.length; at + entryBytes <= bytes.length; at += entryBytes)
+      this.#reports.set(bytes.readUInt8(at), {
+        master,
+        open: bytes.readUInt32BE(at + 1),
+        round: this.#round,
+      });
+  }
+}
+
+function encodeEntry(virtualRouterId: number, open: number): Buffer {
+  const entry = Buffer.alloc(entryBytes, virtualRouterId);
+  entry.writeUInt32BE(Math.min(open, 2 ** 32 - 1), 1);
+  return entry;
+}

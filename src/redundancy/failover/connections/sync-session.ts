@@ -1,0 +1,247 @@
+import { randomInt } from 'node:crypto';
+import { inParts, isLvsError, type LvsError, type Clock, type IpAddress } from '#base';
+import {
+  hasTrait,
+  passedPorts,
+  rulesOfVip,
+  subtractSpans,
+  syncGroup,
+  type PortSpan,
+  type PacketRules,
+  type SourceNatEntry,
+} from '#host-network';
+import { encodeSyncMessage, readSyncId, type OpenConnection } from '#ipvs';
+import {
+  beatMs,
+  decodeMessage,
+  encodeMessage,
+  isSameSession,
+  SyncSocket,
+  type Members,
+  type Peers,
+} from '#peers';
+import type { SourceNatSync } from './source-nat-sync.ts';
+import { SyncMonitor } from './sync-monitor.ts';
+import { TableResend } from './table-resend.ts';
+
+/** This many IPv6 connections fit the smallest MTU. */
+const perDatagram = 16;
+/** The kernel's daemon checks once a second for a buffer that is two seconds old. */
+const flushMs = 3000;
+/** The new master withholds its resets for about so long. The count keeps a SYN flood from being copied. */
+const handshakeLimits = { ms: 10_000, count: 10_000 };
+
+export interface SyncSessionOptions {
+  readonly device: string;
+  /** An IPv4 address of `device`. */
+  readonly ownIp: IpAddress;
+  readonly syncId: number;
+  readonly members: Members;
+  readonly peers: Pick<Peers, 'joinGroup' | 'listen'>;
+  /** Undefined unless SNAT state is synchronized. */
+  readonly sourceNat: SourceNatSync | undefined;
+  /** Returns the IPVS timeout of TCP connections. */
+  readonly readIdleSeconds: () => number;
+  readonly clock: Clock;
+}
+
+/** What this director does at the moment. */
+export interface SyncRole {
+  /** The shared VIPs that it holds. */
+  readonly held: ReadonlySet<IpAddress>;
+  /** Whether it leaves some to another director. */
+  readonly isBackup: boolean;
+  readonly rules: PacketRules | undefined;
+}
+
+/**
+ * Adds what the kernel's sync daemon lacks. That daemon sends a connection only when a packet arrives, so a director
+ * that has rebooted would never learn idle ones: the master sends it the whole table, in the daemon's own format. The
+ * daemon is also silent without traffic, so the master sends empty messages, by which a backup knows that sync works.
+ */
+export class SyncSession {
+  readonly #options: SyncSessionOptions;
+  readonly #session = randomInt(2 ** 32);
+  readonly #watch = new SyncMonitor();
+  readonly #resend: TableResend;
+  #socket: SyncSocket;
+  /** Listens on the kernel's port until one datagram arrives, because that port may carry thousands per second. */
+  #sampler: SyncSocket | undefined;
+  #role: SyncRole = { held: new Set(), isBackup: false, rules: undefined };
+  #beatMs = Number.NEGATIVE_INFINITY;
+  #isResending = false;
+  #releasedMs = Number.NEGATIVE_INFINITY;
+  /** They are due at first too, because the last process may have ended before its VIPs moved. */
+  #areHandshakesDue = true;
+  #isSendingHandshakes = false;
+  #socketProblem: LvsError | undefined;
+  #replicaProblem: LvsError | undefined;
+
+  constructor(options: SyncSessionOptions) {
+    this.#resend = new TableResend(options.clock);
+    this.#options = options;
+    options.peers.listen('LV', (bytes, _from, previous) => this.#hear(bytes, previous));
+    this.#socket = options.peers.joinGroup(options);
+  }
+
+  /** Whether the new master of a VIP may still lack its youngest connections. */
+  get owesConnections(): boolean {
+    return this.#isSendingHandshakes || this.#options.clock.monotonicMs() - this.#releasedMs < flushMs;
+  }
+
+  /** Call it once a second. @returns why connections are not synchronized @throws LvsError */
+  reconcile(role: SyncRole): LvsError | undefined {
+    const { clock, device, sourceNat } = this.#options;
+    if ([...this.#role.held].some((vip) => !role.held.has(vip))) {
+      this.#releasedMs = clock.monotonicMs();
+      this.#areHandshakesDue = true;
+    }
+    this.#role = role;
+    if (this.#areHandshakesDue && role.isBackup && role.rules !== undefined && !this.#isSendingHandshakes)
+      void this.#sendHandshakes(role.rules, this.#options.readIdleSeconds());
+    if (clock.monotonicMs() - this.#beatMs >= 0.9 * beatMs) {
+      this.#beatMs = clock.monotonicMs();
+      this.#beat();
+    }
+    if (role.rules !== undefined && hasTrait(role.rules, 'sourceVips'))
+      void sourceNat?.collect(role.held, ({ young, others }) => {
+        // IPVS must know a connection before conntrack does, or the host would reset it instead of relaying it.
+        this.#sendConnections(young.map((entry) => ({ ...entry, protocol: 'TCP' })));
+        for (const entries of inParts([...young, ...others], perDatagram)) this.#sendEntries(entries);
+      });
+    const deafness = this.#watch.findProblem(device, sourceNat !== undefined);
+    return (
+      this.#socketProblem ?? deafness ?? this.#replicaProblem ?? sourceNat?.problem ?? this.#resend.problem
+    );
+  }
+
+  /** Sends the whole table again. */
+  resend(): void {
+    this.#watch.resend();
+  }
+
+  close(): void {
+    this.#socket.close();
+    this.#sampler?.close();
+  }
+
+  #beat(): void {
+    const { syncId } = this.#options;
+    const { held, isBackup } = this.#role;
+    this.#socketProblem = this.#socket.problem ?? this.#sampler?.problem;
+    if (this.#socket.problem !== undefined) this.#socket = this.#options.peers.joinGroup(this.#options);
+    // Behind a large table, this would come so late that the others take this director for new, and send theirs.
+    this.#socket.sendFirst(
+      syncGroup.directorPort,
+      encodeMessage({ syncId, session: this.#session, entries: [] }),
+    );
+    if (held.size > 0) this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(syncId));
+    if (this.#watch.beat(isBackup) && held.size > 0) {
+      void this.#resendTable(this.#options.readIdleSeconds());
+    }
+    if (this.#sampler?.isOpen === true && this.#watch.wantsSample) return;
+    this.#sampler?.close();
+    this.#sampler = this.#watch.wantsSample ? this.#openSampler() : undefined;
+  }
+
+  #hear(bytes: Buffer, previous: Buffer | undefined): void {
+    const message = decodeMessage(bytes);
+    if (message?.syncId !== this.#options.syncId) return;
+    this.#watch.hearDirector(!isSameSession(bytes, previous));
+    if (message.entries.length > 0) this.#replicate(message.entries);
+  }
+
+  #openSampler(): SyncSocket {
+    const { ownIp, syncId } = this.#options;
+    // The sender is not checked, because the kernel sends from the interface's first address and accepts any.
+    const sampler = new SyncSocket(ownIp, syncGroup.kernelPort, (bytes) => {
+      if (readSyncId(bytes) !== syncId) return;
+      this.#watch.hearKernelPort();
+      sampler.close();
+    });
+    return sampler;
+  }
+
+  #replicate(entries: readonly SourceNatEntry[]): void {
+    const { sourceNat, readIdleSeconds } = this.#options;
+    const { held, rules } = this.#role;
+    const served = entries.filter(({ vip }) => rulesOfVip(rules, vip).sourceVips.length > 0);
+    try {
+      sourceNat?.replicate(served, held, readIdleSeconds());
+      this.#replicaProblem = undefined;
+    } catch (error) {
+      if (!isLvsError(error)) throw error;
+      this.#replicaProblem = error;
+    }
+  }
+
+  async #resendTable(idleSeconds: number): Promise<void> {
+    if (this.#isResending) return;
+    this.#isResending = true;
+    const connections: OpenConnection[] = [];
+    const isRelayed = findRelayed(this.#role.rules);
+    await this.#resend.read((connection) => {
+      if (this.#role.held.has(connection.vip) && !isRelayed(connection)) connections.push(connection);
+      if (connections.length === perDatagram) this.#sendConnections(connections.splice(0));
+      return this.#socket.isOpen;
+    }, idleSeconds);
+    this.#sendConnections(connections);
+    this.#isResending = false;
+    // conntrack lists any number of SNAT connections, and so makes up for an incomplete reading.
+    this.#options.sourceNat?.repeatAll(this.#resend.problem !== undefined);
+  }
+
+  /** The kernel sends only established connections, and the packet that would establish these goes to the new master. */
+  async #sendHandshakes(rules: PacketRules, timeoutSeconds: number): Promise<void> {
+    this.#areHandshakesDue = false;
+    const isSynchronized = (span: PortSpan): boolean => {
+      const ofVip = rulesOfVip(rules, span.vip);
+      const isRelayed = subtractSpans([span], [...passedPorts(ofVip), ...ofVip.routed]).length === 0;
+      return span.protocol === 'TCP' && !isRelayed && !this.#role.held.has(span.vip);
+    };
+    if (!rules.claims.some(isSynchronized)) return;
+    this.#isSendingHandshakes = true;
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + handshakeLimits.ms;
+    let count = 0;
+    await this.#resend.readHandshakes((found) => {
+      if (found !== undefined && isSynchronized({ ...found, endPort: found.port })) {
+        // The new master may have established it meanwhile, and must not forget it early.
+        this.#sendConnections([{ ...found, timeoutSeconds }]);
+        count++;
+      }
+      return this.#socket.isOpen && count < handshakeLimits.count && clock.monotonicMs() < endMs;
+    });
+    this.#isSendingHandshakes = false;
+  }
+
+  #sendConnections(connections: readonly OpenConnection[]): void {
+    if (connections.length === 0) return;
+    const marked = this.#role.rules?.claims.filter(({ mark }) => mark !== undefined) ?? [];
+    const markOf = ({ protocol, vip, port }: OpenConnection): number | undefined =>
+      marked.find(
+        (claim) =>
+          claim.vip === vip && claim.protocol === protocol && claim.port <= port && port <= claim.endPort,
+      )?.mark;
+    for (const some of inParts(connections, perDatagram))
+      this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(this.#options.syncId, some, markOf));
+  }
+
+  #sendEntries(entries: readonly SourceNatEntry[]): void {
+    const message = { syncId: this.#options.syncId, session: this.#session, entries };
+    this.#socket.send(syncGroup.directorPort, encodeMessage(message));
+  }
+}
+
+/**
+ * Returns a test for SNAT connections that only the director that accepted them can serve. A stale copy would reopen
+ * such a connection there, and its drain would wait for it.
+ */
+function findRelayed(rules: PacketRules | undefined): (connection: OpenConnection) => boolean {
+  const spans = rules === undefined ? [] : passedPorts(rules);
+  const spansByVip = Map.groupBy(spans, ({ vip }) => vip);
+  for (const vip of rules?.sourceVips ?? []) spansByVip.delete(vip);
+  return ({ protocol, vip, port }) =>
+    protocol === 'TCP' &&
+    spansByVip.get(vip)?.some((span) => span.port <= port && port <= span.endPort) === true;
+}

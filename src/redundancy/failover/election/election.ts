@@ -1,0 +1,248 @@
+import type { TrackedScriptSpec } from '#api';
+import { Caches, isAnyDestination, isEqualJson, type Clock, type IpAddress } from '#base';
+import type { Link, VipBinding } from '#host-network';
+import type { Peers } from '#peers';
+import type { SharedGroup } from '../keepalived/address-groups.ts';
+import { Candidacy, type CandidacyFacts } from './candidacy.ts';
+import { PriorityExchange, type Bid } from './priority-exchange.ts';
+import { readPeers, type AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
+import { faultWeight, homeWeight, joiningWeight, sumScriptWeights } from '../keepalived/priority.ts';
+import type { SharedVips } from '../addresses/shared-vips.ts';
+import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
+import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
+
+export interface ElectionFacts extends Omit<CandidacyFacts, 'hasContact' | 'isAlone'> {
+  /** Whether the kernel knows open connections to shared VIPs. */
+  readonly hasConnections: boolean;
+  /** Whether an interface is up and has a carrier. */
+  readonly hasLink: (device: string) => boolean;
+  /** The tracked scripts whose weight is added to the configured priority. Undefined without scripts. */
+  readonly weighingScripts?: readonly TrackedScriptSpec[] | undefined;
+}
+
+/** What this director knows about the election, besides which instances it is master of. */
+export interface ElectionState {
+  /** The VRRP interface, if it has no link. keepalived then takes no part. */
+  readonly deadVrrpDevice: string | undefined;
+  /** The shared addresses on an interface without a link. */
+  readonly unreachable: readonly AddressOnDevice[];
+  /** Whether keepalived has listened for so long that it would be master if it heard no adverts. */
+  readonly isDecided: boolean;
+  /** Whether tracked scripts keep this director out of every VRRP instance. */
+  readonly hasLeft: boolean;
+  /** The addresses that another director holds although no adverts arrive. This director leaves them alone. */
+  readonly heldUnheard: readonly IpAddress[];
+}
+
+/** keepalived needs this long to start or reload, even on a busy host. */
+const startMs = 1500;
+/** The kernel needs three seconds to give up on a neighbour. */
+const probeMs = 4000;
+/** How often the master checks for other directors, which is expensive with thousands of neighbours. */
+const peerCheckMs = 15_000;
+
+const toIpSet = (addresses: readonly AddressOnDevice[]) => new Set(addresses.map(({ ip }) => ip));
+
+/** Sets this director's priorities, and reads from the host how the election stands. */
+export class Election {
+  readonly #router: VrrpRouter;
+  readonly #vips: SharedVips;
+  readonly #link: Link;
+  readonly #clock: Clock;
+  readonly #candidacy: Candidacy;
+  readonly #priorities: PriorityExchange;
+  readonly #caches = new Caches();
+  #listeningSinceMs: number | undefined;
+  #probedMs = Number.NEGATIVE_INFINITY;
+  #unreachable: readonly AddressOnDevice[] = [];
+  #peers: { readonly isAlone: boolean; readonly checkedMs: number };
+  /** The VRRP instances at the last `observeGroups`. */
+  groups: readonly SharedGroup[] = [];
+
+  constructor(
+    router: VrrpRouter,
+    vips: SharedVips,
+    { configuration, link, clock, peers }: RouterOptions & { readonly peers?: Peers | undefined },
+  ) {
+    this.#priorities = new PriorityExchange(peers);
+    this.#candidacy = new Candidacy(configuration.preemptDelaySeconds);
+    this.#router = router;
+    this.#vips = vips;
+    this.#link = link;
+    this.#clock = clock;
+    this.#peers = { isAlone: false, checkedMs: clock.monotonicMs() };
+    this.observeGroups();
+  }
+
+  get isOwner(): boolean {
+    return this.groups.some((group) => group.isOwner);
+  }
+
+  /** The gateway addresses that this host currently holds. */
+  get gatewayBindings(): readonly VipBinding[] {
+    const { policy } = this.#router;
+    if (!this.isOwner || policy.configuration.gatewayAddresses.length === 0) return [];
+    return this.#router.observeHeld().filter(({ vip }) => policy.isGateway(vip));
+  }
+
+  isElsewhere(vip: IpAddress): boolean {
+    // Any shared address may be the gateway of intercepted clients.
+    if (isAnyDestination(vip)) return this.groups.length > 0 && !this.isOwner;
+    if (this.#router.policy.isGateway(vip)) return !this.gatewayBindings.some((held) => held.vip === vip);
+    return this.#vips.has(vip) && !this.groups.some((group) => group.isOwner && group.vips.includes(vip));
+  }
+
+  /** Whether this director may take back the VIPs for which it is preferred. */
+  get mayPreempt(): boolean {
+    return this.#candidacy.isSteady;
+  }
+
+  /** Call it once a second, after keepalived is configured. */
+  observe(facts: ElectionFacts): ElectionState {
+    const nowMs = this.#clock.monotonicMs();
+    const { instances, peers, joining, keepalived, policy } = this.#router;
+    const electionMs = startMs + 4 * policy.configuration.advertMilliseconds;
+    const hasContact =
+      this.#candidacy.hasContact || facts.hasClients || facts.hasConnections || this.#hearsPeer(nowMs);
+    const deadVrrpDevice = [peers.vrrpInterface?.device].find(
+      (name) => name !== undefined && !facts.hasLink(name),
+    );
+    const isListening = keepalived.isElecting && deadVrrpDevice === undefined && instances.length > 0;
+    this.#listeningSinceMs = isListening ? (this.#listeningSinceMs ?? nowMs) : undefined;
+    const { isAlone } = this.#peers;
+    this.#candidacy.observe(
+      { ...facts, canServe: facts.canServe && isListening, hasContact, isAlone },
+      nowMs,
+    );
+    const isMaster = this.#observeMasters();
+    for (const instance of instances) {
+      const role = isMaster(instance.virtualRouterId) ? 'Master' : 'Backup';
+      joining.reconcile(
+        instance,
+        isListening && !this.#isFaulty(instance, facts) ? role : undefined,
+        electionMs,
+        nowMs,
+      );
+    }
+    this.#followLinks(facts.hasLink);
+    return {
+      deadVrrpDevice,
+      unreachable: this.#unreachable,
+      isDecided: nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs,
+      hasLeft: instances.length > 0 && instances.every((instance) => this.#isFaulty(instance, facts)),
+      heldUnheard: instances.flatMap(({ virtualRouterId: id, addresses }) =>
+        isMaster(id) ? addresses.map(({ ip }) => ip).filter((ip) => joining.isWithheld(id, ip)) : [],
+      ),
+    };
+  }
+
+  /** @returns whether this director has gained or lost VIPs */
+  observeGroups(): boolean {
+    const { instances, configured } = this.#router;
+    const host = instances.length === 0 ? [] : this.#link.observeAddresses();
+    const before = this.groups;
+    this.groups = instances.map(({ virtualRouterId, addresses }) => {
+      const admitted = listAddresses(configured, virtualRouterId);
+      const isOwner = admitted.length > 0 && isMasterOf(virtualRouterId, host);
+      const ips = (isOwner ? admitted : addresses).map(({ ip }) => ip);
+      return {
+        virtualRouterId,
+        vips: ips.filter((ip) => this.#vips.size === 0 || this.#vips.has(ip)),
+        isOwner,
+      };
+    });
+    return !isEqualJson(this.groups, before);
+  }
+
+  /** Whether this director is a master and reaches no peer, according to the kernel's neighbour table. */
+  observeIsolation(nowMs: number): boolean {
+    if (!this.isOwner) this.#peers = { isAlone: false, checkedMs: nowMs };
+    else if (nowMs - this.#peers.checkedMs >= peerCheckMs) {
+      const { peers, neighbours } = this.#router;
+      const isAlone = peers.vrrpInterface !== undefined && this.#link.answeredVips(neighbours).size === 0;
+      this.#peers = { isAlone, checkedMs: nowMs };
+    }
+    return this.#peers.isAlone;
+  }
+
+  /** Lists the VIPs of the instances in which this director is a backup, as far as it has a link to probe them. */
+  listHeldElsewhere(): readonly VipBinding[] {
+    const dead = new Set(this.#unreachable.map(({ device }) => device));
+    const owned = new Set(this.groups.flatMap((group) => (group.isOwner ? [group.virtualRouterId] : [])));
+    return listAddresses(this.#router.instances.filter(({ virtualRouterId }) => !owned.has(virtualRouterId)))
+      .filter(({ ip, device }) => this.#vips.has(ip) && !dead.has(device))
+      .map(toBinding);
+  }
+
+  /** Sets the priority in each instance. @throws LvsError LVS_FAILOVER_UNAVAILABLE */
+  writeWeights(facts: ElectionFacts): undefined {
+    const { instances, configured, keepalived } = this.#router;
+    const isMaster = this.#observeMasters();
+    const bids: Bid[] = [];
+    for (const instance of instances) {
+      const { virtualRouterId: id, addresses, preference } = instance;
+      const covers = this.#coverageOf(instance);
+      // An instance that lacks some of its addresses must not be won.
+      const isJoining = listAddresses(configured, id).length < Math.max(1, addresses.length);
+      const fault = this.#isFaulty(instance, facts) ? faultWeight : undefined;
+      let isPreferred = false;
+      if (preference !== undefined) {
+        const { virtualRouterId, preempts } = preference;
+        const added = sumScriptWeights(
+          (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
+        );
+        keepalived.writeWeight(virtualRouterId, fault ?? added);
+        const takesPart = fault === undefined && facts.canServe && this.#listeningSinceMs !== undefined;
+        const priority = takesPart ? Math.max(1, Math.min(254, preference.priority + added)) : 0;
+        const bid = { virtualRouterId, priority, isMaster: isMaster(virtualRouterId) };
+        bids.push(bid);
+        isPreferred = preempts && this.mayPreempt && this.#priorities.isWinning(bid);
+      }
+      const weight = this.#candidacy.weigh(isMaster(id), covers) + (isPreferred ? homeWeight : 0);
+      keepalived.writeWeight(id, fault ?? (isJoining ? joiningWeight : weight));
+    }
+    if (facts.weighingScripts !== undefined) this.#priorities.announce(bids, this.#clock.monotonicMs());
+  }
+
+  /** Returns a test for whether a VIP depends on the instance. */
+  #coverageOf({ addresses }: InstanceAddresses): (vip: IpAddress) => boolean {
+    const ips = this.#caches.memo(toIpSet, addresses, {});
+    // Gateway addresses without VIPs carry the responses of routed services.
+    return addresses.some(({ ip }) => this.#vips.has(ip))
+      ? (vip) => ips.has(vip) || isAnyDestination(vip)
+      : () => true;
+  }
+
+  #isFaulty(instance: InstanceAddresses, { failingScripts = [] }: ElectionFacts): boolean {
+    return failingScripts.some(
+      ({ vip, weight }) => weight === 0 && (vip === undefined || this.#coverageOf(instance)(vip)),
+    );
+  }
+
+  #observeMasters(): (virtualRouterId: number) => boolean {
+    // A keepalived that was killed leaves its addresses behind.
+    const host = this.#listeningSinceMs === undefined ? [] : this.#link.observeAddresses();
+    return (virtualRouterId) => isMasterOf(virtualRouterId, host);
+  }
+
+  #hearsPeer(nowMs: number): boolean {
+    if (this.#router.instances.length === 0) return false;
+    // These are known before the cluster has been read.
+    const neighbours = readPeers(this.#router.keepalived.configuration ?? '').map(toBinding);
+    if (this.#link.answeredVips(neighbours).size > 0) return true;
+    if (nowMs - this.#probedMs >= probeMs) {
+      this.#probedMs = nowMs;
+      this.#link.probeNeighbours(neighbours);
+    }
+    return false;
+  }
+
+  /** Announces the addresses on a link that has come back, because they may have moved here in the meantime. */
+  #followLinks(hasLink: ElectionFacts['hasLink']): void {
+    const revived = new Set(this.#unreachable.filter(({ device }) => hasLink(device)).map(({ ip }) => ip));
+    const all = listAddresses(this.#router.instances);
+    this.#unreachable = all.filter(({ device }) => !hasLink(device));
+    if (revived.size > 0)
+      this.#link.announceVips(this.#router.observeHeld().filter(({ vip }) => revived.has(vip)));
+  }
+}

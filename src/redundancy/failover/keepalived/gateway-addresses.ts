@@ -1,0 +1,142 @@
+import type { AddressPoolResource } from '#api';
+import {
+  ipBits,
+  ipFamily,
+  ipToBigInt,
+  isInCidr,
+  LvsError,
+  parseCidr,
+  type Cidr,
+  type IpAddress,
+} from '#base';
+import { withoutAdoptable, type ObservedAddress } from '#host-network/pure';
+import { isNeighbour, type AddressOnDevice, type FailoverConfiguration } from './keepalived-configuration.ts';
+
+/** Where one of `failover.gatewayAddresses` belongs on this host. */
+export interface GatewayPlace {
+  readonly ip: IpAddress;
+  /** Undefined if keepalived does not get the address. */
+  readonly device: string | undefined;
+  /** What is wrong with the address and what to do, as the rest of a sentence about it. */
+  readonly flaw?: string;
+}
+
+export interface GatewayFacts {
+  /** The addresses of this host. */
+  readonly addresses: readonly ObservedAddress[];
+  readonly addressPools: readonly AddressPoolResource[];
+  /** The addresses that keepalived has been given so far, also by an earlier process. @default none */
+  readonly assigned?: readonly AddressOnDevice[];
+}
+
+type Settings = Pick<
+  FailoverConfiguration,
+  'gatewayAddresses' | 'directors' | 'adoptAddresses' | 'interfaces'
+>;
+
+const linkLocal = parseCidr('fe80::/10');
+const outside =
+  'is in no network of this host. Give an interface of this host an address in that network, or correct it';
+
+/** Finds the interface of each gateway address. */
+export function placeGateways(settings: Settings, facts: GatewayFacts): readonly GatewayPlace[] {
+  const { gatewayAddresses, directors = [] } = settings;
+  const addresses = withoutAdoptable(facts.addresses, settings);
+  const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlace => {
+    const subnet = addresses.find((address) => isNeighbour(ip, address));
+    if (subnet === undefined) return { ip, device: undefined, flaw: outside };
+    const what = describeUnmovable(ip, subnet, directors, addresses);
+    return what === undefined
+      ? { ip, device: subnet.device }
+      : { ip, device: undefined, flaw: `is ${what}, so it cannot move. Choose an unused address` };
+  });
+  return places.map((place) =>
+    place.device !== undefined && isInCidr(place.ip, linkLocal)
+      ? placeLinkLocal(place, places, { ...facts, addresses })
+      : place,
+  );
+}
+
+/**
+ * Returns the gateway addresses for keepalived.
+ * @param hasVips whether they move with VIPs, which a host without the real servers' network must not take
+ * @throws LvsError LVS_CONFIG_INVALID if they do, and one is in no network of this host
+ */
+export function assignGatewayDevices(
+  settings: Settings,
+  facts: GatewayFacts,
+  hasVips: boolean,
+): readonly AddressOnDevice[] {
+  return placeGateways(settings, facts).flatMap(({ ip, device, flaw }) => {
+    if (flaw !== outside || !hasVips) return device === undefined ? [] : [{ ip, device }];
+    throw new LvsError('LVS_CONFIG_INVALID', `The gateway address ${ip} is in no network of this host.`, {
+      hint: 'Give an interface of this host an address in that network, or correct failover.gatewayAddresses.',
+    });
+  });
+}
+
+function describeUnmovable(
+  ip: IpAddress,
+  subnet: ObservedAddress,
+  directors: readonly IpAddress[],
+  addresses: readonly ObservedAddress[],
+): string | undefined {
+  if (subnet.device === 'lo') return 'a loopback address';
+  // keepalived adds its addresses without a subnet.
+  const isOwn = addresses.some((address) => address.ip === ip && isNeighbour(ip, address));
+  if (isOwn || directors.includes(ip)) return "a director's own address";
+  const hostBits = ipBits(ipFamily(ip)) - subnet.prefixLength;
+  if (hostBits < 2 || subnet.family === 'IPv6') return undefined;
+  const size = 1n << BigInt(hostBits);
+  const host = ipToBigInt(ip) % size;
+  return host === 0n || host === size - 1n ? 'the network or broadcast address of its subnet' : undefined;
+}
+
+/**
+ * Every interface is in fe80::/64, so a link-local address goes where the first other gateway address is, or else where
+ * the real servers are. On another interface, it could take the address of the provider's router. If that leaves
+ * a doubt, it stays where it is, because real servers may use it there.
+ */
+function placeLinkLocal(
+  { ip }: GatewayPlace,
+  all: readonly GatewayPlace[],
+  { addresses, addressPools, assigned = [] }: GatewayFacts,
+): GatewayPlace {
+  const first = all.find((other) => other.device !== undefined && !isInCidr(other.ip, linkLocal));
+  if (first !== undefined) return { ip, device: first.device };
+  const possible = [...new Set(addresses.filter((own) => isNeighbour(ip, own)).map(({ device }) => device))];
+  const networks = addressPools
+    .flatMap(({ spec }) => spec.realServerCIDRs)
+    .filter(({ address }) => ipFamily(address) === 'IPv6');
+  const subnets = addresses.filter(
+    (own) => own.family === 'IPv6' && own.prefixLength < ipBits('IPv6') && !isInCidr(own.ip, linkLocal),
+  );
+  const leadsToServers = (own: ObservedAddress): boolean =>
+    networks.some((network) => isInCidr(own.ip, network) || isNeighbour(network.address, own));
+  const [device, ...more] =
+    possible.length === 1 ? possible : new Set(subnets.filter(leadsToServers).map((own) => own.device));
+  const current = [...assigned, ...addresses].find((one) => one.ip === ip)?.device;
+  const isOnlyThere = (network: Cidr): boolean =>
+    subnets.some(
+      (own) =>
+        own.device === device &&
+        own.prefixLength <= network.prefixLength &&
+        isNeighbour(network.address, own),
+    );
+  // An interface that has lost its addresses for a moment may still be the right one.
+  const mayMove =
+    (current ?? device) === device ||
+    subnets.some((own) => own.device === current) ||
+    (networks.length > 0 && networks.every(isOnlyThere));
+  if (device !== undefined && more.length === 0 && mayMove) return { ip, device };
+  if (current !== undefined && !addresses.some((own) => own.device === current))
+    return { ip, device: undefined, flaw: outside };
+  return {
+    ip,
+    device: current,
+    flaw:
+      'is link-local and fits several interfaces, so it is not added unless this director already had it on one. ' +
+      'Narrow the realServerCIDRs of the pools to the IPv6 subnet of one interface, or list an unused address of ' +
+      "the real servers' subnet first",
+  };
+}

@@ -1,0 +1,365 @@
+import { routedMasterId, type DirectorConfiguration } from '#api';
+import {
+  formatCidr,
+  ipBits,
+  ipFamily,
+  isInCidr,
+  LvsError,
+  maskAddress,
+  parseIpAddress,
+  tryParseIpAddress,
+  type IpAddress,
+  type IpFamily,
+} from '#base';
+import type { ObservedAddress } from '#host-network/pure';
+import type { Preference } from './address-groups.ts';
+import {
+  basePriority,
+  computeLinkWeight,
+  homeWeight,
+  joiningWeight,
+  silenceWeight,
+  startingWeight,
+} from './priority.ts';
+
+export type FailoverConfiguration = NonNullable<DirectorConfiguration['failover']>;
+
+/** A virtual address and its interface. */
+export interface AddressOnDevice {
+  readonly ip: IpAddress;
+  readonly device: string;
+}
+
+/** The interface and address from which this director speaks VRRP, and its unicast peers. */
+export interface VrrpInterface {
+  readonly device: string;
+  readonly ip: IpAddress;
+  /** The interface's subnet, such as `192.0.2.0/24`. */
+  readonly network: string;
+  readonly others: readonly IpAddress[];
+}
+
+/** A VRRP instance, with the addresses that move together. */
+export interface Instance {
+  readonly virtualRouterId: number;
+  /** Whether this director is preferred for the instance, and takes it back by preemption. */
+  readonly isHome: boolean;
+  readonly preference?: Preference | undefined;
+  readonly addresses: readonly AddressOnDevice[];
+}
+
+/** The files that keepalived's track scripts test. Each check passes until the file's mtime is reached. */
+export interface HeartbeatFiles {
+  /** Current while the director can serve. */
+  readonly alive: string;
+  /** Current while the director has been able to serve for long enough to preempt. */
+  readonly preempt: string;
+  /** Current while the director has healthy real servers for every VIP. */
+  readonly healthy: string;
+  /** Followed by a VRID, the file that holds what is added to the priority in that instance. */
+  readonly weightPrefix: string;
+}
+
+/** The VRRP instance that elects the routed master, which keeps the routed VIPs even if no director process runs. */
+export interface RoutedMaster {
+  readonly virtualRouterId: number;
+  /** All other directors, in any network. */
+  readonly others: readonly IpAddress[];
+  /** The batch files for ip(8): `keep` runs on the master, and `limit` on the backups. */
+  readonly commands: { readonly keep: string; readonly limit: string };
+}
+
+/**
+ * Returns the placeholder address of a VRRP instance. keepalived rejects an instance without an address, and the
+ * addresses in adverts must be the same on every director. The instance therefore advertises only this one, and all
+ * VIPs are "excluded" from the adverts (keepalived.conf(5)). Its presence on a host also identifies the master.
+ */
+export function ownerAddress(virtualRouterId: number, family: IpFamily): IpAddress {
+  return parseIpAddress(family === 'IPv4' ? `169.254.77.${virtualRouterId}` : `fe80::77:${virtualRouterId}`);
+}
+
+/**
+ * Returns the address on `lo` whose loss makes keepalived resign, after which a master adds all addresses again. It
+ * expires with the VIPs. The placeholder cannot serve for that, because a late renewal would make a backup look like
+ * the master.
+ */
+export function watchdogAddress(virtualRouterId: number): IpAddress {
+  return parseIpAddress(`169.254.78.${virtualRouterId}`);
+}
+
+/**
+ * Finds this host among the directors. Directors in other networks cannot hold its VIPs, and are omitted.
+ * @throws LvsError LVS_CONFIG_INVALID if this host is not among them
+ */
+export function findVrrpInterface(
+  directors: readonly IpAddress[],
+  addresses: readonly ObservedAddress[],
+): VrrpInterface {
+  const own = addresses.find(({ ip, device }) => device !== 'lo' && directors.includes(ip));
+  if (own === undefined) {
+    throw new LvsError(
+      'LVS_CONFIG_INVALID',
+      `None of the addresses of the directors (${directors.join(', ')}) is on this host.`,
+      {
+        hint:
+          'Check that the interface has its address. ' +
+          'Without a cluster, list the address of each director in failover.directors, the same on all of them. In a ' +
+          'cluster, they are the internal addresses of the nodes with the director label.',
+      },
+    );
+  }
+  const others = directors.filter((ip) => ip !== own.ip && isNeighbour(ip, own));
+  const { prefixLength } = own;
+  const network = formatCidr({ address: maskAddress(own.ip, prefixLength), prefixLength });
+  return { device: own.device, ip: own.ip, network, others };
+}
+
+/**
+ * Validates a list of directors that a user has written.
+ * @throws LvsError LVS_CONFIG_INVALID if another director is not in the same network
+ */
+export function rejectStrangers(
+  directors: readonly IpAddress[],
+  { device, ip, others }: VrrpInterface,
+): void {
+  const stranger = directors.find((director) => director !== ip && !others.includes(director));
+  if (stranger === undefined) return;
+  throw new LvsError(
+    'LVS_CONFIG_INVALID',
+    `The director ${stranger} is not in the network of ${device}, where this one has ${ip}.`,
+    {
+      hint: 'Directors that share virtual addresses have to be in one network, without a router between them.',
+    },
+  );
+}
+
+/** Whether `ip` is in the subnet of a host address. A /32 or /128 has no neighbours. */
+export function isNeighbour(ip: IpAddress, { ip: other, prefixLength, family }: ObservedAddress): boolean {
+  return (
+    prefixLength < ipBits(family) && isInCidr(ip, { address: maskAddress(other, prefixLength), prefixLength })
+  );
+}
+
+/** @returns undefined if there is no other director */
+export function findRoutedMaster(
+  { virtualRouterId }: FailoverConfiguration,
+  { ip }: VrrpInterface,
+  directors: readonly IpAddress[],
+  commands: RoutedMaster['commands'],
+): RoutedMaster | undefined {
+  const others = directors.filter((other) => other !== ip && ipFamily(other) === ipFamily(ip));
+  return others.length === 0
+    ? undefined
+    : { virtualRouterId: routedMasterId(virtualRouterId), others, commands };
+}
+
+/** Whether a configuration from `formatKeepalivedConfiguration` elects a routed master. */
+export function hasRoutedMaster(text: string): boolean {
+  return text.includes('\nvrrp_instance keeper {');
+}
+
+/**
+ * Returns the content of keepalived.conf. A director that is unfit only lowers its priority (`priority.ts`): another
+ * director takes over, and if there is no better one, it keeps the VIPs.
+ */
+export function formatKeepalivedConfiguration(
+  configuration: FailoverConfiguration,
+  vrrpInterface: VrrpInterface,
+  instances: readonly Instance[],
+  { alive, preempt, healthy, weightPrefix }: HeartbeatFiles,
+  routedMaster?: RoutedMaster,
+): string {
+  const blocks = [
+    ...(instances.some(({ isHome }) => isHome) ? [formatBonus('home', preempt, homeWeight)] : []),
+    ...instances.map((instance) => formatInstance(configuration, vrrpInterface, instance, weightPrefix)),
+    ...instances.map((instance) => formatPreference(configuration, vrrpInterface, instance, weightPrefix)),
+    ...(routedMaster === undefined
+      ? []
+      : [formatBonus('whole', healthy, 10), formatRoutedMaster(configuration, vrrpInterface, routedMaster)]),
+  ];
+  return `# Written by lvs-operator. Changes are lost.
+# Without a router_id, keepalived asks DNS for the name of this host, and waits for the answer.
+global_defs {
+  router_id lvs-operator
+  vrrp_version 3
+  vrrp_check_unicast_src
+  # A second master that yields says so, and the first one announces the addresses again.
+  vrrp_higher_prio_send_advert
+  # Otherwise each advert that a master rejects postpones its own, until the backups take over.
+  vrrp_lower_prio_no_advert
+  vrrp_garp_master_delay 1
+  vrrp_garp_master_refresh 60
+  enable_script_security
+  script_user root
+}
+# The files of a process are as old as itself.
+vrrp_script director {
+  script "/usr/bin/test ${alive} -nt /proc/self/stat"
+  interval 1
+  timeout 3
+  fall 2
+  weight ${silenceWeight}
+}
+${blocks.join('')}`;
+}
+
+/**
+ * Formats a track script that raises the priority while the file is current. `fall 2` is needed because one check fails
+ * when the clock is stepped forward.
+ */
+function formatBonus(name: string, file: string, weight: number): string {
+  return `vrrp_script ${name} {
+  script "/usr/bin/test ${file} -nt /proc/self/stat"
+  interval 1
+  timeout 3
+  fall 2
+  weight ${weight}
+  init_fail
+}
+`;
+}
+
+/**
+ * By default, keepalived resigns when an address or its link is lost. Here the director restores the address, and a
+ * link only costs priority.
+ */
+function formatInstance(
+  configuration: FailoverConfiguration,
+  vrrpInterface: VrrpInterface,
+  { virtualRouterId, isHome, addresses }: Instance,
+  weightPrefix: string,
+): string {
+  const links = new Set(
+    addresses.map(({ device }) => device).filter((name) => name !== vrrpInterface.device),
+  );
+  const weighted = [...links].toSorted().map((name) => `${name} weight ${computeLinkWeight(links.size)}`);
+  const excluded = addresses.map((one) => `${formatAddress(one)} no_track`);
+  // Because of its scope, `readInstances` of no version takes this for a VIP.
+  if (excluded.length > 0) excluded.push(`${watchdogAddress(virtualRouterId)}/32 dev lo scope host`);
+  return `track_file weight-${virtualRouterId} {
+  file ${weightPrefix}${virtualRouterId}
+  init_file ${addresses.length === 0 ? joiningWeight : startingWeight} overwrite
+}
+vrrp_instance lvs-${virtualRouterId} {
+${formatElection(configuration, vrrpInterface, { virtualRouterId, scripts: isHome ? ['director', 'home'] : ['director'] })}\
+${formatBlock('track_file', [`weight-${virtualRouterId} weight 1`])}\
+${formatBlock('track_interface', weighted)}\
+${formatBlock('virtual_ipaddress_excluded', excluded)}}
+`;
+}
+
+/** Formats the instance that elects the preferred director. With weight 0, one that cannot serve leaves it. */
+function formatPreference(
+  configuration: FailoverConfiguration,
+  vrrpInterface: VrrpInterface,
+  { virtualRouterId, preference }: Instance,
+  weightPrefix: string,
+): string {
+  if (preference === undefined) return '';
+  const id = preference.virtualRouterId;
+  return `track_file weight-${id} {
+  file ${weightPrefix}${id}
+  init_file 0
+}
+vrrp_instance preference-${virtualRouterId} {
+${formatElection(configuration, vrrpInterface, { ...preference, scripts: ['director weight 0'] })}\
+${formatBlock('track_file', [`weight-${id} weight 1`])}}
+`;
+}
+
+/** Formats the instance that elects the routed master. Its only address is the placeholder (`ownerAddress`). */
+function formatRoutedMaster(
+  configuration: FailoverConfiguration,
+  vrrpInterface: VrrpInterface,
+  { virtualRouterId, others, commands }: RoutedMaster,
+): string {
+  const notice = (file: string): string => `"/usr/sbin/ip -force -batch ${file}"`;
+  return `vrrp_instance keeper {
+${formatElection(configuration, vrrpInterface, { virtualRouterId, peers: others, scripts: ['director', 'whole'] })}\
+  notify_master ${notice(commands.keep)}
+  notify_backup ${notice(commands.limit)}
+  notify_stop ${notice(commands.limit)}
+}
+`;
+}
+
+function formatElection(
+  { advertMilliseconds, ttlCheck }: FailoverConfiguration,
+  { device, ip, others }: VrrpInterface,
+  {
+    virtualRouterId,
+    peers = others,
+    priority = basePriority,
+    scripts,
+  }: {
+    readonly virtualRouterId: number;
+    readonly peers?: readonly IpAddress[];
+    readonly priority?: number;
+    readonly scripts: readonly string[];
+  },
+): string {
+  const family = ipFamily(ip);
+  // keepalived checks the TTL of unicast adverts only on request, and leaves their hop limit to the kernel.
+  const checksTtl = ttlCheck === 'Always' || (ttlCheck === 'Auto' && family === 'IPv4');
+  const formatPeer = (peer: IpAddress): string =>
+    checksTtl && others.includes(peer) ? `${peer} min_ttl 255` : peer;
+  return `  state BACKUP
+  interface ${device}
+  virtual_router_id ${virtualRouterId}
+  priority ${priority}
+  advert_int ${roundAdvertMs(advertMilliseconds) / 1000}
+  unicast_src_ip ${ip}
+${family === 'IPv6' ? '  unicast_ttl 255\n' : ''}\
+  unicast_peer {
+${formatLines(peers.map(formatPeer))}  }
+  track_script {
+${formatLines(scripts)}  }
+  virtual_ipaddress {
+    ${ownerAddress(virtualRouterId, family)}/${ipBits(family)} dev lo
+  }
+`;
+}
+
+/** VRRP version 3 counts centiseconds (RFC 5798, 5.2.7), and keepalived refuses other intervals. */
+export function roundAdvertMs(advertMilliseconds: number): number {
+  return Math.round(advertMilliseconds / 10) * 10;
+}
+
+function formatBlock(name: string, lines: readonly string[]): string {
+  return lines.length === 0 ? '' : `  ${name} {\n${formatLines(lines)}  }\n`;
+}
+
+function formatLines(values: readonly string[]): string {
+  return values.map((value) => `    ${value}\n`).join('');
+}
+
+function formatAddress({ ip, device }: AddressOnDevice): string {
+  return `${ip}/${ipBits(ipFamily(ip))} dev ${device}`;
+}
+
+/** Parses the VRRP peers for shared addresses from a configuration that `formatKeepalivedConfiguration` wrote. */
+export function readPeers(text: string): readonly AddressOnDevice[] {
+  const [, device = '', peers = ''] =
+    /^vrrp_instance lvs-[^}]*? interface (\S+)[^}]*unicast_peer \{([^}]*)\}/m.exec(text) ?? [];
+  const ips = peers.split(/\s+/).flatMap((peer) => tryParseIpAddress(peer) ?? []);
+  return ips.map((ip) => ({ ip, device }));
+}
+
+/** Parses the instances and their addresses from a configuration that `formatKeepalivedConfiguration` wrote. */
+export function readInstances(text: string): readonly Omit<Instance, 'isHome'>[] {
+  return text
+    .split(/^vrrp_instance lvs-/m)
+    .slice(1)
+    .filter((instance) => /^\d/.test(instance))
+    .map((instance) => {
+      const [, excluded = ''] = /virtual_ipaddress_excluded \{([^}]*)\}/.exec(instance) ?? [];
+      // A damaged line must not stop a director. Its first complete reconcile rewrites the configuration.
+      const addresses = [...excluded.matchAll(/^ +(\S+)\/\d+ dev (\S+)(?: no_track)?$/gm)].flatMap(
+        ([, address = '', device = '']) => {
+          const ip = tryParseIpAddress(address);
+          return ip === undefined ? [] : [{ ip, device }];
+        },
+      );
+      return { virtualRouterId: Number.parseInt(instance, 10), addresses };
+    });
+}

@@ -1,0 +1,345 @@
+import { spawnSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { isLvsError, LvsError, type Clock } from '#base';
+import { Daemon, findDaemonProgram, readText } from '#runtime';
+import type { RoutedMaster, HeartbeatFiles } from './keepalived-configuration.ts';
+
+/** The minimum interval between starts of a keepalived that exits at once. */
+const restartMs = 5000;
+/**
+ * Another director takes over after this long without a heartbeat, plus two of keepalived's checks. That is long enough
+ * for a restart to move no VIP, even on a busy host. The kernel keeps forwarding in the meantime, and misses only
+ * configuration changes and real server failures.
+ */
+const silenceMs = 13_000;
+/** keepalived wakes several times a second. It counts as hung if it has not run for this many checks. */
+const idleChecks = 5;
+const hangCheckMs = 1000;
+/** The timeout of a configuration test, which normally takes a few milliseconds. */
+const checkMs = 5000;
+/** The log's size limit. If other directors are slow or down, keepalived logs several lines a second indefinitely. */
+const logBytes = 1024 * 1024;
+
+/** Start: the director starts the process. Wait: another container does. */
+export type KeepalivedStart = 'Start' | 'Wait';
+
+/**
+ * Manages the keepalived process, with all its files in one folder. Like the IPVS table, it outlives the director, and
+ * the next director adopts it.
+ */
+export class KeepalivedProcess {
+  readonly #folder: string;
+  readonly #daemon: Daemon;
+  readonly #clock: Clock;
+  readonly #mode: KeepalivedStart;
+  #loaded: string | undefined;
+  /** The pid of the process that has read `#loaded`. */
+  #informed: number | undefined;
+  #startedMs = Number.NEGATIVE_INFINITY;
+  /** Whether keepalived has not been seen running since it was last started. */
+  #isUnseen = false;
+  /** The last log line of a keepalived that exited right after its start. */
+  #rejection: string | undefined;
+  /** keepalived's context switch count at the last check, and for how many checks it has been unchanged. */
+  #work: { readonly count: string; readonly checks: number; readonly atMs: number } | undefined;
+
+  constructor(stateDirectory: string, clock: Clock, mode: KeepalivedStart) {
+    this.#folder = join(stateDirectory, 'failover');
+    // The pid file is outside the folder, because keepalived's container starts before the folder is created.
+    this.#daemon = new Daemon('keepalived', {
+      pidFile: join(stateDirectory, 'keepalived.pid'),
+      logFile: this.#path('keepalived.log'),
+    });
+    this.#clock = clock;
+    this.#mode = mode;
+    this.#loaded = readText(this.#path('keepalived.conf'));
+    this.#informed = this.#pid;
+    // keepalived's container starts at the same time as the director.
+    if (mode === 'Wait') this.#startedMs = clock.monotonicMs();
+  }
+
+  /** The configuration in force, or undefined if there is none. */
+  get configuration(): string | undefined {
+    return this.#loaded;
+  }
+
+  get commandFiles(): RoutedMaster['commands'] {
+    return { keep: this.#path('keep-routed'), limit: this.#path('limit-routed') };
+  }
+
+  get heartbeatFiles(): HeartbeatFiles {
+    return {
+      alive: this.#path('beat'),
+      preempt: this.#path('steady'),
+      healthy: this.#path('whole'),
+      weightPrefix: this.#path('weight-'),
+    };
+  }
+
+  get isRunning(): boolean {
+    return this.#pid !== undefined;
+  }
+
+  /** Whether the child process that speaks VRRP runs. */
+  get isElecting(): boolean {
+    return this.#daemon.pidIn(this.#vrrpPidFile) !== undefined;
+  }
+
+  /** Whether keepalived has just been started and has not written its pid file yet. */
+  get isStarting(): boolean {
+    return !this.isRunning && this.#rejection === undefined && this.#isJustStarted;
+  }
+
+  get #isJustStarted(): boolean {
+    return this.#clock.monotonicMs() - this.#startedMs < restartMs;
+  }
+
+  /** Why keepalived exited, as far as is known. */
+  get lastLogLine(): string {
+    if (this.#mode === 'Wait') return 'the log of its container shows why.';
+    return this.#rejection ?? lastLine(this.#daemon.readLog().at(-1));
+  }
+
+  /**
+   * Makes keepalived run with this configuration. Call it every second, because a process that is still starting can
+   * only be reloaded later.
+   * @throws LvsError LVS_FAILOVER_UNAVAILABLE
+   */
+  ensure(configuration: string): void {
+    const pid = this.#pid;
+    if (pid !== undefined) this.#noteRunning();
+    else if (!this.#isJustStarted) this.removeStalePidFiles();
+    const isWritten = configuration === this.#loaded;
+    if (isWritten && (pid === undefined ? this.#mode === 'Wait' : pid === this.#informed)) return;
+    // SIGHUP would terminate a process that has not set up its signal handling yet.
+    if (pid !== undefined && !waitsForSignals(pid)) return;
+    if (this.#mode === 'Start' && pid === undefined && this.#isJustStarted) return;
+    if (!isWritten) this.#write(configuration);
+    if (pid !== undefined) this.#daemon.signal(pid, 'SIGHUP');
+    else if (this.#mode === 'Start') this.#withFiles(() => this.#start());
+    else this.#startedMs = this.#clock.monotonicMs();
+    this.#informed = pid ?? this.#informed;
+  }
+
+  /**
+   * Tells keepalived whether this director can serve. If not, another one that can takes over within 2 seconds.
+   * @param heartbeat.mayPreempt whether it may take back the VIPs for which it is preferred
+   * @param heartbeat.hasHealthyServers whether it has healthy real servers for every VIP
+   * @throws LvsError LVS_FAILOVER_UNAVAILABLE
+   */
+  writeHeartbeat({
+    canServe,
+    mayPreempt,
+    hasHealthyServers,
+  }: Record<'canServe' | 'mayPreempt' | 'hasHealthyServers', boolean>): void {
+    const until = (this.#clock.wallMs() + silenceMs) / 1000;
+    const { alive, preempt, healthy } = this.heartbeatFiles;
+    const heartbeat = [
+      [alive, canServe],
+      [preempt, mayPreempt],
+      [healthy, hasHealthyServers],
+    ] as const;
+    this.#withFiles(() => {
+      this.#limitLog();
+      for (const [file, holds] of heartbeat) {
+        // Setting a file's mtime works even on a full disk.
+        if (!existsSync(file)) writeFileSync(file, '', { mode: 0o600 });
+        utimesSync(file, holds ? until : 0, holds ? until : 0);
+      }
+    });
+  }
+
+  /**
+   * Sets what is added to the priority in one instance. keepalived notices it at once.
+   * @throws LvsError LVS_FAILOVER_UNAVAILABLE
+   */
+  writeWeight(virtualRouterId: number, weight: number): void {
+    const file = `${this.heartbeatFiles.weightPrefix}${virtualRouterId}`;
+    const text = `${String(weight).padEnd(4)}\n`;
+    const before = readText(file);
+    // Overwriting the same bytes works on a full disk, and keepalived never reads an empty file.
+    const flag = before === undefined ? 'w' : 'r+';
+    if (text !== before) this.#withFiles(() => writeFileSync(file, text, { flag, mode: 0o600 }));
+  }
+
+  /**
+   * Kills a keepalived that hangs. Other directors have taken over by then, and this host would keep replying for the
+   * VIPs. The next keepalived process removes them.
+   * @returns an error to report if it was killed
+   */
+  endHanging(): LvsError | undefined {
+    // The VRRP child process does the work, so it is the one to monitor.
+    const child = this.#daemon.pidIn(this.#vrrpPidFile);
+    const status = child === undefined ? undefined : readText(`/proc/${child}/status`);
+    const count = /^voluntary_ctxt_switches:\s+(\d+)$/m.exec(status ?? '')?.[1];
+    const atMs = this.#clock.monotonicMs();
+    const last = this.#work;
+    if (count === undefined) this.#work = undefined;
+    else if (last?.count !== count) this.#work = { count, checks: 0, atMs };
+    // A pause of the director itself counts as one check only, because it observed nothing in that time.
+    else if (atMs - last.atMs >= hangCheckMs) this.#work = { count, checks: last.checks + 1, atMs };
+    if ((this.#work?.checks ?? 0) < idleChecks) return undefined;
+    this.#work = undefined;
+    for (const pid of [this.#pid, child]) this.#daemon.signal(pid, 'SIGKILL');
+    this.#startedMs = Number.NEGATIVE_INFINITY;
+    return new LvsError('LVS_FAILOVER_UNAVAILABLE', 'keepalived hung for 5 seconds and was terminated.', {
+      hint: 'It is restarted. Check whether this host has free CPU time and memory.',
+    });
+  }
+
+  /** Stops VRRP. keepalived removes the VIPs from the host and notifies the other directors. */
+  stop(): void {
+    const pid = this.#pid;
+    const file = this.#path('keepalived.conf');
+    const hadAny = existsSync(file);
+    const { keep, limit } = this.commandFiles;
+    // keepalived's last notify command would otherwise restore VIPs that have been released since.
+    for (const each of [keep, limit, file]) rmSync(each, { force: true });
+    this.#loaded = undefined;
+    if (this.#mode === 'Start') this.#startedMs = Number.NEGATIVE_INFINITY;
+    if (pid === undefined) {
+      if (!this.#isJustStarted) this.removeStalePidFiles();
+      return;
+    }
+    // Without a configuration, keepalived in its own container idles until it gets one.
+    if (this.#mode === 'Start') this.#daemon.signal(pid, 'SIGTERM');
+    else if (hadAny && waitsForSignals(pid)) this.#daemon.signal(pid, 'SIGHUP');
+  }
+
+  /**
+   * Removes stale pid files. After a reboot, the pid may belong to another process, which keepalived 2.2 mistakes for
+   * itself and then does not start. Do not call this while keepalived starts, because 2.3 writes into the file that it
+   * found.
+   */
+  removeStalePidFiles(): void {
+    if (this.isRunning || this.#daemon.pidIn(this.#vrrpPidFile) !== undefined) return;
+    for (const file of [
+      this.#daemon.pidFile,
+      this.#vrrpPidFile,
+      this.#daemon.pidFile.replace(/\.pid$/, '-bfd.pid'),
+    ])
+      try {
+        rmSync(file, { force: true });
+      } catch {
+        // On a read-only disk, keepalived cannot start anyway, and logs why.
+      }
+  }
+
+  /** Tests the configuration before installing it, because an error makes keepalived exit and remove the VIPs. */
+  #write(configuration: string): void {
+    const next = this.#path('keepalived.conf.next');
+    this.#withFiles(() => writeFileSync(next, configuration, { mode: 0o600 }));
+    const program = findKeepalived();
+    const { status, stderr, stdout } = spawnSync(
+      program,
+      ['--vrrp', '--log-console', '--config-test', `--use-file=${next}`],
+      { encoding: 'utf8', timeout: checkMs },
+    );
+    if (status === null)
+      throw new LvsError(
+        'LVS_FAILOVER_UNAVAILABLE',
+        'keepalived did not check its configuration within 5 seconds.',
+        {
+          hint: 'The check is retried. Check whether this host has free CPU time and memory.',
+        },
+      );
+    if (status !== 0)
+      throw new LvsError(
+        'LVS_FAILOVER_UNAVAILABLE',
+        `keepalived refuses its configuration: ${lastLine(stderr + stdout)}`,
+        { hint: `This is ${keepalivedVersion(program)}. lvs-operator is tested with 2.2 and 2.3.` },
+      );
+    this.#withFiles(() => renameSync(next, this.#path('keepalived.conf')));
+    this.#loaded = configuration;
+  }
+
+  /** Turns file errors into an LvsError, because a full or read-only disk must not stop the director's reconciles. */
+  #withFiles(work: () => void): void {
+    try {
+      mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+      work();
+    } catch (error) {
+      if (isLvsError(error)) throw error;
+      throw new LvsError(
+        'LVS_FAILOVER_UNAVAILABLE',
+        `The files of keepalived in ${this.#folder} cannot be written.`,
+        {
+          cause: error,
+          hint: 'Check whether the disk is full or read-only. Another director takes over meanwhile.',
+        },
+      );
+    }
+  }
+
+  #limitLog(): void {
+    const file = this.#daemon.logFile;
+    const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    if (size > logBytes) truncateSync(file);
+  }
+
+  get #pid(): number | undefined {
+    return this.#daemon.pid;
+  }
+
+  get #vrrpPidFile(): string {
+    return this.#daemon.pidFile.replace(/\.pid$/, '-vrrp.pid');
+  }
+
+  #noteRunning(): void {
+    this.#isUnseen = false;
+    this.#rejection = undefined;
+  }
+
+  #start(): void {
+    const program = findKeepalived();
+    if (this.#isUnseen) this.#rejection = lastLine(this.#daemon.readLog().at(-1));
+    this.#isUnseen = true;
+    const files = [
+      `--use-file=${this.#path('keepalived.conf')}`,
+      `--pid=${this.#daemon.pidFile}`,
+      `--vrrp_pid=${this.#vrrpPidFile}`,
+    ];
+    this.#informed = this.#daemon.start(program, ['--vrrp', '--dont-fork', '--log-console', ...files]).pid;
+    this.#startedMs = this.#clock.monotonicMs();
+  }
+
+  #path(file: string): string {
+    return join(this.#folder, file);
+  }
+}
+
+/** @throws LvsError LVS_FAILOVER_UNAVAILABLE */
+export function findKeepalived(): string {
+  const found = findDaemonProgram('keepalived');
+  if (found !== undefined) return found;
+  throw new LvsError('LVS_FAILOVER_UNAVAILABLE', 'keepalived is not installed on this host.', {
+    hint: 'Install the package keepalived, or remove failover from the director configuration.',
+  });
+}
+
+/** Returns the version line, such as `Keepalived v2.2.7 (01/16,2022)`. */
+export function keepalivedVersion(program: string): string {
+  const { stderr, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: checkMs });
+  return `${stderr ?? ''}${stdout ?? ''}`.split('\n').find((line) => line !== '') ?? 'an unknown version';
+}
+
+/** Whether keepalived is ready for SIGHUP (signal 1), which it blocks and reads through signalfd(2). */
+function waitsForSignals(pid: number): boolean {
+  const blocked = /^SigBlk:\s+([0-9a-f]+)$/m.exec(readText(`/proc/${pid}/status`) ?? '')?.[1];
+  return blocked !== undefined && (BigInt(`0x${blocked}`) & 1n) === 1n;
+}
+
+/** Returns the last line that keepalived wrote, without its timestamp. */
+function lastLine(text = ''): string {
+  return (text.trimEnd().split('\n').at(-1) ?? '').replace(/^.*?\d\d:\d\d:\d\d \d{4}: /, '');
+}

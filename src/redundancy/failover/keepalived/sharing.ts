@@ -1,0 +1,85 @@
+import type { AddressPoolResource } from '#api';
+import type { IpAddress } from '#base';
+import { groupAddresses, isInPool, type AddressGroup, type Peer } from './address-groups.ts';
+import type { AddressOnDevice, FailoverConfiguration } from './keepalived-configuration.ts';
+
+/** The directors that share VIPs, and the pools that decide which VIPs are shared. */
+export interface Sharing {
+  /** Each director of the cluster, this one included. Undefined without a cluster: the configuration lists them. */
+  readonly directors: readonly Peer[] | undefined;
+  readonly addressPools: readonly AddressPoolResource[];
+  /** False until all objects have been read. Until then, whatever an earlier process shared stays unchanged. */
+  readonly isComplete: boolean;
+}
+
+/** How a new `Sharing` affects the probes that a director sends before it binds a VIP. */
+export interface SharingChange {
+  /** The VIPs that are no longer shared, and that another director may still hold. */
+  readonly released: readonly IpAddress[];
+  readonly isNewlyShared: (vip: IpAddress) => boolean;
+}
+
+/** Decides which addresses fail over, and among which directors. It is immutable. */
+export class SharingPolicy {
+  readonly configuration: FailoverConfiguration;
+  /** Undefined until the directors and pools have been read. */
+  readonly source: Sharing | undefined;
+  readonly directors: readonly Peer[];
+  readonly addressPools: readonly AddressPoolResource[];
+  /** A director that is alone in its network binds the VIPs itself, so that its upgrade does not interrupt clients. */
+  readonly isAlone: boolean;
+  /** The election asks for the instance of every VIP once a second. By the addresses of the directors, then by VIP. */
+  readonly #groups = new Map<string, Map<IpAddress, AddressGroup>>();
+
+  constructor(configuration: FailoverConfiguration, source?: Sharing, isAlone = false) {
+    this.configuration = configuration;
+    this.source = source;
+    this.directors = source?.directors ?? configuration.directors?.map((ip) => ({ ip, labels: {} })) ?? [];
+    this.addressPools = source?.addressPools ?? [];
+    this.isAlone = isAlone;
+  }
+
+  /** Whether the cluster has no other director, in any network. */
+  get isOnlyDirector(): boolean {
+    return this.source !== undefined && this.directors.length < 2;
+  }
+
+  isShared(vip: IpAddress): boolean {
+    return this.configuration.directors === undefined
+      ? this.isSharedByPool(vip)
+      : !this.isAnnounced(vip, 'routed');
+  }
+
+  isSharedByPool(vip: IpAddress): boolean {
+    return !this.isAlone && this.isAnnounced(vip, 'l2');
+  }
+
+  isAnnounced(vip: IpAddress, how: 'l2' | 'routed'): boolean {
+    return this.addressPools.some((pool) => pool.spec.announce?.[how] !== undefined && isInPool(vip, pool));
+  }
+
+  isGateway(ip: IpAddress): boolean {
+    return this.configuration.gatewayAddresses.includes(ip);
+  }
+
+  /** Returns a function that maps an address to its VRRP instance. @param directors those of one network */
+  group(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
+    const groupOf = groupAddresses(this.addressPools, directors, this.configuration);
+    const among = directors.map(({ ip }) => ip).join();
+    const known = this.#groups.get(among) ?? new Map<IpAddress, AddressGroup>();
+    this.#groups.set(among, known);
+    return (ip) => {
+      const group = known.get(ip) ?? groupOf(ip);
+      known.set(ip, group);
+      return group;
+    };
+  }
+
+  /** Selects the VIPs that no director of the cluster is allowed to hold. */
+  listUnassigned(vips: readonly AddressOnDevice[]): readonly IpAddress[] {
+    const isRestricted = this.addressPools.some(({ spec }) => spec.announce?.l2?.allowedNodes !== undefined);
+    if (this.source?.directors === undefined || !isRestricted) return [];
+    const groupOf = this.group(this.directors);
+    return vips.map(({ ip }) => ip).filter((vip) => groupOf(vip).members?.length === 0);
+  }
+}

@@ -1,0 +1,43 @@
+import { ipFamily, type IpAddress } from '#base';
+import { isTracking, type Link, type PacketRules } from '#host-network';
+import { attempt } from '../attempt.ts';
+import type { VrrpRouter } from './vrrp-router.ts';
+
+const renewMs = 900;
+/** A kernel without ctnetlink looks for the module at each request. */
+const retryMs = 10_000;
+
+/**
+ * Keeps an established conntrack entry for the VRRP adverts of each other director. Adverts get no replies, so a full
+ * table would evict their entry first, and both directors would become masters. They cannot bypass conntrack instead,
+ * because a firewall that drops untracked packets may be loaded at any time. An established entry also passes a
+ * stateful firewall whose reload has removed our rules.
+ */
+export class AdvertEntries {
+  readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
+  readonly #link: Pick<Link, 'conntrack' | 'listFirewalls'>;
+  #dueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(router: Pick<VrrpRouter, 'peers' | 'policy'>, link: Pick<Link, 'conntrack' | 'listFirewalls'>) {
+    this.#router = router;
+    this.#link = link;
+  }
+
+  /** Call it once a second, because other programs may flush the table. It leaves a host without conntrack alone. */
+  keep(rules: PacketRules | undefined, nowMs: number): void {
+    const own = this.#router.peers.vrrpInterface?.ip;
+    if (own === undefined || rules === undefined || nowMs < this.#dueMs) return;
+    const failure = attempt(() => {
+      if (!isTracking(rules, ipFamily(own)) && this.#link.listFirewalls().length === 0) return;
+      for (const peer of this.#listPeers(own)) this.#link.conntrack.assureAdverts(own, peer);
+    });
+    this.#dueMs = nowMs + (failure === undefined ? renewMs : retryMs);
+  }
+
+  /** Directors of other subnets count too, because they take part in electing the routed master. */
+  #listPeers(own: IpAddress): ReadonlySet<IpAddress> {
+    const { peers, policy } = this.#router;
+    const all = [...peers.all, ...policy.directors.map(({ ip }) => ip)];
+    return new Set(all.filter((ip) => ip !== own && ipFamily(ip) === ipFamily(own)));
+  }
+}

@@ -1,0 +1,193 @@
+import type { Clock, IpAddress } from '#base';
+import {
+  vipAddressProtocol,
+  withdrawnVipDevice,
+  type Link,
+  type ObservedAddress,
+  type VipBinding,
+} from '#host-network';
+import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
+import { toBinding } from './vrrp-instances.ts';
+
+/** The handover timeout, which is longer than keepalived's start or its removal of addresses. */
+const longestMs = 10_000;
+/** This wait is longer than another director needs to take over, or to reply to a probe. */
+const answerMs = 500;
+/** The master stops sharing a VIP this much later than the backups, which would otherwise take it over. */
+const lingerMs = 3000;
+
+type HandoverLink = Pick<
+  Link,
+  | 'observeAddresses'
+  | 'bindVips'
+  | 'releaseVips'
+  | 'removeAddresses'
+  | 'limitVips'
+  | 'probeDuplicates'
+  | 'receiveClaims'
+>;
+
+/**
+ * Keeps a VIP on this host while it passes from the director to keepalived, or back. keepalived removes its addresses
+ * when it starts and when it exits, regardless of who added them, so the host keeps a copy on the loopback device in
+ * the meantime.
+ */
+export class Handover {
+  readonly #link: HandoverLink;
+  readonly #clock: Clock;
+  readonly #electionMs: number;
+  readonly #copies = new Map<IpAddress, { readonly binding: VipBinding; readonly sinceMs: number }>();
+  #returnsAtMs = new Map<IpAddress, number>();
+
+  /** @param electionMs how long keepalived listens before it becomes master */
+  constructor(link: HandoverLink, clock: Clock, electionMs = 0) {
+    this.#electionMs = electionMs;
+    this.#link = link;
+    this.#clock = clock;
+  }
+
+  /** The addresses that have a copy, each with its uplink. */
+  get bindings(): readonly VipBinding[] {
+    return [...this.#copies.values()].map(({ binding }) => binding);
+  }
+
+  has(vip: IpAddress): boolean {
+    return this.#copies.has(vip);
+  }
+
+  /** @param bindings addresses that this host has on an uplink */
+  begin(bindings: readonly VipBinding[]): void {
+    if (bindings.length === 0) return;
+    this.#link.bindVips(bindings.map(copyOf));
+    const sinceMs = this.#clock.monotonicMs();
+    for (const binding of bindings) this.#copies.set(binding.vip, { binding, sinceMs });
+  }
+
+  /** Resumes the handovers that an earlier process left unfinished. @param shared the VIPs that keepalived manages */
+  resume(shared: readonly VipBinding[]): void {
+    if (shared.length === 0) return;
+    const copies = new Set(
+      this.#link
+        .observeAddresses()
+        .filter(({ device, protocol }) => device === withdrawnVipDevice && protocol === vipAddressProtocol)
+        .map(({ ip }) => ip),
+    );
+    this.begin(shared.filter(({ vip }) => copies.has(vip)));
+  }
+
+  /**
+   * Takes over what another program has left of the addresses that keepalived is about to get. keepalived would leave
+   * one with another prefix length or interface on this host after a failover.
+   */
+  adopt(adoptable: ReadonlySet<ObservedAddress>, incoming: readonly AddressOnDevice[]): void {
+    const devices = new Map(incoming.map(({ ip, device }) => [ip, device]));
+    const found = [...adoptable].filter(({ ip }) => devices.has(ip));
+    this.begin(found.map(({ ip, device }) => toBinding({ ip, device: devices.get(ip) ?? device })));
+    if (found.length > 0) this.#link.removeAddresses(found);
+  }
+
+  end(bindings: readonly VipBinding[]): void {
+    if (bindings.length === 0) return;
+    this.#link.releaseVips(bindings.map(copyOf));
+    for (const { vip } of bindings) this.#copies.delete(vip);
+  }
+
+  /**
+   * Schedules the return of VIPs that keepalived still manages but that are no longer to be shared.
+   * @param own the VIPs for which this host is the master
+   * @returns the other VIPs, which keepalived can drop at once
+   */
+  scheduleReturn(leaving: readonly IpAddress[], own: readonly VipBinding[]): readonly IpAddress[] {
+    const isOwn = new Set(own.map(({ vip }) => vip));
+    const dueMs = this.#clock.monotonicMs() + lingerMs;
+    this.#returnsAtMs = new Map(
+      leaving.filter((ip) => isOwn.has(ip)).map((ip) => [ip, this.#returnsAtMs.get(ip) ?? dueMs]),
+    );
+    return leaving.filter((ip) => !isOwn.has(ip));
+  }
+
+  /** @returns the VIPs that keepalived must release now */
+  beginReturn(observeOwn: () => readonly VipBinding[]): readonly IpAddress[] {
+    const nowMs = this.#clock.monotonicMs();
+    const due = new Set([...this.#returnsAtMs].flatMap(([ip, atMs]) => (atMs <= nowMs ? [ip] : [])));
+    if (due.size > 0) this.begin(observeOwn().filter(({ vip }) => due.has(vip)));
+    for (const ip of due) this.#returnsAtMs.delete(ip);
+    return [...due];
+  }
+
+  /**
+   * Removes the copies that are not needed any more.
+   * @param returning addresses that the director binds again once keepalived has removed them. All others go to keepalived
+   */
+  finish(returning: readonly VipBinding[], isKeepalivedRunning: boolean): void {
+    if (this.#copies.size === 0) return;
+    const isThere = this.#observe();
+    const isReturning = new Set(returning);
+    const elected = this.bindings.filter(
+      (binding) =>
+        !isReturning.has(binding) && (isThere(binding) || (isKeepalivedRunning && this.#isOverdue(binding))),
+    );
+    const bound = this.#link.bindVips(returning.filter((binding) => !isThere(binding)));
+    const kept = returning.filter((binding) => isThere(binding) && this.#isOverdue(binding));
+    this.#link.limitVips(kept, undefined);
+    this.end([...elected, ...bound.map(({ binding }) => binding), ...kept]);
+  }
+
+  /**
+   * Performs the whole handover from keepalived for a director that starts without failover. It blocks for about a
+   * second. If another director still runs keepalived, it takes over when this keepalived exits, and keeps the VIPs.
+   */
+  takeFromKeepalived(bindings: readonly VipBinding[], stopKeepalived: () => void): void {
+    const own = bindings.filter(this.#observe());
+    this.begin(own);
+    // The first call starts to listen.
+    if (own.length > 0) this.#link.receiveClaims(() => false);
+    stopKeepalived();
+    if (own.length === 0) return;
+    this.#awaitRemoval(own);
+    block(answerMs);
+    this.#link.probeDuplicates(own);
+    block(answerMs);
+    const claims = this.#link.receiveClaims((ip) => this.has(ip));
+    this.#link.bindVips(own.filter(({ vip }) => !claims.has(vip)));
+    this.end(own);
+  }
+
+  /**
+   * Ends keepalived, and leaves copies that expire. They bridge the time until another VRRP daemon has been elected,
+   * which removes the addresses from the uplink when it starts.
+   * @returns the addresses that this host held
+   */
+  leaveToSuccessor(
+    bindings: readonly VipBinding[],
+    stopKeepalived: () => void,
+    seconds: number,
+  ): readonly IpAddress[] {
+    const own = bindings.filter(this.#observe());
+    this.#link.limitVips(own.map(copyOf), seconds);
+    stopKeepalived();
+    this.#awaitRemoval(own);
+    return own.map(({ vip }) => vip);
+  }
+
+  #awaitRemoval(bindings: readonly VipBinding[]): void {
+    for (let waitedMs = 0; waitedMs < longestMs && bindings.some(this.#observe()); waitedMs += 50) block(50);
+  }
+
+  #isOverdue({ vip }: VipBinding): boolean {
+    return this.#clock.monotonicMs() - (this.#copies.get(vip)?.sinceMs ?? 0) >= longestMs + this.#electionMs;
+  }
+
+  #observe(): (binding: VipBinding) => boolean {
+    const there = new Set(this.#link.observeAddresses().map(({ ip, device }) => `${ip} ${device}`));
+    return ({ vip, device }) => there.has(`${vip} ${device}`);
+  }
+}
+
+function copyOf({ vip }: VipBinding): VipBinding {
+  return { vip, device: withdrawnVipDevice, announce: false };
+}
+
+function block(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}

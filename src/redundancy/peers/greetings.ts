@@ -1,0 +1,63 @@
+/**
+ * In each beat, a director sends a random challenge to each other one, which repeats it in its response. A response in
+ * an envelope proves that the envelope's session is the current one, whatever the clocks say. Releases before 0.3.0
+ * ignore both messages. Later versions may append fields.
+ *
+ * ```
+ * challenge  "LQ", nonce (12 bytes)
+ * response   "LR", nonce (12), whether it has a key (1), length of its address (1), its address,
+ *            number of sync sources (1), sync sources (4 each)
+ * ```
+ */
+import { ipFromBytes, ipToBytes, type IpAddress } from '#base';
+
+export interface Response {
+  /** In hexadecimal. */
+  readonly nonce: string;
+  readonly hasKey: boolean;
+  /** Keeps one director's response from passing for another's. */
+  readonly from: IpAddress;
+  /** The IPv4 addresses from which it may send to the sync group. */
+  readonly syncSources: readonly IpAddress[];
+}
+
+export const nonceBytes = 12;
+const nonceEnd = 2 + nonceBytes;
+
+export function encodeChallenge(nonce: string): Buffer {
+  return Buffer.concat([Buffer.from('LQ'), Buffer.from(nonce, 'hex')]);
+}
+
+/** @returns the nonce, or undefined for any other datagram */
+export function decodeChallenge(bytes: Buffer): string | undefined {
+  const isChallenge = bytes.length >= nonceEnd && bytes.toString('latin1', 0, 2) === 'LQ';
+  return isChallenge ? bytes.toString('hex', 2, nonceEnd) : undefined;
+}
+
+export function encodeResponse({ nonce, hasKey, from, syncSources }: Response): Buffer {
+  const address = ipToBytes(from);
+  return Buffer.concat([
+    Buffer.from('LR'),
+    Buffer.from(nonce, 'hex'),
+    Buffer.of(Number(hasKey), address.length, ...address, syncSources.length),
+    ...syncSources.map(ipToBytes),
+  ]);
+}
+
+/** @returns undefined for any other datagram */
+export function decodeResponse(bytes: Buffer): Response | undefined {
+  const size = bytes[nonceEnd + 1];
+  if (bytes.toString('latin1', 0, 2) !== 'LR' || (size !== 4 && size !== 16)) return undefined;
+  const addressEnd = nonceEnd + 2 + size;
+  const count = bytes[addressEnd];
+  if (count === undefined || bytes.length <= addressEnd + 4 * count) return undefined;
+  const sources = bytes.subarray(addressEnd + 1);
+  return {
+    nonce: bytes.toString('hex', 2, nonceEnd),
+    hasKey: bytes[nonceEnd] === 1,
+    from: ipFromBytes(bytes.subarray(nonceEnd + 2, addressEnd)),
+    syncSources: Array.from({ length: count }, (_, index) =>
+      ipFromBytes(sources.subarray(4 * index, 4 * index + 4)),
+    ),
+  };
+}

@@ -1,0 +1,37 @@
+import type { IpAddress } from '#base';
+
+/** Directors greet each other at this interval. Times are counted in beats, so that a frozen process blames no peer. */
+export const beatMs = 2000;
+/** A director counts as gone after this long without a message. */
+export const silentBeats = 3;
+
+/**
+ * The first two bytes of a message: a digest of manifests (`LM`) or settings (`LS`), counters (`LC`), weights (`LW`),
+ * a director's state (`LD`), its priorities (`LP`), its fitness (`LF`), its BGP sessions (`LB`), its number of
+ * connections (`LN`), its part in the relay (`LR`), or connection sync (`LV`).
+ */
+export type MessageKind = 'LM' | 'LS' | 'LC' | 'LW' | 'LD' | 'LP' | 'LN' | 'LR' | 'LF' | 'LB' | 'LV';
+
+/** The last message of each kind from each director that is not silent. */
+export class HeardRecord {
+  readonly #kinds = new Map<MessageKind, Map<IpAddress, { readonly bytes: Buffer; readonly beat: number }>>();
+  #beat = 0;
+
+  /** @returns the message that this one replaces */
+  note(kind: MessageKind, from: IpAddress, bytes: Buffer): Buffer | undefined {
+    const senders = this.#kinds.get(kind) ?? new Map<IpAddress, { bytes: Buffer; beat: number }>();
+    const previous = senders.get(from);
+    this.#kinds.set(kind, senders.set(from, { bytes, beat: this.#beat }));
+    return previous?.bytes;
+  }
+
+  list(kind: MessageKind): ReadonlyMap<IpAddress, Buffer> {
+    return new Map([...(this.#kinds.get(kind) ?? [])].map(([from, { bytes }]) => [from, bytes]));
+  }
+
+  beat(): void {
+    this.#beat++;
+    for (const senders of this.#kinds.values())
+      for (const [from, { beat }] of senders) if (this.#beat - beat > silentBeats) senders.delete(from);
+  }
+}

@@ -1,0 +1,46 @@
+import { readFileSync, statSync } from 'node:fs';
+import { errnoOf } from '#runtime';
+
+/** The keys of this director. */
+export interface KeyReading {
+  /** Empty if it is to have none. Undefined if they cannot be read, so that the last ones stay. */
+  readonly keys: readonly string[] | undefined;
+  /** Identifies the Secret. A new one follows a rollback or a reinstall, after which earlier proofs do not count. */
+  readonly origin?: string | undefined;
+  /** What the administrator has to repair. It never quotes a key. */
+  readonly problem?: string | undefined;
+}
+
+/** Read if the configuration names no other file. It need not exist. */
+const defaultKeyFile = '/etc/lvs-operator/peer.key';
+const largestBytes = 4096;
+
+/** Parses one key in each line. Empty lines and comments are skipped. @param name the text's name for messages */
+export function parseKeys(text: string, name: string): KeyReading {
+  const keys = text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'));
+  if (keys.length > 0 && keys.length <= 2 && keys.every((key) => /^[!-~]{32,}$/.test(key))) return { keys };
+  const problem =
+    `${name} must have one or two lines with a key of at least 32 ASCII characters without spaces. ` +
+    'Make one with "head -c 32 /dev/urandom | base64".';
+  return { keys: undefined, problem };
+}
+
+export function readKeyFile(configured: string | undefined): KeyReading {
+  const path = configured ?? defaultKeyFile;
+  const name = `The key file ${path}`;
+  try {
+    const stats = statSync(path, { throwIfNoEntry: configured !== undefined });
+    if (stats === undefined) return { keys: [] };
+    // Reading a pipe would block the director.
+    const isPlain = stats.isFile() && stats.size <= largestBytes;
+    const reading = parseKeys(isPlain ? readFileSync(path, 'latin1') : '', name);
+    if (reading.problem !== undefined || (Number(stats.mode) & 0o006) === 0) return reading;
+    return { ...reading, problem: `${name} is open to all users of this host. Run "chmod 600 ${path}".` };
+  } catch (error) {
+    const problem = `${name} cannot be read (${errnoOf(error)}). Copy it from another director, and let root own it.`;
+    return { keys: undefined, problem };
+  }
+}

@@ -1,0 +1,101 @@
+import { randomBytes } from 'node:crypto';
+import type { IpAddress } from '#base';
+import type { Envelope } from './envelope.ts';
+import { nonceBytes, type Response } from './greetings.ts';
+import { silentBeats } from './heard-record.ts';
+import { ReplayWindow } from './replay-window.ts';
+
+/** What another director has proven about itself, and how many beats ago. */
+export class Peer {
+  readonly ip: IpAddress;
+  /** Its last response. Undefined for a release before 0.3.0. */
+  response: Response | undefined;
+  #window: ReplayWindow | undefined;
+  /** The nonces that a response may repeat, oldest first. */
+  #nonces: readonly string[] = [];
+  #beats = 0;
+  readonly #last = {
+    response: Number.NEGATIVE_INFINITY,
+    proof: Number.NEGATIVE_INFINITY,
+    plain: Number.NEGATIVE_INFINITY,
+    group: Number.NEGATIVE_INFINITY,
+  };
+  /** The beat since which it is heard without being authenticated. */
+  #unauthenticatedSince = 0;
+
+  constructor(ip: IpAddress) {
+    this.ip = ip;
+  }
+
+  /** Whether it has recently proven that it shares a key with this director. */
+  get isAuthenticated(): boolean {
+    return this.#isRecent('proof');
+  }
+
+  /** Whether it has been heard without a shared key for longer than a handshake or a new key takes. */
+  get staysUnauthenticated(): boolean {
+    return this.#beats - this.#unauthenticatedSince > silentBeats;
+  }
+
+  /** Whether it sends messages but no responses, as releases before 0.3.0 do. */
+  get isLegacy(): boolean {
+    return this.#beats > 1 && this.#isRecent('plain') && !this.#isRecent('response');
+  }
+
+  /**
+   * Whether its datagrams leave with a TTL of 255, as they do since 0.3.0. Silence does not prove a rollback. A legacy
+   * message to the sync group does, because no router forwards that.
+   */
+  get sendsFullTtl(): boolean {
+    if (this.response === undefined) return this.#beats <= 1;
+    return this.#isRecent('response') || !this.#isRecent('group');
+  }
+
+  beat(): void {
+    this.#beats++;
+    if (this.isAuthenticated || !this.#isRecent('plain')) this.#unauthenticatedSince = this.#beats;
+  }
+
+  /** @returns the nonce for a new challenge */
+  challenge(): string {
+    const nonce = randomBytes(nonceBytes).toString('hex');
+    this.#nonces = [...this.#nonces.slice(-silentBeats), nonce];
+    return nonce;
+  }
+
+  hasSession(session: string): boolean {
+    return this.#window?.session === session;
+  }
+
+  /** Whether an envelope of its session is new. */
+  admit({ counter }: Envelope): boolean {
+    return this.#window?.admit(counter) === true;
+  }
+
+  notePlain(isOnGroup: boolean): void {
+    this.#last.plain = this.#beats;
+    if (isOnGroup) this.#last.group = this.#beats;
+  }
+
+  /**
+   * @param envelope undefined for a plain response
+   * @returns whether it responds to an open challenge
+   */
+  noteResponse(response: Response, envelope: Envelope | undefined): boolean {
+    const index = this.#nonces.indexOf(response.nonce);
+    if (index < 0 || response.from !== this.ip) return false;
+    this.response = response;
+    this.#last.response = this.#beats;
+    if (envelope === undefined) return true;
+    this.#last.proof = this.#beats;
+    // With the same nonce, the response of an earlier session could bring that session back.
+    this.#nonces = this.#nonces.slice(index + 1);
+    if (this.hasSession(envelope.session)) this.#window?.renew(envelope.counter);
+    else this.#window = new ReplayWindow(envelope.session, envelope.counter);
+    return true;
+  }
+
+  #isRecent(what: 'response' | 'proof' | 'plain' | 'group'): boolean {
+    return this.#beats - this.#last[what] <= silentBeats;
+  }
+}

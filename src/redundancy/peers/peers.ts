@@ -1,0 +1,204 @@
+import { isEqualJson, tryParseIpAddress, type IpAddress, type Logger, type Timers } from '#base';
+import { syncGroup } from '#host-network';
+import { beatMs, HeardRecord, silentBeats, type MessageKind } from './heard-record.ts';
+import type { KeyReading } from './key-file.ts';
+import { ProvenPeers } from './proven-peers.ts';
+import { SyncSocket } from './sync-socket.ts';
+import { Trust, type Members } from './trust.ts';
+import { findOwnAddress, UnicastSocket } from './unicast-socket.ts';
+
+export interface PeersOptions {
+  /** All directors, this one included. Undefined in a cluster, where `followCluster` names them. */
+  readonly directors: readonly IpAddress[] | undefined;
+  /** Called in each beat, so that a new key needs no restart. */
+  readonly readKeys: () => KeyReading;
+  readonly checksTtl: boolean;
+  readonly stateDirectory: string;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+export interface PeerProblem {
+  readonly where: string;
+  readonly reason: 'PeerSocket' | 'PeerKeyUnusable' | 'PeerUnauthenticated';
+  readonly message: string;
+}
+
+/** @param previous the sender's last message of this kind, unless it was silent since */
+type Listener = (bytes: Buffer, from: IpAddress, previous: Buffer | undefined) => void;
+
+/** The other directors, as far as messages are concerned. Listeners get only what `Trust` admits. */
+export class Peers {
+  readonly #options: PeersOptions;
+  readonly #listeners = new Map<string, Listener>();
+  readonly #record = new HeardRecord();
+  readonly #trust: Trust;
+  #group: Members | undefined;
+  #ofCluster: readonly IpAddress[] = [];
+  #others: readonly IpAddress[] = [];
+  #unicast: UnicastSocket | undefined;
+  #keys: KeyReading;
+  #failedBeats = 0;
+  #problems: readonly PeerProblem[] = [];
+  #onChange = (): void => {};
+  #cancel = (): void => {};
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+    // The stored proofs belong to the stored key, which a new Secret may replace before the first beat.
+    this.#keys = options.readKeys();
+    this.#trust = new Trust(new ProvenPeers(options.stateDirectory), options.logger, (bytes, to) =>
+      this.#unicast?.send(bytes, to),
+    );
+  }
+
+  get problems(): readonly PeerProblem[] {
+    return this.#problems;
+  }
+
+  /** This director's address once it is known, and the number of directors, this one included. */
+  get members(): { readonly own: IpAddress | undefined; readonly count: number } {
+    return { own: this.#unicast?.own.ip, count: (this.#options.directors ?? this.#ofCluster).length };
+  }
+
+  /** Sets all directors of a cluster, this one included. It takes effect in the next beat. */
+  followCluster(directors: readonly IpAddress[]): void {
+    this.#ofCluster = directors.length > 1 ? directors : [];
+  }
+
+  /** @param onChange called when `problems` has changed */
+  start(onChange: () => void): void {
+    this.#onChange = onChange;
+    this.#beat();
+  }
+
+  /** Replaces the listener for a kind of message. */
+  listen(kind: MessageKind, listener: Listener): void {
+    this.#listeners.set(kind, listener);
+  }
+
+  /** Returns the last message of a kind from each director that is not silent. */
+  heard(kind: MessageKind): ReadonlyMap<IpAddress, Buffer> {
+    return this.#record.list(kind);
+  }
+
+  /** Sends to each other director. One that does not reply is the election's concern. */
+  send(bytes: Buffer): void {
+    this.#trust.sendToEach(bytes);
+  }
+
+  /**
+   * Opens the socket for the `LV` messages of the directors in this subnet. The caller closes it.
+   * @param ownIp an IPv4 address, which selects the interface
+   */
+  joinGroup({ ownIp, members }: { readonly ownIp: IpAddress; readonly members: Members }): SyncSocket {
+    this.#group = members;
+    this.#connect();
+    this.#trust.challenge();
+    const receive = (bytes: Buffer, sender: string): void => {
+      const from = tryParseIpAddress(sender);
+      if (from !== undefined) this.#receive(bytes, from, true);
+    };
+    return new SyncSocket(ownIp, syncGroup.directorPort, receive, (bytes) => this.#trust.wrapForGroup(bytes));
+  }
+
+  leaveGroup(): void {
+    this.#group = undefined;
+  }
+
+  /** Returns the addresses from which these directors send to the sync group, or undefined if one is unknown. */
+  listSyncSources(directors: readonly IpAddress[]): readonly IpAddress[] | undefined {
+    return this.#trust.listSyncSources(directors);
+  }
+
+  close(): void {
+    this.#cancel();
+    this.#unicast?.close();
+  }
+
+  #beat(): void {
+    this.#cancel = this.#options.timers.after(beatMs, () => this.#beat());
+    this.#record.beat();
+    this.#readKeys();
+    const socketProblem = this.#findSocketProblem();
+    this.#connect();
+    this.#trust.beat();
+    this.#unicast?.requireFullTtl(this.#withFullTtl);
+    const list = (reason: PeerProblem['reason'], messages: readonly (string | undefined)[]): PeerProblem[] =>
+      messages.flatMap((message) => (message === undefined ? [] : { where: 'failover', reason, message }));
+    this.#report([
+      ...list('PeerSocket', [socketProblem]),
+      ...list('PeerKeyUnusable', [this.#keys.problem]),
+      ...list('PeerUnauthenticated', this.#trust.describeKeyProblems()),
+    ]);
+  }
+
+  get #withFullTtl(): readonly IpAddress[] {
+    return this.#options.checksTtl ? this.#trust.withFullTtl : [];
+  }
+
+  #readKeys(): void {
+    const reading = this.#options.readKeys();
+    if (reading.origin !== this.#keys.origin) this.#trust.setKeys([]);
+    if (reading.keys !== undefined) this.#trust.setKeys(reading.keys);
+    this.#keys = reading;
+  }
+
+  /** Follows the members, and opens the unicast socket. The host's address may come late. */
+  #connect(): void {
+    const group = this.#group;
+    const candidates = this.#options.directors ?? (group === undefined ? this.#ofCluster : [group.own]);
+    const open = this.#unicast?.isClosed === false ? this.#unicast : undefined;
+    const isCurrent = open !== undefined && candidates.includes(open.own.ip);
+    if (!isCurrent) {
+      open?.close();
+      this.#unicast = undefined;
+    }
+    if (candidates.length === 0) return;
+    const own = isCurrent ? open.own : findOwnAddress(candidates);
+    const ip = own?.ip ?? group?.own;
+    if (ip === undefined) return;
+    const outsiders = this.#ofCluster.filter((other) => group?.others.includes(other) !== true);
+    this.#others = [...new Set([...candidates, ...outsiders, ...(group?.others ?? [])])].filter(
+      (other) => other !== ip,
+    );
+    this.#trust.follow({ own: ip, others: this.#others, outsiders, syncSources: group?.syncSources ?? [] });
+    if (own !== undefined)
+      this.#unicast ??= new UnicastSocket(own, this.#withFullTtl, (bytes, from) =>
+        this.#receive(bytes, from, false),
+      );
+  }
+
+  #receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): void {
+    const trusted = this.#trust.receive(bytes, sender, isOnGroup);
+    if (trusted === undefined) return;
+    const { message, from } = trusted;
+    const kinds: readonly MessageKind[] = isOnGroup
+      ? ['LV']
+      : ['LM', 'LS', 'LC', 'LW', 'LD', 'LP', 'LN', 'LR', 'LF', 'LB'];
+    const kind = kinds.find((one) => one === message.toString('latin1', 0, 2));
+    if (kind === undefined) return;
+    const previous = this.#record.note(kind, from, message);
+    this.#listeners.get(kind)?.(message, from, previous);
+  }
+
+  /** An error must last, because a link that comes up causes some. */
+  #findSocketProblem(): string | undefined {
+    const error = this.#unicast?.findError(this.#others);
+    this.#failedBeats = error === undefined ? 0 : this.#failedBeats + 1;
+    if (this.#failedBeats < silentBeats) return undefined;
+    return (
+      `This director cannot exchange messages with the others on UDP port ${syncGroup.directorPort}: ${error}. ` +
+      'Check that no other program uses the port, and that the host has a route and lets it pass.'
+    );
+  }
+
+  #report(problems: readonly PeerProblem[]): void {
+    if (isEqualJson(problems, this.#problems)) return;
+    const known = new Set(this.#problems.map(({ message }) => message));
+    this.#problems = problems;
+    for (const { reason, message } of problems)
+      if (!known.has(message)) this.#options.logger.warn(message, { reason });
+    this.#onChange();
+  }
+}

@@ -1,0 +1,51 @@
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { tryParseIpAddress, type IpAddress } from '#base';
+import { ensureDirectory } from '#runtime';
+
+/** The folder of the state directory that has an empty file for each proven director, and a cluster's key. */
+export const peersFolder = 'peers';
+
+/**
+ * The directors that have ever proven the key. Their plain messages are ignored. The list survives a
+ * restart, or a forger would only have to wait for one. On a full or read-only disk, it is kept in memory.
+ */
+export class ProvenPeers {
+  readonly #folder: string;
+  readonly #ips: Set<IpAddress>;
+
+  constructor(stateDirectory: string) {
+    this.#folder = join(stateDirectory, peersFolder);
+    const names = attempt(() => readdirSync(this.#folder)) ?? [];
+    this.#ips = new Set(names.flatMap((name) => tryParseIpAddress(name) ?? []));
+  }
+
+  has(ip: IpAddress): boolean {
+    return this.#ips.has(ip);
+  }
+
+  add(ip: IpAddress): void {
+    if (this.#ips.has(ip)) return;
+    this.#ips.add(ip);
+    attempt(() => {
+      ensureDirectory(this.#folder);
+      writeFileSync(join(this.#folder, ip), '');
+    });
+  }
+
+  keepOnly(ips: readonly IpAddress[]): void {
+    for (const ip of this.#ips) {
+      if (ips.includes(ip)) continue;
+      this.#ips.delete(ip);
+      attempt(() => rmSync(join(this.#folder, ip), { force: true }));
+    }
+  }
+}
+
+function attempt<Result>(work: () => Result): Result | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}

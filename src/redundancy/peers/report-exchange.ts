@@ -1,0 +1,60 @@
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { isRecord, type Clock, type IpAddress } from '#base';
+import { beatMs, type MessageKind } from './heard-record.ts';
+import type { Peers } from './peers.ts';
+
+/** Lists of words by name. A reader ignores the names that it does not know, so later releases can add some. */
+export type Report<Name extends string> = Readonly<Partial<Record<Name, readonly string[]>>>;
+
+const format = '\u0001';
+/** Enough for the addresses of 10,000 services. */
+const mostBytes = 512 * 1024;
+
+/** Tells the other directors a state, and reads theirs. A message has its kind, a format byte and deflated JSON. */
+export class ReportExchange<Name extends string> {
+  readonly #peers: Pick<Peers, 'heard' | 'send'>;
+  readonly #kind: MessageKind;
+  readonly #clock: Clock;
+  readonly #decoded = new WeakMap<Buffer, Report<Name> | undefined>();
+  #sent: { readonly text: string; readonly bytes: Buffer; readonly atMs: number } | undefined;
+
+  constructor(peers: Pick<Peers, 'heard' | 'send'>, kind: MessageKind, clock: Clock) {
+    this.#peers = peers;
+    this.#kind = kind;
+    this.#clock = clock;
+  }
+
+  /** Call it every second. It sends a change at once, and repeats the report in each beat. */
+  tell(report: Report<Name>): void {
+    const [text, atMs] = [JSON.stringify(report), this.#clock.monotonicMs()];
+    const same = this.#sent?.text === text ? this.#sent : undefined;
+    if (same !== undefined && atMs - same.atMs < 0.75 * beatMs) return;
+    const bytes = same?.bytes ?? Buffer.concat([Buffer.from(this.#kind + format), deflateRawSync(text)]);
+    this.#sent = { text, bytes, atMs };
+    this.#peers.send(bytes);
+  }
+
+  /** The report of each director that is not silent. Releases up to 0.3.0 send none. */
+  read(): ReadonlyMap<IpAddress, Report<Name>> {
+    const reports = new Map<IpAddress, Report<Name>>();
+    for (const [from, bytes] of this.#peers.heard(this.#kind)) {
+      if (!this.#decoded.has(bytes)) this.#decoded.set(bytes, decode(bytes));
+      const report = this.#decoded.get(bytes);
+      if (report !== undefined) reports.set(from, report);
+    }
+    return reports;
+  }
+}
+
+const isWords = (list: unknown) => Array.isArray(list) && list.every((word) => typeof word === 'string');
+
+function decode<Name extends string>(bytes: Buffer): Report<Name> | undefined {
+  if (bytes.toString('latin1', 2, 3) !== format) return undefined;
+  try {
+    const text = inflateRawSync(bytes.subarray(3), { maxOutputLength: mostBytes }).toString();
+    const report: unknown = JSON.parse(text);
+    return isRecord(report) && Object.values(report).every(isWords) ? (report as Report<Name>) : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,208 @@
+import { randomBytes } from 'node:crypto';
+import { ipFamily, type IpAddress, type Logger } from '#base';
+import { isEnvelope, openEnvelope, sealEnvelope, sessionBytes } from './envelope.ts';
+import { decodeChallenge, decodeResponse, encodeChallenge, encodeResponse } from './greetings.ts';
+import { Peer } from './peer.ts';
+import type { ProvenPeers } from './proven-peers.ts';
+import { isEmptyMessage } from './sync-messages.ts';
+
+export interface Members {
+  readonly own: IpAddress;
+  readonly others: readonly IpAddress[];
+  /** Those of the others that are not in the sync group. @default none */
+  readonly outsiders?: readonly IpAddress[];
+  /** The IPv4 addresses from which this director may send to the sync group. */
+  readonly syncSources: readonly IpAddress[];
+}
+
+/** A message that counts as a director's. */
+export interface Trusted {
+  readonly message: Buffer;
+  readonly from: IpAddress;
+}
+
+/**
+ * Decides which datagrams come from a director, and in which form each director needs ours. It has no sockets.
+ *
+ * A director that has once proven the key is believed only in envelopes from then on. Until then its source address
+ * counts, so that an upgrade or a new key can reach one host after the other without a gap.
+ */
+export class Trust {
+  readonly #proven: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>;
+  readonly #logger: Logger;
+  readonly #send: (bytes: Buffer, to: IpAddress) => void;
+  readonly #session = randomBytes(sessionBytes).toString('hex');
+  #counter = 0;
+  #keys: readonly string[] = [];
+  #members: Members | undefined;
+  #peers: readonly Peer[] = [];
+  #inGroup: readonly Peer[] = [];
+  /** Whether an unknown director or session has already caused challenges in this beat. */
+  #hasChallengedAgain = false;
+
+  constructor(
+    proven: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>,
+    logger: Logger,
+    send: (bytes: Buffer, to: IpAddress) => void,
+  ) {
+    this.#proven = proven;
+    this.#logger = logger;
+    this.#send = send;
+  }
+
+  /** The directors that send with a TTL of 255. */
+  get withFullTtl(): readonly IpAddress[] {
+    return this.#peers.flatMap(({ ip, sendsFullTtl }) => (sendsFullTtl ? [ip] : []));
+  }
+
+  /** An empty list turns authentication off, and forgets who has proven a key. */
+  setKeys(keys: readonly string[]): void {
+    this.#keys = keys;
+    if (keys.length === 0) this.#proven.keepOnly([]);
+  }
+
+  follow(members: Members): void {
+    const known = this.#peers;
+    this.#members = members;
+    this.#peers = members.others.map((ip) => known.find((peer) => peer.ip === ip) ?? new Peer(ip));
+    this.#inGroup = this.#peers.filter(({ ip }) => members.outsiders?.includes(ip) !== true);
+    this.#proven.keepOnly(members.others);
+  }
+
+  beat(): void {
+    for (const peer of this.#peers) peer.beat();
+    this.#hasChallengedAgain = false;
+    this.challenge();
+  }
+
+  challenge(): void {
+    for (const peer of this.#peers) this.#send(encodeChallenge(peer.challenge()), peer.ip);
+  }
+
+  /** Sends a message to each director in the form that it needs. */
+  sendToEach(message: Buffer): void {
+    let sealed: Buffer | undefined;
+    for (const peer of this.#peers) {
+      if (this.#needsEnvelope(peer)) this.#send((sealed ??= this.#seal(message)), peer.ip);
+      if (this.#needsPlain(peer)) this.#send(message, peer.ip);
+    }
+  }
+
+  /** Returns the forms of a message that the sync group needs. Call it just before they leave. */
+  wrapForGroup(message: Buffer): readonly Buffer[] {
+    return [
+      ...(this.#inGroup.some((peer) => this.#needsEnvelope(peer)) ? [this.#seal(message)] : []),
+      ...(this.#keys.length === 0 || this.#inGroup.some((peer) => this.#needsPlain(peer)) ? [message] : []),
+    ];
+  }
+
+  /** @returns undefined for a greeting, and for what does not come from a director */
+  receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): Trusted | undefined {
+    const peer = (isOnGroup ? this.#inGroup : this.#peers).find(
+      ({ ip, response }) => ip === sender || (isOnGroup && response?.syncSources.includes(sender) === true),
+    );
+    if (isEnvelope(bytes)) return peer && this.#receiveEnvelope(bytes, peer);
+    if (peer !== undefined) return this.#receivePlain(bytes, peer, isOnGroup);
+    // A director with an IPv6 address sends to the group from an IPv4 address, which only its response tells.
+    const mayBeDirector = ({ ip, response }: Peer): boolean =>
+      response === undefined && !this.#proven.has(ip);
+    const isIpv6 = this.#members !== undefined && ipFamily(this.#members.own) === 'IPv6';
+    return isOnGroup && isIpv6 && this.#inGroup.some(mayBeDirector)
+      ? { message: bytes, from: sender }
+      : undefined;
+  }
+
+  /**
+   * Returns the addresses from which directors send to the sync group, or undefined if one is unknown. The kernel sends
+   * from the first address of the interface, which need not be the director's.
+   */
+  listSyncSources(ips: readonly IpAddress[]): readonly IpAddress[] | undefined {
+    const lists = ips.map((ip) => {
+      const peer = this.#peers.find((one) => one.ip === ip);
+      const announced = peer?.response?.syncSources ?? [];
+      if (peer?.isLegacy === true) return [];
+      return ipFamily(ip) === 'IPv4' ? [ip, ...announced] : announced;
+    });
+    return lists.some((list) => list.length === 0) ? undefined : [...new Set(lists.flat())];
+  }
+
+  /** Describes each director that is heard, and with which no key is shared although one of the two has one. */
+  describeKeyProblems(): readonly string[] {
+    return this.#peers.flatMap(({ ip, response, isLegacy, staysUnauthenticated }) => {
+      if (!staysUnauthenticated) return [];
+      const hasKey = !isLegacy && response?.hasKey === true;
+      const isProven = this.#proven.has(ip);
+      if (this.#keys.length === 0 && !hasKey && !isProven) return [];
+      let cause = isLegacy ? 'does not respond to challenges' : `has ${hasKey ? 'another' : 'no'} key`;
+      if (this.#keys.length === 0) cause = `${hasKey ? 'has' : 'had'} a key, and this one has none`;
+      const effect = isProven ? 'are ignored' : 'are accepted by their source address';
+      const remedy = isLegacy ? 'Upgrade it, or let UDP port 8847 pass.' : 'Give all directors the same key.';
+      return [`The director ${ip} ${cause}, so its messages ${effect}. ${remedy}`];
+    });
+  }
+
+  #receiveEnvelope(bytes: Buffer, peer: Peer): Trusted | undefined {
+    const envelope = openEnvelope(bytes, this.#keys);
+    if (envelope === undefined) return undefined;
+    const response = decodeResponse(envelope.message);
+    if (response !== undefined) {
+      const wasAuthenticated = peer.isAuthenticated;
+      if (!peer.noteResponse(response, envelope) || (wasAuthenticated && this.#proven.has(peer.ip)))
+        return undefined;
+      this.#proven.add(peer.ip);
+      this.#logger.info('a director has proven the key', { director: peer.ip });
+    } else if (peer.hasSession(envelope.session)) {
+      if (peer.admit(envelope)) return { message: envelope.message, from: peer.ip };
+    } else {
+      // It may have restarted.
+      this.#challengeAgain();
+    }
+    return undefined;
+  }
+
+  #challengeAgain(): void {
+    if (this.#hasChallengedAgain) return;
+    this.#hasChallengedAgain = true;
+    this.challenge();
+  }
+
+  #receivePlain(bytes: Buffer, peer: Peer, isOnGroup: boolean): Trusted | undefined {
+    peer.notePlain(isOnGroup);
+    const nonce = decodeChallenge(bytes);
+    const response = decodeResponse(bytes);
+    const isProven = this.#proven.has(peer.ip);
+    if (nonce !== undefined) {
+      this.#respond(nonce, peer);
+      // From now on it ignores our plain messages, and it gets envelopes only once it has proven the key.
+      if (this.#keys.length > 0 && !isProven && peer.response === undefined) this.#challengeAgain();
+    } else if (response !== undefined) {
+      if (!peer.isAuthenticated) peer.noteResponse(response, undefined);
+    }
+    // After a rollback, a director still gets the connection table. An empty message does no more than ask for that.
+    else if (!isProven || (isEmptyMessage(bytes) && !peer.isAuthenticated))
+      return { message: bytes, from: peer.ip };
+    return undefined;
+  }
+
+  /** Sends both forms, because the other director may have a new key or have lost its own. */
+  #respond(nonce: string, { ip }: Peer): void {
+    if (this.#members === undefined) return;
+    const { own, syncSources } = this.#members;
+    const hasKey = this.#keys.length > 0;
+    const response = encodeResponse({ nonce, hasKey, from: own, syncSources });
+    if (hasKey) this.#send(this.#seal(response), ip);
+    this.#send(response, ip);
+  }
+
+  #needsEnvelope({ ip }: Peer): boolean {
+    return this.#keys.length > 0 && this.#proven.has(ip);
+  }
+
+  #needsPlain(peer: Peer): boolean {
+    return this.#keys.length === 0 || !peer.isAuthenticated;
+  }
+
+  #seal(message: Buffer): Buffer {
+    return sealEnvelope({ session: this.#session, counter: ++this.#counter, message }, this.#keys);
+  }
+}

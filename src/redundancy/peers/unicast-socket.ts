@@ -1,0 +1,124 @@
+import { createSocket, type Socket } from 'node:dgram';
+import { networkInterfaces } from 'node:os';
+import { getSystemErrorName } from 'node:util';
+import {
+  ipFamily,
+  isInCidr,
+  isSameList,
+  maskAddress,
+  tryParseIpAddress,
+  type Cidr,
+  type IpAddress,
+} from '#base';
+import { syncGroup } from '#host-network';
+import {
+  SOCK_CLOEXEC,
+  SOCK_DGRAM,
+  SOCK_NONBLOCK,
+  encodeSocketAddress,
+  loadLibc,
+  socketDomains,
+} from '#netlink';
+import { compileTtlFilter, fullTtl } from './ttl-filter.ts';
+
+/** The host's firewall is open for this port. Connection sync uses it on a multicast address. */
+const port = syncGroup.directorPort;
+const socketType = SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+/** The level and name of IP_TTL and IPV6_UNICAST_HOPS. */
+const ttlOptions = { IPv4: [0, 2], IPv6: [41, 16] } as const;
+
+export interface OwnAddress {
+  readonly ip: IpAddress;
+  /** The addresses that are reached without a router. Undefined for an address on `lo`. */
+  readonly subnet: Cidr | undefined;
+}
+
+/** Listing the host's addresses is expensive with thousands of VIPs. @returns undefined if it has none of these */
+export function findOwnAddress(candidates: readonly IpAddress[]): OwnAddress | undefined {
+  for (const { address, cidr, internal } of Object.values(networkInterfaces()).flatMap((all = []) => all)) {
+    const ip = tryParseIpAddress(address);
+    if (ip === undefined || !candidates.includes(ip)) continue;
+    if (internal || cidr === null) return { ip, subnet: undefined };
+    const prefixLength = Number(cidr.split('/')[1]);
+    return { ip, subnet: { address: maskAddress(ip, prefixLength), prefixLength } };
+  }
+  return undefined;
+}
+
+/** A socket on this director's own address. It never keeps the process alive. */
+export class UnicastSocket {
+  readonly own: OwnAddress;
+  readonly #fd: number;
+  readonly #sendErrors = new Map<IpAddress, string>();
+  #socket: Socket | undefined;
+  #closure: string | undefined;
+  #filtered: readonly IpAddress[] = [];
+  #filterError: string | undefined;
+
+  /** @param withFullTtl see `requireFullTtl` */
+  constructor(
+    own: OwnAddress,
+    withFullTtl: readonly IpAddress[],
+    receive: (bytes: Buffer, from: IpAddress) => void,
+  ) {
+    const libc = loadLibc();
+    const family = ipFamily(own.ip);
+    const [level, option] = ttlOptions[family];
+    const ttl = new Uint8Array(Int32Array.of(fullTtl).buffer);
+    const address = encodeSocketAddress(own.ip, port);
+    this.own = own;
+    const fd = (this.#fd = libc.socket(socketDomains[family], socketType, 0));
+    if (fd >= 0) this.requireFullTtl(withFullTtl);
+    if (
+      fd < 0 ||
+      libc.setsockopt(fd, level, option, ttl, 4) < 0 ||
+      libc.bind(fd, address, address.length) < 0
+    ) {
+      this.#closure = getSystemErrorName(-libc.errno());
+      if (fd >= 0) libc.close(fd);
+      return;
+    }
+    this.#socket = createSocket(family === 'IPv4' ? 'udp4' : 'udp6').unref();
+    this.#socket.on('message', (bytes, sender) => {
+      const from = tryParseIpAddress(sender.address);
+      if (from !== undefined) receive(bytes, from);
+    });
+    this.#socket.on('error', ({ message }) => this.close(message)).bind({ fd });
+  }
+
+  get isClosed(): boolean {
+    return this.#closure !== undefined;
+  }
+
+  /** The error that has closed the socket, or else that of the last datagram to one of these directors. */
+  findError(directors: readonly IpAddress[]): string | undefined {
+    return this.#closure ?? this.#filterError ?? directors.flatMap((ip) => this.#sendErrors.get(ip) ?? [])[0];
+  }
+
+  /** Has the kernel drop what these directors seem to send through a router, if they are on this host's link. */
+  requireFullTtl(directors: readonly IpAddress[]): void {
+    const { ip: own, subnet } = this.own;
+    const onLink = directors.filter((ip) => subnet !== undefined && isInCidr(ip, subnet));
+    if (this.isClosed || isSameList(onLink, this.#filtered)) return;
+    const libc = loadLibc();
+    const isAttached = libc.attachFilter(this.#fd, compileTtlFilter(ipFamily(own), onLink)) === 0;
+    this.#filterError = isAttached
+      ? undefined
+      : `the TTL cannot be checked (${getSystemErrorName(-libc.errno())})`;
+    if (isAttached) this.#filtered = onLink;
+  }
+
+  send(bytes: Uint8Array, to: IpAddress): void {
+    if (this.isClosed || ipFamily(to) !== ipFamily(this.own.ip)) return;
+    this.#socket?.send(bytes, port, to, (error) => {
+      if (error === null) this.#sendErrors.delete(to);
+      else this.#sendErrors.set(to, error.message);
+    });
+  }
+
+  /** Idempotent. */
+  close(reason = 'closed'): void {
+    if (!this.isClosed) this.#socket?.close();
+    this.#closure ??= reason;
+  }
+}

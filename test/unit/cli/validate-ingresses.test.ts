@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import defaults from '../../../charts/lvs-operator/files/defaults.json' with { type: 'json' };
+import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
+import { runCommand } from './run-command.ts';
+
+const apiVersion = 'networking.k8s.io/v1';
+const ours = 'networking.lvs-operator.io';
+
+/** As kubectl prints it. */
+function ingress(
+  name: string,
+  notes = {},
+  { host = `${name}.example.org`, namespace = 'shop', year = 2024, ...spec } = {},
+) {
+  const annotations = Object.fromEntries(
+    Object.entries(notes).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value]),
+  );
+  const paths = [
+    { path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { name: 'http' } } } },
+  ];
+  const stored = {
+    uid: `uid-${name}`,
+    generation: 1,
+    resourceVersion: '7',
+    creationTimestamp: `${year}-01-01T00:00:00Z`,
+  };
+  return {
+    apiVersion,
+    kind: 'Ingress',
+    metadata: { name, namespace, annotations, ...stored },
+    spec: { ingressClassName: 'nginx', rules: [{ host, http: { paths } }], ...spec },
+    status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } },
+  };
+}
+
+async function validate(items: readonly object[], values?: object, output = ['-o', 'json']) {
+  using folder = temporaryFolder({
+    'all.yaml': JSON.stringify(
+      { apiVersion: 'v1', items, kind: 'List', metadata: { resourceVersion: '' } },
+      undefined,
+      2,
+    ),
+    'values.yaml': JSON.stringify(values ?? {}),
+  });
+  const flags = values === undefined ? output : [...output, '--values', `${folder.path}/values.yaml`];
+  return await runCommand(['validate', '--to', 'cluster', `${folder.path}/all.yaml`, ...flags]);
+}
+
+/** Returns the exit status, and each verdict with its reasons. */
+async function judge(items: readonly object[], values?: object) {
+  const { code, stdout } = await validate(items, values);
+  const { ingresses = [], problems } = JSON.parse(stdout);
+  const reasonsOf = (name: string) =>
+    problems.filter(({ object }) => object === name).map(({ reason }) => reason);
+  return [code, ...ingresses.map(({ object, verdict }) => [verdict, ...reasonsOf(object)].join(' '))];
+}
+
+const login = ingress('login', { 'auth-url': 'http://sso.auth.svc.cluster.local/check' });
+const needy = [
+  login,
+  ingress('https', { 'backend-protocol': 'HTTPS' }),
+  ingress('ranges', { 'whitelist-source-range': '192.0.2.0/24' }),
+  ingress('default', {}, { tls: [{ hosts: ['default.example.org'] }] }),
+  ingress('own', {}, { tls: [{ hosts: ['own.example.org'], secretName: 'own' }] }),
+];
+
+it('validate names what closes each Ingress, and fails only if it has the values', async () => {
+  const verdicts = [
+    'Closed RefNotPermitted',
+    'Closed UnsupportedProtocol',
+    'Closed NoClientAddresses',
+    'Closed NoDefaultCertificate',
+    'Served SecretNeeded',
+  ];
+  assert.deepEqual(await judge(needy), [0, ...verdicts]);
+  assert.deepEqual(await judge(needy, defaults), [1, ...verdicts]);
+  assert.match(
+    (await validate(needy, undefined, [])).stdout,
+    /^Ingresses: 1 served, 0 served with differences, 4 closed/m,
+  );
+});
+
+it("validate follows the administrator's values", async () => {
+  const values = {
+    ingress: {
+      loginServices: ['auth/sso'],
+      allowUnverifiedBackends: true,
+      gatewayAnnotations: { [`${ours}/forwarding`]: 'DR' },
+      defaultCertificate: 'edge/wildcard',
+    },
+    switch: { certificateNamespaces: ['shop'] },
+  };
+  assert.deepEqual(await judge(needy, values), [0, ...needy.map(() => 'Served')]);
+  const small = { switch: { quotas: { namespace: { entries: 2 } } } };
+  assert.deepEqual(await judge([ingress('a'), ingress('b')], small), [1, 'Served', 'Closed LimitExceeded']);
+});
+
+it('validate judges Ingresses beside each other', async () => {
+  const items = [
+    ingress('late', {}, { host: 'app.example.org', namespace: 'a', year: 2025 }),
+    ingress('app', { 'limit-rps': '5' }),
+    ingress('snippet', { 'configuration-snippet': 'deny all;' }),
+  ];
+  assert.deepEqual(await judge(items), [
+    0,
+    'Closed HostTaken',
+    'Differs AnnotationIgnored',
+    'Closed IngressClosed',
+  ]);
+});
+
+it('validate uses the IngressClasses among the files', async () => {
+  const parameters = {
+    apiGroup: 'gateway.networking.k8s.io',
+    kind: 'Gateway',
+    namespace: 'edge',
+    name: 'site',
+  };
+  const metadata = { name: 'lvs', annotations: { [`${ours}/login-services`]: 'auth/sso' } };
+  const items = [
+    { apiVersion, kind: 'IngressClass', metadata, spec: { controller: `${ours}/ingress`, parameters } },
+    {
+      apiVersion,
+      kind: 'IngressClass',
+      metadata: { name: 'other' },
+      spec: { controller: 'example.org/other' },
+    },
+    ingress('foreign', {}, { ingressClassName: 'other' }),
+    login,
+  ];
+  assert.deepEqual(await judge(items), [0, 'Served']);
+});
+
+it('validate rejects wrong values', async () => {
+  for (const wrong of [{ loginService: [] }, { loginServices: ['sso'] }, { allowUnverifiedBackends: 'no' }]) {
+    const { code, stderr } = await validate([login], { ingress: wrong });
+    assert.equal(code, 2);
+    assert.match(stderr, /values\.yaml:1: .*ingress\./);
+  }
+});
+
+it('validate lists every Ingress of a large cluster', async () => {
+  const items = Array.from({ length: 120 }, (_, index) => ingress(`app-${index}`, { 'limit-rps': '5' }));
+  const { stdout } = await validate(items, {}, []);
+  assert.equal(stdout.match(/no rate limits/g)?.length, 120);
+});

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { apiGroup } from '#api';
+import { planChartChanges, type ChartObjects } from '../../../../src/controller/chart/chart-changes.ts';
+import type { KubeObject } from '#kube';
+
+function pool(
+  name: string,
+  {
+    checksum = '1',
+    managers = ['helm', 'lvs-chart'],
+    isMarked = true,
+    release = 'lvs',
+    markedUid = `uid-${name}`,
+    labels = {},
+  } = {},
+): KubeObject {
+  const annotations = {
+    'meta.helm.sh/release-namespace': 'system',
+    'meta.helm.sh/release-name': release,
+    ...(managers.includes('lvs-chart') && { [`${apiGroup}/values-uid`]: markedUid }),
+    [`${apiGroup}/values-checksum`]: checksum,
+    ...(isMarked && { [`${apiGroup}/from-values`]: 'true' }),
+  };
+  const managedFields = managers.map((manager) => ({ manager }));
+  return { kind: 'AddressPool', metadata: { name, uid: `uid-${name}`, labels, annotations, managedFields } };
+}
+
+const [a, b] = [pool('a'), pool('b')];
+const unmarked = pool('a', { isMarked: false });
+const moved = pool('a', { release: 'network', checksum: '' });
+const restored = pool('a', { markedUid: 'old' });
+const labels = { 'velero.io/restore-name': 'nightly' };
+const empty: ChartObjects = { release: 'system/lvs', byHelm: [], byController: [], fromHook: [] };
+
+const cases: readonly (readonly [string, Partial<ChartObjects>, readonly KubeObject[], readonly string[]])[] =
+  [
+    ['creates what Helm cannot', { byController: [a] }, [], ['helm applies a']],
+    ['leaves it to Helm to create its own', { byHelm: [a] }, [], []],
+    ['keeps an edit by hand', { byController: [a] }, [{ ...a, spec: { default: true } }], []],
+    ['applies changed values', { byHelm: [pool('a', { checksum: '2' })] }, [a], ['helm applies a']],
+    [
+      'shares the annotations with Helm',
+      { byHelm: [a] },
+      [pool('a', { managers: ['helm'] })],
+      ['lvs-chart applies a'],
+    ],
+    ['deletes what has left the values', { byHelm: [b] }, [a, b], ['delete a']],
+    ['does so under Flux', {}, [pool('a', { managers: ['helm-controller'] })], ['delete a']],
+    ['keeps the old name until the new one exists', { byHelm: [b] }, [a], ['wait']],
+    ['tells kinds apart', { byHelm: [a] }, [a, { ...a, kind: 'BGPPeer' }], ['delete a']],
+    ['keeps a pool of another chart', {}, [unmarked], []],
+    ['keeps a copy or a restored backup', {}, [pool('a', { managers: ['kubectl-create'] })], []],
+    ['keeps a pool that another release has taken over', {}, [moved], []],
+    ['does not take that pool back', { byController: [a] }, [moved], []],
+    ['keeps a backup that was restored with its field managers', {}, [restored], []],
+    ['keeps one that it had not marked yet', {}, [pool('a', { managers: ['helm'], labels })], []],
+    ['adopts a restored pool of its values', { byHelm: [a] }, [restored], ['lvs-chart applies a']],
+    ['deletes an adopted pool that has left them', {}, [pool('a', { labels })], ['delete a']],
+    ['deletes what a hook made for the previous revision', { fromHook: ['uid-a'] }, [unmarked], ['delete a']],
+  ];
+
+for (const [name, chart, stored, expected] of cases)
+  it(`the controller of a Helm release ${name}`, () => {
+    const { applies, deletions, isWaiting } = planChartChanges({ ...empty, ...chart }, stored);
+    const steps = [
+      ...applies.map(({ object, fieldManager }) => `${fieldManager} applies ${object.metadata.name}`),
+      ...deletions.map(({ metadata }) => `delete ${metadata.name}`),
+      ...(isWaiting ? ['wait'] : []),
+    ];
+    assert.deepEqual(steps, expected);
+  });
+
+it('takes over the fields of Flux, which cannot remove an address that the controller has applied', () => {
+  const entry = (manager: string, addresses: object) => ({
+    manager,
+    operation: 'Apply',
+    fieldsV1: { 'f:spec': { 'f:addresses': addresses } },
+  });
+  const byHand = entry('kubectl', { 'v:own': {} });
+  const managedFields = [entry('helm', { 'v:old': {} }), entry('helm-controller', { 'v:new': {} }), byHand];
+  const stored = { ...a, metadata: { ...a.metadata, resourceVersion: '7', managedFields } };
+  const { applies } = planChartChanges({ ...empty, byHelm: [a] }, [stored]);
+  assert.deepEqual(applies[0]?.preparation, {
+    metadata: { resourceVersion: '7', managedFields: [entry('helm', { 'v:old': {}, 'v:new': {} }), byHand] },
+  });
+});

@@ -1,0 +1,160 @@
+/** Where our jumps go among the rules of a firewall and of kube-proxy. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { parseCidr, parseIpAddress } from '#base';
+import {
+  emptyPacketRules,
+  fitToHost,
+  formatRestore,
+  parseSavedRules,
+  readRuleTables,
+  renderRuleTables,
+} from '#host-network/pure';
+import { FakeIptables } from '../../../fakes/fake-iptables.ts';
+
+const span = { vip: parseIpAddress('192.0.2.10'), protocol: 'TCP', port: 80, endPort: 80 } as const;
+const claims = [{ ...span, sourceRanges: [parseCidr('203.0.113.0/24')], mark: undefined }];
+const plain = { ...emptyPacketRules, claims, acceptIn: ['IPv4 INPUT', 'IPv4 FORWARD'] };
+const ofService = { ...plain, acceptedFirst: [span] };
+
+const proxy =
+  '-m conntrack --ctstate NEW -m comment --comment "load balancer firewall" -j KUBE-PROXY-FIREWALL';
+const bypass = '-m conntrack --ctstate NEW -j LVS-KEEP';
+const [guard, open] = ['-j LVS-GUARD', '-j LVS-OPEN'];
+const ban = '-s 203.0.113.9/32 -j DROP';
+
+class Host extends FakeIptables {
+  /** Writes the rules, which must then be read back as complete. */
+  apply(rules: object): void {
+    const observed = parseSavedRules(this.save());
+    const input = formatRestore(fitToHost(renderRuleTables(rules, 'IPv4'), observed), observed);
+    if (input !== undefined) assert.equal(this.restore(input), undefined, input);
+    assert.ok(readRuleTables({ IPv4: parseSavedRules(this.save()), IPv6: new Map() }), this.save());
+  }
+
+  /** kube-proxy adds a jump only if it finds none. */
+  syncProxy(): void {
+    this.chain('filter', 'KUBE-PROXY-FIREWALL').splice(0, 1, `-d ${span.vip}/32 -j DROP`);
+    for (const name of ['INPUT', 'FORWARD'])
+      if (!this.chain('filter', name).includes(proxy)) this.chain('filter', name).unshift(proxy);
+  }
+
+  get input(): string[] {
+    return this.chain('filter', 'INPUT').filter((rule) => !rule.endsWith('LVS-REPLY'));
+  }
+}
+
+const invalid = '-m conntrack --ctstate INVALID -j DROP';
+for (const [name, appended, position] of [
+  ['a ban', [ban], 1],
+  ['a set', ['-m set --match-set banned src -j REJECT'], 1],
+  ['a chain with a ban', ['-p tcp -j BANS'], 1],
+  ['a ban that is logged', ['-s 203.0.113.0/25 -j LOGDROP'], 1],
+  ['a whole firewall', [invalid, '-p icmp -j DROP', ban, '-j DROP'], 3],
+  ['a ban and a denial of the rest', [ban, '-i eth0 -j DROP'], 1],
+  ['only a denial of the rest', ['-j LOGDROP'], 0],
+  ['a ban and a chain that denies the rest', [ban, '-j LOGDROP'], 1],
+  ['a chain with a ban that opens our port', ['-j PORT-80'], 1],
+  ['a chain with a ban that denies all our clients', ['-j PORT-22'], 0],
+  ['Calico', ['-m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j BANS'], 0],
+  ['no denial', ['-s 203.0.113.9/32 -j ACCEPT'], 0],
+] as const)
+  test(`clients are accepted behind ${position} appended rules of ${name}`, () => {
+    const host = new Host();
+    host.apply(plain);
+    host.chain('filter', 'BANS').push(ban);
+    for (const port of [22, 80])
+      host.chain('filter', `PORT-${port}`).push(ban, `-p tcp -m tcp --dport ${port} -j ACCEPT`, '-j REJECT');
+    host.chain('filter', 'LOGDROP').push('-j DROP');
+    host.chain('filter', 'INPUT').push(...appended);
+    host.apply(plain);
+    assert.deepEqual(host.input, [guard, ...appended.toSpliced(position, 0, open)]);
+  });
+
+const accept = '-p tcp -m tcp --dport 80 -j ACCEPT';
+const calico = '-m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j cali-INPUT';
+for (const [name, inserted, position] of [
+  ['an open port', [accept], 0],
+  ['a chain that opens a port', ['-i eth0 -j PORTS'], 0],
+  ['a return to the policy', ['-p tcp -j RETURN'], 0],
+  ['a goto, which ends at the policy', ['-p tcp -g BANS'], 0],
+  ['a ban and two open ports', [ban, accept, '-p udp -j ACCEPT'], 1],
+  ['a chain with a ban', ['-j BANS'], 1],
+  ['a comment that looks like a target', ['-m comment --comment "a -j ACCEPT" -j LOG'], 1],
+  ['Calico and an open port', [calico, accept], 1],
+  ['kube-router', ['-j KUBE-ROUTER-INPUT'], 1],
+] as const)
+  test(`the guard is behind ${position} inserted rules of ${name}`, () => {
+    const host = new Host();
+    host.apply(plain);
+    host.chain('filter', 'BANS').push(ban, '-j RETURN');
+    for (const chain of ['PORTS', 'cali-INPUT', 'KUBE-ROUTER-INPUT'])
+      host.chain('filter', chain).push(accept);
+    host.chain('filter', 'INPUT').unshift(...inserted);
+    host.apply(plain);
+    assert.deepEqual(host.input, [...inserted.toSpliced(position, 0, guard), open]);
+  });
+
+test('stray packets are still dropped before a guard that has moved', () => {
+  const [host, rules] = [new Host(), { ...plain, hasNodePaths: true }];
+  host.apply(rules);
+  host.chain('filter', 'INPUT').unshift(accept);
+  host.apply(rules);
+  assert.deepEqual(host.input, ['-i lvs-in -j LVS-STRAY', guard, accept, open]);
+});
+
+test("kube-proxy's jump moves only while a Service needs that, and its chain still gets all other packets", () => {
+  const host = new Host();
+  host.chain('filter', 'INPUT').push(ban);
+  host.apply(plain);
+  host.syncProxy();
+  host.apply(plain);
+  assert.deepEqual(host.input, [proxy, guard, ban, open]);
+  host.apply(ofService);
+  assert.deepEqual(host.input, [bypass, guard, ban, open, proxy]);
+  assert.deepEqual(host.chain('filter', 'FORWARD'), ['-j LVS-ANSWER', proxy]);
+  assert.deepEqual(host.chain('filter', 'LVS-KEEP-1'), [
+    '-s 203.0.113.0/24 ! -i lvs-in -p tcp -m multiport --dports 80 -j RETURN',
+    '! -i lvs-in -p tcp -m tcp --tcp-flags SYN,ACK SYN -m multiport --dports 80 -j REJECT --reject-with tcp-reset',
+    '! -i lvs-in -p tcp -m multiport --dports 80 -j RETURN',
+    '-j KUBE-PROXY-FIREWALL',
+  ]);
+  host.apply(emptyPacketRules);
+  assert.deepEqual(host.input, [proxy, ban]);
+});
+
+test("after any history, a Service's clients pass every ban and not kube-proxy's firewall", () => {
+  const events = {
+    kubeProxy: (host: Host) => host.syncProxy(),
+    insertedBan: (host: Host) => host.chain('filter', 'INPUT').unshift(ban),
+    insertedAccept: (host: Host) => host.chain('filter', 'INPUT').unshift(accept),
+    appendedBan: (host: Host) => host.chain('filter', 'INPUT').push(ban),
+    flush: (host: Host) => host.chain('filter', 'INPUT').splice(0),
+    withRanges: (host: Host) => host.apply(ofService),
+    withoutRanges: (host: Host) => host.apply(plain),
+  };
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...Object.keys(events))), (history) => {
+      const host = new Host();
+      for (const event of [...history, 'withRanges']) events[event](host);
+      const { input } = host;
+      assert.ok(!input.slice(0, input.indexOf(guard)).includes(accept));
+      assert.ok(input.lastIndexOf(ban) < input.indexOf(open));
+      assert.ok(!input.slice(0, input.indexOf(open)).includes(proxy));
+      assert.equal(
+        host.chain('filter', 'LVS-KEEP').includes('-j KUBE-PROXY-FIREWALL'),
+        input.includes(proxy),
+      );
+    }),
+  );
+});
+
+test("ports that conntrack does not track need no way past kube-proxy's firewall", () => {
+  const rules = { ...ofService, acceptIn: ['IPv4 PREROUTING', 'IPv4 INPUT'] };
+  const hasBypass = (tracked: readonly object[]) =>
+    renderRuleTables({ ...rules, tracked }, 'IPv4')
+      .get('filter')
+      ?.chains.has('LVS-KEEP');
+  assert.deepEqual([hasBypass([span]), hasBypass([])], [true, false]);
+});

@@ -1,0 +1,208 @@
+import assert from 'node:assert/strict';
+import { beforeEach, describe, it } from 'node:test';
+import { defaultFailover, type AddressPoolResource } from '#api';
+import { ipFamily, parseIpAddress } from '#base';
+import { ownerAddress } from '../../../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
+import type { KeepalivedProcess } from '../../../../src/redundancy/failover/keepalived/keepalived-process.ts';
+import { SharedVips } from '../../../../src/redundancy/failover/addresses/shared-vips.ts';
+import { VrrpRouter } from '../../../../src/redundancy/failover/vrrp/vrrp-router.ts';
+import {
+  vipAddressProtocol,
+  type Link,
+  type ObservedAddress,
+  type VipBinding,
+  type VipOutcome,
+} from '#host-network';
+import { FakeTime } from '../../lib/kube/fake-time.ts';
+import { addressPool } from '../../balancing/plan/world.ts';
+
+const ip = parseIpAddress;
+const vip = ip('192.0.2.10');
+const binding: VipBinding = { vip, device: 'eth0', announce: true };
+const peer = (text: string) => ({ ip: ip(text), labels: {} });
+const two = [peer('192.0.2.2'), peer('192.0.2.3')];
+const pools = (announce: unknown): readonly AddressPoolResource[] => [
+  addressPool('pool', { addresses: ['192.0.2.0/24'], announce }),
+];
+const l2 = pools({ l2: {} });
+
+function address(text: string, prefixLength: number, protocol = 0): ObservedAddress {
+  const parsed = ip(text);
+  return { ip: parsed, prefixLength, device: 'eth0', family: ipFamily(parsed), protocol, isTentative: false };
+}
+
+/** The host has what the director binds itself. */
+let host: ObservedAddress[];
+/** The configuration that keepalived has. */
+let given: string | undefined;
+let shared: SharedVips;
+let router: VrrpRouter;
+const time = new FakeTime();
+
+function open(): SharedVips {
+  const done = (bindings: readonly VipBinding[]): VipOutcome[] =>
+    bindings.map((one) => ({
+      binding: one,
+      isChanged: true,
+      isForeign: false,
+      error: undefined,
+      warning: undefined,
+    }));
+  const link: Partial<Link> = {
+    observeLinks: () => [],
+    observeAddresses: () => host,
+    limitVips: () => {},
+    bindVips: (bindings) => {
+      host = [
+        ...host,
+        ...bindings.map((one) => ({ ...address(one.vip, 32, vipAddressProtocol), device: one.device })),
+      ];
+      return done(bindings);
+    },
+    releaseVips: (bindings) => {
+      host = host.filter(
+        (one) => !bindings.some((gone) => gone.vip === one.ip && gone.device === one.device),
+      );
+      return done(bindings);
+    },
+  };
+  const keepalived: Partial<KeepalivedProcess> = {
+    configuration: given,
+    isRunning: true,
+    commandFiles: { keep: '/keep', limit: '/limit' },
+    heartbeatFiles: { alive: '/beat', preempt: '/steady', healthy: '/whole' },
+    ensure: (configuration) => (given = configuration),
+    stop: () => (given = undefined),
+  };
+  router = new VrrpRouter(keepalived as KeepalivedProcess, {
+    configuration: defaultFailover(),
+    link: link as Link,
+    clock: time,
+  });
+  return new SharedVips(router, link as Link, { release: () => {} });
+}
+
+const isOnHost = (): boolean => host.some((one) => one.ip === vip);
+const devices = (): string => host.flatMap((one) => (one.ip === vip ? [one.device] : [])).join();
+const elect = (): void => {
+  host = [...host, address(vip, 32), address(ownerAddress(defaultFailover().virtualRouterId, 'IPv4'), 32)];
+};
+const isSeen = (): boolean => shared.observeAddresses().some((one) => one.ip === vip);
+
+beforeEach(() => {
+  host = [address('192.0.2.2', 24)];
+  given = undefined;
+  shared = open();
+});
+
+describe('an address of a pool with announce.l2', () => {
+  it('goes to keepalived, and counts as bound', () => {
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    assert.match(given ?? '', /192\.0\.2\.10\/32 dev eth0/);
+    assert.deepEqual([isOnHost(), isSeen()], [false, true]);
+  });
+
+  it('is bound by a director that has no other one in its network', () => {
+    const directors = [peer('192.0.2.2'), peer('203.0.113.3')];
+    shared.follow({ directors, addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    assert.deepEqual([isOnHost(), given], [true, undefined]);
+  });
+
+  it('is handed over when a second director comes, and taken back when it goes', () => {
+    shared.follow({ directors: two.slice(0, 1), addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    assert.equal(isSeen(), false, 'so that the next pass binds it');
+    shared.bindVips([binding]);
+    assert.deepEqual([devices(), given !== undefined], ['lo', true]);
+    elect();
+    shared.advanceHandover();
+    assert.equal(devices(), 'eth0');
+
+    shared.follow({ directors: two.slice(0, 1), addressPools: l2, isComplete: true });
+    time.advance(3000);
+    shared.advanceHandover();
+    assert.ifError(shared.configure());
+    assert.deepEqual([devices(), isSeen(), given], ['eth0,lo', true, undefined]);
+    host = host.filter((one) => one.prefixLength === 24 || one.device === 'lo');
+    shared.advanceHandover();
+    assert.deepEqual([devices(), isSeen()], ['eth0', true]);
+  });
+
+  it('leaves a director that loses the election, also if its process restarts meanwhile', () => {
+    host = [...host, address(vip, 32, vipAddressProtocol)];
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    shared = open();
+    shared.advanceHandover();
+    assert.equal(isOnHost(), true);
+    time.advance(11_000);
+    shared.advanceHandover();
+    assert.equal(isOnHost(), false);
+  });
+
+  it('is given up by a standby when the pool stops sharing, so that it asks the network first', () => {
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    const change = shared.follow({ directors: two, addressPools: pools(undefined), isComplete: true });
+    assert.deepEqual([change?.released, isSeen()], [[vip], false]);
+  });
+
+  it('stays on lvs0 beside keepalived if it is dual, and is handed over once it is not', () => {
+    const routed = { vip, device: 'lvs0', announce: false, isDual: true };
+    const seen = (): string =>
+      shared
+        .observeAddresses()
+        .flatMap((one) => (one.ip === vip ? one.device : []))
+        .join();
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.bindVips([{ ...binding, isDual: true }]);
+    shared.bindVips([routed]);
+    shared = open();
+    assert.equal(seen(), 'lvs0,eth0');
+    shared.advanceHandover();
+    assert.equal(devices(), 'lvs0');
+    shared.releaseVips([routed]);
+    assert.match(devices(), /lo$/);
+    assert.match(given ?? '', /192\.0\.2\.10\/32 dev eth0/);
+  });
+
+  it('stays shared over a restart while the cluster is not read yet', () => {
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    const before = given;
+    shared = open();
+    shared.follow({ directors: [], addressPools: [], isComplete: false });
+    assert.ifError(shared.configure());
+    assert.deepEqual([isSeen(), given], [true, before]);
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    assert.ifError(shared.configure());
+    assert.equal(given, before);
+  });
+});
+
+it("an address of another pool is the director's own", () => {
+  shared.follow({ directors: two, addressPools: pools(undefined), isComplete: true });
+  shared.bindVips([binding]);
+  assert.deepEqual([isOnHost(), isSeen(), given], [true, true, undefined]);
+});
+
+it('a keeper of routed addresses is elected without a shared address, also after a restart without the cluster', () => {
+  const routed = { directors: two, addressPools: pools({ routed: {} }), isComplete: true };
+  shared.follow(routed);
+  router.setRouted(true);
+  assert.ifError(shared.configure());
+  const before = given;
+  assert.match(before ?? '', /^vrrp_instance keeper \{$/m);
+  shared = open();
+  shared.follow({ directors: [], addressPools: [], isComplete: false });
+  router.setRouted(false);
+  assert.ifError(shared.configure());
+  assert.equal(given, before);
+  shared.follow({ ...routed, directors: two.slice(0, 1) });
+  router.setRouted(true);
+  assert.ifError(shared.configure());
+  assert.equal(given, undefined, 'a single director');
+});
