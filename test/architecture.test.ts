@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
-import path from 'node:path';
+import { globSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import packageJson from '../package.json' with { type: 'json' };
-import { findArchitectureViolations } from './source/architecture.ts';
+import { entrances, findArchitectureViolations } from './source/architecture.ts';
 import { findModuleState } from './source/module-state.ts';
 import { entryNameOf, locate } from './source/parts.ts';
-import { findImports, parseSource, projectRoot, readSources } from './source/source-text.ts';
+import { findImports, parseSource, readSources } from './source/source-text.ts';
 import { findImportCircles, findSubFolderViolations } from './source/sub-folders.ts';
 
 describe('architecture', () => {
@@ -51,13 +50,8 @@ describe('architecture', () => {
     assert.ok(imports.some((found) => found.isTypeOnly));
   });
 
-  it('the package has no dependencies for its users to install', () => {
-    const manifest = JSON.parse(readFileSync(path.join(projectRoot, 'package.json'), 'utf8'));
-    assert.equal(
-      manifest.dependencies,
-      undefined,
-      'the bundle contains libraries: list them in devDependencies',
-    );
+  it('the dependencies of package.json are the packages that src may import', () => {
+    assert.deepEqual(Object.keys(packageJson.dependencies).toSorted(), Object.keys(entrances).toSorted());
   });
 });
 

@@ -58,16 +58,19 @@ function packagesByRequire(bundle: string, found: Set<string>): Plugin {
   return {
     name: 'packages-by-require',
     setup: (bundling) =>
-      bundling.onLoad({ filter: /\/(?:linear-pattern|transport)\.ts$/ }, async ({ path: file }) => ({
-        contents: (await readFile(file, 'utf8')).replace(
-          /(createRequire\(import\.meta\.url\)\()'(\w+)'/,
-          (_, call: string, name: string) => {
-            found.add(name);
-            return `${call}'./${bundle}-${name}.cjs'`;
-          },
-        ),
-        loader: 'ts',
-      })),
+      bundling.onLoad(
+        { filter: /\/(?:linear-pattern|proxy-tunnel|transport)\.ts$/ },
+        async ({ path: file }) => ({
+          contents: (await readFile(file, 'utf8')).replace(
+            /(createRequire\(import\.meta\.url\)\()'(\w+)'/,
+            (_, call: string, name: string) => {
+              found.add(name);
+              return `${call}'./${bundle}-${name}.cjs'`;
+            },
+          ),
+          loader: 'ts',
+        }),
+      ),
   };
 }
 

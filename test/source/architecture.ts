@@ -22,6 +22,8 @@ export const entrances: Readonly<Record<string, string>> = {
   yaml: 'src/objects/manifests/',
   'prom-client': 'src/lib/metrics/',
   pino: 'src/cli/',
+  tinyqueue: 'src/lib/base/heap.ts',
+  socks: 'src/lib/kube/proxy-tunnel.ts',
   undici: 'src/lib/kube/',
   '@kubernetes/client-node': 'src/lib/kube/',
   preact: 'src/admin/ui/page/',
@@ -31,7 +33,7 @@ export const entrances: Readonly<Record<string, string>> = {
 };
 
 /** Packages that are functions of their arguments, so that pure code may use them. */
-const purePackages = new Set(['zod', 're2js']);
+const purePackages = new Set(['zod', 're2js', 'tinyqueue']);
 
 /** What pure code may take from Node: functions of their arguments. */
 const pureNodeImports: Readonly<Record<string, RegExp>> = {

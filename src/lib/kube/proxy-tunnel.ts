@@ -1,7 +1,9 @@
+import { once } from 'node:events';
+import { createRequire } from 'node:module';
 import net, { type Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import tls from 'node:tls';
-import { ipToBytes, tryParseIpAddress } from '#base';
+import type * as Socks from 'socks';
 
 const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443, 'socks5:': 1080 };
 
@@ -25,19 +27,9 @@ export async function openTunnel(
         })
       : net.connect(address);
   socket.setTimeout(timeoutMs, () => socket.destroy(new Error('it does not respond')));
-  const exchange: Exchange = async (request, isComplete) => {
-    socket.write(request);
-    let reply = Buffer.alloc(0);
-    for await (const chunk of socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-      reply = Buffer.concat([reply, chunk]);
-      if (isComplete(reply)) return reply;
-      if (reply.length > 65_536) break;
-    }
-    throw new Error('its response is incomplete');
-  };
-  const login = [proxy.username, proxy.password].map((text) => Buffer.from(unescape(text)));
+  const login = { userId: unescape(proxy.username), password: unescape(proxy.password) };
   try {
-    await (proxy.protocol === 'socks5:' ? askSocks : askHttp)(exchange, addressOf(server), login);
+    await (proxy.protocol === 'socks5:' ? askSocks : askHttp)(socket, addressOf(server), login);
     return socket.setTimeout(0);
   } catch (cause) {
     socket.destroy();
@@ -45,48 +37,51 @@ export async function openTunnel(
   }
 }
 
-type Exchange = (request: Buffer | string, isComplete: (reply: Buffer) => boolean) => Promise<Buffer>;
 type Handshake = (
-  exchange: Exchange,
+  socket: Socket,
   server: { host: string; port: number },
-  login: readonly Buffer[],
+  login: { userId: string; password: string },
 ) => Promise<void>;
 
 /** RFC 9110, 9.3.6. */
-const askHttp: Handshake = async (exchange, { host, port }, login) => {
+const askHttp: Handshake = async (socket, { host, port }, { userId, password }) => {
   const target = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  const basic = Buffer.from(login.join(':')).toString('base64');
-  const authorization = login[0]?.length === 0 ? '' : `Proxy-Authorization: Basic ${basic}\r\n`;
-  const request = `CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${authorization}\r\n`;
-  const reply = await exchange(request, (bytes) => bytes.includes('\r\n\r\n'));
-  const status = /^HTTP\/\S+ (\d{3})/.exec(reply.toString('latin1'))?.[1];
+  const basic = Buffer.from(`${userId}:${password}`).toString('base64');
+  const authorization = userId === '' ? '' : `Proxy-Authorization: Basic ${basic}\r\n`;
+  socket.write(`CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${authorization}\r\n`);
+  const status = /^HTTP\/\S+ (\d{3})/.exec(await readHeaders(socket))?.[1];
   if (status !== '200')
     throw new Error(`it responds to CONNECT ${target} with the status ${status ?? 'unknown'}`);
 };
 
-/** RFC 1928, and RFC 1929 for the login. */
-const askSocks: Handshake = async (exchange, { host, port }, login) => {
-  const ask = (...parts: readonly Iterable<number>[]) => Buffer.from(parts.flatMap((part) => [...part]));
-  const counted = (bytes: Buffer): Buffer => ask([bytes.length], bytes);
-  const hasTwoBytes = ({ length }: Buffer): boolean => length >= 2;
-  const [, method] = await exchange(ask([5], login[0]?.length === 0 ? [1, 0] : [2, 0, 2]), hasTwoBytes);
-  const [, failure] =
-    method === 2 ? await exchange(ask([1], ...login.map(counted)), hasTwoBytes) : [0, method];
-  if (failure !== 0) throw new Error('it rejects the login');
-  const ip = tryParseIpAddress(host);
-  const target =
-    ip === undefined
-      ? ask([3], counted(Buffer.from(host)))
-      : ask([host.includes(':') ? 4 : 1], ipToBytes(ip));
-  // The reply ends with an address of the type in its fourth byte, and a port.
-  const lengthOf = ([, , , type, count = 0]: Buffer): number =>
-    type === 1 ? 10 : type === 4 ? 22 : 7 + count;
-  const [, code] = await exchange(
-    ask([5, 1, 0], target, [port >> 8, port & 0xff]),
-    (reply) => reply.length >= lengthOf(reply),
-  );
-  if (code !== 0) throw new Error(`it cannot reach ${host} (SOCKS reply ${code})`);
+async function readHeaders(socket: Socket): Promise<string> {
+  let reply = '';
+  for await (const chunk of socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+    reply += chunk.toString('latin1');
+    if (reply.includes('\r\n\r\n')) return reply;
+    if (reply.length > 65_536) break;
+  }
+  throw new Error('its response is incomplete');
+}
+
+const askSocks: Handshake = async (socket, destination, login) => {
+  await once(socket, 'connect');
+  const proxy = {
+    type: 5,
+    host: socket.remoteAddress ?? '',
+    port: socket.remotePort ?? 0,
+    ...login,
+  } as const;
+  await loadSocks()
+    .SocksClient.createConnection({ command: 'connect', existing_socket: socket, proxy, destination })
+    // The library's error carries the password, so only its message goes on.
+    .catch(({ message }: Error) => Promise.reject(new Error(message)));
 };
+
+/** Few users have a SOCKS proxy, so the others do not load the package. */
+function loadSocks(): typeof Socks {
+  return createRequire(import.meta.url)('socks') as typeof Socks;
+}
 
 function addressOf({ hostname, port, protocol }: URL): { host: string; port: number } {
   return {

@@ -90,8 +90,8 @@ export class WorkQueue {
   readonly #options: WorkQueueOptions;
   /** The valid item of each key. Other items in the heaps were replaced and are skipped. */
   readonly #items = new Map<string, Item>();
-  readonly #waiting = new Heap<Item>((a, b) => a.dueMs - b.dueMs || a.sequence - b.sequence);
-  readonly #ready = new Heap<ReadyItem>(compareReady);
+  readonly #waiting = new Heap<Item>([], (a, b) => a.dueMs - b.dueMs || a.sequence - b.sequence);
+  readonly #ready = new Heap<ReadyItem>([], compareReady);
   /** Ready items of groups that have reached their worker limit, by group. */
   readonly #held = new Map<string, Heap<ReadyItem>>();
   readonly #turns: FairTurns;
@@ -213,7 +213,7 @@ export class WorkQueue {
       }
       const running = this.#runningOfGroup.get(group) ?? 0;
       if (running > 0 && running >= workers - 1) {
-        const held = this.#held.get(group) ?? new Heap(compareReady);
+        const held = this.#held.get(group) ?? new Heap([], compareReady);
         held.push(next);
         this.#held.set(group, held);
         continue;

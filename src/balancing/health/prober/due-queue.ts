@@ -5,10 +5,10 @@ import { Heap } from '#base';
  * due.
  */
 export class DueQueue<Item> {
-  readonly #heap = new Heap<{ readonly atMs: number; readonly item: Item }>((a, b) => a.atMs - b.atMs);
+  readonly #heap = new Heap<{ readonly atMs: number; readonly item: Item }>([], (a, b) => a.atMs - b.atMs);
 
   get size(): number {
-    return this.#heap.size;
+    return this.#heap.length;
   }
 
   /** When the first entry is due, or undefined if the queue is empty. */

@@ -90,7 +90,7 @@ describe('a kubeconfig for a cluster behind a bastion', () => {
 
   for (const [scheme, message] of [
     ['http', /proxy 127\.0\.0\.1:\d+ failed: .* status 407/],
-    ['socks5', /rejects the login/],
+    ['socks5', /proxy 127\.0\.0\.1:\d+ failed: .*authentication/i],
   ] as const)
     it(`names the ${scheme} proxy that rejects a request`, async (t) => {
       const port = await listen(t, openProxy(scheme, 0));
