@@ -5,7 +5,7 @@ import {
   type RealServerSliceResource,
   type VirtualServiceResource,
 } from '#api';
-import { objectKey, type ObjectKey } from '#base';
+import { memoizeWith, objectKey, type ObjectKey } from '#base';
 import type { RealServerSummary } from '#plan';
 import { describePools, type AddressPoolDecision } from './addresses/address-pool-decision.ts';
 import type { ClusterView, StoredObject } from './stores/cluster-view.ts';
@@ -168,14 +168,12 @@ function wasProgrammedBefore(
 /** Whether the stored status contains the assignment. Usually we wrote it ourselves, so each pair is compared once. */
 function isStored(stored: StoredStatus, assignment: Assignment | undefined): boolean {
   if (assignment === undefined || stored.assignment === undefined) return assignment === stored.assignment;
-  const last = compared.get(stored);
-  if (last?.assignment === assignment) return last.isSame;
-  const isSame = isServedAlike(stored.assignment, assignment);
-  compared.set(stored, { assignment, isSame });
-  return isSame;
+  return isStoredAlike(stored.assignment, assignment);
 }
 
-const compared = new WeakMap<StoredStatus, { readonly assignment: Assignment; readonly isSame: boolean }>();
+const isStoredAlike = memoizeWith((stored: Assignment, decided: Assignment) =>
+  isServedAlike(stored, decided),
+);
 
 /**
  * The versions that the kernels must contain before a VirtualService counts as programmed. The first time this includes

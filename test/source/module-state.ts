@@ -4,7 +4,7 @@ const declarations = [
   /^(export )?(let|var) /gm,
   /^ +static (?!\w+\(|async )/gm,
   // A collection is a constant only if its type forbids changes.
-  /^(export )?const \w+(?!\w|: (Readonly|readonly ))[^=]*=\s+(new |summing\b|\[\]|\{\})/gm,
+  /^(export )?const \w+(?!\w|: (Readonly|readonly ))[^=]*=\s+(new |summing\b|memoize|\[\]|\{\})/gm,
 ];
 
 /** Finds variables outside functions that can keep something from one call to the next. */

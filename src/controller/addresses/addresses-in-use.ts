@@ -1,5 +1,5 @@
 import type { DirectorStatus } from '#api';
-import { isEqualJson, type IpAddress } from '#base';
+import { isEqualJson, memoizeWith, type IpAddress } from '#base';
 import { listForeignAddresses, type DirectorFacts } from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 
@@ -21,15 +21,13 @@ export function addNetworkFacts(facts: DirectorFacts, directors: readonly LiveDi
   const addressesOfOthers = [...new Set<IpAddress>(lists.flat())].toSorted();
   if (addressesOfOthers.length === 0) return facts;
   const unservableAddresses = addressesOfOthers.filter((ip) => lists.every((list) => list.includes(ip)));
-  const network: NetworkFacts = { addressesOfOthers, unservableAddresses };
-  const last = known.get(facts);
-  if (last !== undefined && isEqualJson(last.network, network)) return last.facts;
-  const all = { ...facts, ...network };
-  known.set(facts, { network, facts: all });
-  return all;
+  return withNetwork(facts, { addressesOfOthers, unservableAddresses });
 }
 
-const known = new WeakMap<DirectorFacts, { readonly network: NetworkFacts; readonly facts: DirectorFacts }>();
+const withNetwork = memoizeWith(
+  (facts: DirectorFacts, network: NetworkFacts): DirectorFacts => ({ ...facts, ...network }),
+  isEqualJson,
+);
 
 /** Groups the address conflicts that directors report by address. Usually there are none. */
 export function reportsByAddress(

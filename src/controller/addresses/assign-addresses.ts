@@ -1,5 +1,5 @@
 import { apiGroup, formatWeightRange, isIntercepting, type VirtualServiceResource } from '#api';
-import { isEqualJson, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '#base';
+import { isEqualJson, keepIfEqual, memoize, objectKey, type IpAddress, type ObjectKey } from '#base';
 import {
   AddressWishes,
   compilePools,
@@ -62,7 +62,7 @@ export function assignAddresses(
 ): AssignedAddresses {
   const { view, recalled, claims, origins, wakeAtMs: waitsUntilMs } = prepare(stored, last, nowMs);
   const releases = describeReleases(recalled.addresses, view, last?.releases, nowMs);
-  const before = last?.virtualServices ?? recordedAssignments(recalled);
+  const before = last?.virtualServices ?? recordedAssignments(recalled.addresses);
   const desired = computeDesired(view, { allocations: recalled, releases, claims, before });
   const { virtualServices, realServers } = describeDesired(desired, isDown);
   const acceptances = new Map(
@@ -105,7 +105,7 @@ export function assignAddresses(
   const records = markAdoption(unmarked, view);
   const isSame = records === desired.allocations.addresses;
   const allocations = isSame ? desired.allocations : { ...desired.allocations, addresses: records };
-  const recorded = recordedAssignments(allocations);
+  const recorded = recordedAssignments(allocations.addresses);
   const assign = ({ entry: { key, object } }: ClusterView['virtualServices'][number]): ServiceAssignment => {
     const summary = virtualServices.get(key);
     const kept = recorded.get(key)?.assignment ?? storedNetworks(object);
@@ -231,13 +231,8 @@ function formsOf<R>(list: readonly StoredObject<R>[]): readonly R[] {
   return list.map(({ specOnly }) => specOnly);
 }
 
-/** A cache: most decisions follow an endpoint change and have the same records as the previous one. */
-const assignmentsOfRecords = new WeakMap<Allocations['addresses'], Assignments>();
-
-/** Derives each VirtualService's assignment from the address records. */
-function recordedAssignments({ addresses }: Allocations): Assignments {
-  const known = assignmentsOfRecords.get(addresses);
-  if (known !== undefined) return known;
+/** Derives each VirtualService's assignment from the address records, which most decisions leave as they are. */
+const recordedAssignments = memoize((addresses: Allocations['addresses']): Assignments => {
   const assignments = new Map<ObjectKey, { assignment: Assignment }>();
   for (const [ip, { pool, holders }] of Object.entries(addresses)) {
     for (const holder of holders) {
@@ -249,9 +244,8 @@ function recordedAssignments({ addresses }: Allocations): Assignments {
       assignments.set(key, { assignment: { addresses: [...others, address], ports: holder.ports } });
     }
   }
-  assignmentsOfRecords.set(addresses, assignments);
   return assignments;
-}
+});
 
 /** The networks that stay in force if an edit is rejected. Directors check them against the pools again. */
 function storedNetworks(resource: VirtualServiceResource): Assignment | undefined {

@@ -1,5 +1,13 @@
 import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '#api';
-import { formatTime, isEqualJson, isSameList, objectKey, type IpAddress, type ObjectKey } from '#base';
+import {
+  formatTime,
+  isEqualJson,
+  isSameList,
+  memoizeWith,
+  objectKey,
+  type IpAddress,
+  type ObjectKey,
+} from '#base';
 import {
   adoptFromStatuses,
   compilePools,
@@ -204,31 +212,20 @@ export function findUnstored(
   return unstored;
 }
 
-/** Pairs that were found equal. Every decision compares thousands of records, usually the same pairs. */
-const equals = new WeakMap<VirtualAddressSpec, VirtualAddressSpec>();
-
-function isSameRecord(decided: VirtualAddressSpec, stored: VirtualAddressSpec): boolean {
-  if (decided === stored || equals.get(stored) === decided) return true;
-  if (!isEqualJson(decided, stored)) return false;
-  equals.set(stored, decided);
-  return true;
-}
+/** Every decision compares thousands of records, usually the same pairs. */
+const isSameRecord = memoizeWith((decided: VirtualAddressSpec, stored: VirtualAddressSpec): boolean =>
+  isEqualJson(decided, stored),
+);
 
 /** The newest spec of a VirtualService, with the addresses and ports that it has now. */
 export function assignedForm(
   form: VirtualServiceResource,
   assignment: Assignment | undefined,
 ): VirtualServiceResource | undefined {
-  if (assignment === undefined) return undefined;
-  const last = assignedForms.get(form);
-  if (last?.assignment === assignment) return last.assigned;
-  const assigned = effectiveVirtualService({ ...form, status: { ...assignment } });
-  assignedForms.set(form, { assignment, assigned });
-  return assigned;
+  return assignment && withAssignment(form, assignment);
 }
 
 /** Returns the same object as long as neither changes, because `plan` compares it by `===`. */
-const assignedForms = new WeakMap<
-  VirtualServiceResource,
-  { readonly assignment: Assignment; readonly assigned: VirtualServiceResource | undefined }
->();
+const withAssignment = memoizeWith((form: VirtualServiceResource, assignment: Assignment) =>
+  effectiveVirtualService({ ...form, status: { ...assignment } }),
+);

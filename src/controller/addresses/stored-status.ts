@@ -1,4 +1,5 @@
 import { readVirtualServiceStatus, type VirtualServiceResource, type VirtualServiceStatus } from '#api';
+import { memoize } from '#base';
 import { readAssignment, type Assignment } from './assignment.ts';
 
 /** The stored status of a VirtualService. Every decision needs it, and it is parsed once. */
@@ -10,18 +11,12 @@ export interface StoredStatus {
   readonly programmedGeneration: number | undefined;
 }
 
-export function storedStatus(resource: VirtualServiceResource): StoredStatus {
-  const last = known.get(resource);
-  if (last !== undefined) return last;
+export const storedStatus = memoize((resource: VirtualServiceResource): StoredStatus => {
   const status = readVirtualServiceStatus(resource);
   const programmed = status.conditions.find(({ type }) => type === 'Programmed');
-  const read = {
+  return {
     status,
     assignment: readAssignment(status),
     programmedGeneration: programmed?.status === 'True' ? programmed.observedGeneration : undefined,
   };
-  known.set(resource, read);
-  return read;
-}
-
-const known = new WeakMap<VirtualServiceResource, StoredStatus>();
+});

@@ -7,7 +7,7 @@ import {
   type DirectorUnservedService,
   type UnannouncedPool,
 } from '#api';
-import { compareText } from '#base';
+import { compareText, memoize } from '#base';
 import { isDirectorNode, type NodeRecord } from '#cluster';
 
 /** Ordered from least to most severe for clients. An unknown reason from a newer director ranks lowest. */
@@ -117,23 +117,15 @@ export function nodeOf(director: DirectorResource): string {
   return statusOfDirector(director).nodeName ?? director.metadata.name;
 }
 
-const statuses = new WeakMap<DirectorResource, DirectorStatus>();
-
 /** Parses a status once. It may list hundreds of objects, and every decision and every Service reads it. */
-export function statusOfDirector(director: DirectorResource): DirectorStatus {
-  const status = statuses.get(director) ?? readDirectorStatus(director);
-  statuses.set(director, status);
-  return status;
-}
-
-/** Unchanged reports keep their identity. */
-const known = new WeakMap<DirectorResource, ReadDirector>();
+export const statusOfDirector = memoize((director: DirectorResource): DirectorStatus =>
+  readDirectorStatus(director),
+);
 
 type ReadDirector = Omit<LiveDirector, 'isServing'> & { readonly isRetired: boolean };
 
-function readDirector(director: DirectorResource): ReadDirector {
-  const last = known.get(director);
-  if (last !== undefined) return last;
+/** Unchanged reports keep their identity. */
+const readDirector = memoize((director: DirectorResource): ReadDirector => {
   const {
     programmedThrough,
     releasing,
@@ -147,7 +139,7 @@ function readDirector(director: DirectorResource): ReadDirector {
     version = '',
     ...health
   } = statusOfDirector(director);
-  const read: ReadDirector = {
+  return {
     name: director.metadata.name,
     isRetired: conditions.some(({ type, reason }) => type === 'Ready' && reason === 'Retired'),
     // The status counts and not the spec: clients use the director until it reports its maintenance.
@@ -166,9 +158,7 @@ function readDirector(director: DirectorResource): ReadDirector {
     ...(bgp && { unannouncedPools: bgp.unannouncedPools }),
     refused: new Map(refused.map((rejection) => [rejection.object, rejection])),
   };
-  known.set(director, read);
-  return read;
-}
+});
 
 function readHealth({
   failingServices,

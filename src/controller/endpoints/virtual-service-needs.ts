@@ -5,7 +5,7 @@ import {
   type RealServerSpec,
   type VirtualServiceResource,
 } from '#api';
-import { ipFamily, isEqualJson, tryParseCidr, type IpFamily } from '#base';
+import { ipFamily, isEqualJson, memoize, tryParseCidr, type IpFamily } from '#base';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */
@@ -16,11 +16,7 @@ interface Needs {
 }
 
 /** Resources are never changed in place, and parsing their status takes time. */
-const known = new WeakMap<VirtualServiceResource, Needs>();
-
-function needsOf(virtualService: VirtualServiceResource): Needs {
-  const last = known.get(virtualService);
-  if (last !== undefined) return last;
+const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
   // Directors serve the accepted ports. Before there are any, the requested ones are the best guess.
   const { conditions: _unused, ...status } = virtualService.status ?? {};
   const { addresses, ports, counts, intercept } = readVirtualServiceStatus({ status });
@@ -31,14 +27,12 @@ function needsOf(virtualService: VirtualServiceResource): Needs {
   const networks =
     intercept?.networks.flatMap(({ network }) => tryParseCidr(network) ?? []) ??
     requestedNetworks(virtualService.spec).map(({ network }) => network);
-  const needs = {
+  return {
     families: new Set([...families, ...networks.map(({ address }) => ipFamily(address))]),
     ports: ports.length > 0 ? ports : virtualService.spec.ports,
     hasServers: (counts?.serving ?? 0) > 0,
   };
-  known.set(virtualService, needs);
-  return needs;
-}
+});
 
 /** Whether two versions of a VirtualService need the same endpoints. Its status changes with every endpoint. */
 export function asksTheSame(before: VirtualServiceResource, after: VirtualServiceResource): boolean {

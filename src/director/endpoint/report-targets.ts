@@ -1,11 +1,11 @@
 import { controlPorts, metricsOf, objectRefOf, type EndpointMetricsSpec } from '#api';
-import { objectKey } from '#base';
+import { memoize, objectKey } from '#base';
 import type { ReportTarget } from '#load-sources';
 import type { DesiredState } from '#plan';
 
 const defaultPath = '/load';
 const none: readonly ReportTarget[] = [];
-const lists = new WeakMap<DesiredState, readonly ReportTarget[]>();
+const targetsOf = memoize(computeTargets);
 
 /**
  * Lists the real servers that report their own load (`metrics.source: Endpoint` in a weight policy), each address once
@@ -13,10 +13,7 @@ const lists = new WeakMap<DesiredState, readonly ReportTarget[]>();
  * state is unchanged.
  */
 export function listReportTargets(desired: DesiredState | undefined): readonly ReportTarget[] {
-  if (desired === undefined) return none;
-  let list = lists.get(desired);
-  if (list === undefined) lists.set(desired, (list = computeTargets(desired)));
-  return list;
+  return desired === undefined ? none : targetsOf(desired);
 }
 
 function computeTargets({ services, accepted }: DesiredState): readonly ReportTarget[] {

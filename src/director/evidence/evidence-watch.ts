@@ -1,4 +1,4 @@
-import { isEqualJson, isLvsError, type IpAddress, type Logger, type Timers } from '#base';
+import { isEqualJson, isLvsError, isSameMap, type IpAddress, type Logger, type Timers } from '#base';
 import { Checker, sharedNowMs, startProbeWorker } from '#health';
 import type { DesiredState } from '#plan';
 import { isDropping, readConntrack, type ConntrackReading, type TransitionLog } from '#runtime';
@@ -140,15 +140,8 @@ export class EvidenceWatch {
 }
 
 function isSameEvidence(a: Evidence, b: Evidence): boolean {
-  return (
-    a.obstacle === b.obstacle &&
-    a.isConntrackFull === b.isConntrackFull &&
-    isEqualJson(a.capacity, b.capacity) &&
-    isEqualJson(a.unreached, b.unreached) &&
-    isEqualJson(a.servers, b.servers) &&
-    a.proofs.size === b.proofs.size &&
-    [...a.proofs].every(([key, proof]) => b.proofs.get(key) === proof)
-  );
+  const toJson = (one: Evidence) => ({ ...one, services: [...one.services], proofs: undefined });
+  return isSameMap(a.proofs, b.proofs) && isEqualJson(toJson(a), toJson(b));
 }
 
 function logEvidence(

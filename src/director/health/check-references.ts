@@ -1,7 +1,7 @@
 import { formatObjectRef, type ObjectRef } from '#api';
-import type { Logger, Timers } from '#base';
+import { isEqualJson, type Logger, type Timers } from '#base';
 import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health';
-import { isSameContent, readPart, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
+import { readPart, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
 import type { ReferenceStore } from './reference-store.ts';
 
 export interface CheckReferencesOptions {
@@ -212,7 +212,7 @@ export class CheckReferences {
         continue;
       }
       const last = referenced.parts.get(key);
-      if (last !== undefined && isSameContent(last.content, reading.content)) continue;
+      if (last !== undefined && isEqualJson(last.content, reading.content)) continue;
       referenced.parts.set(key, { content: reading.content, revision: ++this.#lastRevision });
       hasChanged = true;
     }

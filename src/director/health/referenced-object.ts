@@ -57,8 +57,3 @@ export function entryOf({ data }: KubeObject, key: string): string | undefined {
 function decode(base64: string | undefined): string {
   return Buffer.from(base64 ?? '', 'base64').toString('utf8');
 }
-
-export function isSameContent(a: ReferencedContent, b: ReferencedContent): boolean {
-  if (a.kind === 'authorities') return b.kind === 'authorities' && a.pem === b.pem;
-  return b.kind === 'certificate' && a.certificate === b.certificate && a.key === b.key;
-}

@@ -190,7 +190,7 @@ async function applyRun(run: readonly Change[], host: HostWriter): Promise<reado
     case 'setPacketRules':
       return Promise.all(
         run.map((change) =>
-          attempt(() => change.type === 'setPacketRules' && host.applyPacketRules(change.rules)),
+          outcomeOf(() => change.type === 'setPacketRules' && host.applyPacketRules(change.rules)),
         ),
       );
     case 'bindVip':
@@ -257,7 +257,7 @@ function serviceOf(change: Change): string {
   return change.type === 'ipvs' ? formatVirtualServiceKey(change.operation.service) : '';
 }
 
-async function attempt(action: () => unknown): Promise<OperationOutcome> {
+async function outcomeOf(action: () => unknown): Promise<OperationOutcome> {
   try {
     await action();
     return 'done';

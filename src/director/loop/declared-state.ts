@@ -1,5 +1,5 @@
 import type { DirectorConfiguration, VirtualServiceResource } from '#api';
-import { Caches, isEqualJson, isSameInputs, runAtOnce, type Clock } from '#base';
+import { Caches, cacheSlot, isEqualJson, isSameInputs, runAtOnce, type Clock } from '#base';
 import {
   addProbeServices,
   addVipProbes,
@@ -179,13 +179,15 @@ export class DeclaredState {
   }
 }
 
+const lastFacts = cacheSlot<DirectorFacts>(isEqualJson);
+
 /** Equal facts keep their identity, so that a new VIP, for example, does not invalidate what follows from them. */
 function computeHostFacts(
   configuration: DirectorConfiguration,
   input: Omit<FactsInput, 'configuration'>,
   caches: Caches,
 ): DirectorFacts {
-  return caches.keep(computeFacts, computeFacts({ ...input, configuration }), isEqualJson);
+  return caches.keep(lastFacts, computeFacts({ ...input, configuration }));
 }
 
 const schedulerOf = ({ spec }: VirtualServiceResource) => [spec.scheduler];

@@ -1,5 +1,6 @@
 import {
   Caches,
+  cacheSlot,
   formatErrorForPeople,
   ipBits,
   isEqualJson,
@@ -189,6 +190,8 @@ function describeRelayProblem({ relayProblem }: Failover): NonNullable<FollowerR
 
 const routedAmong = (vips: DesiredState['vips']) => listRoutedVips({ vips });
 
+const lastNetwork = cacheSlot<Pick<HostState, 'addresses' | 'links'>>(isEqualJson);
+
 /** The result keeps its identity while VIPs and the interfaces of pods come and go, since they have no subnet. */
 function followDeadLinks(all: HostState['addresses'], { links }: Pick<HostState, 'links'>, caches: Caches) {
   const addresses = all.filter(
@@ -198,7 +201,7 @@ function followDeadLinks(all: HostState['addresses'], { links }: Pick<HostState,
     addresses,
     links: links.filter(({ name }) => addresses.some(({ device }) => device === name)),
   };
-  return caches.memo(findDeadLinkIn, caches.keep(followDeadLinks, network, isEqualJson), {});
+  return caches.memo(findDeadLinkIn, caches.keep(lastNetwork, network), {});
 }
 
 /** Lists the parts of the state that users see, for comparison. */

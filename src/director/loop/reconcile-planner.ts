@@ -1,4 +1,4 @@
-import { Caches } from '#base';
+import { Caches, cacheSlot } from '#base';
 import {
   computeChanges,
   formatEntry,
@@ -89,6 +89,8 @@ function computeHandOverMs(advertMilliseconds = 0): number {
 }
 const noDirectors: readonly PeerFacts[] = [];
 
+const lastDesired = cacheSlot<DesiredState>();
+
 /**
  * The read-only half of a reconcile: it reads the host and the objects, and computes the changes. The director and
  * `lvs-operator plan` share it, so `plan` prints exactly what the director does.
@@ -159,7 +161,7 @@ export class ReconcilePlanner {
       health: health.memory,
       isDrained,
     });
-    const desired = this.#caches.keep(ReconcilePlanner, this.#withdraw(effective, verdict, maintenance));
+    const desired = this.#caches.keep(lastDesired, this.#withdraw(effective, verdict, maintenance));
     const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
     // With thousands of servers the steps before and after this line take tens of milliseconds each.

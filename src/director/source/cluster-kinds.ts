@@ -6,7 +6,7 @@ import type {
   VirtualAddressResource,
   VirtualServiceResource,
 } from '#api';
-import { keepIfEqual, objectKey, type Logger } from '#base';
+import { keepIfEqual, objectKey, type Json, type Logger } from '#base';
 import {
   addressPoolType,
   apiServerSlices,
@@ -69,13 +69,13 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
   /** Returns the stored record if the new one is equal. Many writes change nothing that a director reads. */
   const watch = <T>(
     type: ResourceType,
-    parse: (object: KubeObject) => T,
+    parse: (object: KubeObject) => Json<T>,
     more: ListOptions & Pick<WatchKindOptions<T, never>, 'expectsEntries' | 'substitute' | 'isOptional'> = {},
   ): WatchedKind<T> => {
     const kind: WatchedKind<T> = watchKind<T>({
       connection: options.connection,
       type,
-      parse: (object) => keepIfEqual(kind.store.get(objectKey(object.metadata)), parse(object)),
+      parse: (object) => keepIfEqual<T>(kind.store.get(objectKey(object.metadata)), parse(object)),
       logger: options.logger,
       onHealth: (health) => options.onHealth(type, health),
       ...more,
@@ -84,7 +84,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
   };
   const watchOwn = <T extends SlimResource>(
     type: ResourceType,
-    parse: (object: KubeObject) => T,
+    parse: (object: KubeObject) => Json<T>,
     known: readonly T[] = [],
   ): WatchedKind<T> =>
     watch<T>(type, (object) => slim(parse(object)), {

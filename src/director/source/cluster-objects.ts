@@ -89,7 +89,7 @@ function toEffective(
   last: VirtualServiceResource | undefined,
 ): VirtualServiceResource | undefined {
   const status = stored.status ?? (last?.metadata.uid === stored.metadata.uid ? last?.status : undefined);
-  return status && keepIfEqual(last, effectiveVirtualService({ ...stored, status }));
+  return status && keepIfEqual<typeof last>(last, effectiveVirtualService({ ...stored, status }));
 }
 
 /** The objects as lists, for statuses and the last good state. Each is made when it is first read. */

@@ -1,6 +1,7 @@
 import { formatObjectRef } from '#api';
 import {
   Caches,
+  cacheSlot,
   formatTime,
   isEqualJson,
   parseObjectKey,
@@ -48,6 +49,9 @@ const burstMs = 3;
 const echoMs = 100;
 /** A broken watch is reported after this time. Most reconnect sooner. */
 const patienceMs = 3000;
+
+const lastPools = cacheSlot<Resources['addressPools']>(isEqualJson);
+const lastBgpPeers = cacheSlot<NonNullable<Resources['bgpPeers']>>(isEqualJson);
 
 /**
  * Provides the objects of a cluster. Until every kind that the desired state depends on has been read once, it returns
@@ -251,10 +255,10 @@ export class KubeSource implements DesiredSource {
       remembered: { resources },
     } = this.#options;
     const list = <Item>(kind: WatchedKind<Item>, known: readonly Item[] = []): readonly Item[] =>
-      this.#caches.keep(kind, isLive && isSynced(kind) ? [...kind.store.values()] : known, isEqualJson);
+      isLive && isSynced(kind) ? [...kind.store.values()] : known;
     return this.#caches.memo(listResources, this.#objects.current, {
-      addressPools: list(kinds.addressPools, resources.addressPools),
-      bgpPeers: list(kinds.bgpPeers, resources.bgpPeers),
+      addressPools: this.#caches.keep(lastPools, list(kinds.addressPools, resources.addressPools)),
+      bgpPeers: this.#caches.keep(lastBgpPeers, list(kinds.bgpPeers, resources.bgpPeers)),
       namespaceLabels: isLive ? this.#labels : resources.namespaceLabels,
     });
   }

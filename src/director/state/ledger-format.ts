@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { AddressHolder, VirtualAddressSpec } from '#api';
-import { Caches, isRecord, isSameList, LvsError } from '#base';
+import { Caches, cacheSlot, isRecord, isSameList, LvsError } from '#base';
 import type { VipBinding } from '#host-network/pure';
 import type { Allocations, DrainRecord } from '#plan';
 import { vipBindingSchema } from '#restart';
@@ -110,9 +110,11 @@ export function encodeLedger(ledger: Ledger, caches = new Caches()): string {
 
 const recordsOfBlock = 128;
 
+const lastBlocks = cacheSlot<readonly { ips: string[]; records: unknown[]; json: string }[]>();
+
 function encodeRecords(addresses: Allocations['addresses'], caches: Caches): string {
   const all = Object.keys(addresses);
-  const slot = caches.slot<readonly { ips: string[]; records: unknown[]; json: string }[]>(encodeRecords);
+  const slot = caches.slot(lastBlocks);
   slot.last = Array.from({ length: Math.ceil(all.length / recordsOfBlock) }, (_, block) => {
     const ips = all.slice(block * recordsOfBlock, (block + 1) * recordsOfBlock);
     const records = ips.map((one) => addresses[one]);

@@ -1,5 +1,5 @@
 import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '#api';
-import { formatErrorForPeople, formatTime, summing, type LvsError, type Problem } from '#base';
+import { formatErrorForPeople, formatTime, memoize, summing, type LvsError, type Problem } from '#base';
 import type { BgpState } from '#bgp';
 import {
   describeHealth,
@@ -152,13 +152,11 @@ export function describeDrains({ ledger, host }: ReconcileResult, cap = listCap)
   });
 }
 
-const summaries = new WeakMap<HealthState, HealthSummary>();
+const summaryOf = memoize(({ memory }: HealthState) => describeHealth(memory));
 
 /** The failing servers and services. Computed once for each state of health. */
 export function summarizeHealth({ health }: Pick<ReconcileResult, 'health'>): HealthSummary {
-  let summary = summaries.get(health);
-  if (summary === undefined) summaries.set(health, (summary = describeHealth(health.memory)));
-  return summary;
+  return summaryOf(health);
 }
 
 /** Failing real servers, at most `cap`, those that have failed longest first. */

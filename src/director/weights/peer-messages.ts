@@ -2,7 +2,7 @@
  * What standalone directors tell each other about weights. A datagram has two letters for its kind, and then JSON. Each
  * holds a part of the servers of one VirtualService, and is useful without the others.
  */
-import { inParts, isRecord } from '#base';
+import { inParts, isRecord, orUndefined } from '#base';
 import { parseCounters, type CountersDocument } from '#load-sources';
 import { weightReasons, type WeightBasis } from '#weight';
 import type { CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
@@ -28,7 +28,7 @@ export function encodeWeights(message: WeightsMessage): readonly Buffer[] {
 
 /** @returns undefined for another version, or anything else that cannot be used */
 export function decodeWeights(bytes: Buffer): WeightsMessage | undefined {
-  const message = attempt((): unknown => JSON.parse(bytes.toString('utf8', 2)));
+  const message = orUndefined((): unknown => JSON.parse(bytes.toString('utf8', 2)));
   if (!isRecord(message) || message['version'] !== version) return undefined;
   const { virtualService, isFromLoad, reason, weights } = message;
   if (typeof virtualService !== 'string' || !Array.isArray(weights) || !weights.every(isRow))
@@ -62,7 +62,7 @@ function sumPorts(address: string, rows: OwnCounters['services'][number]['realSe
 }
 
 export function decodeCounters(bytes: Buffer): CountersDocument | undefined {
-  return attempt(() => parseCounters('a director', bytes.toString('utf8', 2)));
+  return orUndefined(() => parseCounters('a director', bytes.toString('utf8', 2)));
 }
 
 function encode(kind: 'LC' | 'LW', content: object): Buffer {
@@ -77,12 +77,4 @@ function isRow(row: unknown): row is [string, number] {
 
 function isReason(reason: unknown): reason is WeightBasis['reason'] {
   return typeof reason === 'string' && Object.hasOwn(weightReasons, reason);
-}
-
-function attempt<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { memoize } from '#base';
 import {
   isSameRealServerConfig,
   type IpvsOperation,
@@ -37,8 +38,6 @@ export interface TableToRestore extends Surroundings {
   readonly sysctls: SysctlProfile;
 }
 
-/** Caches the text of each service. A changed service is a new object, so each version is formatted once. */
-const texts = new WeakMap<ObservedVirtualService, string>();
 /** The number of services that are formatted or parsed in one chunk. */
 const servicesOfPart = 50;
 
@@ -68,19 +67,16 @@ export function* formatSavedTable(
   yield String(checksum);
 }
 
-function formatService(service: ObservedVirtualService): string {
-  const known = texts.get(service);
-  if (known !== undefined) return known;
+/** Caches the text of each service. A changed service is a new object, so each version is formatted once. */
+const formatService = memoize((service: ObservedVirtualService): string => {
   const realServers: [RealServerConfig, RealServerKey[]][] = [];
   for (const { key, config } of service.realServers.values()) {
     const last = realServers.at(-1);
     if (last !== undefined && isSameRealServerConfig(last[0], config)) last[1].push(key);
     else realServers.push([config, [key]]);
   }
-  const text = `${JSON.stringify([service.key, service.config, realServers] satisfies SavedService)}\n`;
-  texts.set(service, text);
-  return text;
-}
+  return `${JSON.stringify([service.key, service.config, realServers] satisfies SavedService)}\n`;
+});
 
 export interface TableOnDisk {
   readonly kind: 'Table';

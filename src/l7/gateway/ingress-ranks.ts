@@ -2,7 +2,7 @@
  * Joins the Ingresses of a host. A protected path gets every request that nginx would give it. An open path keeps the
  * meaning of its `pathType`, and its Ingress is told where nginx differs.
  */
-import { compareText, isSameList, objectKey, type Problem } from '#base';
+import { compareText, isSameList, memoizeWith, objectKey, type Problem } from '#base';
 import { ruleOf, type HttpRouteRuleRecord, type WrittenPath } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
 import { closedRule } from './closed-routes.ts';
@@ -20,7 +20,10 @@ const ranks = { exact: 1e6, takenExact: 3e6, appRoot: 4e6, closed: 5e6, challeng
 const nudge = 2 ** -20;
 
 /** Unchanged hosts must keep the identity of their routes, because quotas and translations are cached by it. */
-const known = new WeakMap<IngressRoute, Readonly<Record<'before' | 'after', readonly IngressRoute[]>>>();
+const joinOnce = memoizeWith(
+  (_oldest: IngressRoute, all: readonly IngressRoute[]) => joinHost(all),
+  isSameList,
+);
 
 /** A host has one owner, so namespaces are joined apart. */
 export function joinIngresses(routes: readonly IngressRoute[]): readonly IngressRoute[] {
@@ -32,9 +35,7 @@ export function joinIngresses(routes: readonly IngressRoute[]): readonly Ingress
     const before = unordered.toSorted(compareAge);
     const [first] = before;
     if (first === undefined) return [];
-    const last = known.get(first);
-    const after = last !== undefined && isSameList(last.before, before) ? last.after : joinHost(before);
-    known.set(first, { before, after });
+    const after = joinOnce(first, before);
     // As in ingress-nginx, a host wins against an alias.
     return after.filter(({ ingress, hostnames }) => ingress.isAlias !== true || !named.has(hostnames.join()));
   });

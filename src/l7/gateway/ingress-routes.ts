@@ -1,6 +1,6 @@
 /** Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks those of each host. */
 import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '#api';
-import { parseObjectKey, type Problem } from '#base';
+import { isEqualJson, memoizeWith, parseObjectKey, type Problem } from '#base';
 import {
   gatewayType,
   listRefs,
@@ -37,7 +37,11 @@ type Path = Omit<IngressPath, 'backend'> & { readonly backend?: IngressBackend |
 type Headers = HttpRouteMatch['headers'];
 
 /** Unchanged routes must keep their identity, because quotas and translations are cached by it. */
-const known = new WeakMap<Ingress, TranslatedIngress & { readonly context: string }>();
+const translateOnce = memoizeWith(
+  (ingress: Ingress, [gateway, permissions]: readonly [string, IngressPermissions]) =>
+    new IngressTranslator(ingress, gateway, permissions).translate(),
+  isEqualJson,
+);
 
 /**
  * @param gateway `namespace/name`
@@ -48,12 +52,7 @@ export function translateIngress(
   gateway: string,
   permissions: IngressPermissions = {},
 ): TranslatedIngress {
-  const context = gateway + JSON.stringify(permissions);
-  const last = known.get(ingress);
-  if (last?.context === context) return last;
-  const translated = { ...new IngressTranslator(ingress, gateway, permissions).translate(), context };
-  known.set(ingress, translated);
-  return translated;
+  return translateOnce(ingress, [gateway, permissions]);
 }
 
 /** An Ingress's `*.example.org` matches one label, unlike that of a route. */

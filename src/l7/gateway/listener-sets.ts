@@ -1,9 +1,7 @@
-import { isSameList, objectKey } from '#base';
+import { isSameList, memoizeWith, objectKey } from '#base';
 import type { GatewayRecord, ListenerSetRecord } from '#cluster';
 import { admitsNamespace, type LabelsOf } from './attachment.ts';
 import { compareAge } from './compare-age.ts';
-
-const joined = new WeakMap<GatewayRecord, { sets: readonly ListenerSetRecord[]; result: GatewayRecord }>();
 
 /**
  * Returns a Gateway that also has the listeners of the ListenerSets that it allows, after its own and oldest first.
@@ -20,20 +18,22 @@ export function withListenerSets(
       admitsNamespace(gateway.allowedListeners, namespace, gateway.namespace, labelsOf),
     )
     .toSorted(compareAge);
-  if (sets.length === 0) return gateway;
-  const last = joined.get(gateway);
-  if (last !== undefined && isSameList(last.sets, sets)) return last.result;
-  const added = sets.flatMap((set) =>
-    set.listeners.map((listener) => ({
-      ...listener,
-      name: `${objectKey(set)}/${listener.name}`,
-      origin: { set, name: listener.name },
-    })),
-  );
-  const result = { ...gateway, listeners: [...gateway.listeners, ...added] };
-  joined.set(gateway, { sets, result });
-  return result;
+  return sets.length === 0 ? gateway : addListeners(gateway, sets);
 }
+
+const addListeners = memoizeWith(
+  (gateway: GatewayRecord, sets: readonly ListenerSetRecord[]): GatewayRecord => {
+    const added = sets.flatMap((set) =>
+      set.listeners.map((listener) => ({
+        ...listener,
+        name: `${objectKey(set)}/${listener.name}`,
+        origin: { set, name: listener.name },
+      })),
+    );
+    return { ...gateway, listeners: [...gateway.listeners, ...added] };
+  },
+  isSameList,
+);
 
 /** A ListenerSet as others read it. Of its status, only the generation matters, for the quotas. */
 export function listenerSetOutline(set: ListenerSetRecord): ListenerSetRecord {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { mostPasswordBytes, type HttpRouteFilter, type HttpRouteRule, type IngressActions } from '#api';
-import { formatCidr, objectKey } from '#base';
+import { formatCidr, memoize, objectKey } from '#base';
 import type { BackendRef, HttpRoute, TlsRoute } from '#cluster';
 import { countSegments, prefixOf } from './paths.ts';
 
@@ -23,14 +23,8 @@ interface Section {
 export const plainCost = 100;
 const costWithoutServers = 25;
 
-const known = new WeakMap<object, RouteBackends>();
-
 /** Follows what `weighBackends` of the L7 switch puts into the key of a backend. */
-export function measureBackends(route: HttpRoute | TlsRoute): RouteBackends {
-  const found = known.get(route) ?? computeBackends(route);
-  known.set(route, found);
-  return found;
-}
+export const measureBackends = memoize(computeBackends);
 
 function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
   const { kind } = route;

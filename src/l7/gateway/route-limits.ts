@@ -1,4 +1,4 @@
-import { isSameList, type Problem } from '#base';
+import { isSameList, memoizeWith, type Problem } from '#base';
 import {
   defaultQuotas,
   gatewayController,
@@ -65,7 +65,6 @@ const turns = { accepted: 0, ofEditedGateway: 1, edited: 2, new: 3, other: 4 } a
 
 const nothing: RouteSize = { entries: 0, conditions: 0, bytes: 0, steps: 0, backends: 0 };
 
-const usages = new WeakMap<GatewayRoutes, GatewayUsage>();
 /** The last measurement of some routes of a Gateway, by their namespace. An edit then measures only its Gateways. */
 const parts = new WeakMap<GatewayRoutes, Map<string, { routes: readonly ServedRoute[]; size: RouteSize }>>();
 
@@ -120,14 +119,10 @@ function mostAtGateway({ gateway, total }: Quotas): Pick<RouteSize, 'entries' | 
   return { entries: total.entries, conditions: gateway.conditions };
 }
 
-export function usageOf(at: GatewayRoutes, quotas: Quotas): GatewayUsage {
-  const usage = usages.get(at) ?? {
-    size: measureRoutes(at.listeners, mostAtGateway(quotas)),
-    namespaces: new Set(routesOf(at).map(({ namespace }) => namespace)),
-  };
-  usages.set(at, usage);
-  return usage;
-}
+export const usageOf = memoizeWith((at: GatewayRoutes, quotas: Quotas): GatewayUsage => ({
+  size: measureRoutes(at.listeners, mostAtGateway(quotas)),
+  namespaces: new Set(routesOf(at).map(({ namespace }) => namespace)),
+}));
 
 /**
  * Proves cheaply that some Gateways reject no route and take no room from others: all routes fit, and the namespaces

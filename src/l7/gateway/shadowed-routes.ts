@@ -1,3 +1,4 @@
+import { memoize } from '#base';
 import type { AttachedListener } from './attached-listeners.ts';
 import type { ServedRoute } from './attachment.ts';
 import { commonHostnames } from './hostnames.ts';
@@ -30,15 +31,9 @@ export function findShadowed({ listener, routes }: AttachedListener): ReadonlyMa
 }
 
 /** A Gateway is reconciled for each change of one route, and the others keep their identity. */
-const knownMatches = new WeakMap<ServedRoute, readonly string[]>();
-
-function matchesOf(route: ServedRoute): readonly string[] {
+const matchesOf = memoize((route: ServedRoute): readonly string[] => {
   if (!('rules' in route)) return [route.kind];
-  const matches =
-    knownMatches.get(route) ??
-    route.rules
-      .flatMap((record) => (record.kind === 'supported' ? record.rule : record.closed)?.matches ?? [])
-      .map((match) => `${route.kind} ${JSON.stringify(match)}`);
-  knownMatches.set(route, matches);
-  return matches;
-}
+  return route.rules
+    .flatMap((record) => (record.kind === 'supported' ? record.rule : record.closed)?.matches ?? [])
+    .map((match) => `${route.kind} ${JSON.stringify(match)}`);
+});

@@ -4,14 +4,26 @@ import { isSameList } from './same.ts';
 
 type Inputs = Readonly<Record<string, unknown>>;
 
+/** Names a place in `Caches`, and fixes the type of its value. It holds nothing itself. */
+export interface CacheSlot<in out Value> {
+  readonly isEqual: (a: Value, b: Value) => boolean;
+}
+
+/** Call it once for each use, at the top level of a module. @param isEqual for `Caches.keep` */
+export function cacheSlot<Value extends object>(
+  isEqual: (a: Value, b: Value) => boolean = isSameInputs,
+): CacheSlot<Value> {
+  return { isEqual };
+}
+
 /**
  * What pure functions keep between calls. The owner passes this object down, and a new one means a fresh computation.
  *
  * Most methods derive a map from a map. They visit only the keys that were edited since their last call, and in the
  * first call that is every key, so there is no second path. A result keeps its identity while its entries do.
  *
- * A result is stored by its function, so each use needs its own. That must not be a closure, which would never find
- * its result again.
+ * A derived result is stored by the function that computes it, so each use needs its own. That must not be a closure,
+ * which would never find its result again. Any other value has a `CacheSlot`.
  */
 export class Caches {
   /** How many keys were visited. The tests of cost read it. */
@@ -27,7 +39,11 @@ export class Caches {
   }
 
   /** The place where a step keeps its last state. The step must replace that state, and never change it. */
-  slot<State>(step: object): { last: State | undefined } {
+  slot<State>(name: CacheSlot<State>): { last: State | undefined } {
+    return this.#placeOf(name);
+  }
+
+  #placeOf<State>(step: object): { last: State | undefined } {
     if (!this.#slots.has(step)) this.#slots.set(step, { last: undefined });
     return this.#slots.get(step) as { last: State | undefined };
   }
@@ -48,19 +64,15 @@ export class Caches {
   }
 
   /** Returns the last value of a step if the new one equals it, so that later steps recognise it by identity. */
-  keep<Value extends object>(
-    step: object,
-    value: Value,
-    isEqual: (a: Value, b: Value) => boolean = isSameInputs,
-  ): Value {
-    const slot = this.slot<Value>(step);
-    if (slot.last === undefined || !isEqual(slot.last, value)) slot.last = value;
+  keep<Value>(name: CacheSlot<Value>, value: NoInfer<Value>): Value {
+    const slot = this.slot(name);
+    if (slot.last === undefined || !name.isEqual(slot.last, value)) slot.last = value;
     return slot.last;
   }
 
   /** Turns a list into a map. No two items may have the same key. */
   keyed<Key, Item>(keyOf: (item: Item) => Key, list: readonly Item[]): ReadonlyMap<Key, Item> {
-    const slot = this.slot<{ list: readonly Item[]; result: ReadonlyMap<Key, Item> }>(keyOf);
+    const slot = this.#placeOf<{ list: readonly Item[]; result: ReadonlyMap<Key, Item> }>(keyOf);
     const { list: before = [], result = emptyMap } = slot.last ?? {};
     if (before === list) return result;
     const { removed, added } = diffLists(before, list);
@@ -203,7 +215,7 @@ export class Caches {
     map: ReadonlyMap<Key, Value>,
     update: (edits: readonly Edit<Key, Value>[], last: Result | undefined) => Result,
   ): Result {
-    const slot = this.slot<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
+    const slot = this.#placeOf<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
     if (slot.last?.map === map) return slot.last.result;
     const edits = listEdits(slot.last?.map, map);
     this.visits.count += edits.length;
@@ -216,7 +228,7 @@ export class Caches {
     inputs: object,
     compute: (key: Key, last: Result | undefined) => Result | undefined,
   ): ReadonlyMap<Key, Result> {
-    const slot = this.slot<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(step);
+    const slot = this.#placeOf<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(step);
     const { last } = slot;
     const hasSameInputs = last === undefined || isSameInputs(last.inputs, inputs);
     if (last !== undefined && hasSameInputs && isSameList(last.maps, maps)) return last.result;

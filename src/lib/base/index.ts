@@ -7,7 +7,8 @@
  */
 export { append, flatten } from './append.ts';
 export { assert, unreachable } from './assert.ts';
-export { Caches, isSameInputs, summing } from './caches.ts';
+export { attempt, orUndefined } from './attempt.ts';
+export { Caches, cacheSlot, isSameInputs, summing } from './caches.ts';
 export { formatTime, pause, type Clock, type Timers } from './clock.ts';
 export { diffLists, type ListChanges } from './diff-lists.ts';
 export { emptyMap, haveSameOrder, inOrderOf, listEdits, withEdits } from './edited-map.ts';
@@ -44,7 +45,7 @@ export {
   type IpFamily,
   type IpRange,
 } from './ip-address.ts';
-export { isCovered, isEqualJson, isRecord, keepEqualItems, keepIfEqual } from './json.ts';
+export { isCovered, isEqualJson, isRecord, keepEqualItems, keepIfEqual, type Json } from './json.ts';
 export type { LogKeys, Logger } from './logger.ts';
 export {
   defaultRemovalLimits,
@@ -52,6 +53,7 @@ export {
   type HeldRemoval,
   type RemovalLimits,
 } from './mass-removal.ts';
+export { memoize, memoizeWith } from './memoize.ts';
 export { greatestCommonDivisor, tryParseNumber } from './number.ts';
 export { objectKey, parseObjectKey, type ObjectKey, type ObjectName } from './object-key.ts';
 export type { Problem } from './problem.ts';

@@ -44,7 +44,7 @@ export interface InClusterOptions {
 }
 
 /**
- * The credentials of the pod's service account. These are two small files, for which client-node would need 90 MB of
+ * The credentials of the pod's service account. These are two small files, for which client-node would need 14 MB of
  * memory.
  */
 export function inClusterCredentials(options: InClusterOptions): CredentialSource {
@@ -72,14 +72,4 @@ export async function readCredentialFile(file: string): Promise<string> {
   // not become an empty token.
   if (text === '') throw new LvsError('LVS_KUBE_CONFIG', `${file} is empty.`, { subject: file });
   return text;
-}
-
-export function isSameTls(a: TlsMaterial, b: TlsMaterial): boolean {
-  return (
-    a.ca === b.ca &&
-    a.cert === b.cert &&
-    a.key === b.key &&
-    a.serverName === b.serverName &&
-    a.isUnverified === b.isUnverified
-  );
 }

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import type * as Undici from 'undici';
 import type { Agent, Dispatcher } from 'undici';
 import { isEqualJson, isLvsError, type Clock, type Timers } from '#base';
-import { isSameTls, type CredentialSource, type Credentials, type TlsMaterial } from './credentials.ts';
+import { type CredentialSource, type Credentials, type TlsMaterial } from './credentials.ts';
 import {
   KubeError,
   kubeErrorFromResponse,
@@ -217,7 +217,7 @@ class Transport implements KubeTransport {
   #connect(credentials: Credentials): Connections {
     const last = this.#connections;
     const { server, tls, proxy } = credentials;
-    if (last !== undefined && last.server === server && last.proxy === proxy && isSameTls(last.tls, tls))
+    if (last !== undefined && last.server === server && last.proxy === proxy && isEqualJson(last.tls, tls))
       return last;
     for (const agent of Object.values(last?.pools ?? {})) this.#retire(agent);
     // Each watch has its own HTTP/1.1 connection, because undici does not notice a dead HTTP/2 session that many
@@ -367,5 +367,5 @@ function networkCode(error: KubeError): string {
 }
 
 function isSameIdentity(a: Credentials, b: Credentials): boolean {
-  return a.server === b.server && isSameTls(a.tls, b.tls) && isEqualJson(a.headers, b.headers);
+  return a.server === b.server && isEqualJson(a.tls, b.tls) && isEqualJson(a.headers, b.headers);
 }

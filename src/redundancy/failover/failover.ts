@@ -1,12 +1,11 @@
 import type { DirectorConfiguration } from '#api';
-import { LvsError, type Clock, type IpAddress } from '#base';
+import { attempt, LvsError, type Clock, type IpAddress } from '#base';
 import { findAdoptable, passedPorts, vipAddressProtocol, type Link, type VipBinding } from '#host-network';
 import type { Peers } from '#peers';
 import type { VrrpRole } from '#plan';
 import type { SharedGroup } from './keepalived/address-groups.ts';
 import { AddressLifetimes } from './addresses/address-lifetimes.ts';
 import { AdvertEntries } from './vrrp/advert-entries.ts';
-import { attempt } from './attempt.ts';
 import { ConnectionPassing } from './connections/connection-passing.ts';
 import { ConnectionSync, syncId, type SyncDaemons } from './connections/connection-sync.ts';
 import { Election, type ElectionFacts, type ElectionState } from './election/election.ts';

@@ -1,6 +1,6 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryParseIpAddress, type IpAddress } from '#base';
+import { orUndefined, tryParseIpAddress, type IpAddress } from '#base';
 import { ensureDirectory } from '#runtime';
 
 /** The folder of the state directory that has an empty file for each proven director, and a cluster's key. */
@@ -16,7 +16,7 @@ export class ProvenPeers {
 
   constructor(stateDirectory: string) {
     this.#folder = join(stateDirectory, peersFolder);
-    const names = attempt(() => readdirSync(this.#folder)) ?? [];
+    const names = orUndefined(() => readdirSync(this.#folder)) ?? [];
     this.#ips = new Set(names.flatMap((name) => tryParseIpAddress(name) ?? []));
   }
 
@@ -27,7 +27,7 @@ export class ProvenPeers {
   add(ip: IpAddress): void {
     if (this.#ips.has(ip)) return;
     this.#ips.add(ip);
-    attempt(() => {
+    orUndefined(() => {
       ensureDirectory(this.#folder);
       writeFileSync(join(this.#folder, ip), '');
     });
@@ -37,15 +37,7 @@ export class ProvenPeers {
     for (const ip of this.#ips) {
       if (ips.includes(ip)) continue;
       this.#ips.delete(ip);
-      attempt(() => rmSync(join(this.#folder, ip), { force: true }));
+      orUndefined(() => rmSync(join(this.#folder, ip), { force: true }));
     }
-  }
-}
-
-function attempt<Result>(work: () => Result): Result | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
   }
 }

@@ -1,6 +1,6 @@
 import { probeKey, type Probe } from '../probe-spec.ts';
 import { beginningFrom, type Beginning, type CheckState, type Thresholds } from '../policy/verdict.ts';
-import { listEdits, withEdits } from '#base';
+import { listEdits, memoize, withEdits } from '#base';
 
 /** The health check of one real server of one service. */
 export interface Check {
@@ -150,10 +150,4 @@ function findCounter(counters: readonly HealthCounter[], policy: Thresholds): He
 }
 
 /** The director passes the same Probe objects in each reconcile, so each key is computed once. */
-const keys = new WeakMap<Probe, string>();
-
-function cachedProbeKey(probe: Probe): string {
-  let key = keys.get(probe);
-  if (key === undefined) keys.set(probe, (key = probeKey(probe)));
-  return key;
-}
+const cachedProbeKey = memoize(probeKey);

@@ -1,6 +1,6 @@
 import type { AddressHolder, VirtualAddressSpec, VirtualServiceResource } from '#api';
-import { emptyMap, isEqualJson, objectKey, withEdits, type Caches, type IpAddress } from '#base';
-import type { AddressRecords } from '../types.ts';
+import { cacheSlot, emptyMap, isEqualJson, objectKey, withEdits, type Caches, type IpAddress } from '#base';
+import type { AddressRecords, Allocations } from '../types.ts';
 
 /** Returns `namespace/name`. */
 export function ownerName({ metadata }: VirtualServiceResource): string {
@@ -8,9 +8,9 @@ export function ownerName({ metadata }: VirtualServiceResource): string {
 }
 
 /** Returns the keys that differ between two parts of the state file. */
-export function listChangedKeys<Value>(
-  before: Readonly<Record<string, Value>>,
-  after: Readonly<Record<string, Value>>,
+export function listChangedKeys(
+  before: Allocations['addresses' | 'marks'],
+  after: typeof before,
 ): readonly string[] {
   if (before === after) return [];
   const changed = Object.keys(after).filter((key) => !isEqualJson(before[key], after[key]));
@@ -19,9 +19,11 @@ export function listChangedKeys<Value>(
 
 type KeyedRecords = ReadonlyMap<string, VirtualAddressSpec>;
 
+const lastRecords = cacheSlot<{ records: AddressRecords; keyed: KeyedRecords }>();
+
 /** The records of the state file as a map, whose edits other steps can follow. */
 export function keyRecords(records: AddressRecords, caches: Caches): KeyedRecords {
-  const slot = caches.slot<{ records: AddressRecords; keyed: KeyedRecords }>(keyRecords);
+  const slot = caches.slot(lastRecords);
   const edits = new Map(listChangedKeys(slot.last?.records ?? {}, records).map((ip) => [ip, records[ip]]));
   return (slot.last = { records, keyed: withEdits(slot.last?.keyed ?? emptyMap, edits) }).keyed;
 }
@@ -37,7 +39,7 @@ export function editRecords(
   const keyed = withEdits(keyRecords(records, caches), changed);
   const edited: Record<string, VirtualAddressSpec> = {};
   keyed.forEach((record, ip) => (edited[ip] = record));
-  caches.slot(keyRecords).last = { records: edited, keyed };
+  caches.slot(lastRecords).last = { records: edited, keyed };
   return edited;
 }
 

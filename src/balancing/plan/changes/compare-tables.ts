@@ -1,4 +1,4 @@
-import { inOrderOf, listEdits, type Caches } from '#base';
+import { cacheSlot, inOrderOf, listEdits, type Caches } from '#base';
 import { hasOwnerFlag, type IpvsTable, type ObservedVirtualService } from '#ipvs/pure';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
 import { isUpToDate } from './service-diff.ts';
@@ -42,9 +42,11 @@ function ifLeftover(desired: Desired, there: Observed): true | undefined {
 
 const ifOwned = (desired: Desired, there: Observed) => desired !== undefined || ifLeftover(desired, there);
 
+const lastOrder = cacheSlot<{ map: ReadonlyMap<string, unknown>; keys: readonly string[] }>();
+
 /** Starts from the last result, because a list that is nearly sorted takes linear time. */
 function sortKeys(map: ReadonlyMap<string, unknown>, _: object, caches: Caches): readonly string[] {
-  const slot = caches.slot<{ map: typeof map; keys: readonly string[] }>(sortKeys);
+  const slot = caches.slot(lastOrder);
   const edits = listEdits(slot.last?.map, map);
   const added = edits.filter(({ was }) => was === undefined).map(({ key }) => key);
   const { keys = [] } = slot.last ?? {};

@@ -1,4 +1,4 @@
-import { emptyMap, isSameList, listEdits, type Caches, type IpAddress } from '#base';
+import { cacheSlot, emptyMap, isSameList, listEdits, type Caches, type IpAddress } from '#base';
 import {
   editPacketRules,
   emptyPacketRules,
@@ -33,6 +33,8 @@ interface Sources extends RuleSources {
   readonly inForce: PacketRules;
 }
 
+const lastRules = cacheSlot<Sources & { readonly rules: PacketRules }>();
+
 /** Computes the iptables rules of a reconcile, for the addresses whose sources have changed since the last one. */
 export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
   const { parts, host, inForce = emptyPacketRules } = input;
@@ -43,7 +45,7 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   const sources = { parts, host, leftovers, answers, stray: new Set(input.stray), inForce };
   const [partsOf, leftoversOf] = [caches.index(vipsOfPart, parts), caches.index(vipsOfLeftovers, leftovers)];
 
-  const slot = caches.slot<Sources & { readonly rules: PacketRules }>(computeDesiredRules);
+  const slot = caches.slot(lastRules);
   const last = isSameList(slot.last?.host.acceptIn, host.acceptIn) ? slot.last : undefined;
   const copied = last === undefined ? [] : listChangedAddresses(last.inForce, inForce);
   const affected = new Set([

@@ -1,5 +1,6 @@
 import {
   Caches,
+  cacheSlot,
   compareText,
   ipFamily,
   isEqualJson,
@@ -44,6 +45,9 @@ import {
  * packets as forged unless the uplink has `accept_local`.
  */
 
+const lastSources = cacheSlot<ProbeSources>(isEqualJson);
+const lastSysctls = cacheSlot<DesiredState['sysctls']>(isSameMap);
+
 /**
  * Adds the probe services to the desired state, and routes the checks through them. Returns the input if no check needs
  * one.
@@ -55,7 +59,7 @@ export function addProbeServices(
 ): DesiredState {
   const probed = caches.map(ifProbedThrough, desired.services);
   if (probed.size === 0) return desired;
-  const sources = caches.keep(ProbeSources, new ProbeSources(facts), isEqualJson);
+  const sources = caches.keep(lastSources, new ProbeSources(facts));
   const { services, marks, uplinks, warnings } = caches.memo(routeServices, probed, {
     sources,
     marks: desired.allocations.marks,
@@ -64,7 +68,7 @@ export function addProbeServices(
     ...desired,
     services: caches.join(preferRouted, [desired.services, services]),
     allocations: marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all },
-    sysctls: caches.keep(acceptLocal, acceptLocal(desired.sysctls, uplinks), isSameMap),
+    sysctls: caches.keep(lastSysctls, acceptLocal(desired.sysctls, uplinks)),
     refusals: [...desired.refusals, ...warnings],
   };
 }

@@ -1,5 +1,6 @@
 import type { VirtualAddressSpec, VirtualServiceResource } from '#api';
 import {
+  cacheSlot,
   emptyMap,
   flatten,
   isEqualJson,
@@ -20,6 +21,7 @@ import { namedAddresses } from '../addresses/served-addresses.ts';
 import { listUnannounced, placeServedVip, placeVip } from '../addresses/vip-placement.ts';
 import { poolNeedsCluster } from '../needs-cluster.ts';
 import { RejectionList } from '../rejections.ts';
+import { withServerList } from '../services/service-draft.ts';
 import type {
   AcceptedServices,
   AddressRecords,
@@ -45,13 +47,20 @@ interface Decisions extends Pick<AcceptedServices, 'drafts' | 'poolNames' | 'all
   readonly serverAddresses: readonly IpAddress[] | undefined;
 }
 
+const lastDecisions = cacheSlot<Decisions>();
+const lastFloating = cacheSlot<AcceptedServices['floating']>((a, b) => isEqualJson([...a], [...b]));
+const lastNetwork =
+  cacheSlot<Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>>(isEqualJson);
+const lastPoolRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
+const lastAcceptance = cacheSlot<AcceptedServices>();
+
 /** Decides again for the VirtualServices that a change touches, and places their VIPs on the host. */
 export function* acceptServices(
   input: PlanInput,
   rules: HostRules,
   caches: Caches,
 ): Sliced<AcceptedServices> {
-  const slot = caches.slot<Decisions>(decide);
+  const slot = caches.slot(lastDecisions);
   const { drafts, poolNames, rejections, allocations } = (slot.last = yield* decide(
     input,
     rules,
@@ -60,19 +69,15 @@ export function* acceptServices(
   ));
   const ofPools = new RejectionList();
   if (!rules.hasCluster) warnOf(input.addressPools.map(poolNeedsCluster), ofPools);
-  const floating = caches.keep(
-    acceptFloatingAddresses,
-    acceptFloatingAddresses(input.addressPools, rules, ofPools),
-    (a, b) => isEqualJson([...a], [...b]),
-  );
+  const floating = caches.keep(lastFloating, acceptFloatingAddresses(input.addressPools, rules, ofPools));
   const vips = caches.tally(vipsOf, drafts);
   const { uplinks, knownUplinks, defaultDevices } = input.facts;
-  const network = caches.keep(placeVip, { uplinks, knownUplinks, defaultDevices }, isEqualJson);
+  const network = caches.keep(lastNetwork, { uplinks, knownUplinks, defaultDevices });
   const placed = caches.map(place, caches.join(useOfVip, [vips, floating]), {
     network,
     pools: rules.placement,
   });
-  return caches.keep(acceptServices, {
+  return caches.keep(lastAcceptance, {
     drafts,
     vips,
     poolNames,
@@ -80,7 +85,7 @@ export function* acceptServices(
     floating,
     unannounced: [...caches.map(findUnannounced, placed, { pools: rules.placement }).values()],
     interceptions: listInterceptions({ drafts, poolNames }, input, caches),
-    refusals: [...caches.keep(poolNeedsCluster, ofPools.list, isEqualJson), ...flatten(rejections)],
+    refusals: [...caches.keep(lastPoolRejections, ofPools.list), ...flatten(rejections)],
     allocations,
   });
 }
@@ -106,12 +111,13 @@ function* decide(
       addressRecords: pick(addresses, (ip) => input.addressRecords.get(ip)),
       serverAddresses: () => (serverAddresses = listServerAddresses(input, rules.pools)),
     });
-    drafts = replace(drafts, names, decided.drafts, (a, b) => a.resource === b.resource && isEqualJson(a, b));
-    poolNames = replace(poolNames, names, decided.poolNames);
+    drafts = replace(drafts, names, decided.drafts, isSameDraft);
+    poolNames = replace(poolNames, names, decided.poolNames, isEqualJson);
     rejections = replace(
       rejections,
       names,
       Map.groupBy(decided.refusals, ({ object }) => objectKey(object)),
+      isEqualJson,
     );
     marks = keepIfEqual(marks, decided.allocations.marks);
     for (const ip of [...addresses, ...Object.keys(decided.allocations.addresses)])
@@ -190,12 +196,20 @@ function pick(
   return records;
 }
 
+function isSameDraft(a: VirtualServiceDraft, b: VirtualServiceDraft): boolean {
+  const toJson = (draft: VirtualServiceDraft) => ({
+    ...draft,
+    services: draft.services.map((part) => ({ ...part, service: withServerList(part.service) })),
+  });
+  return a.resource === b.resource && isEqualJson(toJson(a), toJson(b));
+}
+
 /** Replaces the entries of a scope. Equal ones keep their identity. */
 function replace<Value>(
   all: ReadonlyMap<string, Value>,
   names: Iterable<string>,
   decided: ReadonlyMap<string, Value>,
-  isEqual: (a: Value, b: Value) => boolean = isEqualJson,
+  isEqual: (a: Value, b: Value) => boolean,
 ): ReadonlyMap<string, Value> {
   const edits = new Map<string, Value | undefined>(decided);
   for (const name of names) {

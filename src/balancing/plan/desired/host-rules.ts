@@ -1,4 +1,4 @@
-import type { Caches, IpAddress } from '#base';
+import { cacheSlot, type Caches, type IpAddress } from '#base';
 import { createAddressPolicy } from '../addresses/address-policy.ts';
 import { compilePools, selectorAdmissions, type Pools } from '../addresses/pools.ts';
 import { computeNodePaths, isNear } from '../host/node-paths.ts';
@@ -22,8 +22,10 @@ interface HostPools {
 
 type PoolInputs = Pick<PlanInput, 'addressPools' | 'namespaceLabels'>;
 
+const lastPoolInputs = cacheSlot<PoolInputs & Pick<DirectorFacts, 'additionalAddresses'>>();
+
 export function hostRulesOf({ facts, addressPools, namespaceLabels }: PlanInput, caches: Caches): HostRules {
-  const ofHost = caches.keep(compileHostPools, {
+  const ofHost = caches.keep(lastPoolInputs, {
     addressPools,
     additionalAddresses: facts.additionalAddresses,
   });

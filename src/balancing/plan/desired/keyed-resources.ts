@@ -1,6 +1,8 @@
 import type { RealServerResource, RealServerSliceResource, VirtualServiceResource } from '#api';
-import { emptyMap, objectKey, type Caches } from '#base';
+import { cacheSlot, emptyMap, objectKey, type Caches } from '#base';
 import type { KeyedResources, Resources } from '../types.ts';
+
+const lastServerOrder = cacheSlot<Servers>(haveSameKeys);
 
 /** Keys the lists of a source that has no stores. */
 export function keyResources(resources: Resources, caches: Caches): KeyedResources {
@@ -16,7 +18,7 @@ export function keyResources(resources: Resources, caches: Caches): KeyedResourc
     realServers: caches.keyed(keyOfServer, realServers),
     realServerSlices: realServerSlices && caches.keyed(keyOfSlice, realServerSlices),
     pendingVirtualServices: caches.keyed(keyOfPending, pendingVirtualServices),
-    serverOrder: caches.memo(numberServers, caches.keep(numberServers, realServers, haveSameKeys), {}),
+    serverOrder: caches.memo(numberServers, caches.keep(lastServerOrder, realServers), {}),
     addressRecords: addressRecords === undefined ? emptyMap : new Map(Object.entries(addressRecords)),
   };
 }

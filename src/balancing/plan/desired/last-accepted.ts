@@ -6,23 +6,37 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
 } from '#api';
-import { Caches, ipFamily, isEqualJson, objectKey, parseCidr, withEdits, type Sliced } from '#base';
+import {
+  Caches,
+  cacheSlot,
+  ipFamily,
+  isEqualJson,
+  objectKey,
+  parseCidr,
+  withEdits,
+  type Sliced,
+} from '#base';
 import { hasCluster } from '../needs-cluster.ts';
 import type { DesiredState, PlanInput, Rejection } from '../types.ts';
+import { planVersions } from './plan-versions.ts';
+
+const lastRounds = cacheSlot<readonly Caches[]>();
+const lastRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
 
 /**
  * Replaces a rejected object with its last accepted version, so that a typo does not stop a working service. That
  * version is validated again against the current pools and facts, so a revoked permission stays revoked. A deleted
  * object does not fall back, because its deletion is intended.
+ * @param newest the plan for the objects as they are
  */
 export function* keepLastAccepted(
+  newest: DesiredState,
   input: PlanInput,
-  compute: (input: PlanInput, caches: Caches) => Sliced<DesiredState>,
   caches: Caches,
 ): Sliced<DesiredState> {
-  let answer = yield* compute(input, caches);
+  let answer = newest;
   // Each round has its own caches, so that a lasting mistake is no edit in the next reconcile.
-  const slot = caches.slot<readonly Caches[]>(keepLastAccepted);
+  const slot = caches.slot(lastRounds);
   const [known, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
   slot.last = undefined;
   const replaced = new Map<string, readonly Rejection[]>();
@@ -34,13 +48,13 @@ export function* keepLastAccepted(
     if (older === undefined) break;
     const own = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
     rounds.push(own);
-    answer = yield* compute((current = older), own);
+    answer = yield* planVersions((current = older), own);
   }
   slot.last = rounds;
   if (replaced.size === 0) return answer;
   return {
     ...answer,
-    refusals: caches.keep(mergeRejections, mergeRejections(answer.refusals, replaced), isEqualJson),
+    refusals: caches.keep(lastRejections, mergeRejections(answer.refusals, replaced)),
   };
 }
 

@@ -1,4 +1,4 @@
-import { Caches, emptyMap, listEdits, objectKey, withEdits } from '#base';
+import { Caches, cacheSlot, emptyMap, listEdits, objectKey, withEdits } from '#base';
 import { detectIsolation, mayBeNetworkFault, type CheckState, type ServiceView } from '#health/pure';
 import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
@@ -29,6 +29,8 @@ export interface AppliedHealth {
   /** When the result changes without a new probe, on the clock of the check states; undefined if never. */
   readonly wakeAtMs: number | undefined;
 }
+
+const lastEffective = cacheSlot<DesiredState>();
 
 /**
  * Applies health to the desired state: failing servers get weight 0 or are removed, sorry servers replace them, and
@@ -62,7 +64,7 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
   const effective = caches.join(effectiveOf, [desired.services, services]);
   const wakeAtMs = [...caches.map(wakeOf, services).values()].reduce((a, b) => Math.min(a, b), Infinity);
   return {
-    desired: services.size === 0 ? desired : caches.keep(applyHealth, { ...desired, services: effective }),
+    desired: services.size === 0 ? desired : caches.keep(lastEffective, { ...desired, services: effective }),
     memory:
       services === memory.services && isolation === memory.isolation
         ? memory
@@ -109,6 +111,10 @@ function isSameCheckState(a: CheckState, b: CheckState): boolean {
   );
 }
 
+const lastCounts = cacheSlot<
+  Pick<HealthInput, 'desired' | 'memory'> & { counts: ReadonlyMap<string, Counts> }
+>();
+
 /** Input for `detectIsolation`: the servers that count as up, and whether their last probe got a response. */
 function countFailing(
   { desired, view, memory, changed }: HealthInput,
@@ -117,9 +123,7 @@ function countFailing(
   readonly services: readonly ServiceView[];
   readonly failingHosts: number;
 } {
-  const slot = caches.slot<Pick<HealthInput, 'desired' | 'memory'> & { counts: ReadonlyMap<string, Counts> }>(
-    countFailing,
-  );
+  const slot = caches.slot(lastCounts);
   const { last } = slot;
   const edited = [
     ...listEdits(last?.desired.services, desired.services),

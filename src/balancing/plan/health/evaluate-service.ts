@@ -1,3 +1,4 @@
+import { isEqualJson } from '#base';
 import {
   dampCheckState,
   endHold,
@@ -8,7 +9,6 @@ import {
   newFlapHistory,
   rampWeight,
 } from '#health/pure';
-import { isSameRealServerConfig } from '#ipvs/pure';
 import { formatEntry } from '../format-entry.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
@@ -75,7 +75,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     shareWeights(service.config.scheduler, effectiveServers);
   for (const [key, effective] of effectiveServers) {
     const last = before?.effective.realServers.get(key);
-    if (last !== undefined && isSameDesiredServer(last, effective)) effectiveServers.set(key, last);
+    if (last !== undefined && isEqualJson(last, effective)) effectiveServers.set(key, last);
   }
   return {
     base: service,
@@ -285,18 +285,6 @@ function effectiveServerOf(input: EffectiveServerInput): {
 
 function quiesce(server: DesiredRealServer, isDrained: boolean): DesiredRealServer {
   return { ...server, config: { ...server.config, weight: 0 }, isDrained, keepsClients: false };
-}
-
-function isSameDesiredServer(a: DesiredRealServer, b: DesiredRealServer): boolean {
-  return (
-    a.key === b.key &&
-    a.owner === b.owner &&
-    a.check === b.check &&
-    a.isDrained === b.isDrained &&
-    a.keepsClients === b.keepsClients &&
-    a.drainDeadlineMs === b.drainDeadlineMs &&
-    isSameRealServerConfig(a.config, b.config)
-  );
 }
 
 /** Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal. */

@@ -1,9 +1,11 @@
-import { Caches } from '#base';
+import { Caches, cacheSlot } from '#base';
 import type { IpvsTable, ObservedRealServer, ObservedVirtualService } from '#ipvs/pure';
 import { routedVipDevice } from '#host-network/pure';
 import { formatEntry } from '../format-entry.ts';
 import { isScheduledAlike } from '../services/scheduled-alike.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
+
+const lastQuiesced = cacheSlot<DesiredState>();
 
 /**
  * Returns the desired state of a director in maintenance: every real server has weight 0, so new clients have to use
@@ -11,7 +13,7 @@ import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../
  * continue to drain, last resorts included. Probes still reach their servers.
  */
 export function quiesceDirector(desired: DesiredState, caches = new Caches()): DesiredState {
-  return caches.keep(quiesceDirector, { ...desired, services: caches.map(quiesceService, desired.services) });
+  return caches.keep(lastQuiesced, { ...desired, services: caches.map(quiesceService, desired.services) });
 }
 
 /**

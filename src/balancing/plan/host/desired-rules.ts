@@ -1,4 +1,13 @@
-import { ipFamily, isEqualJson, isInCidr, keepIfEqual, type Caches, type Cidr, type IpAddress } from '#base';
+import {
+  cacheSlot,
+  ipFamily,
+  isEqualJson,
+  isInCidr,
+  keepIfEqual,
+  type Caches,
+  type Cidr,
+  type IpAddress,
+} from '#base';
 import {
   ringTunnel,
   withLazyLists,
@@ -121,6 +130,9 @@ interface PacketRulesInput {
 
 type Part = Partial<AddressRules & PacketRulesPart>;
 
+const lastHostRules = cacheSlot<RuleSources['host']>(isEqualJson);
+const lastSources = cacheSlot<RuleSources>();
+
 /** Collects the iptables rules that the accepted services and the floating addresses need. */
 export function collectRuleSources(
   { bindings, floating }: AcceptedServices,
@@ -143,9 +155,9 @@ export function collectRuleSources(
     hasRelay: (facts.relay ?? 'Off') !== 'Off',
     ftpPorts: facts.ftpPorts ?? [],
   };
-  return caches.keep(collectRuleSources, {
+  return caches.keep(lastSources, {
     parts: caches.join<string, Part, Part, Part, PartSettings>(completePart, [parts, ofAddresses], settings),
-    host: caches.keep(hostWideRules, { ...hostWideRules(facts, hasNodePaths), directTracking }, isEqualJson),
+    host: caches.keep(lastHostRules, { ...hostWideRules(facts, hasNodePaths), directTracking }),
   });
 }
 

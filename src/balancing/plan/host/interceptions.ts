@@ -1,5 +1,6 @@
 import { isIntercepting } from '#api';
 import {
+  cacheSlot,
   compareText,
   flatten,
   ipFamily,
@@ -24,6 +25,8 @@ import type {
 
 type Surroundings = Pick<PlanInput, 'addressPools' | 'facts'>;
 
+const lastInterceptions = cacheSlot<readonly DesiredInterception[]>(isEqualJson);
+
 /** Returns the traffic of the services with networks, without that of the directors, their VIPs and the cluster. */
 export function listInterceptions(
   { drafts, poolNames }: Pick<AcceptedServices, 'drafts' | 'poolNames'>,
@@ -34,9 +37,8 @@ export function listInterceptions(
   if (intercepting.size === 0) return [];
   const strays = flatten(caches.join(vipsOutsidePools, [drafts, poolNames]));
   return caches.keep(
-    listInterceptions,
+    lastInterceptions,
     caches.memo(describeTraffic, intercepting, { addressPools, facts, strays }),
-    isEqualJson,
   );
 }
 

@@ -1,4 +1,4 @@
-import { isEqualJson, keepIfEqual, type Caches } from '#base';
+import { cacheSlot, isEqualJson, keepIfEqual, type Caches } from '#base';
 import { isInterceptMark, type PortSpan } from '#host-network/pure';
 import type { IpvsTable, ObservedVirtualService } from '#ipvs/pure';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
@@ -13,12 +13,14 @@ export interface ServicePair {
 
 type Marks = Pick<Allocations, 'marks'>;
 
+const lastMarks = cacheSlot<Allocations['marks']>(isEqualJson);
+
 export function pairServices(
   { services, table, marks }: Marks & Pick<DesiredState, 'services'> & { readonly table: IpvsTable },
   caches: Caches,
 ): ReadonlyMap<string, ServicePair> {
   const pairs = caches.join(toPair, [services, table]);
-  const byMark = caches.memo(groupByMark, caches.keep(groupByMark, marks, isEqualJson), {});
+  const byMark = caches.memo(groupByMark, caches.keep(lastMarks, marks), {});
   return caches.join(withMarked, [pairs, caches.map(spansOfMark, caches.map(markOf, pairs), { byMark })]);
 }
 

@@ -17,7 +17,13 @@ import type { MarkAllocator } from '../addresses/mark-allocation.ts';
 import type { RejectionList } from '../rejections.ts';
 import { healthPolicyOf } from '../checks/health-policy.ts';
 import { ownerName } from '../addresses/address-records.ts';
-import { ownerFlag, type ServiceDraft, type VirtualServiceDraft } from '../types.ts';
+import {
+  ownerFlag,
+  type DesiredRealServer,
+  type DesiredVirtualService,
+  type ServiceDraft,
+  type VirtualServiceDraft,
+} from '../types.ts';
 import { networksOf } from './intercept-admission.ts';
 import { interceptMarks } from '#host-network/pure';
 
@@ -126,4 +132,11 @@ function computeServiceConfig(spec: VirtualServiceSpec, family: IpFamily): Virtu
       family === 'IPv4' ? (persistence?.ipv4PrefixLength ?? 32) : (persistence?.ipv6PrefixLength ?? 128),
     persistenceEngine: undefined,
   };
+}
+
+/** Returns a service in a form that `isEqualJson` can compare. */
+export function withServerList(service: DesiredVirtualService): Omit<DesiredVirtualService, 'realServers'> & {
+  readonly realServers: readonly (readonly [string, DesiredRealServer])[];
+} {
+  return { ...service, realServers: [...service.realServers] };
 }

@@ -1,4 +1,4 @@
-import { isLvsError, type IpFamily, type LvsError } from '#base';
+import { attempt, type IpFamily, type LvsError } from '#base';
 import { errno, NETLINK_ROUTE, NetlinkConnection, NLM_F_CREATE, NLM_F_EXCL, type Libc } from '#netlink';
 import { interceptMarks } from '../marks.ts';
 import type { PacketRules } from '../types.ts';
@@ -40,7 +40,7 @@ export class InterceptRoutes {
 
   /** Creates what these rules need and the kernel lacks. @returns the kernel's refusal, if any */
   add(rules: PacketRules | undefined): LvsError | undefined {
-    return attempt(() => {
+    return attempt((): undefined => {
       for (const family of familiesOf(rules)) this.#create(family);
     });
   }
@@ -107,14 +107,4 @@ function changeRules(family: IpFamily, change: 'RTM_NEWRULE' | 'RTM_DELRULE', ke
     policyRules.map((rule) => ownRuleRequest(family, rule, change)),
     [errno.ENOENT],
   );
-}
-
-function attempt(work: () => void): LvsError | undefined {
-  try {
-    work();
-    return undefined;
-  } catch (error) {
-    if (!isLvsError(error)) throw error;
-    return error;
-  }
 }

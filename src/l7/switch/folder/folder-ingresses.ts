@@ -1,6 +1,6 @@
 /** Gives the Ingresses of a folder their routes. */
 import { objectRefOf, validateIngress, type IngressResource } from '#api';
-import { objectKey, type Problem } from '#base';
+import { memoize, objectKey, type Problem } from '#base';
 import { parseIngress, parseIngressClass, type Ingress } from '#cluster';
 import {
   findIngressClass,
@@ -18,8 +18,6 @@ export interface FolderIngress {
   readonly problems: readonly Rejection[];
 }
 
-const known = new WeakMap<IngressResource, Ingress>();
-
 /** Leaves out the Ingresses of other controllers. */
 export function listIngresses({
   ingresses,
@@ -29,8 +27,7 @@ export function listIngresses({
   const classes = ingressClasses.map((one) => parseIngressClass({ ...one, metadata: { ...one.metadata } }));
   const keys = new Set(gateways.map(({ metadata }) => objectKey(metadata)));
   return ingresses.flatMap((resource) => {
-    const ingress = known.get(resource) ?? recordOf(resource);
-    known.set(resource, ingress);
+    const ingress = recordOf(resource);
     const found = findIngressClass(ingress.className, classes);
     const idle = (severity: Rejection['severity'], message: string) => ({
       resource,
@@ -69,7 +66,7 @@ function describeClass({ className }: Ingress): string {
   return className === '' ? 'default IngressClass' : `IngressClass ${className}`;
 }
 
-function recordOf(resource: IngressResource): Ingress {
+const recordOf = memoize((resource: IngressResource): Ingress => {
   const { metadata } = resource;
   const parsed = parseIngress({ ...resource, metadata: { ...metadata } });
   // The names of hosts and Secrets become keys of the route map and names of files.
@@ -88,4 +85,4 @@ function recordOf(resource: IngressResource): Ingress {
       ...validateIngress(resource).map(({ message }) => `${message}.`),
     ],
   };
-}
+});

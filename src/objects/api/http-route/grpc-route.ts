@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { memoize } from '#base';
 import type { gatewayApiVersion } from '../gateway/gateway.ts';
 import { choice, fields, list, objectName, text, words } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
@@ -92,16 +93,14 @@ export interface GrpcRouteResource {
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
-/** An unchanged route keeps its identity, by which an L7 switch finds what has changed. */
-const converted = new WeakMap<GrpcRouteResource, RequestRoute>();
-
-/** Converts a GRPCRoute to its HTTP equivalent, in which a call is a POST to `/SERVICE/METHOD`. */
-export function toRequestRoute(route: GrpcRouteResource): RequestRoute {
-  const { spec } = route;
-  const result = converted.get(route) ?? { ...route, spec: { ...spec, rules: spec.rules.map(asHttpRule) } };
-  converted.set(route, result);
-  return result;
-}
+/**
+ * Converts a GRPCRoute to its HTTP equivalent, in which a call is a POST to `/SERVICE/METHOD`. An unchanged route
+ * keeps its identity, by which an L7 switch finds what has changed.
+ */
+export const toRequestRoute = memoize((route: GrpcRouteResource): RequestRoute => ({
+  ...route,
+  spec: { ...route.spec, rules: route.spec.rules.map(asHttpRule) },
+}));
 
 export function asHttpRule<Rule extends { readonly matches: readonly GrpcRouteMatch[] }>(
   rule: Rule,

@@ -1,7 +1,6 @@
-import { ipBits, ipFamily } from '#base';
+import { attempt, ipBits, ipFamily } from '#base';
 import type { Link, ObservedAddress, VipBinding } from '#host-network';
 import { repairSubjects } from '#plan';
-import { attempt } from '../attempt.ts';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 import {
   ownerAddress,

@@ -1,4 +1,4 @@
-import { ipBits, ipFamily, LvsError, type IpAddress } from '#base';
+import { attempt, ipBits, ipFamily, LvsError, type IpAddress } from '#base';
 import {
   findAdoptable,
   isAnnouncedOn,
@@ -10,7 +10,6 @@ import {
   type VipBinding,
   type VipOutcome,
 } from '#host-network';
-import { attempt } from '../attempt.ts';
 import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import type { RoutedAddresses } from './routed-addresses.ts';
 import { SharingPolicy, type Sharing, type SharingChange } from '../keepalived/sharing.ts';

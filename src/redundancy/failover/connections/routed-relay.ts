@@ -1,4 +1,4 @@
-import { ipFamily, isEqualJson, isLvsError, LvsError, type IpAddress, type IpFamily } from '#base';
+import { attempt, ipFamily, isEqualJson, isLvsError, LvsError, type IpAddress, type IpFamily } from '#base';
 import {
   computeUplinks,
   hasTrait,
@@ -15,7 +15,6 @@ import {
   type RingRoute,
   type RingState,
 } from '#host-network';
-import { attempt } from '../attempt.ts';
 import type { FailoverConfiguration, VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 import { nextDirector } from './connection-passing.ts';
 import type { SyncDaemons } from './connection-sync.ts';

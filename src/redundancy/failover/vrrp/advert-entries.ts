@@ -1,6 +1,5 @@
-import { ipFamily, type IpAddress } from '#base';
+import { attempt, ipFamily, type IpAddress } from '#base';
 import { isTracking, type Link, type PacketRules } from '#host-network';
-import { attempt } from '../attempt.ts';
 import type { VrrpRouter } from './vrrp-router.ts';
 
 const renewMs = 900;

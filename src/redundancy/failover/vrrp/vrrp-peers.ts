@@ -1,7 +1,6 @@
-import { ipFamily, LvsError, type IpAddress } from '#base';
+import { attempt, ipFamily, LvsError, type IpAddress } from '#base';
 import type { ObservedAddress } from '#host-network/pure';
 import type { Peer } from '../keepalived/address-groups.ts';
-import { attempt } from '../attempt.ts';
 import { findVrrpInterface, type VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 
 /**

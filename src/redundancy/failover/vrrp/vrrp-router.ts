@@ -36,10 +36,11 @@ export interface RouterOptions {
 /** Skips a pure function while its arguments equal those of the last call. */
 function rememberLast<Inputs extends readonly unknown[], Result>(
   compute: (...inputs: Inputs) => Result,
+  isEqual: NoInfer<(a: Inputs, b: Inputs) => boolean>,
 ): (...inputs: Inputs) => Result {
   let last: { readonly inputs: Inputs; readonly result: Result } | undefined;
   return (...inputs) => {
-    const result = last !== undefined && isEqualJson(last.inputs, inputs) ? last.result : compute(...inputs);
+    const result = last !== undefined && isEqual(last.inputs, inputs) ? last.result : compute(...inputs);
     return (last = { inputs, result }).result;
   };
 }
@@ -52,8 +53,8 @@ export class VrrpRouter {
   readonly handover: Handover;
   readonly joining: JoinGuard;
   /** Both are called each second, and handle every VIP. */
-  readonly #computeInstances = rememberLast(computeInstances);
-  readonly #format = rememberLast(formatKeepalivedConfiguration);
+  readonly #computeInstances = rememberLast(computeInstances, isEqualJson);
+  readonly #format = rememberLast(formatKeepalivedConfiguration, isEqualJson);
   policy: SharingPolicy;
   /** Whether this director has routed VIPs, or an earlier process had. */
   #hasRouted: boolean;

@@ -52,3 +52,9 @@ it('a list that is read again keeps each item that it had, and itself if it is e
     }),
   );
 });
+
+it('two collections that get past the types are never taken for equal', () => {
+  assert.ok(!isEqualJson({ a: new Map([[1, 2]]) }, { a: new Map([[1, 3]]) }));
+  assert.ok(!isEqualJson(new Set([1]), new Set([2])));
+  assert.ok(!isEqualJson({}, new Set([2])));
+});
