@@ -59,7 +59,8 @@ export class ResultPublisher {
       version: host.version,
       table: host.table,
     };
-    if (result.applied.length === 0 && isSameInputs(this.#inputs, inputs)) return;
+    // A full check always publishes, so that whatever these inputs miss cannot stay stale.
+    if (!reconciled.isFull && result.applied.length === 0 && isSameInputs(this.#inputs, inputs)) return;
     this.#inputs = inputs;
     this.#save(reconciled, outcome);
     this.#options.statusReporter.update(this.#describe(reconciled, outcome));

@@ -9,9 +9,9 @@ import {
   writeFileAtomically,
   writeFileAtomicallyAsync,
 } from '#runtime';
+import { DelayedWriter, rewriteDelayMs } from './delayed-writer.ts';
 import { LastGoodStore, type LastGood } from './last-good.ts';
 import { encodeLedger, ledgerFormat, type Ledger } from './ledger-format.ts';
-import { rewriteDelayMs } from './quiet-file.ts';
 
 export type { Ledger } from './ledger-format.ts';
 
@@ -65,9 +65,15 @@ export class LedgerStore {
   #lastWritten = '';
   /** The ledger that `#lastWritten` was made from. */
   #lastLedger: Ledger | undefined;
-  #pending: { readonly ledger: Ledger; readonly onEnd: (error: unknown) => void } | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #writing: Promise<void> | undefined;
+  readonly #writer = new DelayedWriter<{ readonly ledger: Ledger; readonly onEnd: (error: unknown) => void }>(
+    {
+      write: ({ ledger, onEnd }) => this.#writeInBackground(ledger, onEnd),
+      delays: () => {
+        const delayMs = Math.max(soonMs, rewriteDelayMs(this.#lastWritten.length));
+        return { quietMs: delayMs, longestMs: delayMs };
+      },
+    },
+  );
   /**
    * Counts synchronous writes. An asynchronous write that overlaps with one of them is older and must not replace it.
    */
@@ -121,7 +127,7 @@ export class LedgerStore {
 
   /** Writes the ledger if it has changed or the file is gone. @throws the file system's error */
   write(ledger: Ledger): void {
-    this.#pending = undefined;
+    this.#writer.cancel();
     this.#writesNow++;
     if (ledger === this.#lastLedger && !this.isMissing()) return;
     const text = encodeLedger(ledger, this.#caches);
@@ -141,39 +147,20 @@ export class LedgerStore {
    *   first
    */
   writeSoon(ledger: Ledger, onEnd: (error: unknown) => void): void {
-    this.#pending = { ledger, onEnd };
-    this.#timer ??= setTimeout(
-      () => {
-        this.#timer = undefined;
-        this.#writing ??= this.#writePending().finally(() => {
-          this.#writing = undefined;
-        });
-      },
-      Math.max(soonMs, rewriteDelayMs(this.#lastWritten.length)),
-    );
+    this.#writer.writeSoon({ ledger, onEnd });
   }
 
   /** Writes a pending ledger, and resolves when no write is running. */
-  async flush(): Promise<void> {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    await this.#writing;
-    await this.#writePending();
+  flush(): Promise<void> {
+    return this.#writer.flush();
   }
 
-  async #writePending(): Promise<void> {
-    for (let pending = this.#pending; pending !== undefined; pending = this.#pending) {
-      this.#pending = undefined;
-      const { ledger, onEnd } = pending;
-      const writesNow = this.#writesNow;
-      const isOvertaken = (): boolean => writesNow !== this.#writesNow;
-      try {
-        await this.#replace(ledger, isOvertaken);
-        if (!isOvertaken()) onEnd(undefined);
-      } catch (error) {
-        if (!isOvertaken()) onEnd(error);
-      }
-    }
+  async #writeInBackground(ledger: Ledger, onEnd: (error: unknown) => void): Promise<boolean> {
+    const writesNow = this.#writesNow;
+    const isOvertaken = (): boolean => writesNow !== this.#writesNow;
+    const error = await this.#replace(ledger, isOvertaken).catch((cause: unknown) => cause);
+    if (!isOvertaken()) onEnd(error);
+    return error === undefined;
   }
 
   /** Replaces the file asynchronously, and gives up if a synchronous write comes first. */
@@ -192,7 +179,7 @@ export class LedgerStore {
   }
 
   remove(): void {
-    this.#pending = undefined;
+    this.#writer.cancel();
     this.#writesNow++;
     rmSync(join(this.#directory, ledgerFile), { force: true });
     this.#lastWritten = '';

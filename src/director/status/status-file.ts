@@ -27,8 +27,8 @@ export class StatusFile {
     loadStoredFile(this.#path, statusFormat, { logger, keepAside: true });
   }
 
-  /** A failed write does not stop the director. It is logged once. */
-  write(status: DirectorStatus): void {
+  /** A failed write does not stop the director. It is logged once. @returns whether it was written */
+  write(status: DirectorStatus): boolean {
     try {
       const text = JSON.stringify({ schemaVersion: statusFormat.version, ...status }, undefined, 1);
       writeFileAtomically(this.#path, `${text}\n`, { sync: false, mode: 0o644 });
@@ -38,6 +38,7 @@ export class StatusFile {
       if (!this.#isFailing) this.#logger.warn('the status file was not written', { error });
       this.#isFailing = true;
     }
+    return !this.#isFailing;
   }
 
   /** Touches the file to show that its content is still current. Otherwise, an unchanged status would look stale. */

@@ -14,6 +14,7 @@ import { hasOwnerFlag, isRepair } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
 import { noEvidence, type Evidence } from '../evidence/evidence.ts';
 import type { HostState, KernelFacts } from '../host/host-state.ts';
+import { DelayedWriter } from '../state/delayed-writer.ts';
 import {
   attributeProblems,
   collectProblems,
@@ -40,8 +41,8 @@ export interface StatusReporterOptions {
   readonly clock: Clock;
   /** Gets the transitions of servers and services. @default they are not logged */
   readonly transitionLog?: TransitionLog;
-  /** Gets the newest status, at most once a second. */
-  write(status: DirectorStatus): void;
+  /** Gets the newest status, at most once a second. @returns whether it was written */
+  write(status: DirectorStatus): boolean;
   /** Called after each reconcile to confirm that the last status is still current. */
   readonly confirm?: () => void;
   /** The interval between reconciles when nothing changes. @default 1 */
@@ -94,8 +95,10 @@ export class StatusReporter {
   #counters = { passes: 0, changes: 0, driftRepairs: 0, refusedOperations: 0 };
   #lastReconcile: ReconcileResult | undefined;
   #held: DirectorStatus['held'];
-  #timer: NodeJS.Timeout | undefined;
-  #pendingSinceMs: number | undefined;
+  readonly #writer = new DelayedWriter<void>({
+    write: () => this.#write(),
+    delays: () => ({ quietMs: this.#quietMs, longestMs: leastIntervalMs }),
+  });
   #lastWriteMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: StatusReporterOptions) {
@@ -146,7 +149,7 @@ export class StatusReporter {
           };
     for (const type of Object.keys(conditionRules))
       this.#applyRule(type as keyof typeof conditionRules, this.#lastReconcile);
-    this.#schedule();
+    this.#writer.writeSoon();
   }
 
   /** Evidence sets its own conditions, and never `Ready` or `Programmed`. */
@@ -156,18 +159,18 @@ export class StatusReporter {
     this.#applyRule('ClientsServed', this.#lastReconcile);
     this.#applyRule('CapacityAvailable', this.#lastReconcile);
     this.#applyRule('PacketRulesApplied', this.#lastReconcile);
-    this.#schedule();
+    this.#writer.writeSoon();
   }
 
   /** Writes the status again, because something has changed that no reconcile reports. */
   refresh(): void {
-    this.#schedule();
+    this.#writer.writeSoon();
   }
 
   recordReconcileFailure(error: unknown): void {
     this.#set('Programmed', 'False', 'PassFailed', formatErrorForPeople(error));
     this.#set('Ready', 'False', 'PassFailed', formatErrorForPeople(error));
-    this.#schedule();
+    this.#writer.writeSoon();
   }
 
   recordLedger(error: unknown): void {
@@ -180,33 +183,29 @@ export class StatusReporter {
         'WriteFailed',
         `The state file cannot be written, so drains would start again after a restart: ${formatErrorForPeople(error)}`,
       );
-      this.#schedule();
+      this.#writer.writeSoon();
     }
   }
 
   /** Writes a pending status now. */
   flush(): void {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    this.#pendingSinceMs = undefined;
-    if (this.#lastReconcile === undefined) return;
-    this.#lastWriteMs = this.#options.clock.monotonicMs();
-    this.#options.write(this.#compute(this.#lastReconcile, listCap, this.#options.explainWeights));
-    this.#options.publish?.(this.#lastReconcile, this.#conditions);
+    this.#writer.cancel();
+    this.#write();
   }
 
-  /** Writes the first status at once. Later ones wait for a pause between edits, but at most a second. */
-  #schedule(): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    const isFirst = this.#lastWriteMs === Number.NEGATIVE_INFINITY;
-    this.#pendingSinceMs ??= nowMs;
-    const dueMs = Math.min(
-      this.#pendingSinceMs + leastIntervalMs,
-      Math.max(nowMs + (isFirst ? firstDelayMs : pauseMs), this.#lastWriteMs + leastIntervalMs),
-    );
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.flush(), Math.max(0, dueMs - nowMs));
-    this.#timer.unref();
+  #write(): boolean {
+    const pass = this.#lastReconcile;
+    if (pass === undefined) return true;
+    this.#lastWriteMs = this.#options.clock.monotonicMs();
+    const isWritten = this.#options.write(this.#compute(pass, listCap, this.#options.explainWeights));
+    this.#options.publish?.(pass, this.#conditions);
+    return isWritten;
+  }
+
+  /** The first status is written at once. Later ones wait for a pause between edits. */
+  get #quietMs(): number {
+    const sinceMs = this.#options.clock.monotonicMs() - this.#lastWriteMs;
+    return sinceMs === Infinity ? firstDelayMs : Math.max(pauseMs, leastIntervalMs - sinceMs);
   }
 
   #set(type: DirectorConditionType, status: 'True' | 'False', reason: string, message: string): void {

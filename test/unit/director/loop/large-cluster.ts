@@ -119,7 +119,7 @@ export class LargeCluster {
     }));
     this.status = new StatusReporter({
       clock,
-      write: ignore,
+      write: () => true,
       publish: (pass, conditions) => computeDirectorReport({ pass, conditions, identity: {} }),
     });
     this.#agent = new DirectorAgent({

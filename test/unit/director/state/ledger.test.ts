@@ -16,6 +16,7 @@ import { Caches, LvsError } from '#base';
 import { encodeLedger, ledgerFormat } from '../../../../src/director/state/ledger-format.ts';
 import { LedgerStore, emptyLedger, type Ledger } from '../../../../src/director/state/ledger.ts';
 import { decodeDocument } from '#runtime';
+import { until } from '../../../support/until.ts';
 
 function decodeLedger(text: string): Ledger {
   const decoded = decodeDocument(ledgerFormat(), text);
@@ -105,11 +106,11 @@ describe('ledger store', () => {
   it('writes what drains have moved a little later, and tells when that is on disk', async () => {
     const store = new LedgerStore(directory);
     store.write(ledger);
-    const end = new Promise((resolve) => {
-      store.writeSoon(drained, resolve);
-    });
+    const ends: unknown[] = [];
+    store.writeSoon(drained, (error) => ends.push(error));
     assert.deepEqual(readBack(), decodeLedger(encodeLedger(ledger)));
-    assert.equal(await end, undefined);
+    await until('it is written', () => ends.length > 0);
+    assert.deepEqual(ends, [undefined]);
     assert.deepEqual(readBack(), decodeLedger(encodeLedger(drained)));
     assert.deepEqual(readdirSync(directory), ['ledger.json']);
   });

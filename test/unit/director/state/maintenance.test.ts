@@ -133,7 +133,7 @@ class World {
       pid: 1,
       kernel: { release: '6.1', ipvsVersion: '1.2.1', connectionTableSize: 4096 },
       clock,
-      write: () => {},
+      write: () => true,
       publish: (pass, conditions) => (this.lastPublished = { pass, conditions }),
       answersForObjects: false,
     });

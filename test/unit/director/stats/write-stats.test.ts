@@ -35,7 +35,7 @@ class World {
       pid: 1,
       kernel,
       clock: this.#clock,
-      write: () => {},
+      write: () => true,
     });
     this.director.evaluate = () =>
       this.isInMaintenance ? quiesceDirector(this.health.effective) : this.health.effective;
