@@ -78,17 +78,17 @@ describe('a director that dies', () => {
     assert.equal(hostText(), goal, 'the table stays when its director is killed');
 
     // In the middle of its start, which is where a director that flushes does its harm.
-    for (const afterMs of [700, 1200]) {
+    for (const afterMs of [800, 1300]) {
       director.spawn();
-      await sleep(afterMs + Math.round(Math.random() * 200));
+      await sleep(afterMs);
       await director.kill();
-      assert.equal(hostText(), goal, `killed about ${afterMs} ms after its start`);
+      assert.equal(hostText(), goal, `killed ${afterMs} ms after its start`);
     }
 
     // In the middle of an edit: it may have been made or not, the next start makes it.
     await director.start();
     for (const afterMs of [0, 10, 25]) {
-      const weight = 100 + Math.round(Math.random() * 100);
+      const weight = 150 + afterMs;
       director.write('web-3.yaml', realServer('web', '198.51.100.13', { weight }));
       await sleep(afterMs);
       await director.kill();

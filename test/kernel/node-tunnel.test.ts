@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, it } from 'node:test';
+import { after, afterEach, before, beforeEach, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { LabHost, runInLab } from '../lab/host.ts';
 import { addPods, removePods, runKubeProxy, type LabPod } from '../lab/kube-proxy.ts';
@@ -136,10 +136,22 @@ function upload(): Promise<readonly boolean[]> {
   );
 }
 
-it('clients reach the pod, which sees their addresses', async () => {
-  assert.doesNotMatch((await ask()).join(), /sees/, 'negative control');
+beforeEach(async () => {
   tunnel = await LabNodeTunnel.start(node, directors);
   await untilServed();
+});
+
+afterEach(async () => {
+  tunnel.resume();
+  await tunnel.stop();
+  for (const command of ['iptables-legacy', 'ip6tables-legacy'])
+    await network.client.check([command, '-F', 'INPUT']);
+});
+
+it('clients reach the pod, which sees their addresses', async () => {
+  assert.deepEqual(await ask(), served());
+  await tunnel.stop();
+  assert.doesNotMatch((await ask()).join(), /sees/, 'negative control');
 });
 
 it('an upload arrives although a firewall hides from clients what the tunnel takes', async () => {
@@ -201,7 +213,7 @@ it('nothing is left when the process ends', async () => {
 });
 
 it('tunnels from elsewhere are refused', async () => {
+  await tunnel.stop();
   tunnel = await LabNodeTunnel.start(node, ['--directors=203.0.113.0/24']);
   assert.deepEqual(await ask(), ['timeout', 'timeout']);
-  await tunnel.stop();
 });

@@ -25,11 +25,14 @@ it('clients of UDP are refused while a service has no real servers, also with so
   for (const vip of vips)
     for (const port of [80, 81])
       await until(`${vip} port ${port} refuses`, () => isRefused(vip, port), { timeoutMs: 20_000 });
-  // What the director waits for is held: an error of the host itself, about a datagram that IPVS let pass.
-  process.kill(director.pid ?? assert.fail('no director runs'), 'SIGSTOP');
+  // If another program empties the table, the host itself would refuse the clients until the repair. Its ICMP errors
+  // wait for the director's verdict, so a paused director lets none out.
+  const pid = director.pid ?? assert.fail('no director runs');
+  process.kill(pid, 'SIGSTOP');
   await network.director.check(['ipvsadm', '-C']);
-  for (const vip of vips) assert.equal(await isRefused(vip, 80), false);
-  process.kill(director.pid ?? 0, 'SIGCONT');
+  for (const vip of vips)
+    assert.equal(await isRefused(vip, 80), false, `${vip} refuses while its service is missing`);
+  process.kill(pid, 'SIGCONT');
   sockets.close();
   await director.stop();
   await network.remove();

@@ -82,19 +82,27 @@ async function readHost(stateDirectory: string, query: OverviewQuery): Promise<O
 
 /** @returns undefined if no director has ever used the directory */
 async function readDirector(stateDirectory: string, query: StatsQuery): Promise<Parts | undefined> {
-  const { detail, focus } = query;
-  const isAsked = detail !== 'Statuses' || focus.length > 0;
-  const answer = isAsked ? await askStats(stateDirectory, query) : undefined;
-  const stats = answer !== undefined && 'line' in answer ? parseDirectorStats(answer.line) : undefined;
-  if (stats !== undefined && detail !== 'Statuses') return describeLive(stats);
-  const stored = readStatusFile(stateDirectory);
-  if (stats !== undefined) {
-    const live = new Set(stats.services.map(({ object }) => formatObjectRef(object)));
-    const others = stored?.services.filter(({ object }) => !live.has(formatObjectRef(object))) ?? [];
-    return describeLive({ ...stats, services: [...stats.services, ...others] });
-  }
-  if (answer === undefined) return stored;
-  const { reason, cause } = 'line' in answer ? unknownResponse : answer;
+  const wantsOnlyStatuses = query.detail === 'Statuses';
+  if (wantsOnlyStatuses && query.focus.length === 0) return readStatusFile(stateDirectory);
+  const answer = await askStats(stateDirectory, query);
+  const stats = 'line' in answer ? parseDirectorStats(answer.line) : undefined;
+  if (stats === undefined)
+    return describeUnanswered(readStatusFile(stateDirectory), 'line' in answer ? unknownResponse : answer);
+  return describeLive(wantsOnlyStatuses ? withOtherServices(stats, readStatusFile(stateDirectory)) : stats);
+}
+
+/** The director describes only the services in focus, so the others come from its status file. */
+function withOtherServices(stats: DirectorStats, stored: Parts | undefined): DirectorStats {
+  const live = new Set(stats.services.map(({ object }) => formatObjectRef(object)));
+  const others = stored?.services.filter(({ object }) => !live.has(formatObjectRef(object))) ?? [];
+  return { ...stats, services: [...stats.services, ...others] };
+}
+
+/** Falls back to the status file, and says why live figures are missing. */
+function describeUnanswered(
+  stored: Parts | undefined,
+  { reason, cause }: Pick<Gap, 'reason'> & { readonly cause: string },
+): Parts | undefined {
   if (stored === undefined && reason === 'NotRunning') return undefined;
   const gap: Gap = {
     subject: 'live figures',

@@ -76,7 +76,8 @@ export class ServiceRecord {
       this.#judgeStage(stage, attempts, nowMs);
       failed = failed.concat(listFailed(attempts));
     }
-    if (failed.length + this.findings.size + this.suspects.length + this.#usualShare === 0) return;
+    const hasEarlierFailures = this.findings.size > 0 || this.suspects.length > 0 || this.#usualShare > 0;
+    if (failed.length === 0 && !hasEarlierFailures) return;
     this.findings = new Map(stages.flatMap((stage) => [...(this.#byStage.get(stage) ?? [])]));
     const lost = new Set(
       failed

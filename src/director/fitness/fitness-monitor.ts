@@ -59,7 +59,7 @@ export class FitnessMonitor {
     this.#options = options;
     this.#caches = caches;
     this.#routes = new ServerRoutes((ip) => host.traffic.hasRoute(ip));
-    this.#exchange = peers && new ReportExchange(peers, 'LF', clock);
+    this.#exchange = peers && new ReportExchange(peers, 'fitness', clock);
   }
 
   judge(situation: Situation): Verdict {

@@ -1,12 +1,11 @@
 import type { HostState } from '../host/host-state.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
-import type { PlannedReconcile } from './reconcile-planner.ts';
+import type { HostCheck, PlannedReconcile } from './reconcile-planner.ts';
 
 /** A reconcile whose changes have been sent to the kernel. */
-export interface Reconciled extends PlannedReconcile {
+export interface Reconciled extends PlannedReconcile, HostCheck {
   readonly host: HostState;
-  readonly isDriftCheck: boolean;
 }
 
 /** What a follower adds to the status. Its states must keep their identity while they do not change. */

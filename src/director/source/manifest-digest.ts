@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { formatObjectRef, objectRefOf } from '#api';
+import { messageTags } from '#peers';
 import type { Resources } from '#plan';
 
 /**
@@ -16,7 +17,7 @@ export interface ManifestDigest {
   readonly names: readonly (readonly string[])[];
 }
 
-const magic = Buffer.from('LM\u0001\u0000', 'latin1');
+const magic = Buffer.from(`${messageTags.manifests}\u0001\u0000`, 'latin1');
 const headerBytes = 8;
 const buckets = 256;
 

@@ -40,7 +40,7 @@ export class PeerMonitor {
 
   /** Whether another director has recently said that it can take over. */
   get hasSuccessor(): boolean {
-    return [...this.#options.peers.heard('LS').values()].some(canTakeOver);
+    return [...this.#options.peers.heard('settings').values()].some(canTakeOver);
   }
 
   /** Sends the settings and the ability to take over. Call it when that changes. @returns the datagram */
@@ -66,10 +66,10 @@ export class PeerMonitor {
     peers.send(digest.bytes);
     const problems = [
       ...this.#manifests
-        .compare(peers.heard('LM'), (bytes) => findDifferences(digest, bytes))
+        .compare(peers.heard('manifests'), (bytes) => findDifferences(digest, bytes))
         .map(describeOtherManifests),
       ...this.#settings
-        .compare(peers.heard('LS'), (bytes) => findOtherSettings(settings, bytes))
+        .compare(peers.heard('settings'), (bytes) => findOtherSettings(settings, bytes))
         .map(describeOtherSettings),
     ];
     if (isEqualJson(problems, this.#problems)) return;

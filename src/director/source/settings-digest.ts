@@ -7,6 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { DirectorConfiguration } from '#api';
+import { messageTags } from '#peers';
 
 /** The settings that must be equal on all directors. */
 const sharedFields = [
@@ -19,7 +20,7 @@ const sharedFields = [
 ] as const;
 /** Releases up to 0.2.0 send only so many, and have no further instances. */
 const fewestFields = 5;
-const magic = Buffer.from('LS\u0001', 'latin1');
+const magic = Buffer.from(`${messageTags.settings}\u0001`, 'latin1');
 const headerBytes = 4;
 const hashBytes = 4;
 

@@ -7,7 +7,7 @@
  * ```
  */
 import { formatTime, isEqualJson, type Clock, type IpAddress, type Timers } from '#base';
-import { beatMs, findOwnAddress, silentBeats, type Peers } from '#peers';
+import { beatMs, findOwnAddress, messageTags, silentBeats, type Peers } from '#peers';
 import { checkSchema } from '#runtime';
 import type { DirectorStatus, PeerReport, PeerStatus } from './director-status.ts';
 import { peerReportSchema } from './status-format.ts';
@@ -53,7 +53,7 @@ export class PeerRoles {
     this.#beats++;
     const { addresses, drainedServers, ...rest } = describeSelf();
     const report = { ...rest, addresses: ifShort(addresses), drainedServers: ifShort(drainedServers) };
-    peers.send(Buffer.from(`LD${JSON.stringify(report)}`));
+    peers.send(Buffer.from(messageTags.state + JSON.stringify(report)));
     const address = this.#current.address ?? findOwn();
     if (address === undefined) return;
     const next = { address, peers: directors.filter((ip) => ip !== address).map((ip) => this.#describe(ip)) };
@@ -64,8 +64,8 @@ export class PeerRoles {
 
   #describe(address: IpAddress): PeerStatus {
     const { peers, clock } = this.#options;
-    const bytes = peers.heard('LD').get(address);
-    if (bytes !== undefined || peers.heard('LS').has(address))
+    const bytes = peers.heard('state').get(address);
+    if (bytes !== undefined || peers.heard('settings').has(address))
       return { address, isResponding: true, report: bytes && decodeReport(bytes) };
     const before = this.#current.peers?.find((one) => one.address === address);
     const isSilent = this.#beats > silentBeats + 1;

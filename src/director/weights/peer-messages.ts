@@ -4,6 +4,7 @@
  */
 import { inParts, isRecord, orUndefined } from '#base';
 import { parseCounters, type CountersDocument } from '#load-sources';
+import { messageTags } from '#peers';
 import { weightReasons, type WeightBasis } from '#weight';
 import type { CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
 
@@ -22,7 +23,7 @@ const largestWeight = 655_350;
 
 export function encodeWeights(message: WeightsMessage): readonly Buffer[] {
   return inParts(message.weights, serversPerDatagram).map((weights) =>
-    encode('LW', { version, ...message, weights }),
+    encode('weights', { version, ...message, weights }),
   );
 }
 
@@ -44,7 +45,7 @@ export function encodeCounters({ monotonicMs, bootId, services }: OwnCounters): 
       [...Map.groupBy(all, ([address]) => address)].map(([address, rows]) => sumPorts(address, rows)),
       serversPerDatagram,
     ).map((part) =>
-      encode('LC', {
+      encode('counters', {
         version,
         monotonicMs,
         bootId,
@@ -65,8 +66,8 @@ export function decodeCounters(bytes: Buffer): CountersDocument | undefined {
   return orUndefined(() => parseCounters('a director', bytes.toString('utf8', 2)));
 }
 
-function encode(kind: 'LC' | 'LW', content: object): Buffer {
-  return Buffer.from(kind + JSON.stringify(content));
+function encode(kind: 'counters' | 'weights', content: object): Buffer {
+  return Buffer.from(messageTags[kind] + JSON.stringify(content));
 }
 
 function isRow(row: unknown): row is [string, number] {

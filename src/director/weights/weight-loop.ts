@@ -60,8 +60,8 @@ export class WeightLoop {
   constructor(options: WeightLoopOptions) {
     this.#options = options;
     this.#reader = new LoadReader(options);
-    options.running?.peers?.listen('LW', (bytes, from) => this.#hearWeights(bytes, from));
-    options.running?.peers?.listen('LC', (bytes, from) => this.#hearCounters(bytes, from));
+    options.running?.peers?.listen('weights', (bytes, from) => this.#hearWeights(bytes, from));
+    options.running?.peers?.listen('counters', (bytes, from) => this.#hearCounters(bytes, from));
     this.#schedule();
   }
 
@@ -85,7 +85,7 @@ export class WeightLoop {
   explain(key: string): WeightsExplanation | undefined {
     const weights = this.#services.get(key);
     if (weights === undefined) return undefined;
-    const heard = this.#options.running?.peers?.heard('LC').keys() ?? [];
+    const heard = this.#options.running?.peers?.heard('counters').keys() ?? [];
     const peers = weights.service.reach === 'OnLink' ? [] : [...heard];
     return weights.explain([
       { name: thisDirector, failure: this.#failure },

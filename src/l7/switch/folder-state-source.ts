@@ -79,7 +79,10 @@ export class FolderStateSource implements DesiredStateSource {
       systemCaCertificates,
       nowMs: this.#clock.wallMs(),
     };
-    if (this.#translation?.update(input) !== true) this.#translation = new FolderTranslation(input);
+    const last = this.#translation;
+    // A translation whose update fails must not stay, even if making a new one throws.
+    this.forgetTranslation();
+    this.#translation = last?.update(input) === true ? last : new FolderTranslation(input);
     return this.#translation.desired;
   }
 

@@ -26,7 +26,7 @@ export class EditTurns {
   constructor(peers: TurnPeers, clock: Clock) {
     this.#peers = peers;
     this.#clock = clock;
-    this.#exchange = new ReportExchange(peers, 'LB', clock);
+    this.#exchange = new ReportExchange(peers, 'bgpSessions', clock);
   }
 
   /**

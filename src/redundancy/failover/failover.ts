@@ -192,7 +192,7 @@ export class Failover {
 
   /** @param onChange called when the scripts of another director have changed its priority */
   onPriorities(onChange: () => void): void {
-    this.#options.peers?.listen('LP', (bytes, _from, previous) => {
+    this.#options.peers?.listen('priorities', (bytes, _from, previous) => {
       if (previous?.equals(bytes) === true) return;
       this.#priorityChanges++;
       onChange();
@@ -216,7 +216,7 @@ export class Failover {
       heldVips: this.#hasSplitBrain
         ? []
         : this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])),
-      livePeers: [...(this.#options.peers?.heard('LS').keys() ?? [])].toSorted(),
+      livePeers: [...(this.#options.peers?.heard('settings').keys() ?? [])].toSorted(),
     };
   }
 
@@ -416,7 +416,7 @@ export class Failover {
     const { link, peers } = this.#options;
     const list = (isHeld: boolean) =>
       this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner === isHeld ? vips : []));
-    const countHeard = () => peers?.heard('LV').size ?? 0;
+    const countHeard = () => peers?.heard('connectionSync').size ?? 0;
     this.#takeover.follow(
       { held: list(true), elsewhere: isDecided || countHeard() > 0 ? list(false) : [] },
       () => link.answeredVips(this.#router.neighbours).size > countHeard(),

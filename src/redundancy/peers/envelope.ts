@@ -7,6 +7,7 @@
  * ```
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { messageTags } from './message-kinds.ts';
 
 export interface Envelope {
   /** Random for each run of the sender, in hexadecimal. */
@@ -17,7 +18,7 @@ export interface Envelope {
 }
 
 export const sessionBytes = 8;
-const magic = Buffer.from('LA\u0001', 'latin1');
+const magic = Buffer.from(`${messageTags.envelope}\u0001`, 'latin1');
 const sessionOffset = 4;
 const counterOffset = sessionOffset + sessionBytes;
 const counterBytes = 6;

@@ -10,6 +10,7 @@
  * ```
  */
 import { ipFromBytes, ipToBytes, type IpAddress } from '#base';
+import { kindOf, messageTags } from './message-kinds.ts';
 
 export interface Response {
   /** In hexadecimal. */
@@ -25,19 +26,19 @@ export const nonceBytes = 12;
 const nonceEnd = 2 + nonceBytes;
 
 export function encodeChallenge(nonce: string): Buffer {
-  return Buffer.concat([Buffer.from('LQ'), Buffer.from(nonce, 'hex')]);
+  return Buffer.concat([Buffer.from(messageTags.challenge), Buffer.from(nonce, 'hex')]);
 }
 
 /** @returns the nonce, or undefined for any other datagram */
 export function decodeChallenge(bytes: Buffer): string | undefined {
-  const isChallenge = bytes.length >= nonceEnd && bytes.toString('latin1', 0, 2) === 'LQ';
+  const isChallenge = bytes.length >= nonceEnd && kindOf(bytes) === 'challenge';
   return isChallenge ? bytes.toString('hex', 2, nonceEnd) : undefined;
 }
 
 export function encodeResponse({ nonce, hasKey, from, syncSources }: Response): Buffer {
   const address = ipToBytes(from);
   return Buffer.concat([
-    Buffer.from('LR'),
+    Buffer.from(messageTags.response),
     Buffer.from(nonce, 'hex'),
     Buffer.of(Number(hasKey), address.length, ...address, syncSources.length),
     ...syncSources.map(ipToBytes),
@@ -47,7 +48,7 @@ export function encodeResponse({ nonce, hasKey, from, syncSources }: Response): 
 /** @returns undefined for any other datagram */
 export function decodeResponse(bytes: Buffer): Response | undefined {
   const size = bytes[nonceEnd + 1];
-  if (bytes.toString('latin1', 0, 2) !== 'LR' || (size !== 4 && size !== 16)) return undefined;
+  if (kindOf(bytes) !== 'response' || (size !== 4 && size !== 16)) return undefined;
   const addressEnd = nonceEnd + 2 + size;
   const count = bytes[addressEnd];
   if (count === undefined || bytes.length <= addressEnd + 4 * count) return undefined;

@@ -1,16 +1,10 @@
 import type { IpAddress } from '#base';
+import type { MessageKind } from './message-kinds.ts';
 
 /** Directors greet each other at this interval. Times are counted in beats, so that a frozen process blames no peer. */
 export const beatMs = 2000;
 /** A director counts as gone after this long without a message. */
 export const silentBeats = 3;
-
-/**
- * The first two bytes of a message: a digest of manifests (`LM`) or settings (`LS`), counters (`LC`), weights (`LW`),
- * a director's state (`LD`), its priorities (`LP`), its fitness (`LF`), its BGP sessions (`LB`), its number of
- * connections (`LN`), its part in the relay (`LR`), or connection sync (`LV`).
- */
-export type MessageKind = 'LM' | 'LS' | 'LC' | 'LW' | 'LD' | 'LP' | 'LN' | 'LR' | 'LF' | 'LB' | 'LV';
 
 /** The last message of each kind from each director that is not silent. */
 export class HeardRecord {

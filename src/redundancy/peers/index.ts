@@ -5,7 +5,7 @@
  * of who is heard. What a message means is the concern of its listener. Datagrams may be lost, so senders repeat them,
  * and they are not encrypted. VRRP and the kernel's sync daemon have their own sockets.
  */
-export { beatMs, silentBeats, type MessageKind } from './heard-record.ts';
+export { beatMs, silentBeats } from './heard-record.ts';
 export { parseKeys, readKeyFile, type KeyReading } from './key-file.ts';
 export { Peers } from './peers.ts';
 export { ReportExchange } from './report-exchange.ts';
@@ -14,3 +14,4 @@ export { decodeMessage, encodeMessage, isSameSession } from './sync-messages.ts'
 export { SyncSocket } from './sync-socket.ts';
 export type { Members } from './trust.ts';
 export { findOwnAddress } from './unicast-socket.ts';
+export { messageTags } from './message-kinds.ts';

@@ -1,7 +1,8 @@
 import { isEqualJson, tryParseIpAddress, type IpAddress, type Logger, type Timers } from '#base';
 import { syncGroup } from '#host-network';
-import { beatMs, HeardRecord, silentBeats, type MessageKind } from './heard-record.ts';
+import { beatMs, HeardRecord, silentBeats } from './heard-record.ts';
 import type { KeyReading } from './key-file.ts';
+import { kindOf, type MessageKind } from './message-kinds.ts';
 import { ProvenPeers } from './proven-peers.ts';
 import { SyncSocket } from './sync-socket.ts';
 import { Trust, type Members } from './trust.ts';
@@ -173,11 +174,8 @@ export class Peers {
     const trusted = this.#trust.receive(bytes, sender, isOnGroup);
     if (trusted === undefined) return;
     const { message, from } = trusted;
-    const kinds: readonly MessageKind[] = isOnGroup
-      ? ['LV']
-      : ['LM', 'LS', 'LC', 'LW', 'LD', 'LP', 'LN', 'LR', 'LF', 'LB'];
-    const kind = kinds.find((one) => one === message.toString('latin1', 0, 2));
-    if (kind === undefined) return;
+    const kind = kindOf(message);
+    if (kind === undefined || isOnGroup !== (kind === 'connectionSync')) return;
     const previous = this.#record.note(kind, from, message);
     this.#listeners.get(kind)?.(message, from, previous);
   }

@@ -1,6 +1,7 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { isRecord, type Clock, type IpAddress } from '#base';
-import { beatMs, type MessageKind } from './heard-record.ts';
+import { beatMs } from './heard-record.ts';
+import { messageTags, type MessageKind } from './message-kinds.ts';
 import type { Peers } from './peers.ts';
 
 /** Lists of words by name. A reader ignores the names that it does not know, so later releases can add some. */
@@ -29,7 +30,8 @@ export class ReportExchange<Name extends string> {
     const [text, atMs] = [JSON.stringify(report), this.#clock.monotonicMs()];
     const same = this.#sent?.text === text ? this.#sent : undefined;
     if (same !== undefined && atMs - same.atMs < 0.75 * beatMs) return;
-    const bytes = same?.bytes ?? Buffer.concat([Buffer.from(this.#kind + format), deflateRawSync(text)]);
+    const bytes =
+      same?.bytes ?? Buffer.concat([Buffer.from(messageTags[this.#kind] + format), deflateRawSync(text)]);
     this.#sent = { text, bytes, atMs };
     this.#peers.send(bytes);
   }

@@ -1,5 +1,6 @@
 import { ipFromBytes, ipToBytes, type IpAddress } from '#base';
 import type { SourceNatEntry } from '#host-network';
+import { messageTags } from './message-kinds.ts';
 
 /**
  * The datagrams that directors send to each other, beside those of the kernel's sync daemon. Numbers are big-endian.
@@ -17,7 +18,7 @@ export interface SyncMessage {
   readonly entries: readonly SourceNatEntry[];
 }
 
-const magic = Buffer.from('LV\u0001', 'latin1');
+const magic = Buffer.from(`${messageTags.connectionSync}\u0001`, 'latin1');
 const headerBytes = 8;
 const portsBytes = 8;
 

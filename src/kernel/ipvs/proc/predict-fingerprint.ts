@@ -27,9 +27,8 @@ export function predictTableFingerprint(before: string, changes: Iterable<TableC
   const sum = TableSum.parse(before);
   if (sum === undefined) return undefined;
   for (const { was, is } of changes) {
-    const lineBefore = was === undefined ? undefined : formatService(was);
-    const lineAfter = is === undefined ? undefined : formatService(is);
-    if (lineBefore === 'unknown' || lineAfter === 'unknown') return undefined;
+    if ([was, is].some((service) => service !== undefined && !isPredictable(service))) return undefined;
+    const [lineBefore, lineAfter] = [was && formatService(was), is && formatService(is)];
     const isSameService = lineBefore === lineAfter;
     // A real server's line is hashed with its service's line, so all their hashes change when that line does.
     const other = (service: Service | undefined) => (isSameService ? service?.realServers : undefined);
@@ -68,12 +67,14 @@ const flagTexts: Readonly<Record<ServiceFlag, (key: Service['key']) => string | 
   SCHED3: () => '',
 };
 
+function isPredictable({ key, config }: Service): boolean {
+  return listFlags(config).every((flag) => flagTexts[flag](key) !== undefined);
+}
+
 /** A line without its spaces, as ip_vs_info_seq_show prints it (ip_vs_ctl.c). */
 function formatService({ key, config }: Service): string {
   const texts = listFlags(config).map((flag) => flagTexts[flag](key));
-  return texts.includes(undefined)
-    ? 'unknown'
-    : `${procServiceName(key)}${config.scheduler}${texts.join('')}`;
+  return `${procServiceName(key)}${config.scheduler}${texts.join('')}`;
 }
 
 function formatRealServer({ key, config }: RealServer): string {

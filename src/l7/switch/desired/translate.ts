@@ -1,4 +1,4 @@
-import { compareText, isSameList, objectKey, type ListChanges } from '#base';
+import { assert, compareText, isSameList, objectKey, type ListChanges } from '#base';
 import type { GatewayRecord } from '#cluster';
 import {
   attachRoutes,
@@ -97,7 +97,8 @@ export class Translation {
   /** The CA certificates that verify clients. */
   readonly #clientCas: Needs['caCertificates'];
   #needs: Needs;
-  #desired: DesiredSwitchState;
+  /** Undefined once an update has given up or thrown, because the tables may then be half changed. */
+  #desired: DesiredSwitchState | undefined;
 
   /** @param world must show later changes of Services and endpoints */
   constructor(world: SwitchWorld, facts: RuntimeFacts) {
@@ -151,11 +152,21 @@ export class Translation {
   }
 
   get desired(): DesiredSwitchState {
+    assert(this.#desired !== undefined, 'a translation is not read after a failed update');
     return this.#desired;
   }
 
-  /** @returns false if a new translation is needed, and this one must no longer be used */
-  update({ removed, added, services }: RouteChanges, facts: RuntimeFacts): boolean {
+  /** @returns false if a new translation is needed. This one then has no result, and refuses further updates. */
+  update(changes: RouteChanges, facts: RuntimeFacts): boolean {
+    if (this.#desired === undefined) return false;
+    this.#desired = undefined;
+    if (!this.#editTables(changes, facts)) return false;
+    this.#desired = this.#commit(facts);
+    return true;
+  }
+
+  /** @returns whether that was enough. Only the edited tables show whether the routes still fit their quotas. */
+  #editTables({ removed, added, services }: RouteChanges, facts: RuntimeFacts): boolean {
     if (!isSameList(this.#refused, listRejected(facts)) || !this.#uses.isAt(facts.allocations)) return false;
     const gone = new Set(removed);
     const known = this.#withServed(facts);
@@ -179,10 +190,7 @@ export class Translation {
     this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
     const budgets = touched.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
     if (budgets.some(({ isKnown }) => !isKnown)) return false;
-    if (budgets.length > 0 && !surelyFit(budgets, [...this.#budgets.values()], this.#world.quotas))
-      return false;
-    this.#desired = this.#commit(facts);
-    return true;
+    return budgets.length === 0 || surelyFit(budgets, [...this.#budgets.values()], this.#world.quotas);
   }
 
   /** Returns the routes of all Gateways that fit the quotas. */

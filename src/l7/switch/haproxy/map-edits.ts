@@ -10,6 +10,12 @@ export interface MapEdit {
 
 type Rows = readonly Pick<MapRow<unknown>, 'entries'>[];
 
+/** What the keys of each kind of entry begin with; route-map.ts has their format. */
+const prefixes = { host: 'h/', listener: 'l/', path: 'p/', continuation: 'm/', split: 'w/' } as const;
+type Kind = keyof typeof prefixes;
+
+const isKind = (key: string, kind: Kind): boolean => key.startsWith(prefixes[kind]);
+
 /** HAProxy 2.6 searches the whole map for each `set` and `del`, so replacing it is faster than many of those. */
 const mostSearches = 100;
 const mostAdditions = 2000;
@@ -30,26 +36,29 @@ export function planMapEdits(before: Rows, after: Rows): readonly MapEdit[] | un
     edits.length <= mostAdditions &&
     searches.every(({ key, value }) => plainWord.test(key + value)) &&
     // Decisions of several entries, and the listeners of hosts, must change at once.
-    edits.every(({ verb, key }) => !key.startsWith('m/') && (verb !== 'set' || key.startsWith('p/')));
+    edits.every(({ verb, key }) => !isKind(key, 'continuation') && (verb !== 'set' || isKind(key, 'path')));
   if (!isPossible) return undefined;
-  const select = (verb: MapEdit['verb'], ...kinds: readonly string[]) =>
+  const select = (verb: MapEdit['verb'], ...kinds: readonly Kind[]) =>
     edits
-      .filter((edit) => edit.verb === verb && kinds.includes(edit.key.charAt(0)))
+      .filter((edit) => edit.verb === verb && kinds.some((kind) => isKind(edit.key, kind)))
       .toSorted((a, b) => (rankOf(b.key) - rankOf(a.key)) * (verb === 'add' ? 1 : -1));
-  const [coming, going] = [select('add', 'h'), select('del', 'h')];
-  const homes = new Set([...coming, ...going].map(homeOf));
-  const paths = (verb: MapEdit['verb'], isWithHost: boolean) =>
-    select(verb, 'p').filter((edit) => homes.has(homeOf(edit)) === isWithHost);
+  const [newHosts, goneHosts] = [select('add', 'host'), select('del', 'host')];
+  const [newPaths, gonePaths] = [select('add', 'path'), select('del', 'path')];
+  const homes = new Set([...newHosts, ...goneHosts].map(homeOf));
+  const isWithHost = (edit: MapEdit): boolean => homes.has(homeOf(edit));
   return [
-    ...select('add', 'w', 'l'),
-    ...paths('add', true),
-    ...coming,
-    ...paths('add', false),
-    ...select('set', 'p'),
-    ...paths('del', false),
-    ...going,
-    ...paths('del', true),
-    ...select('del', 'w', 'l'),
+    // No request reaches these yet.
+    ...select('add', 'split', 'listener'),
+    ...newPaths.filter(isWithHost),
+    // Each of these gives some requests their new decision.
+    ...newHosts,
+    ...newPaths.filter((edit) => !isWithHost(edit)),
+    ...select('set', 'path'),
+    ...gonePaths.filter((edit) => !isWithHost(edit)),
+    ...goneHosts,
+    // No request reaches these any more.
+    ...gonePaths.filter(isWithHost),
+    ...select('del', 'split', 'listener'),
   ];
 }
 
@@ -66,7 +75,7 @@ function compareEntries(before: Entries, after: Entries): readonly MapEdit[] {
 
 /** Of two keys that match a request, the longer one is more specific, but a name beats a wildcard of any length. */
 function rankOf(key: string): number {
-  return key.startsWith('h/') && !key.includes('*') ? Number.MAX_SAFE_INTEGER : key.length;
+  return isKind(key, 'host') && !key.includes('*') ? Number.MAX_SAFE_INTEGER : key.length;
 }
 
 /** Returns the listener and the host of a key. */

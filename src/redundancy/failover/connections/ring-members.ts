@@ -9,9 +9,9 @@
 import { connect } from 'node:net';
 import type { Clock, IpAddress } from '#base';
 import { ringTunnel, tunnelHardwareAddress, type Link } from '#host-network';
-import type { Peers } from '#peers';
+import { messageTags, type Peers } from '#peers';
 
-const magic = Buffer.from('LR\u0001', 'latin1');
+const magic = Buffer.from(`${messageTags.relay}\u0001`, 'latin1');
 const ways = { none: 0, link: 1, tunnel: 2 } as const;
 
 /** Directors send their message once a second. */
@@ -40,7 +40,7 @@ export class RingMembers {
   constructor(hasTunnel: boolean, options: RingMembersOptions) {
     this.#options = options;
     this.#way = hasTunnel ? ways.tunnel : ways.link;
-    options.peers?.listen('LR', (bytes, from) => {
+    options.peers?.listen('relay', (bytes, from) => {
       if (!magic.equals(bytes.subarray(0, magic.length))) return;
       if (bytes[magic.length] === this.#way) return this.add(from);
       this.#members.delete(from);

@@ -1,6 +1,6 @@
 import { LvsError, type IpAddress } from '#base';
 import type { ProcConnections } from '#ipvs';
-import type { Peers } from '#peers';
+import { messageTags, type Peers } from '#peers';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 
 /** Counts the kernel's connections to each list of VIPs. */
@@ -11,7 +11,7 @@ const roundMs = 10_000;
 const roundsUntilProblem = 5;
 
 /** An `LN` message has a version, and then for each VRRP instance its VRID (1 byte) and its open connections (4). */
-const magic = Buffer.from('LN\u0001', 'latin1');
+const magic = Buffer.from(`${messageTags.connectionCounts}\u0001`, 'latin1');
 const entryBytes = 5;
 
 /** Notices a backup whose kernel lacks the master's connections, although the datagrams may reach its host. */
@@ -29,7 +29,7 @@ export class SyncComparison {
 
   constructor(peers: Pick<Peers, 'send' | 'listen'> | undefined) {
     this.#peers = peers;
-    peers?.listen('LN', (bytes, from) => this.#hear(bytes, from));
+    peers?.listen('connectionCounts', (bytes, from) => this.#hear(bytes, from));
   }
 
   /** Call it once a second. @param neighbours the directors of this network; those of others have the same VRIDs */

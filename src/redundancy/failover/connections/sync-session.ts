@@ -80,7 +80,7 @@ export class SyncSession {
   constructor(options: SyncSessionOptions) {
     this.#resend = new TableResend(options.clock);
     this.#options = options;
-    options.peers.listen('LV', (bytes, _from, previous) => this.#hear(bytes, previous));
+    options.peers.listen('connectionSync', (bytes, _from, previous) => this.#hear(bytes, previous));
     this.#socket = options.peers.joinGroup(options);
   }
 

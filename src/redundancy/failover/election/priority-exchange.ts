@@ -6,7 +6,7 @@
  * "LP", format (1 byte), and for each instance: VRID (1), priority (1), whether the sender is its master (1)
  * ```
  */
-import { beatMs, type Peers } from '#peers';
+import { beatMs, messageTags, type Peers } from '#peers';
 
 export interface Bid {
   readonly virtualRouterId: number;
@@ -15,7 +15,7 @@ export interface Bid {
   readonly isMaster: boolean;
 }
 
-const magic = Buffer.from('LP\u0001', 'latin1');
+const magic = Buffer.from(`${messageTags.priorities}\u0001`, 'latin1');
 const bidBytes = 3;
 
 export class PriorityExchange {
@@ -40,7 +40,7 @@ export class PriorityExchange {
 
   /** Whether this director is the master of the instance, or about to be. With a tie or a silent master, VRRP decides. */
   isWinning({ virtualRouterId, priority, isMaster }: Bid): boolean {
-    const others = [...(this.#peers?.heard('LP').values() ?? [])]
+    const others = [...(this.#peers?.heard('priorities').values() ?? [])]
       .flatMap(decodeBids)
       .filter((other) => other.virtualRouterId === virtualRouterId);
     if (isMaster) return others.every((other) => other.isMaster || other.priority <= priority);

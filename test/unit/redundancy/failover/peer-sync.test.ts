@@ -63,7 +63,7 @@ describe('a master', () => {
     Array.from({ length: beats }).filter(() => {
       if (session !== undefined) {
         const bytes = Buffer.from(encodeMessage({ syncId: 7, session, entries: [] }));
-        watch.hearDirector(!isSameSession(bytes, record.note('LV', '192.0.2.2', bytes)));
+        watch.hearDirector(!isSameSession(bytes, record.note('connectionSync', '192.0.2.2', bytes)));
       }
       record.beat();
       return watch.beat(false);

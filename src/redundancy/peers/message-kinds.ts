@@ -1,0 +1,31 @@
+/** The first two bytes of each message between directors. Releases share them, so none can change. */
+export const messageTags = {
+  envelope: 'LA',
+  challenge: 'LQ',
+  response: 'LR',
+  manifests: 'LM',
+  settings: 'LS',
+  counters: 'LC',
+  weights: 'LW',
+  state: 'LD',
+  priorities: 'LP',
+  connectionCounts: 'LN',
+  relay: 'LR',
+  fitness: 'LF',
+  bgpSessions: 'LB',
+  connectionSync: 'LV',
+} as const;
+
+export type MessageKind = keyof typeof messageTags;
+
+const kinds = Object.keys(messageTags) as readonly MessageKind[];
+
+/** `response` and `relay` share a tag, so a message of the relay must stay shorter than the shortest response. */
+const leastResponseBytes = 21;
+
+/** @returns undefined for any other datagram */
+export function kindOf(message: Buffer): MessageKind | undefined {
+  const tag = message.toString('latin1', 0, 2);
+  if (tag === messageTags.relay) return message.length < leastResponseBytes ? 'relay' : 'response';
+  return kinds.find((kind) => messageTags[kind] === tag);
+}
