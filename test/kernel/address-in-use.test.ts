@@ -66,7 +66,7 @@ suite('the kernel asks for the director who has an address', () => {
       'route add 203.0.113.64/26 via 192.0.2.202',
       'route add 2001:db8:f::/48 via 2001:db8:c::c8',
     ]);
-    const hops: readonly string[] = link.observeRoutes().nextHops;
+    const hops: readonly string[] = link.routes.listRoutes().nextHops;
     for (const hop of ['192.0.2.200', '192.0.2.201', '192.0.2.202', '2001:db8:c::c8'])
       assert.ok(hops.includes(hop), `${hop} in ${hops.join(' ')}`);
   });

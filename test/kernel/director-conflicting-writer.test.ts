@@ -214,7 +214,7 @@ describe('a program that keeps changing one entry', () => {
       JSON.stringify([
         eyes.addressLines(),
         eyes.link.observePacketRules({ isFull: true }),
-        [...eyes.link.observeSysctls([sysctl])],
+        [...eyes.link.sysctls.read([sysctl])],
       ]);
     const goal = state();
     writer = network.director.spawn([

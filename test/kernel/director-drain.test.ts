@@ -122,7 +122,7 @@ describe('a real server that drains', () => {
     assert.deepEqual([ended.opened, ended.broken], [5, 5], 'nothing would ever serve them again');
     assert.deepEqual(ended.failures, { ECONNRESET: 5 });
     assert.deepEqual([going.broken, going.byServer], [0, { server2: 2 }]);
-    assert.deepEqual([...eyes.link.observeSysctls([expireNodest]).values()], ['0']);
+    assert.deepEqual([...eyes.link.sysctls.read([expireNodest]).values()], ['0']);
   });
 
   it('keeps its deadline when the director dies in the middle', async () => {

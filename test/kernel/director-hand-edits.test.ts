@@ -60,7 +60,7 @@ const sysctl = 'net/ipv4/vs/conn_reuse_mode';
 
 function hostText(): string {
   const rules = eyes.link.observePacketRules({ isFull: true });
-  const sysctls = [...eyes.link.observeSysctls([sysctl, 'net/ipv4/ip_forward'])];
+  const sysctls = [...eyes.link.sysctls.read([sysctl, 'net/ipv4/ip_forward'])];
   return [
     ...eyes.tableLines(),
     ...eyes.addressLines(),

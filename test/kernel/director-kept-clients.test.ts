@@ -69,7 +69,7 @@ function write(name: string, rip: string, spec: object = {}): void {
 }
 
 const weight = (name: string, rip: string) => eyes.weight(`TCP ${vipOf(name)}:80`, `${rip}:80`);
-const valueOf = () => eyes.link.observeSysctls([sysctl]).get(sysctl);
+const valueOf = () => eyes.link.sysctls.read([sysctl]).get(sysctl);
 
 /** The server of a client, by its address. */
 async function serverOf(name: string, client: number): Promise<string | undefined> {

@@ -240,7 +240,7 @@ describe('a director that is taken out for maintenance', () => {
     await director.start();
     await sleep(2500);
     assert.ok(isQuiesced());
-    assert.deepEqual([...eyes.link.observeSysctls([quiescentTemplates]).values()], ['1']);
+    assert.deepEqual([...eyes.link.sysctls.read([quiescentTemplates]).values()], ['1']);
     assert.equal(await connects(controlVip()), false);
     await cluster.accept();
     await until(

@@ -302,7 +302,7 @@ suite('link in a real kernel', () => {
       [single6, port, network.client.ip6, inside.ip6],
       [range4, 8001, network.client.ip4, inside.ip4],
     ] as const;
-    link.applySysctls(new Map([['net/ipv4/vs/conntrack', '0']]));
+    link.sysctls.apply(new Map([['net/ipv4/vs/conntrack', '0']]));
     for (const [vip, at, client] of cases)
       assert.equal(await ask(context, network.client, vip, at), `server1 sees ${client}`);
     const profile = computeSysctlProfile({
@@ -320,13 +320,13 @@ suite('link in a real kernel', () => {
       hasRoutedIpv4Vips: false,
       uplinks: ['eth0'],
     });
-    const outcome = link.applySysctls(profile);
+    const outcome = link.sysctls.apply(profile);
     assert.equal(outcome.error, undefined);
     assert.equal(outcome.previous.get('net/ipv4/vs/conntrack'), '0');
     for (const [vip, at, , dip] of cases)
       assert.equal(await ask(context, network.client, vip, at), `server1 sees ${dip}`);
     assert.deepEqual(link.observePacketRules(), normalizePacketRules(rules));
-    link.applySysctls(outcome.previous);
+    link.sysctls.apply(outcome.previous);
   });
 
   test('rules and addresses of others are bit-equal after everything came and went', async (context) => {
@@ -381,7 +381,7 @@ suite('link in a real kernel', () => {
       ]);
     assert.equal(await tablesInUse(), '');
     assert.deepEqual(link.observePacketRules({ isFull: true }), emptyPacketRules);
-    link.pollPacketRulesChanged();
+    link.observePacketRules();
     assert.equal(await tablesInUse(), '');
     link.applyPacketRules({ ...emptyPacketRules, vips: [ip(network.routedVip4(0))] });
     assert.equal(await tablesInUse(), 'filter\n');
@@ -414,21 +414,18 @@ suite('link in a real kernel', () => {
       ['the VIP deleted', ['ip', 'addr', 'del', `${vip}/32`, 'dev', 'eth0'], 'addresses'],
     ];
     for (const [what, argv, kind] of edits) {
-      link.observePacketRules();
       link.pollAddressesChanged();
-      link.pollPacketRulesChanged();
       // Packets that the rules count are no change of the rules.
       assert.equal(await ask(context, network.client, vip, kubeletPort), 'ECONNREFUSED');
       assert.equal(link.pollAddressesChanged(), false, `${what}: addresses quiet before`);
-      assert.equal(link.pollPacketRulesChanged(), false, `${what}: rules quiet before`);
+      assert.deepEqual(link.observePacketRules(), rules, `${what}: rules quiet before`);
       await network.director.check(argv);
-      const isNoticed = kind === 'rules' ? link.pollPacketRulesChanged() : link.pollAddressesChanged();
-      assert.equal(isNoticed, true, what);
       if (kind === 'rules') {
         assert.notDeepEqual(link.observePacketRules(), rules, what);
         link.applyPacketRules(rules);
         assert.deepEqual(link.observePacketRules(), rules, `${what}: repaired`);
       } else {
+        assert.equal(link.pollAddressesChanged(), true, what);
         assert.equal(link.bindVips([binding])[0]?.isChanged, true, `${what}: repaired`);
       }
     }
@@ -495,7 +492,7 @@ suite('link in a real kernel', () => {
       ['0', 'echo 2'],
       ['1', 'ECONNRESET'],
     ] as const) {
-      link.applySysctls(new Map([[expireNodestConnPath, value]]));
+      link.sysctls.apply(new Map([[expireNodestConnPath, value]]));
       const socket = openClient(network.client, vip);
       context.after(() => socket.destroy());
       let last = '';
@@ -512,7 +509,7 @@ suite('link in a real kernel', () => {
         assert.equal(last, expected, `expire_nodest_conn=${value}`),
       );
     }
-    link.applySysctls(new Map([[expireNodestConnPath, '0']]));
+    link.sysctls.apply(new Map([[expireNodestConnPath, '0']]));
   });
 
   test('a server that we delete ourselves: 1 only for the moment of the deletion ends its connections at once', async (context) => {

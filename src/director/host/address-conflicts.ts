@@ -37,7 +37,7 @@ interface Holder {
 export class AddressConflicts {
   readonly #link: Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>;
   readonly #isAsking: boolean;
-  readonly #observeNeighbours: Link['observeNeighbours'];
+  readonly #observeNeighbours: Link['routes']['listAllNeighbours'];
   readonly #inquiries = new Map<string, Inquiry>();
   readonly #bound = new Map<IpAddress, VipBinding>();
   /** Addresses that another host held, and that a new probe found free. */
@@ -55,7 +55,7 @@ export class AddressConflicts {
   constructor(
     link: Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>,
     isAsking = true,
-    observeNeighbours: Link['observeNeighbours'] = () => [],
+    observeNeighbours: Link['routes']['listAllNeighbours'] = () => [],
   ) {
     this.#observeNeighbours = observeNeighbours;
     this.#link = link;

@@ -39,10 +39,10 @@ export class HostRules {
       return false;
     }
     const packetRules = this.#read(isFull);
-    const denyingChains = keepIfEqual(last.denyingChains, this.#link.denyingChains);
+    const denyingChains = keepIfEqual(last.denyingChains, this.#link.netfilter.denyingChains);
     const firewalls = this.#link.listFirewalls();
     const natTables = packetRules && keepIfEqual(last.natTables, this.#link.bypassForeignNat(packetRules));
-    const needsTrackedPeers = this.#link.needsTrackedPeers();
+    const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
     const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
     this.#state = { packetRules, denyingChains, firewalls, natTables, needsTrackedPeers, stateRules };
     return fields.some((key) => this.#state[key] !== last[key]);
@@ -51,7 +51,7 @@ export class HostRules {
   /** Rereads the rules in the background. The next `observe`, a second later, sees the result. */
   readInBackground(): void {
     if (!this.#isOff)
-      this.#link.rereadPacketRules().catch((error: unknown) => (this.#backgroundError = error));
+      this.#link.netfilter.reread().catch((error: unknown) => (this.#backgroundError = error));
   }
 
   async apply(packetRules: PacketRules): Promise<void> {

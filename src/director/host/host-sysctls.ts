@@ -33,7 +33,7 @@ export class HostSysctls {
    */
   observe(desired: SysctlProfile, isDriftCheck: boolean): boolean {
     if (!isDriftCheck && desired === this.#desired) return false;
-    const values = new Map(this.#link.observeSysctls(desired.keys()));
+    const values = new Map(this.#link.sysctls.read(desired.keys()));
     // In `Report` mode the director cannot toggle this sysctl, so both 0 and 1 are accepted.
     const desiredValue = desired.get(expireNodestConnPath);
     if (this.#mode === 'Report' && desiredValue !== undefined) values.set(expireNodestConnPath, desiredValue);
@@ -55,10 +55,10 @@ export class HostSysctls {
       const index = device === undefined ? undefined : links.find(({ name }) => name === device)?.index;
       const isNew = index !== undefined && index !== this.#checkedIndexes.get(path);
       if (isNew) this.#checkedIndexes.set(path, index);
-      return isNew && this.#link.observeSysctls([path]).get(path) === '1';
+      return isNew && this.#link.sysctls.read([path]).get(path) === '1';
     });
     if (renewed.length === 0 || this.#mode === 'Report') return [];
-    const { previous } = this.#link.applySysctls(new Map(renewed.map((path) => [path, '2'])));
+    const { previous } = this.#link.sysctls.apply(new Map(renewed.map((path) => [path, '2'])));
     return [...previous.keys()].map((path) => `sysctl ${path.replaceAll('/', '.')}`);
   }
 
@@ -72,9 +72,9 @@ export class HostSysctls {
           : reportOnly(path, value, this.#values.get(path)),
       );
     }
-    const { previous, error } = this.#link.applySysctls(profile);
+    const { previous, error } = this.#link.sysctls.apply(profile);
     for (const [path, value] of previous) if (!this.#before.has(path)) this.#before.set(path, value);
-    const now = this.#link.observeSysctls(profile.keys());
+    const now = this.#link.sysctls.read(profile.keys());
     this.#values = new Map([...this.#values, ...now]);
     return [...profile].map(([path, value]) =>
       now.get(path) === value || error === undefined ? 'done' : error,

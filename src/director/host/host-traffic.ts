@@ -37,16 +37,16 @@ export class HostTraffic {
     return this.#options.client.observeRealServers(service, { stats: true });
   }
 
-  observeNeighbours(): ReturnType<Link['observeNeighbours']> {
-    return this.#options.link.observeNeighbours();
+  observeNeighbours(): ReturnType<Link['routes']['listAllNeighbours']> {
+    return this.#options.link.routes.listAllNeighbours();
   }
 
   hasRoute(ip: IpAddress): boolean {
-    return this.#options.link.hasRoute(ip);
+    return this.#options.link.routes.hasRoute(ip);
   }
 
   listUnresolved(): readonly IpAddress[] {
-    return this.#options.link.listUnresolved();
+    return this.#options.link.routes.listUnresolved();
   }
 
   /**

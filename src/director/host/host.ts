@@ -67,7 +67,7 @@ export class Host implements HostWriter {
     this.#vips = options.failover?.vips ?? options.link;
     const probes = options.failover?.probes ?? options.link;
     this.#conflicts = new AddressConflicts(probes, options.configuration.addressCheck === 'Ask', () =>
-      options.link.observeNeighbours(),
+      options.link.routes.listAllNeighbours(),
     );
     this.#sysctls = new HostSysctls(options.link, options.configuration.sysctls);
     const { connectionFiles, logger } = options;
@@ -173,7 +173,11 @@ export class Host implements HostWriter {
   /** Counts requests to the kernel. The numbers only grow. */
   get counters(): HostCounters {
     const { client, link } = this.#options;
-    return { netlink: client.counters, tableReads: this.#table.reads, isDefending: link.isDefending() };
+    return {
+      netlink: client.counters,
+      tableReads: this.#table.reads,
+      isDefending: link.sysctls.isDefending(),
+    };
   }
 
   isSchedulerAvailable(name: string): boolean {
@@ -280,7 +284,7 @@ export class Host implements HostWriter {
 
   keepBfdPorts(routers: readonly IpAddress[]): void {
     const { link, configuration } = this.#options;
-    if (configuration.netfilter !== 'Off') link.keepBfdPorts(routers);
+    if (configuration.netfilter !== 'Off') link.bfdPorts.keep(routers);
   }
 
   writeSysctls(profile: SysctlProfile): readonly OperationOutcome[] {
@@ -347,7 +351,7 @@ export class Host implements HostWriter {
     const addresses = this.#vips
       .observeAddresses()
       .filter(({ device }) => !isRoutedDown || device !== routedVipDevice);
-    const { nextHops, defaultRoutes } = link.observeRoutes();
+    const { nextHops, defaultRoutes } = link.routes.listRoutes();
     this.#nextHops = keepIfEqual(this.#nextHops, nextHops);
     const history = extendHistory(this.#uplinkHistory, { links, addresses, defaultRoutes }, configuration);
     if (!isEqualJson(history, this.#uplinkHistory)) {

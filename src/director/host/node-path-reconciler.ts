@@ -26,7 +26,7 @@ export class NodePathReconciler {
     this.#link.guard.keep('nodePaths', paths && (() => this.#make(paths)));
     if (paths === undefined || (paths === this.#made?.paths && links === this.#made.links)) return true;
     this.#made = { paths, links };
-    if (coversNodePaths(this.#link.observeNodePaths(), paths)) return true;
+    if (coversNodePaths(this.#link.routes.listNodePaths(), paths)) return true;
     try {
       this.#make(paths);
       return true;

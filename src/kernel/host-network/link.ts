@@ -9,7 +9,6 @@ import { NatBypass } from './netfilter/nat-bypass.ts';
 import { NativeFirewalls } from './netfilter/native-firewalls.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
 import { Netfilter } from './netfilter/netfilter.ts';
-import type { Neighbour } from './routes/neighbour-codec.ts';
 import { ownNodePath } from './routes/node-paths.ts';
 import { RouteClient } from './routes/route-client.ts';
 import {
@@ -19,18 +18,15 @@ import {
 } from './netfilter/rule-change-probe.ts';
 import { runCommand, startCommand, type RunCommand } from './netfilter/run-command.ts';
 import { ConntrackTable } from './netfilter/conntrack-table.ts';
-import { SysctlFolder, type SysctlOutcome } from './sysctl.ts';
+import { SysctlFolder } from './sysctl.ts';
 import type {
-  HostChain,
   StateRule,
   NodePaths,
   ObservedAddress,
   ObservedLink,
-  ObservedRoutes,
   PacketRules,
   PassingRoute,
   RingRoute,
-  SysctlProfile,
   VipBinding,
   VipOutcome,
 } from './types.ts';
@@ -60,6 +56,14 @@ export interface LinkOptions {
  * act in the network namespace of the calling thread. Announcements continue on timers until `close`.
  */
 export interface Link {
+  readonly routes: Pick<
+    RouteClient,
+    'hasRoute' | 'listAllNeighbours' | 'listNodePaths' | 'listRoutes' | 'listUnresolved'
+  >;
+  /** Our own rules are read and written by the methods below, because routing and nftables must follow them. */
+  readonly netfilter: Pick<Netfilter, 'denyingChains' | 'needsTrackedPeers' | 'reread'>;
+  readonly sysctls: SysctlFolder;
+  readonly bfdPorts: BfdPorts;
   observeLinks(): ObservedLink[];
   /** Returns every address of the host, both ours (`protocol` = `vipAddressProtocol`) and foreign ones. */
   observeAddresses(): ObservedAddress[];
@@ -94,14 +98,6 @@ export interface Link {
    * first call starts listening.
    */
   receiveClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
-  observeNeighbours(): readonly Neighbour[];
-  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
-  listUnresolved(): readonly IpAddress[];
-  observeRoutes(): ObservedRoutes;
-  /** Whether the kernel would send a packet to this address. */
-  hasRoute(ip: IpAddress): boolean;
-  /** Gives BFD packets to these routers the source ports of RFC 5881. It is cheap while nothing changes. */
-  keepBfdPorts(routers: readonly IpAddress[]): void;
   /**
    * Returns the rules in our chains, or undefined if no set of rules would render these chains. Cheap while nothing
    * changes.
@@ -111,10 +107,6 @@ export interface Link {
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined;
   /** What the relay rules named at the last `observePacketRules`, even if that returned undefined. */
   observePassing(): PacketRules['passing'];
-  /** The chains in which foreign rules denied packets when our rules were last read. */
-  readonly denyingChains: readonly HostChain[];
-  /** Whether those rules might reject connection sync without conntrack. */
-  needsTrackedPeers(): boolean;
   /** What those rules and other nftables tables do with the states of conntrack, in a fixed order. */
   listStateRules(): readonly StateRule[];
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
@@ -125,17 +117,10 @@ export interface Link {
    * @returns the tables that can still translate packets for VIPs
    */
   bypassForeignNat(rules: PacketRules): readonly string[];
-  /**
-   * Rereads the iptables rules in the background. `observePacketRules` then returns the result.
-   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
-   */
-  rereadPacketRules(): Promise<void>;
   /** Writes the rules, in the background if that can take long. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
   writePacketRules(rules: PacketRules): Promise<void>;
   /** Like `writePacketRules`, but blocks. Used before the director runs. */
   applyPacketRules(rules: PacketRules): void;
-  /** Returns the paths to the pods on directors, or undefined if there are none. */
-  observeNodePaths(): NodePaths | undefined;
   /** Creates the missing node paths. @throws LvsError LVS_KERNEL_REFUSED and other netlink errors */
   makeNodePaths(paths: NodePaths): void;
   /**
@@ -158,12 +143,6 @@ export interface Link {
   readonly ringSets: Pick<RingSets, 'create' | 'count' | 'remove'>;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
-  /** Current values; a sysctl that does not exist is absent. */
-  observeSysctls(paths: Iterable<string>): SysctlProfile;
-  /** Whether the kernel drops connections and packets now, because memory is short. */
-  isDefending(): boolean;
-  /** Writes what differs. Never throws: what could not be set is in the outcome's error. */
-  applySysctls(profile: SysctlProfile): SysctlOutcome;
   /**
    * Accepts or drops the queued responses that the host itself has sent for VIPs, such as resets.
    * @param isRight called once for each family that has queued packets; false drops them
@@ -171,8 +150,6 @@ export interface Link {
   issueVerdicts(isRight: (family: IpFamily) => boolean): void;
   /** Whether addresses or links may have changed since the last call; true at first. Costs a few system calls. */
   pollAddressesChanged(): boolean;
-  /** Whether iptables rules may have changed since the last call. Costs milliseconds with thousands of rules. */
-  pollPacketRulesChanged(): boolean;
   /** Idempotent. Leaves the host as it is. */
   close(): void;
 }
@@ -193,7 +170,6 @@ export function openLink(options: LinkOptions = {}): Link {
   const sysctls = new SysctlFolder(options.sysctlRoot);
   const conntrack = new ConntrackTable(socket);
   const ringSets = new RingSets(socket);
-  const bfdPorts = new BfdPorts(nftables);
   let isFirstPoll = true;
 
   const announceVips = (bindings: readonly VipBinding[], mayMove = false) => {
@@ -224,17 +200,12 @@ export function openLink(options: LinkOptions = {}): Link {
       const heard = claims.read(isOurs);
       return heard.size === 0 ? heard : claimsOfOthers(heard, routes.listLinks());
     },
-    observeNeighbours: () => routes.listAllNeighbours(),
-    listUnresolved: () => routes.listUnresolved(),
-    keepBfdPorts: (routers) => bfdPorts.keep(routers),
-    hasRoute: (ip) => routes.hasRoute(ip),
-    observeRoutes: () => routes.listRoutes(),
-    get denyingChains() {
-      return netfilter.denyingChains;
-    },
+    routes,
+    netfilter,
+    sysctls,
+    bfdPorts: new BfdPorts(nftables),
     listFirewalls: () => probe.listFirewalls(),
     ...accessPacketRules({ netfilter, nftables, bypass, intercepts, conntrack, sysctls }, options),
-    observeNodePaths: () => routes.listNodePaths(),
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
     conntrack,
@@ -249,9 +220,6 @@ export function openLink(options: LinkOptions = {}): Link {
       routes.removeRoutedDevice();
       routes.removeNodePaths();
     },
-    observeSysctls: (paths) => sysctls.read(paths),
-    isDefending: () => sysctls.isDefending(),
-    applySysctls: (profile) => sysctls.apply(profile),
     issueVerdicts: (isRight) => {
       try {
         answers?.issueVerdicts(isRight);
@@ -318,18 +286,7 @@ function accessRoutes(routes: RouteClient) {
 function accessPacketRules(
   { netfilter, nftables, bypass, intercepts, ...kernel }: RuleKeepers,
   { holdsAnswers }: LinkOptions,
-): Pick<
-  Link,
-  | 'observePacketRules'
-  | 'observePassing'
-  | 'rereadPacketRules'
-  | 'applyPacketRules'
-  | 'writePacketRules'
-  | 'bypassForeignNat'
-  | 'needsTrackedPeers'
-  | 'listStateRules'
-  | 'pollPacketRulesChanged'
-> {
+) {
   const native = new NativeFirewalls(nftables);
   const applyBypass = (rules: PacketRules) =>
     bypass.apply(rules, netfilter.backend, native.listStateRules().includes('NativeDropsInvalid'));
@@ -353,9 +310,6 @@ function accessPacketRules(
       if (holdsAnswers === true) intercepts.add(rules);
       return rules;
     },
-    pollPacketRulesChanged: () => netfilter.pollChanged(),
-    rereadPacketRules: () => netfilter.reread(),
-    needsTrackedPeers: () => netfilter.needsTrackedPeers,
     listStateRules: () => fitToKernel([...netfilter.stateRules, ...native.listStateRules()], kernel),
     writePacketRules: (rules) => {
       const { possible, finish } = beginWrite(rules);
@@ -367,7 +321,7 @@ function accessPacketRules(
       finish();
     },
     bypassForeignNat: (rules) => (holdsAnswers === true ? applyBypass(rules) : []),
-  };
+  } satisfies Partial<Link>;
 }
 
 function openNetfilter(

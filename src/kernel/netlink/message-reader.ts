@@ -61,10 +61,6 @@ export class MessageReader {
     return this.#view.getUint32(this.#start + 8, isLittleEndianHost);
   }
 
-  get portId(): number {
-    return this.#view.getUint32(this.#start + 12, isLittleEndianHost);
-  }
-
   /** Bytes after the nlmsghdr. */
   get payloadLength(): number {
     return this.#length - NLMSG_HDRLEN;

@@ -109,12 +109,6 @@ export class MessageWriter {
     this.#length += 4;
   }
 
-  u64(value: bigint): void {
-    this.#reserve(8);
-    this.#view.setBigUint64(this.#length, value, isLittleEndianHost);
-    this.#length += 8;
-  }
-
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
@@ -180,11 +174,6 @@ export class MessageWriter {
     this.#view.setInt32(at, value, isLittleEndianHost);
   }
 
-  attributeU64(type: number, value: bigint): void {
-    this.#header(type, 8);
-    this.u64(value);
-  }
-
   attributeBytes(type: number, bytes: Uint8Array): void {
     this.#header(type, bytes.length);
     this.raw(bytes);
@@ -205,10 +194,6 @@ export class MessageWriter {
     }
     this.u8(0);
     this.endAttribute(start);
-  }
-
-  attributeFlag(type: number): void {
-    this.#header(type, 0);
   }
 
   /**

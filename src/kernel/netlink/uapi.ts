@@ -1,5 +1,5 @@
 /**
- * Numbers of sockets and netlink, one to one with the kernel headers, in their order and under their names.
+ * The numbers of sockets and netlink that we use, in the order and under the names of the kernel headers.
  */
 
 // include/linux/socket.h, include/uapi/asm-generic/socket.h
@@ -35,14 +35,12 @@ export const NLMSG_HDRLEN = 16;
 export const NLMSG_NOOP = 1;
 export const NLMSG_ERROR = 2;
 export const NLMSG_DONE = 3;
-export const NLMSG_OVERRUN = 4;
 export const NLMSG_MIN_TYPE = 0x10;
 
 // include/uapi/linux/netlink.h: flags
 export const NLM_F_REQUEST = 0x01;
 export const NLM_F_MULTI = 0x02;
 export const NLM_F_ACK = 0x04;
-export const NLM_F_ECHO = 0x08;
 export const NLM_F_DUMP_INTR = 0x10;
 export const NLM_F_DUMP_FILTERED = 0x20;
 /** Modifiers of GET requests. */
@@ -60,15 +58,12 @@ export const NLM_F_ACK_TLVS = 0x200;
 
 // include/uapi/linux/netlink.h: socket options (level SOL_NETLINK)
 export const NETLINK_ADD_MEMBERSHIP = 1;
-export const NETLINK_DROP_MEMBERSHIP = 2;
-export const NETLINK_NO_ENOBUFS = 5;
 export const NETLINK_CAP_ACK = 10;
 export const NETLINK_EXT_ACK = 11;
 export const NETLINK_GET_STRICT_CHK = 12;
 
 // include/uapi/linux/netlink.h: enum nlmsgerr_attrs
 export const NLMSGERR_ATTR_MSG = 1;
-export const NLMSGERR_ATTR_OFFS = 2;
 
 // include/uapi/linux/netlink.h: struct nlattr
 export const NLA_HDRLEN = 4;

@@ -189,7 +189,7 @@ function programHost(
   // VIPs in a network that is not up yet are left to the first reconcile.
   const local = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
   const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
-  link.applySysctls(sysctls);
+  link.sysctls.apply(sysctls);
   const restricted = programServices();
   if (packetRules !== undefined)
     applyRules(packetRules, () => makeJoiningRing(uplinks, client.getTimeouts()), link);

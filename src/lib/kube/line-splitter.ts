@@ -34,11 +34,6 @@ export class LineSplitter {
     return lines;
   }
 
-  /** The length of the incomplete next line, which is dropped at the end of a stream. */
-  get pendingBytes(): number {
-    return this.#bytes;
-  }
-
   #keep(part: Uint8Array): void {
     this.#bytes += part.length;
     if (this.#bytes > this.#longestBytes) this.#parts = [];

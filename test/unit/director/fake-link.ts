@@ -25,23 +25,26 @@ export const fakeLink = {
   observePassing: () => undefined,
   probeDuplicates: () => undefined,
   receiveClaims: () => new Map(),
-  observeNeighbours: () => [],
-  listUnresolved: () => [],
-  keepBfdPorts: () => {},
-  hasRoute: () => true,
-  observeRoutes: () => ({ nextHops: [], defaultRoutes: [] }),
-  observeNodePaths: () => undefined,
+  routes: {
+    listAllNeighbours: () => [],
+    listUnresolved: () => [],
+    hasRoute: () => true,
+    listRoutes: () => ({ nextHops: [], defaultRoutes: [] }),
+    listNodePaths: () => undefined,
+  },
+  bfdPorts: { keep: () => {} },
   makeNodePaths: () => {},
   showNodePath: () => {},
   guard: { keep: () => {} },
-  denyingChains: [],
-  needsTrackedPeers: () => false,
+  netfilter: { denyingChains: [], needsTrackedPeers: false },
   listStateRules: () => [],
   listFirewalls: () => noFirewalls,
   bypassForeignNat: () => noFirewalls,
-  isDefending: () => false,
-  observeSysctls: () => new Map(),
-  applySysctls: () => ({ previous: new Map(), error: undefined }),
+  sysctls: {
+    isDefending: () => false,
+    read: () => new Map(),
+    apply: () => ({ previous: new Map(), error: undefined }),
+  },
   pollAddressesChanged: () => false,
 } as unknown as Link;
 
@@ -64,10 +67,13 @@ export function rememberingLink(): Link {
         addresses.push({ ip, device, prefixLength: 32, family: 'IPv4', protocol: 0x4c, isTentative: false });
       return fakeLink.bindVips(bindings);
     },
-    observeSysctls: (paths: Iterable<string>) => new Map([...paths].map((path) => [path, sysctls.get(path)])),
-    applySysctls: (values: Iterable<readonly [string, string]>) => {
-      for (const [path, value] of values) sysctls.set(path, value);
-      return { previous: new Map(), error: undefined };
+    sysctls: {
+      isDefending: () => false,
+      read: (paths: Iterable<string>) => new Map([...paths].map((path) => [path, sysctls.get(path)])),
+      apply: (values: Iterable<readonly [string, string]>) => {
+        for (const [path, value] of values) sysctls.set(path, value);
+        return { previous: new Map(), error: undefined };
+      },
     },
   } as unknown as Link;
 }

@@ -65,8 +65,6 @@ export class Netfilter {
   #isOutdated = false;
   readonly #writes = new WriteQueue();
   #isWriting = false;
-  /** Fingerprint at the last poll. */
-  #polled: string | undefined;
   /**
    * Another version of iptables may print a rule differently than we do. So the first commit is read back, and a
    * different spelling is stored here.
@@ -113,14 +111,6 @@ export class Netfilter {
   /** The backend that is in use, or that is tried first. */
   get backend(): NetfilterBackend {
     return this.#chooseBackend();
-  }
-
-  /** True when rules may have changed since the last call. */
-  pollChanged(): boolean {
-    const fingerprint = this.#probe.fingerprint(this.#chooseBackend());
-    const hasChanged = fingerprint !== this.#polled;
-    this.#polled = fingerprint;
-    return hasChanged;
   }
 
   /**

@@ -292,6 +292,7 @@ export class RouteClient {
     return this.#connection.dump(listNeighboursRequest, decodeNeighbour);
   }
 
+  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
   listUnresolved(): readonly IpAddress[] {
     return this.#connection.dump(listNeighboursRequest, decodeUnresolved);
   }
@@ -309,6 +310,7 @@ export class RouteClient {
     };
   }
 
+  /** Whether the kernel would send a packet to this address. */
   hasRoute(ip: IpAddress): boolean {
     try {
       this.#connection.request(findRouteRequest(ip));

@@ -35,10 +35,9 @@ export function suggestTunnel([first]: readonly IpAddress[]): LvsError {
 export function findSysctlProblem(
   { device, families, copies: [copied], tunnelSource }: RingRoute,
   defaultDevices: readonly string[],
-  link: Pick<Link, 'observeSysctls'>,
+  link: Pick<Link, 'sysctls'>,
 ): LvsError | undefined {
-  const isOne = (...paths: string[]) =>
-    Math.max(...[...link.observeSysctls(paths).values()].map(Number)) === 1;
+  const isOne = (...paths: string[]) => Math.max(...[...link.sysctls.read(paths).values()].map(Number)) === 1;
   const isAside = tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);
   const filter = `net/ipv4/conf/${device}/rp_filter`;
   if (isAside && families.includes('IPv4') && isOne('net/ipv4/conf/all/rp_filter', filter))

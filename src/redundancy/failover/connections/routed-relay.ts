@@ -33,7 +33,7 @@ export interface RoutedRelayOptions extends RingMembersOptions {
   readonly link: RingMembersOptions['link'] &
     Pick<
       Link,
-      'keepRingRoutes' | 'listFirewalls' | 'observeAddresses' | 'observeLinks' | 'observeSysctls' | 'ringSets'
+      'keepRingRoutes' | 'listFirewalls' | 'observeAddresses' | 'observeLinks' | 'sysctls' | 'ringSets'
     >;
   readonly syncDaemons: Pick<SyncDaemons, 'getTimeouts'>;
 }
@@ -173,7 +173,7 @@ export class RoutedRelay implements RulesLink {
     const members = [...found].flatMap(([ip, hardwareAddress]) =>
       hardwareAddress !== undefined || this.#ring?.members.includes(ip) === true ? ip : [],
     );
-    const forwarding = link.observeSysctls(Object.values(forwardingPaths));
+    const forwarding = link.sysctls.read(Object.values(forwardingPaths));
     const copies = families.filter((family) => forwarding.get(forwardingPaths[family]) === '0');
     const devices = [...new Set([place.device, ...facts.uplinks])].filter(
       (name) => name !== ringTunnel.device,

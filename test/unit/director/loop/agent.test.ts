@@ -99,7 +99,7 @@ class World {
         client: this.#client(),
         link: {
           ...fakeLink,
-          applySysctls: () => ({ previous: new Map(), error: this.sysctlFailure }),
+          sysctls: { ...fakeLink.sysctls, apply: () => ({ previous: new Map(), error: this.sysctlFailure }) },
         },
         configuration,
         logger,

@@ -278,12 +278,19 @@ export class LargeCluster {
     let rules: unknown;
     return {
       ...rememberingLink(),
-      get denyingChains() {
-        return [...network.denyingChains];
+      netfilter: {
+        needsTrackedPeers: false,
+        reread: () => Promise.resolve(),
+        get denyingChains() {
+          return [...network.denyingChains];
+        },
       },
       observeLinks: () => network.links.map((link) => ({ ...link })),
       observeAddresses: () => network.addresses.map((address) => ({ ...address })),
-      observeRoutes: () => ({ nextHops: [...network.nextHops], defaultRoutes: [] }),
+      routes: {
+        ...fakeLink.routes,
+        listRoutes: () => ({ nextHops: [...network.nextHops], defaultRoutes: [] }),
+      },
       pollAddressesChanged: () => {
         const { hasChanged } = network;
         network.hasChanged = false;
@@ -312,7 +319,6 @@ export class LargeCluster {
       conntrack: { assureAdverts: ignore },
       observePacketRules: () => rules,
       writePacketRules: (applied: unknown) => (rules = applied),
-      rereadPacketRules: () => Promise.resolve(),
     };
   }
 }

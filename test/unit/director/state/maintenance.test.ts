@@ -207,10 +207,12 @@ class World {
         for (const binding of bindings) kernel.apply({ type: 'bindVip', binding, isRepair: false });
         return bindings.map((binding) => ({ binding }));
       },
-      observeSysctls: () => new Map(kernel.sysctls),
-      applySysctls: (profile: SysctlProfile) => {
-        for (const [path, value] of profile) kernel.sysctls.set(path, value);
-        return { previous: new Map(), error: undefined };
+      sysctls: {
+        read: () => new Map(kernel.sysctls),
+        apply: (profile: SysctlProfile) => {
+          for (const [path, value] of profile) kernel.sysctls.set(path, value);
+          return { previous: new Map(), error: undefined };
+        },
       },
     } as unknown as Link;
   }

@@ -61,10 +61,8 @@ test('netfilter: a hand edit is seen by the poll and makes the rules unknown', (
   const host = fakeIptablesHost();
   const netfilter = new Netfilter({ run: host.run, probe: probeOf(host) });
   netfilter.apply(rulesFor(80));
-  netfilter.pollChanged();
-  assert.equal(netfilter.pollChanged(), false);
+  assert.notEqual(netfilter.observe(), undefined);
   host.ipv4.chain('filter', 'LVS-GUARD-1').unshift('-j ACCEPT');
-  assert.equal(netfilter.pollChanged(), true);
   assert.equal(netfilter.observe(), undefined);
 });
 

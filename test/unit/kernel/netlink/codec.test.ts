@@ -68,7 +68,7 @@ const kinds: readonly {
   {
     name: 'u64',
     value: fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }),
-    write: (writer, value) => writer.attributeU64(1, value),
+    write: (writer, value) => writer.attributeBytes(1, u64(value)),
     bytes: u64,
     read: (attributes) => attributes.u64('a'),
   },
@@ -130,7 +130,7 @@ describe('attributes', () => {
     const encoded = encodeOne((writer) => {
       const outer = writer.beginNested(3);
       const inner = writer.beginNested(4);
-      writer.attributeFlag(5);
+      writer.attributeBytes(5, Buffer.alloc(0));
       writer.endNested(inner);
       writer.attributeBytes(6, Buffer.from('abcde'));
       writer.endNested(outer);
@@ -179,7 +179,7 @@ describe('messages', () => {
     const reader = new MessageReader(writer.bytes);
     for (let i = 0; i < 3; i++) {
       assert.ok(reader.next());
-      assert.deepEqual([reader.type, reader.flags, reader.sequence, reader.portId], [20 + i, i, 100 + i, 0]);
+      assert.deepEqual([reader.type, reader.flags, reader.sequence], [20 + i, i, 100 + i]);
       assert.deepEqual([reader.u8(0), reader.u16(0), reader.payloadLength], [i, 0xff00 + i, 2 + i]);
       assert.equal(reader.copy().length, 18 + i);
       assert.throws(

@@ -34,7 +34,7 @@ function addService(mark: number): NetlinkRequest {
       writer.attributeU16(1, 2);
       writer.attributeU32(5, mark);
       writer.attributeString(6, 'rr');
-      writer.attributeU64(7, 0n);
+      writer.attributeBytes(7, Buffer.alloc(8));
       writer.attributeU32(8, 0);
       writer.attributeU32(9, 0);
       writer.endNested(service);

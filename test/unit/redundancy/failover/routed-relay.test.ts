@@ -72,8 +72,10 @@ class FakeDirector {
         listFirewalls: () => this.firewalls,
         observeLinks: () => [],
         observeAddresses: () => [],
-        observeSysctls: (paths) =>
-          new Map(Object.entries(this.sysctls).filter(([path]) => [...paths].includes(path))),
+        sysctls: {
+          read: (paths) =>
+            new Map(Object.entries(this.sysctls).filter(([path]) => [...paths].includes(path))),
+        },
         ringSets: {
           create: () => this.rules.ring === undefined,
           count: (state) => (state === 'stray' ? this.recorded : 0),
