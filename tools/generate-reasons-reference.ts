@@ -1,4 +1,4 @@
-import { failureReasons, voidReasons } from '#health';
+import { failureReasons, voidReasons } from '#health/pure';
 import { weightReasons } from '#weight';
 
 /** docs/reference/reasons.md: the reasons of probes and weights, in the words that the program prints. */

@@ -12,15 +12,9 @@
  *
  * It never touches a kernel, and writes a user's spec only as the chart's values give it.
  */
-export { openControllerEndpoint, type ControllerEndpointOptions } from './controller-endpoint.ts';
+export { openControllerEndpoint } from './controller-endpoint.ts';
 export { allMetrics, type ControllerMetrics } from './all-metrics.ts';
-export {
-  defaultLeaseName,
-  runController,
-  type Controller,
-  type ControllerOptions,
-  type LeaseSettings,
-} from './run-controller.ts';
+export { defaultLeaseName, runController, type Controller } from './run-controller.ts';
 export { withdrawDirectors } from './directors/withdraw-directors.ts';
 export { isMarkedAbsent } from './directors/director-trouble.ts';
 export { isOurListenerSet } from './gateways/listener-set-status.ts';

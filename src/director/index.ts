@@ -11,26 +11,14 @@ export { fittingConntrackLimit } from './host/conntrack-limit.ts';
 export { computeUplinks } from './host/facts.ts';
 export { backendOf } from './host/open-host.ts';
 export { findSettingProblems } from './host/settings-monitor.ts';
-export { cleanUp, type CleanUpOptions } from './loop/clean-up.ts';
-export {
-  previewCluster,
-  previewManifests,
-  type Preview,
-  type PreviewClusterOptions,
-  type PreviewOptions,
-} from './loop/preview.ts';
-export { runClusterDirector, type RunClusterDirectorOptions } from './run-cluster-director.ts';
-export {
-  requireDirectors,
-  runDirector,
-  type RunDirectorOptions,
-  type RunningDirector,
-} from './run-director.ts';
+export { cleanUp } from './loop/clean-up.ts';
+export { previewCluster, previewManifests, type PreviewOptions } from './loop/preview.ts';
+export { runClusterDirector } from './run-cluster-director.ts';
+export { requireDirectors, runDirector, type RunningDirector } from './run-director.ts';
 export { awaitRestart, runStopHooks, type StopHooks } from './scripts/stop-hooks.ts';
-export type { ProblemStatus } from './source/desired-source.ts';
 export { describeStatus } from './stats/describe-status.ts';
 export { otherFirewall, type DirectorCondition, type DirectorStatus } from './status/director-status.ts';
 export { clientsFailing, conntrackFull, isEvidenceReason, notObserved } from './status/evidence-status.ts';
 export { readPidNamespace } from './status/pid-namespace.ts';
-export { validateManifests, type Validation } from './validate.ts';
+export { validateManifests } from './validate.ts';
 export { statusFormat } from './status/status-format.ts';

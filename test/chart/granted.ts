@@ -1,6 +1,6 @@
 /** Rights on a real API server. */
 import { ask } from '../apiserver/client.ts';
-import { type Environment } from '../apiserver/environment.ts';
+import type { Environment } from '../apiserver/environment.ts';
 import { valueAt, type KubeObject } from '../apiserver/objects.ts';
 import { until } from '../support/until.ts';
 import { applyAll } from './deployment.ts';

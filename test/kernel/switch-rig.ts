@@ -9,7 +9,7 @@ import http from 'node:http';
 import net, { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type HttpRouteResource, type Resource } from '#api';
+import type { HttpRouteResource, Resource } from '#api';
 import type { Timers } from '#base';
 import { groupResources } from '#manifests';
 import { finishHaproxy } from '../../src/l7/switch/finish-haproxy.ts';

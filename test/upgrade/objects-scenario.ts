@@ -15,7 +15,7 @@ import {
   tcpRouteType,
   virtualServiceType,
 } from '#cluster';
-import { type Environment } from '../apiserver/environment.ts';
+import type { Environment } from '../apiserver/environment.ts';
 import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { until } from '../support/until.ts';
 import { addressesOf, exportObjects, listAt, nameOf, tenants } from './objects-summary.ts';

@@ -5,7 +5,7 @@
  * prints through the API server's exec. Whatever the user may not read is named as a gap. It writes nothing, and decides
  * nothing: every state and reason comes from the controller or a director. It also follows a drain to its end.
  */
-export { openClusterSource, type ClusterSourceOptions } from './cluster-source.ts';
+export { openClusterSource } from './cluster-source.ts';
 export { findControllerNamespace } from './controller-namespace.ts';
 export type { Drained } from './drain-effects.ts';
 export { DrainWatch, type DrainProgress } from './drain-watch.ts';

@@ -6,7 +6,7 @@
  * that fails does not stop the others. `import` and `init` try their results with the same checks and with a plan,
  * which may load the module of a scheduler.
  */
-export { examineHost, type ExamineOptions } from './examine-host.ts';
+export { examineHost } from './examine-host.ts';
 export type { CheckResult } from './finding.ts';
 export { tryStart, type TrialOptions } from './try-start.ts';
 export { findHolder, tryHealthCheck } from './try-service.ts';

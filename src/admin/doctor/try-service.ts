@@ -2,8 +2,8 @@
 import type { HealthCheckSpec } from '#api';
 import { isInCidr, type IpAddress, type Timers } from '#base';
 import { computeUplinks } from '#director';
-import { failureReasons, probeOnce, voidReasons, type Target } from '#health';
-import { probeSpecOf } from '#health/pure';
+import { probeOnce } from '#health';
+import { failureReasons, probeSpecOf, voidReasons, type Target } from '#health/pure';
 import { openLink } from '#host-network';
 import type { TrialOptions } from './try-start.ts';
 

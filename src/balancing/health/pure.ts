@@ -10,50 +10,29 @@ export {
   mayBeNetworkFault,
   voidReasons,
   type FailureReason,
-  type ProbeOutcome,
-  type VoidReason,
 } from './policy/outcome.ts';
 export {
   beginningFrom,
   firstCheckState,
   isSuspect,
-  nextCheckState,
   type Beginning,
   type CheckState,
   type Thresholds,
 } from './policy/verdict.ts';
-export {
-  dampCheckState,
-  endHold,
-  newFlapHistory,
-  type DampedState,
-  type FlapHistory,
-} from './policy/flap-damping.ts';
-export {
-  detectIsolation,
-  type Isolation,
-  type IsolationInput,
-  type ServiceView,
-} from './policy/isolation.ts';
-export {
-  defaultQuorum,
-  isPanicking,
-  isQuorumMet,
-  type QuorumMember,
-  type QuorumPolicy,
-} from './policy/quorum.ts';
-export { rampWeight, type RampPosition } from './policy/slow-start.ts';
+export { dampCheckState, endHold, newFlapHistory, type FlapHistory } from './policy/flap-damping.ts';
+export { detectIsolation, type Isolation, type ServiceView } from './policy/isolation.ts';
+export { defaultQuorum, isPanicking, isQuorumMet, type QuorumPolicy } from './policy/quorum.ts';
+export { rampWeight } from './policy/slow-start.ts';
 export { isForbiddenTarget } from './probes/target-guard.ts';
 export { describeCheck, describeResult } from './describe-check.ts';
-export { probeSpecOf, type ProbeSpecResult } from './probe-spec-of.ts';
+export { probeSpecOf } from './probe-spec-of.ts';
 export {
   longestTurnMs,
   probeKey,
   tlsReferences,
-  type MarkedRoute,
   type Probe,
   type ProbeSpec,
   type Target,
-  type TlsSettings,
+  type TlsReferences,
 } from './probe-spec.ts';
 export type { Check } from './prober/share-probes.ts';

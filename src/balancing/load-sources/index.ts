@@ -6,17 +6,9 @@
  * followed, and an unreadable response is an error that names its source. Refuses to compute a weight, to know which
  * virtual service needs the data, and to validate numbers: `weight` does that.
  */
-export { boundedGet, plainAgent, verifiedAgent, type BoundedGetOptions } from './bounded-get.ts';
-export { parseCounters, type AgentReport, type CountersDocument, type ServiceCounters } from './counters.ts';
-export {
-  DirectorPoller,
-  type CountersReport,
-  type DirectorPollerOptions,
-  type PolledDirector,
-} from './director-poller.ts';
+export { parseCounters, type AgentReport, type CountersDocument } from './counters.ts';
+export { DirectorPoller, type CountersReport, type PolledDirector } from './director-poller.ts';
 export { loadError } from './load-error.ts';
 export { PodMetricsClient, usageOf, type PodMetric } from './pod-metrics.ts';
 export { PrometheusClient, type PrometheusOptions, type PrometheusSample } from './prometheus.ts';
-export { askReport, type ReportQuestion } from './ask-report.ts';
-export { ReportPoller, type ReportPollerOptions, type ReportTarget } from './report-poller.ts';
-export { parseAgentCheck, parseOrca, type ServerReport } from './server-report.ts';
+export { ReportPoller, type ReportTarget } from './report-poller.ts';

@@ -25,20 +25,12 @@ export {
 } from './addresses/served-addresses.ts';
 export {
   describeDesired,
-  type DesiredSummary,
   type EndpointCounts,
-  type EndpointState,
   type IsDown,
   type RealServerSummary,
   type VirtualServiceSummary,
 } from './desired/describe-desired.ts';
-export {
-  endsOfSubnet,
-  createAddressPolicy,
-  type AddressPolicy,
-  type AddressRejection,
-  type RealServerOrigin,
-} from './addresses/address-policy.ts';
+export { endsOfSubnet, createAddressPolicy } from './addresses/address-policy.ts';
 export { compilePools, selectorAdmissions, type Pools } from './addresses/pools.ts';
 export { maxServices } from './services/service-limit.ts';
 export { maxServerEntries } from './real-servers/entry-limit.ts';
@@ -57,24 +49,20 @@ export {
   stateOfEndpoint,
   stateOfPod,
   stateOnNode,
-  type ServingState,
 } from './real-servers/endpoint-state.ts';
 export { applyAdvisedWeights, type AdvisedWeights } from './desired/advised-weights.ts';
 export { followsLoadWithoutCluster } from './needs-cluster.ts';
 export { joinPorts } from './real-servers/port-join.ts';
-export { effectiveWeightOf, advisedWeightUnit, sharedWeights } from './real-servers/effective-weight.ts';
+export { effectiveWeightOf, advisedWeightUnit } from './real-servers/effective-weight.ts';
 export { addVipProbes } from './checks/vip-probes.ts';
-export type { VipProbe } from './types.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';
 export { applyHealth, noHealthMemory } from './health/apply-health.ts';
 export {
   describeFailure,
   describeHealth,
   describeServerCheck,
-  type FailingServer,
   type HealthSummary,
   type ServiceTrouble,
-  type TroubledRealServer,
   type TroubledService,
 } from './health/describe-health.ts';
 export { quorumOf } from './checks/health-policy.ts';
@@ -118,7 +106,6 @@ export {
   isBackedOff,
   withholdRepairs,
   type RepairLog,
-  type WriterHints,
 } from './changes/conflicting-writer.ts';
 export { formatPlan } from './changes/format.ts';
 export {
@@ -130,7 +117,6 @@ export {
   type Change,
   type ChangePlan,
   type ChangeReason,
-  type ChangesInput,
   type ClusterFacts,
   type PeerFacts,
   type DesiredRealServer,
@@ -139,8 +125,6 @@ export {
   type DesiredVirtualService,
   type DirectorFacts,
   type DrainRecord,
-  type DrainSettings,
-  type HealthPolicy,
   type KeyedResources,
   type MarkAllocation,
   type PlanInput,

@@ -10,30 +10,16 @@
  */
 export { createWeightController } from './controller.ts';
 export { rejectionTexts } from './member/metric-intake.ts';
-export {
-  completeLoadShares,
-  defaultLoadShares,
-  meanEffectiveWeight,
-  type BasePolicy,
-  type CapacityEstimatePolicy,
-  type CpuLimitPolicy,
-  type InFlightPolicy,
-  type LoadShares,
-  type LvsDynamicFeedbackPolicy,
-  type StaticPolicy,
-  type WeightPolicy,
-} from './policy.ts';
+export { meanEffectiveWeight, type LvsDynamicFeedbackPolicy, type WeightPolicy } from './policy.ts';
 export type {
   ServerAdvice,
   ConnectionReading,
   ExplanationStep,
-  InputRejection,
   MetricSample,
   MissingInputs,
   UnreportedServer,
   WeightAdvice,
   WeightController,
-  WeightControllerOptions,
   WeightedRealServer,
   WeightExplanation,
   WeightReason,

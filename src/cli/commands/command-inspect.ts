@@ -6,7 +6,7 @@ import {
   type OverviewQuery,
   type OverviewSource,
 } from '#overview';
-import { type Command, type CommandInput, type CommandIo } from '../command.ts';
+import type { Command, CommandInput, CommandIo } from '../command.ts';
 import { isJson, outputFlags, readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
 import { viewFlags } from '../flags/view-flags.ts';
 import {

@@ -1,4 +1,4 @@
-import { type Condition, type RealServerResource, type VirtualServiceResource } from '#api';
+import type { Condition, RealServerResource, VirtualServiceResource } from '#api';
 import {
   formatTime,
   isEqualJson,

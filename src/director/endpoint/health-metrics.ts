@@ -1,6 +1,7 @@
 import { healthCheckTypes, type ObjectRef } from '#api';
 import { objectKey } from '#base';
-import { failureReasons, latencyBucketsMs, voidReasons, type ProbeTotals } from '#health';
+import { latencyBucketsMs, type ProbeTotals } from '#health';
+import { failureReasons, voidReasons } from '#health/pure';
 import {
   histogramSeries,
   withLabels,

@@ -1,6 +1,6 @@
 import { formatObjectRef, type ClientFault, type ObjectRef } from '#api';
 import { formatCount } from '#base';
-import type { Target } from '#health';
+import type { Target } from '#health/pure';
 import type { Shortage } from './capacity.ts';
 import { describeCauses, type Facts } from './causes.ts';
 import type { Finding } from './findings.ts';

@@ -1,4 +1,5 @@
-import type { Check, Checker, FailureReason, Probe, CheckState, Target } from '#health';
+import type { Checker } from '#health';
+import type { Check, CheckState, FailureReason, Probe, Target } from '#health/pure';
 import type { IpvsTable } from '#ipvs';
 import { formatEntry, hasProbeRoute, type DesiredState } from '#plan';
 import type { ServerFault } from './evidence.ts';

@@ -1,6 +1,6 @@
 import { formatObjectRef, type ObjectRef } from '#api';
 import { isEqualJson, type Logger, type Timers } from '#base';
-import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health';
+import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health/pure';
 import { readPart, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
 import type { ReferenceStore } from './reference-store.ts';
 

@@ -10,20 +10,22 @@ import {
 } from '#base';
 import type { ObjectRef, ScriptSpec } from '#api';
 import {
-  beginningFrom,
   Checker,
-  firstCheckState,
   sharedNowMs,
   startProbeWorker,
+  type ProbeRecord,
+  type ProberHealth,
+  type ProbeTotals,
+} from '#health';
+import {
+  beginningFrom,
+  firstCheckState,
   tlsReferences,
   type Beginning,
   type Check,
   type CheckState,
   type Probe,
-  type ProbeRecord,
-  type ProberHealth,
-  type ProbeTotals,
-} from '#health';
+} from '#health/pure';
 import type { IpvsTable } from '#ipvs';
 import {
   applyHealth,

@@ -1,5 +1,5 @@
 import { listEdits } from '#base';
-import { failureReasons, type FailureReason } from '#health';
+import { failureReasons, type FailureReason } from '#health/pure';
 import type { HealthMemory, ServerHealth } from '#plan';
 
 /** `Unchecked`: the check was removed. */

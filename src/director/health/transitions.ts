@@ -1,7 +1,7 @@
 import type { ObjectRef } from '#api';
 import { formatTime, listEdits } from '#base';
 import { isSwitchServer } from '#cluster';
-import { isDeclined } from '#health';
+import { isDeclined } from '#health/pure';
 import {
   describeFailure,
   describeServerCheck,

@@ -1,6 +1,6 @@
 import type { UndatedCondition, DirectorConditionType } from '#api';
 import { formatErrorForPeople } from '#base';
-import type { Isolation } from '#health';
+import type { Isolation } from '#health/pure';
 import type { Change } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
 import { describeConnections, describeMaintenance, isDrained } from '../state/maintenance.ts';

@@ -6,17 +6,15 @@
  * something differs. No address, chain or rule of another program is changed, and polling every second costs a few
  * system calls. The caller decides the desired state.
  */
-export { announcementTimesMs, type StartTimer } from './announcement/announcer.ts';
-export { openLink, type Link, type LinkOptions } from './link.ts';
-export { openNodeTunnel, type NodeTunnel, type NodeTunnelOptions } from './node-tunnel.ts';
+export { openLink, type Link } from './link.ts';
+export { openNodeTunnel } from './node-tunnel.ts';
 export { isContention } from './netfilter/iptables-commands.ts';
 export { WriteQueue } from './netfilter/write-queue.ts';
 export { inspectIptables } from './netfilter/inspect-iptables.ts';
 export type { NetfilterBackend } from './netfilter/rule-change-probe.ts';
-export { openRoutingWatch, type RoutingWatch } from './routes/routing-watch.ts';
+export { openRoutingWatch } from './routes/routing-watch.ts';
 export { runCommand, startCommand, type CommandResult, type RunCommand } from './netfilter/run-command.ts';
 export type { ConntrackTable } from './netfilter/conntrack-table.ts';
-export type { SysctlOutcome } from './sysctl.ts';
 export { SysctlFolder } from './sysctl.ts';
 export * from './pure.ts';
 export { tunnelHardwareAddress } from './routes/ring-routes.ts';

@@ -62,7 +62,7 @@ export interface Link {
   >;
   /** Our own rules are read and written by the methods below, because routing and nftables must follow them. */
   readonly netfilter: Pick<Netfilter, 'denyingChains' | 'needsTrackedPeers' | 'reread'>;
-  readonly sysctls: SysctlFolder;
+  readonly sysctls: Pick<SysctlFolder, 'apply' | 'isDefending' | 'read'>;
   readonly bfdPorts: BfdPorts;
   observeLinks(): ObservedLink[];
   /** Returns every address of the host, both ours (`protocol` = `vipAddressProtocol`) and foreign ones. */

@@ -6,11 +6,6 @@
  * as data. It knows nothing of services, schedulers or manifests: `plan` derives the desired state from those.
  */
 export {
-  encodeAnnouncement,
-  encodeQuestion,
-  type AnnouncementFrame,
-} from './announcement/announcement-frames.ts';
-export {
   emptyPacketRules,
   isSamePacketRules,
   isTracking,
@@ -34,8 +29,6 @@ export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
 export { renderRuleTables } from './rules/chain-layout.ts';
 export { serverNetworkBits } from './rules/rule-tables.ts';
-export type { Jump, RuleTable, RuleTables, TableName } from './rules/chain-parts.ts';
-export { fitToHost, formatRestore, isSameRuleTables, parseSavedRules } from './rules/saved-rules.ts';
 export {
   computeSysctlProfile,
   expireNodestConnPath,
@@ -62,7 +55,6 @@ export {
   type NodePaths,
   type ObservedAddress,
   type ObservedLink,
-  type ObservedUplink,
   type PacketRules,
   type Passing,
   type PassingRoute,

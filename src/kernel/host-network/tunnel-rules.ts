@@ -1,5 +1,5 @@
 import { formatCidr, ipFamily, isLvsError, type Cidr, type IpFamily } from '#base';
-import { type Jump, type RuleTable, type RuleTables } from './rules/chain-parts.ts';
+import type { Jump, RuleTable, RuleTables } from './rules/chain-parts.ts';
 import { noTables, type FamilyTables, type IptablesCommands } from './netfilter/iptables-commands.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './netfilter/rule-change-probe.ts';
 import { isSameRuleTables } from './rules/saved-rules.ts';

@@ -6,7 +6,7 @@
  * complete. Operations are upserts that work from any earlier state, a rejected one does not stop the others, and the
  * table is never flushed. `plan` decides which entries should exist.
  */
-export { IpvsClient, type ApplyOptions, type IpvsClientOptions } from './client.ts';
+export { IpvsClient, type IpvsClientOptions } from './client.ts';
 export type { OperationOutcome } from './retry-refused.ts';
 export { readHashBits, readHashSize, recommendedHashBits } from './hash-bits.ts';
 export * from './pure.ts';

@@ -12,7 +12,6 @@ export {
   serviceFlags,
   listFlags,
   type ServiceFlag,
-  type SchedulerFlag,
 } from './proc/service-flags.ts';
 export {
   formatAddressAndPort,
@@ -24,7 +23,6 @@ export {
   isSameVirtualServiceConfig,
   type ConnectionCounts,
   type ForwardingMethod,
-  type IpvsInfo,
   type IpvsOperation,
   type IpvsTable,
   type IpvsTimeouts,
@@ -36,11 +34,8 @@ export {
   type RealServerConfig,
   type RealServerKey,
   type SyncDaemon,
-  type SyncDaemonState,
   type TrafficStats,
   type Tunnel,
-  type TunnelChecksum,
-  type TunnelType,
   type VirtualServiceConfig,
   type VirtualServiceKey,
 } from './types.ts';

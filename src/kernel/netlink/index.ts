@@ -10,7 +10,6 @@ export { dumpInBackground } from './background-dump.ts';
 export {
   NetlinkConnection,
   defaultBatchSize,
-  type BatchOutcome,
   type NetlinkConnectionOptions,
   type NetlinkCounters,
   type NetlinkRequest,
@@ -18,6 +17,6 @@ export {
 } from './connection.ts';
 export { resolveGenericFamily } from './family.ts';
 export { loadLibc, returnFreedMemory, type Libc } from './libc.ts';
-export { NetlinkMonitor, type NetlinkMonitorOptions } from './monitor.ts';
-export { NetlinkSocket, inNetns, type NetlinkSocketOptions } from './socket.ts';
+export { NetlinkMonitor } from './monitor.ts';
+export { NetlinkSocket, inNetns } from './socket.ts';
 export * from './pure.ts';

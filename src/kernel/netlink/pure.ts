@@ -7,8 +7,8 @@
  * to the folders above.
  */
 export { AttributeReader } from './attribute-reader.ts';
-export { formatMessage, type AttributeNames, type NetlinkDebug, type NetlinkNames } from './debug.ts';
-export { errno, formatErrno, kernelRejection, type KernelErrorDetails } from './errno.ts';
+export { type AttributeNames, type NetlinkDebug, type NetlinkNames } from './debug.ts';
+export { errno, formatErrno, kernelRejection } from './errno.ts';
 export { encodeGenericHeader, genericCommand } from './generic.ts';
 export { MessageReader } from './message-reader.ts';
 export { MessageWriter, isLittleEndianHost } from './message-writer.ts';
@@ -27,21 +27,10 @@ export {
   GENL_ID_CTRL,
   NETLINK_GENERIC,
   NETLINK_ROUTE,
-  NLMSG_DONE,
   NLMSG_ERROR,
-  NLMSG_HDRLEN,
-  NLMSG_MIN_TYPE,
   NLMSG_NOOP,
-  NLM_F_ACK,
-  NLM_F_ACK_TLVS,
-  NLM_F_APPEND,
-  NLM_F_CAPPED,
   NLM_F_CREATE,
-  NLM_F_DUMP,
-  NLM_F_DUMP_FILTERED,
-  NLM_F_DUMP_INTR,
   NLM_F_EXCL,
-  NLM_F_MULTI,
   NLM_F_REPLACE,
   NLM_F_REQUEST,
   SOCK_CLOEXEC,
@@ -50,5 +39,4 @@ export {
   SOCK_RAW,
   SOCK_STREAM,
   SOL_SOCKET,
-  netlinkAlign,
 } from './uapi.ts';

@@ -19,14 +19,12 @@ export { attachRoutes, withoutExcess, type AttachedListener } from './attached-l
 export {
   findTlsPolicy,
   validateTlsPolicy,
-  type BackendTls,
-  type ValidatedTlsPolicy,
   type ProblemOfCaCertificates,
   type TlsCondition,
 } from './backend-tls.ts';
 export { findBackends, remarksOnAppProtocols, type Backend, type BackendWorld } from './backends.ts';
 export { remarksOnCertificate } from './certificate-remarks.ts';
-export { endsTls, findCertificateRefs, type CertificateRef, type CertificateRights } from './certificates.ts';
+export { endsTls, findCertificateRefs, type CertificateRights } from './certificates.ts';
 export {
   validateListeners,
   keepsClientAddresses,

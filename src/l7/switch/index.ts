@@ -17,7 +17,7 @@ export { oldHaproxyWarning, readHaproxyVersion } from './haproxy/haproxy-version
 export { finishHaproxy } from './finish-haproxy.ts';
 export { openSwitchEndpoint } from './switch-endpoint.ts';
 export { confirmServing, readReport, type SwitchProblem, type SwitchReport } from './switch-report.ts';
-export { runSwitch, type RunSwitchOptions, type RunningSwitch } from './run-switch.ts';
+export { runSwitch, type RunningSwitch } from './run-switch.ts';
 export { translateFolder } from './folder/translate-folder.ts';
 export { previewSwitch } from './preview-switch.ts';
 export { validateRoutes } from './validate-routes.ts';

@@ -1,6 +1,6 @@
 import type { Clock, Logger, Timers } from '#base';
-import { Checker, sharedNowMs, startProbeWorker, type Check, type FailureReason } from '#health';
-import { describeCheck, describeResult } from '#health/pure';
+import { Checker, sharedNowMs, startProbeWorker } from '#health';
+import { describeCheck, describeResult, type Check, type FailureReason } from '#health/pure';
 import { TransitionLog } from '#runtime';
 
 export interface ServerHealthOptions {

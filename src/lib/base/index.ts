@@ -12,14 +12,7 @@ export { Caches, cacheSlot, isSameInputs, summing } from './caches.ts';
 export { formatTime, pause, type Clock, type Timers } from './clock.ts';
 export { diffLists, type ListChanges } from './diff-lists.ts';
 export { emptyMap, haveSameOrder, inOrderOf, listEdits, withEdits } from './edited-map.ts';
-export {
-  LvsError,
-  errorCodes,
-  formatErrorForPeople,
-  isLvsError,
-  type ErrorCode,
-  type LvsErrorOptions,
-} from './errors.ts';
+export { LvsError, errorCodes, formatErrorForPeople, isLvsError, type ErrorCode } from './errors.ts';
 export { Heap } from './heap.ts';
 export { inParts } from './in-parts.ts';
 export {
@@ -47,12 +40,7 @@ export {
 } from './ip-address.ts';
 export { isCovered, isEqualJson, isRecord, keepEqualItems, keepIfEqual, type Json } from './json.ts';
 export type { LogKeys, Logger } from './logger.ts';
-export {
-  defaultRemovalLimits,
-  evaluateRemoval,
-  type HeldRemoval,
-  type RemovalLimits,
-} from './mass-removal.ts';
+export { evaluateRemoval, type HeldRemoval, type RemovalLimits } from './mass-removal.ts';
 export { memoize, memoizeWith } from './memoize.ts';
 export { greatestCommonDivisor, tryParseNumber } from './number.ts';
 export { objectKey, parseObjectKey, type ObjectKey, type ObjectName } from './object-key.ts';

@@ -5,16 +5,10 @@
  * on nothing outside the process. Memory and connections are bounded, whatever clients do. If the port is taken, the
  * process runs without the server and retries.
  */
-export {
-  AccessReview,
-  directorAudience,
-  type AccessReviewOptions,
-  type AccessDecision,
-} from './access-review.ts';
-export { EventLoopWatch } from './event-loop-watch.ts';
+export { directorAudience } from './access-review.ts';
 export { healthPage, type HealthCheck } from './health-page.ts';
 export { isLoopback, parseListenAddress, type ListenAddress } from './listen-address.ts';
-export { openEndpoint, type Endpoint, type EndpointOptions } from './open-endpoint.ts';
+export { openEndpoint, type Endpoint } from './open-endpoint.ts';
 export {
   makeGuard,
   openProcessEndpoint,
@@ -23,4 +17,4 @@ export {
 } from './process-endpoint.ts';
 export type { Page, PageResponse } from './page.ts';
 export { sendResponse, textResponse } from './send-response.ts';
-export { makeCertificate, type SelfSignedCertificate } from './self-signed-certificate.ts';
+export { makeCertificate } from './self-signed-certificate.ts';

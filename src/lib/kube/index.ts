@@ -33,45 +33,25 @@ export type {
   V1ServiceCIDR,
   V1ServicePort,
 } from '@kubernetes/client-node';
-export {
-  KubeClient,
-  type ApplyOptions,
-  type CallOptions,
-  type ListOptions,
-  type ListPage,
-} from './client.ts';
-export {
-  inClusterCredentials,
-  type CredentialSource,
-  type Credentials,
-  type InClusterOptions,
-  type TlsMaterial,
-} from './credentials.ts';
-export {
-  EventRecorder,
-  type EventNote,
-  type EventOutcome,
-  type EventRecorderOptions,
-  type ObjectReference,
-} from './events.ts';
+export { KubeClient, type ListOptions } from './client.ts';
+export { inClusterCredentials, type CredentialSource } from './credentials.ts';
+export { EventRecorder, type EventNote, type ObjectReference } from './events.ts';
 export { isKubeError, KubeError } from './kube-error.ts';
 export {
   apiVersionOf,
-  readStoredMeta,
   resourcePath,
   type KubeObject,
   type ObjectMeta,
   type ResourceType,
-  type StoredMeta,
 } from './kube-object.ts';
 export { kubeconfigCredentials, readKubeContext, type KubeconfigOptions } from './kubeconfig.ts';
-export { fencedTransport, LeaderElection, leaseType, type LeaderElectionOptions } from './lease.ts';
+export { fencedTransport, LeaderElection, leaseType } from './lease.ts';
 export { LineSplitter } from './line-splitter.ts';
 export { execInPod, type PodCommand, type PodCommandResult } from './pod-exec.ts';
-export { Reflector, type ReflectorOptions } from './reflector.ts';
+export { Reflector } from './reflector.ts';
 export type { ReflectorCounters, ReflectorHealth } from './reflector-health.ts';
 export { ServerClock } from './server-clock.ts';
-export { StatusWriter, type StatusOutcome, type StatusSubject, type StatusWriterOptions } from './status.ts';
+export { StatusWriter } from './status.ts';
 export {
   isOlderVersion,
   sidesOf,
@@ -82,23 +62,9 @@ export {
   type StoreChange,
   type StoreEntry,
   type StoreOptions,
-  type StoreState,
 } from './store.ts';
-export { RateLimit, type RateLimitOptions } from './rate-limit.ts';
+export { RateLimit } from './rate-limit.ts';
 export { systemTimers } from './timers.ts';
-export { TrackedReads, type TrackedStore, type TrackedView } from './tracked-reads.ts';
-export {
-  openTransport,
-  type ApiResponse,
-  type KubeRequest,
-  type KubeStreamRequest,
-  type KubeTransport,
-  type TransportOptions,
-} from './transport.ts';
-export {
-  WorkQueue,
-  type AddOptions,
-  type FinishedWork,
-  type WorkQueueOptions,
-  type WorkResult,
-} from './work-queue.ts';
+export { TrackedReads, type TrackedStore } from './tracked-reads.ts';
+export { openTransport, type ApiResponse, type KubeRequest, type KubeTransport } from './transport.ts';
+export { WorkQueue, type FinishedWork, type WorkQueueOptions, type WorkResult } from './work-queue.ts';

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import type * as Undici from 'undici';
 import type { Agent, Dispatcher } from 'undici';
 import { isEqualJson, isLvsError, type Clock, type Timers } from '#base';
-import { type CredentialSource, type Credentials, type TlsMaterial } from './credentials.ts';
+import type { CredentialSource, Credentials, TlsMaterial } from './credentials.ts';
 import {
   KubeError,
   kubeErrorFromResponse,

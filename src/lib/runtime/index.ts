@@ -37,4 +37,4 @@ export {
   type StoredFile,
 } from './stored-file.ts';
 export { TransitionLog, type TransitionKeys } from './transition-log.ts';
-export { decodeDocument, type Decoded, type StoredFormat } from './stored-format.ts';
+export { decodeDocument, type StoredFormat } from './stored-format.ts';

@@ -8,13 +8,7 @@
  * to `plan`.
  */
 export { controlPorts, neverServedPorts } from './schema/control-ports.ts';
-export {
-  apiGroup,
-  apiVersion,
-  type ControllerRef,
-  type Metadata,
-  type NamespacedMetadata,
-} from './schema/metadata.ts';
+export { apiGroup, apiVersion, type ControllerRef, type NamespacedMetadata } from './schema/metadata.ts';
 export {
   maxScripts,
   type HookEvent,
@@ -41,7 +35,6 @@ export {
   isIntercepting,
   requestedAddresses,
   requestedNetworks,
-  schedulerFlagNames,
   maxSourceRanges,
   type AddressRequest,
   type ClientFault,
@@ -53,19 +46,13 @@ export {
   type VirtualServiceResource,
   type VirtualServiceSpec,
 } from './virtual-service/virtual-service.ts';
-export {
-  defaultTunnel,
-  type Forwarding,
-  type ForwardingOverride,
-  type TunnelSpec,
-} from './virtual-service/forwarding.ts';
+export { defaultTunnel, type Forwarding, type ForwardingOverride } from './virtual-service/forwarding.ts';
 export {
   countsConnections,
   hasAdvisedWeights,
   metricsOf,
   type EndpointMetricsSpec,
   type PrometheusMetricsSpec,
-  type WeightMetricsSpec,
   type WeightPolicySpec,
 } from './virtual-service/weight-policy.ts';
 export {
@@ -75,7 +62,6 @@ export {
   schedulerNames,
   schedulerTraits,
   type SchedulerName,
-  type SchedulerTraits,
 } from './virtual-service/schedulers.ts';
 export {
   describeVirtualServiceStatus,
@@ -108,14 +94,8 @@ export {
   type RealServerSliceResource,
   type RealServerSliceSpec,
 } from './real-server/real-server-slice.ts';
-export {
-  certificatesOption,
-  takesIngressCertificates,
-  gatewayApiVersion,
-  type GatewayResource,
-} from './gateway/gateway.ts';
+export { certificatesOption, takesIngressCertificates, type GatewayResource } from './gateway/gateway.ts';
 export { findWeakLink, readCaCertificates, readCertificate, type Certificate } from './secret/certificate.ts';
-export type { ConfigMapResource } from './secret/config-map.ts';
 export {
   isCryptHash,
   mostPasswordBytes,
@@ -123,7 +103,6 @@ export {
   readSecretEntries,
   type Passwords,
 } from './secret/passwords.ts';
-export type { SecretResource } from './secret/secret.ts';
 export {
   fieldOfFilter,
   listExternalAuth,
@@ -156,7 +135,6 @@ export {
 } from './http-route/pattern.ts';
 export { toRequestRoute } from './http-route/grpc-route.ts';
 export type { TlsRouteResource } from './tls-route/tls-route.ts';
-export type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';
 export type { BalancingPolicyResource } from './balancing-policy/balancing-policy.ts';
 export { matchesLabels, warnOfEmptySelector, type LabelSelector } from './schema/label-selector.ts';
 export {
@@ -173,7 +151,6 @@ export {
   defaultKeepReleasedSeconds,
   isNamespaceAdmitted,
   type AddressPoolResource,
-  type AddressPoolSpec,
 } from './address-pool/address-pool.ts';
 export {
   maxAwaitedDirectors,
@@ -190,7 +167,7 @@ export {
   type VirtualAddressResource,
   type VirtualAddressSpec,
 } from './virtual-address/virtual-address.ts';
-export type { DirectorMaintenance, DirectorResource, DirectorSpec } from './director/director.ts';
+export type { DirectorMaintenance, DirectorResource } from './director/director.ts';
 export {
   findUnannouncedVip,
   maxAnnouncedPrefixes,
@@ -200,7 +177,6 @@ export {
   type BgpSessionStatus,
   type UnannouncedPool,
   readDirectorStatus,
-  type DirectorDrain,
   type DirectorRejection,
   type DirectorStatus,
   type DirectorTroubledService,
@@ -229,14 +205,12 @@ export {
   type DirectorConfiguration,
 } from './director/director-configuration.ts';
 export { preferenceId, routedMasterId } from './director/router-ids.ts';
-export type { ParseOptions, ParseResult } from './schema/collect-problems.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
 export { firstOf, formatWeightRange } from './schema/column-texts.ts';
 export { againAtDeadline, findObstacle, isProgress, withProgress, type Obstacle } from './schema/progress.ts';
-export { customResourceDefinitions, type CustomResourceDefinition } from './custom-resource.ts';
+export { customResourceDefinitions } from './custom-resource.ts';
 export { kindReferences, type KindReference } from './reference.ts';
 export type { OpenApiSchema } from './schema/open-api.ts';
-export type { CelValidation } from './schema/cel.ts';
 export { parseChartValues, type ChartValues } from './ingress/chart-values.ts';
 export { validateIngress, type IngressResource } from './ingress/ingress.ts';
 export { readBgpPeerStatus, type BgpPeerStatus } from './bgp-peer/bgp-peer-status.ts';

@@ -9,10 +9,8 @@
 export { apiServerSlices, parseApiServerSlice, type ApiServerSliceRecord } from './core/api-server-slice.ts';
 export {
   parseBackendTlsPolicy,
-  type CaCertificateRef,
   type BackendTlsPolicyRecord,
   type PolicyAncestor,
-  type TlsTarget,
 } from './gateway-api/backend-tls-policy.ts';
 export {
   caCertificatesName,
@@ -34,7 +32,7 @@ export {
   provideWatchMetrics,
   type ClusterMetrics,
 } from './cluster-metrics.ts';
-export { computeClusterFacts, type ClusterFacts, type ClusterFactsInput } from './core/cluster-facts.ts';
+export { computeClusterFacts } from './core/cluster-facts.ts';
 export { connectCluster, type ClusterConnection, type ConnectClusterOptions } from './connection.ts';
 export {
   directorPods,
@@ -50,7 +48,6 @@ export {
   type EndpointRecord,
   type EndpointSliceIndex,
   type EndpointSliceRecord,
-  type EndpointTarget,
 } from './core/endpoint-slice.ts';
 export {
   listenerSetIndexes,
@@ -61,16 +58,12 @@ export {
   type ListenerSetRecord,
   type ListenerSetStatus,
   parseGatewayClass,
-  type AllowedNamespaces,
   type GatewayAddress,
   type GatewayClassRecord,
   type GatewayListener,
-  type GatewayObject,
   type GatewayRecord,
   type GatewayStatus,
-  type GatewayTls,
   type ListenerStatus,
-  type ListenerTls,
   type ParametersRef,
   type RouteKind,
 } from './gateway-api/gateway.ts';
@@ -114,19 +107,17 @@ export {
   podIndexes,
   podParser,
   type PodIndex,
-  type PodPhase,
   type PodRecord,
 } from './core/pod.ts';
 export { applicationOf, type ContainerResources, type PodResources } from './core/pod-resources.ts';
 export { parseQuantity } from './core/quantity.ts';
 export { parserOf, type ResourceOf } from './own-kinds.ts';
-export { fieldsOf, listOf, textOf, type Fields } from './read-fields.ts';
+export { fieldsOf, listOf, textOf } from './read-fields.ts';
 export {
   mayRefer,
   parseReferenceGrant,
   type ReferenceGrantRecord,
   type ReferredObject,
-  type ReferringKind,
 } from './gateway-api/reference-grant.ts';
 export {
   addressPoolType,

@@ -11,7 +11,6 @@ export { readDirectorConfiguration } from './configuration-file.ts';
 export { formatManifestProblem, type ManifestProblem } from './findings.ts';
 export { FolderSource, type FolderSourceOptions, type FolderState } from './folder-source.ts';
 export { formatYaml } from './format-yaml.ts';
-export { keepLastGood } from './last-good.ts';
 export { takeSource, writeNetworksAsText, type KnownDocuments } from './manifest-document.ts';
 export {
   openManifestFolder,
@@ -20,8 +19,8 @@ export {
   type ManifestFolder,
 } from './manifest-folder.ts';
 export { NetworkMounts } from './network-mounts.ts';
-export { formatPosition, type SourcePosition } from './position.ts';
-export { nameOfInput, readInput, readTextFile, type FileText } from './read-file.ts';
+export { formatPosition } from './position.ts';
+export { nameOfInput, readInput, readTextFile } from './read-file.ts';
 export {
   groupResources,
   regroupResources,

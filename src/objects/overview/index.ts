@@ -14,7 +14,6 @@ export type { OverviewQuery, OverviewSource } from './overview-source.ts';
 export type {
   BackendOverview,
   BackendPod,
-  DirectorCounts,
   DirectorOverview,
   ExplainedState,
   Gap,

@@ -5,8 +5,9 @@
 import { createInterface } from 'node:readline';
 import { isMainThread } from 'node:worker_threads';
 import { parseIpAddress } from '#base';
+import type { Check, ProbeSpec } from '#health/pure';
 import { sizeHeapFor } from '../../../src/cli/process/v8-flags.ts';
-import { Checker, sharedNowMs, startProbeWorker, type Check, type ProbeSpec } from '#health';
+import { Checker, sharedNowMs, startProbeWorker } from '#health';
 import { targetOf, type CheckerJob, type CheckerLine, type Turn } from './job.ts';
 
 const specs: Readonly<Record<CheckerJob['type'], ProbeSpec>> = {

@@ -1,5 +1,4 @@
 import {
-  Caches,
   cacheSlot,
   emptyMap,
   flatten,
@@ -10,6 +9,7 @@ import {
   listEdits,
   objectKey,
   withEdits,
+  type Caches,
   type IpAddress,
   type Sliced,
 } from '#base';

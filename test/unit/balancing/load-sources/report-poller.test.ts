@@ -3,13 +3,9 @@ import { Agent, createServer, type RequestListener } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { after, describe, it } from 'node:test';
 import { parseIpAddress } from '#base';
-import {
-  askReport,
-  ReportPoller,
-  type ReportQuestion,
-  type ReportTarget,
-  type ServerReport,
-} from '#load-sources';
+import { ReportPoller, type ReportTarget } from '#load-sources';
+import { askReport, type ReportQuestion } from '../../../../src/balancing/load-sources/ask-report.ts';
+import type { ServerReport } from '../../../../src/balancing/load-sources/server-report.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 
 const agent = new Agent();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { parseOrca } from '#load-sources';
+import { parseOrca } from '../../../../src/balancing/load-sources/server-report.ts';
 
 const missing = 'sent a report without application_utilization and cpu_utilization';
 

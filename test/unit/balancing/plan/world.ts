@@ -29,13 +29,13 @@ import {
   type Allocations,
   type Change,
   type ChangePlan,
-  type ChangesInput,
   type DesiredState,
   type DesiredStateInput,
   type DirectorFacts,
   type DrainRecord,
   type ObservedState,
 } from '#plan';
+import type { ChangesInput } from '../../../../src/balancing/plan/types.ts';
 import {
   addressPoolObject,
   ownObject,

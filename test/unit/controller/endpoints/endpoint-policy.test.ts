@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type AddressPoolResource } from '#api';
+import type { AddressPoolResource } from '#api';
 import { parseCidr, parseIpAddress } from '#base';
 import { createServerPolicy } from '#plan';
 import { portRanges } from '../../../../src/controller/endpoints/endpoint-policy.ts';

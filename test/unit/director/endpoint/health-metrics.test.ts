@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { failureReasons, latencyBucketsMs, voidReasons, type ProbeRecord, type ProbeTotals } from '#health';
+import { latencyBucketsMs, type ProbeRecord, type ProbeTotals } from '#health';
+import { failureReasons, voidReasons } from '#health/pure';
 import { provideHealthMetrics } from '../../../../src/director/endpoint/health-metrics.ts';
 import type { HealthNumbers } from '../../../../src/director/health/director-health.ts';
 import { TransitionCounter } from '../../../../src/director/health/transition-counter.ts';

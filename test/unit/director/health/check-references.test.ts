@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Logger, ObjectName } from '#base';
+import { probeKey, tlsReferences, type Check } from '#health/pure';
 import { CheckReferences, type ReferenceUse } from '../../../../src/director/health/check-references.ts';
 import { referencesOfCluster } from '../../../../src/director/health/reference-store.ts';
 import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
-import { probeKey, tlsReferences, type Check } from '#health';
 import { KubeError, type KubeObject, type ResourceType } from '#kube';
 import { probe, specOf } from '../../balancing/health/checks.ts';
 import { makeCertificate } from '../../lib/kube/certificates.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseCidr, parseIpAddress } from '#base';
+import { firstCheckState, type Check, type CheckState } from '#health/pure';
 import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
-import { firstCheckState, type Check, type CheckState } from '#health';
 import type { IpvsTable } from '#ipvs';
 import { addProbeServices, type DesiredState, type DirectorFacts } from '#plan';
 import { addressPool, desire, facts, realServer, virtualService } from '../../balancing/plan/world.ts';

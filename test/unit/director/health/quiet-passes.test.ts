@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Caches } from '#base';
 import fc from 'fast-check';
+import { firstCheckState, type CheckState } from '#health/pure';
 import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
-import { firstCheckState, type CheckState } from '#health';
 import { addressPool, desire, realServer, virtualService, inAnyOrder } from '../../balancing/plan/world.ts';
 
 const key = 'TCP 192.0.2.10:80';

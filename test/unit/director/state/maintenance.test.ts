@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { firstCheckState, type Check, type CheckState } from '#health/pure';
 import { fakeLink } from '../fake-link.ts';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +18,6 @@ import { LedgerStore } from '../../../../src/director/state/ledger.ts';
 import { StatusReporter } from '../../../../src/director/status/status-reporter.ts';
 import type { ReconcileResult } from '../../../../src/director/status/status-parts.ts';
 import type { DirectorCondition } from '../../../../src/director/status/director-status.ts';
-import { firstCheckState, type Check, type CheckState } from '#health';
 import type { IpvsClient, IpvsOperation } from '#ipvs';
 import type { Link, ObservedAddress, ObservedLink, SysctlProfile, VipBinding } from '#host-network';
 import {

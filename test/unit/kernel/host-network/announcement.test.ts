@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ipFromBytes, isLvsError, parseIpAddress, type IpAddress } from '#base';
-import { encodeAnnouncement, encodeQuestion, type ObservedLink, type VipBinding } from '#host-network/pure';
+import type { ObservedLink, VipBinding } from '#host-network/pure';
+import {
+  encodeAnnouncement,
+  encodeQuestion,
+} from '../../../../src/kernel/host-network/announcement/announcement-frames.ts';
 import { claimsOfOthers } from '../../../../src/kernel/host-network/announcement/claim-listener.ts';
 import {
   Announcer,

@@ -5,10 +5,7 @@ import { parseIpAddress } from '#base';
 import {
   editPacketRules,
   emptyPacketRules,
-  formatRestore,
-  isSameRuleTables,
   normalizePacketRules,
-  parseSavedRules,
   readRuleTables,
   renderRuleTables,
   splitByAddress,
@@ -17,7 +14,12 @@ import {
 import { ChainLayout } from '../../../../src/kernel/host-network/rules/chain-layout.ts';
 import { readPortRule, splitByPort } from '../../../../src/kernel/host-network/rules/port-tree.ts';
 import { dispatches, guardTree } from '../../../../src/kernel/host-network/rules/rule-tables.ts';
-import { formatStagedRestores } from '../../../../src/kernel/host-network/rules/saved-rules.ts';
+import {
+  formatRestore,
+  formatStagedRestores,
+  isSameRuleTables,
+  parseSavedRules,
+} from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 import { hostChainNames } from '../../../../src/kernel/host-network/types.ts';
 import { FakeIptables } from '../../../fakes/fake-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';

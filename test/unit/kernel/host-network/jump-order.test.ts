@@ -3,14 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { parseCidr, parseIpAddress } from '#base';
+import { emptyPacketRules, readRuleTables, renderRuleTables } from '#host-network/pure';
 import {
-  emptyPacketRules,
   fitToHost,
   formatRestore,
   parseSavedRules,
-  readRuleTables,
-  renderRuleTables,
-} from '#host-network/pure';
+} from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 import { FakeIptables } from '../../../fakes/fake-iptables.ts';
 
 const span = { vip: parseIpAddress('192.0.2.10'), protocol: 'TCP', port: 80, endPort: 80 } as const;

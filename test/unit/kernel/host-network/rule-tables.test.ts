@@ -16,9 +16,8 @@ import {
   readRuleTables,
   renderRuleTables,
   type PacketRules,
-  type RuleTable,
-  type RuleTables,
 } from '#host-network/pure';
+import type { RuleTable, RuleTables } from '../../../../src/kernel/host-network/rules/chain-parts.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 
 const ip = parseIpAddress;

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { normalizePacketRules, renderRuleTables } from '#host-network/pure';
 import {
   formatRestore,
   isSameRuleTables,
-  normalizePacketRules,
   parseSavedRules,
-  renderRuleTables,
-} from '#host-network/pure';
+} from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 import { FakeIptables } from '../../../fakes/fake-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 

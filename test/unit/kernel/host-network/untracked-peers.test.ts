@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { parseIpAddress } from '#base';
-import {
-  emptyPacketRules,
-  formatRestore,
-  parseSavedRules,
-  readRuleTables,
-  renderRuleTables,
-} from '#host-network/pure';
+import { emptyPacketRules, readRuleTables, renderRuleTables } from '#host-network/pure';
+import { formatRestore, parseSavedRules } from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 
 it('rules for peers are read back where iptables calls protocol 112 by its name', () => {
   const untrackedPeers = [parseIpAddress('192.0.2.2')];

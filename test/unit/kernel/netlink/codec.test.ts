@@ -2,14 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { isLvsError } from '#base';
-import {
-  MessageReader,
-  MessageWriter,
-  formatErrno,
-  kernelRejection,
-  netlinkAlign,
-  type AttributeReader,
-} from '#netlink';
+import { MessageReader, MessageWriter, formatErrno, kernelRejection, type AttributeReader } from '#netlink';
+import { netlinkAlign } from '../../../../src/kernel/netlink/uapi.ts';
 import { attribute, i32, message, nulString, u16, u16be, u32, u64, u8 } from '../../../fakes/wire.ts';
 import { readGolden } from '../../golden/read-golden.ts';
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ipvsNames } from '../../../../src/kernel/ipvs/codec/debug-names.ts';
 import { rtnetlinkNames } from '../../../../src/kernel/host-network/routes/debug-names.ts';
-import { MessageReader, formatMessage, type NetlinkNames } from '#netlink/pure';
+import { MessageReader, type NetlinkNames } from '#netlink/pure';
+import { formatMessage } from '../../../../src/kernel/netlink/debug.ts';
 
 /** Bytes by hand, as the kernel sends them on a little-endian machine. */
 const cases: readonly {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import type { Logger } from '#base';
-import { AccessReview } from '#http-server';
 import { KubeError, type KubeRequest } from '#kube';
+import { AccessReview } from '../../../../src/lib/http-server/access-review.ts';
 import { FakeTime } from '../kube/fake-time.ts';
 
 /** An API server that knows two tokens, one of which may read metrics. */

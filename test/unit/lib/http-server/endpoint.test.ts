@@ -14,9 +14,9 @@ import {
   openEndpoint,
   textResponse,
   type Endpoint,
-  type EndpointOptions,
   type Page,
 } from '#http-server';
+import type { EndpointOptions } from '../../../../src/lib/http-server/open-endpoint.ts';
 import { FakeTime } from '../kube/fake-time.ts';
 
 interface Answer {

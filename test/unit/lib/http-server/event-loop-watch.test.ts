@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { EventLoopWatch } from '#http-server';
+import { EventLoopWatch } from '../../../../src/lib/http-server/event-loop-watch.ts';
 import { FakeTime } from '../kube/fake-time.ts';
 
 describe('the watch over the event loop', () => {

@@ -10,8 +10,8 @@ import {
   systemTimers,
   type KubeObject,
   type ResourceType,
-  type StoredMeta,
 } from '#kube';
+import type { StoredMeta } from '../../../../src/lib/kube/kube-object.ts';
 import { onEveryServer } from '../../../apiserver/environment.ts';
 import { virtualServiceObject } from '../../../support/objects.ts';
 import { until } from '../../../support/until.ts';

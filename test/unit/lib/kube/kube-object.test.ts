@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { objectKey, parseObjectKey } from '#base';
-import { apiVersionOf, readStoredMeta, resourcePath, type ResourceType } from '#kube';
+import { apiVersionOf, resourcePath, type ResourceType } from '#kube';
+import { readStoredMeta } from '../../../../src/lib/kube/kube-object.ts';
 import { widgetType } from './objects.ts';
 
 const nodeType: ResourceType = {

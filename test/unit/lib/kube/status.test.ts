@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { isKubeError, KubeClient, StatusWriter, type StatusSubject } from '#kube';
+import { isKubeError, KubeClient, StatusWriter } from '#kube';
+import type { StatusSubject } from '../../../../src/lib/kube/status.ts';
 import { FakeTime, settle } from './fake-time.ts';
 import { MemoryTransport, refusal, type Answer } from './memory-transport.ts';
 import { widget, widgetType } from './objects.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { KubeError, openTransport, systemTimers, type Credentials, type KubeTransport } from '#kube';
+import { KubeError, openTransport, systemTimers, type KubeTransport } from '#kube';
 import type { ErrorCode } from '#base';
+import type { Credentials } from '../../../../src/lib/kube/credentials.ts';
 import { until } from '../../../support/until.ts';
 import { makeCertificate } from './certificates.ts';
 import { FakeTime } from './fake-time.ts';

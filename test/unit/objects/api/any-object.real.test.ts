@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { parseResource, schedulerFlagNames, schedulerNames } from '#api';
+import { parseResource, schedulerNames } from '#api';
+import { schedulerFlagNames } from '../../../../src/objects/api/virtual-service/virtual-service.ts';
 import { onRealServer } from '../../../apiserver/environment.ts';
 import { admit } from './api-server.ts';
 import { addressPool, director, realServer, realServerSlice, virtualService } from './objects.ts';

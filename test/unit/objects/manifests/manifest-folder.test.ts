@@ -5,13 +5,13 @@ import { describe, it } from 'node:test';
 import { isLvsError } from '#base';
 import {
   groupResources,
-  keepLastGood,
   openManifestFolder,
   readManifestFolder,
   readManifestPaths,
   type ManifestObject,
   type ManifestReading,
 } from '#manifests';
+import { keepLastGood } from '../../../../src/objects/manifests/last-good.ts';
 import { serviceYaml, temporaryFolder } from './temporary-folder.ts';
 
 /** The times of files come from the system, so the clock has to. */

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { formatManifestProblem, keepLastGood, openManifestFolder, readManifestPaths } from '#manifests';
+import { formatManifestProblem, openManifestFolder, readManifestPaths } from '#manifests';
+import { keepLastGood } from '../../../../src/objects/manifests/last-good.ts';
 import { virtualServiceObject } from '../../../support/objects.ts';
 import { serviceYaml, temporaryFolder } from './temporary-folder.ts';
 

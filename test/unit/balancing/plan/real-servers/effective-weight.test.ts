@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { effectiveWeightOf, sharedWeights } from '#plan';
+import { effectiveWeightOf } from '#plan';
+import { sharedWeights } from '../../../../../src/balancing/plan/real-servers/effective-weight.ts';
 
 /** The kernel's own loop (ip_vs_sh_reassign): who gets how many of the 256 buckets. */
 function bucketsOf(weights: readonly number[]): readonly number[] {
