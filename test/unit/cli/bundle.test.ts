@@ -51,7 +51,7 @@ describe('the bundle', () => {
   });
 
   it('restores the table of a director before it loads schemas, YAML or a client of Kubernetes', async () => {
-    assert.deepEqual(packagesOf(await productFile()), []);
+    assert.deepEqual(packagesOf(await productFile()), ['node_modules/tinyqueue']);
   });
 
   it('has the libraries of the page in a part that no other part loads, and lists their licences', async () => {
@@ -72,7 +72,11 @@ describe('the bundle', () => {
   it('has a part for the thread of the prober, without schemas', async () => {
     const parts = (await listCode()).filter((file) => /mark = "lvs-operator prober"/.test(readText(file)));
     assert.equal(parts.length, 1);
-    assert.deepEqual(parts.flatMap(packagesOf), ['node_modules/dns-packet', 'node_modules/@leichtgewicht']);
+    assert.deepEqual(parts.flatMap(packagesOf), [
+      'node_modules/dns-packet',
+      'node_modules/@leichtgewicht',
+      'node_modules/tinyqueue',
+    ]);
   });
 
   it('means the same with letters escaped, also those of two units in a regular expression', () => {

@@ -57,14 +57,18 @@ describe('the store of the table', () => {
     assert.deepEqual(read.service, serviceOn(81).key);
   });
 
-  for (const when of ['soon', 'at the end'] as const)
-    it(`leaves no old table and no half one on a disk that is full ${when}`, async (context) => {
+  // The failed write removes the link to /dev/full, so the disk has room for the next one.
+  for (const [name, when, left] of [
+    ['leaves no old table and no half one on a disk that is full', 'at the end', []],
+    ['repeats a write that has met a full disk', 'soon', [savedTableFile]],
+  ] as const)
+    it(name, async (context) => {
       using folder = temporaryFolder();
       const save = openStore(folder.path, context);
       await save(serviceOn(80));
-      symlinkSync('/dev/full', join(folder.path, `${savedTableFile}.${when === 'soon' ? 'soon' : 'new'}`));
+      symlinkSync('/dev/full', join(folder.path, `${savedTableFile}.soon`));
       await save(serviceOn(80, 'lc'), when);
-      assert.deepEqual(readdirSync(folder.path), []);
+      assert.deepEqual(readdirSync(folder.path), left);
       await save(serviceOn(80));
       assert.deepEqual(readdirSync(folder.path), [savedTableFile]);
     });
