@@ -1,3 +1,13 @@
+/**
+ * The decisions for the whole cluster, at a cost that follows the size of each change.
+ *
+ * Most VirtualServices are stable: they have their addresses, and matter to others only because these are taken. So
+ * `decide` gets only the services that have changed or are unstable, and those that are tied to them (`findScope`).
+ * Guarantee: unless `isBehind`, the result is that of `decide` for the whole cluster. Its addresses always are.
+ *
+ * Services are tied by an address, a sharing key or a pool's limit. A change of pools or node addresses takes one
+ * decision for all, and a change of directors takes all in turns.
+ */
 import { isIntercepting, requestedAddresses, type VirtualAddressSpec } from '#api';
 import { objectKey, type IpAddress, type ObjectKey } from '#base';
 import { compilePools, type AddressRecords, type RealServerSummary } from '#plan';
@@ -32,13 +42,6 @@ export interface DecidedPart {
   readonly next: Decisions;
 }
 
-/**
- * The decisions for the whole cluster, at a cost that follows the size of each change.
- *
- * Most VirtualServices are stable: they have their addresses, and matter to others only because these are taken. So
- * `decide` gets only the services that have changed or are unstable, and those that are tied to them (`findScope`).
- * Guarantee: unless `isBehind`, the result is that of `decide` for the whole cluster. Its addresses always are.
- */
 export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   readonly virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
   readonly realServers = new Map<ObjectKey, RealServerSummary>();

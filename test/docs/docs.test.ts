@@ -12,6 +12,7 @@ const pages = [
   'CHANGELOG.md',
   'SECURITY.md',
   'bench/README.md',
+  'test/README.md',
   ...globSync('docs/**/*.md', { cwd: root }),
 ];
 const read = (page: string): string => readFileSync(path.join(root, page), 'utf8');
@@ -29,6 +30,22 @@ describe('pages for people', () => {
       '[a](nothing.md) [b](reference/api.md#no-such-head) [c](reference/api.md#virtualservice) [d](https://example.org)';
     const dead = linksOf(text).filter((link) => !leadsSomewhere('docs/x.md', link));
     assert.deepEqual(dead, ['nothing.md', 'reference/api.md#no-such-head']);
+  });
+
+  it('each function of the tour is in the file that it links to', () => {
+    const stops = [...read('ARCHITECTURE.md').matchAll(/\[`(\w+)`\]\((src\/\S+\.ts)\)/g)];
+    assert.ok(stops.length >= 10);
+    for (const [, name, file] of stops)
+      assert.match(read(file), new RegExp(`(?:function\\*?|class) ${name}\\b`));
+  });
+
+  it('test/README.md names each folder beside it', () => {
+    const folders = globSync('*/', { cwd: path.join(root, 'test') });
+    assert.ok(folders.includes('unit'));
+    assert.deepEqual(
+      folders.filter((name) => !read('test/README.md').includes(`\`${name}\``)),
+      [],
+    );
   });
 
   it('the index lists every page', () => {

@@ -1,6 +1,9 @@
 /**
  * Decides what a director announces, how it stands in the elections, and whether it is ready. A fault counts only
  * against a director that another one can replace, so one that all share changes nothing.
+ *
+ * This one verdict decides the routed VIPs, the heartbeat and `/readyz`. Directors exchange facts and never verdicts,
+ * so that no two can yield to each other.
  */
 import type { IpAddress, Problem } from '#base';
 

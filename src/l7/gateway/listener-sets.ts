@@ -1,3 +1,7 @@
+/**
+ * A ListenerSet's listeners join their Gateway's record, so ports, attachment and quotas have no second path. The
+ * Gateway's reconcile also writes the statuses of its ListenerSets.
+ */
 import { isSameList, memoizeWith, objectKey } from '#base';
 import type { GatewayRecord, ListenerSetRecord } from '#cluster';
 import { admitsNamespace, type LabelsOf } from './attachment.ts';

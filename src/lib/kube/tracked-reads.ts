@@ -1,3 +1,11 @@
+/**
+ * Records what each reconcile reads, and enqueues its key when any of that changes. Istio's krt is the model.
+ *
+ * The asynchronous context assigns each read to its reconcile, so helpers need not know the key. A result
+ * that is cached between reconciles hides its reads: the cache must then enqueue its users.
+ *
+ * A separate list of triggers would fall behind the code. Only the controller's endpoints have one, as the hot path.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectKey } from '#base';
@@ -21,12 +29,6 @@ export interface TrackedStore<T, I extends string = never>
   part<Part>(partOf: (object: T) => Part): TrackedView<Part, I>;
 }
 
-/**
- * Records what each reconcile reads, and enqueues its key when any of that changes. Istio's krt is the model.
- *
- * The asynchronous context assigns each read to its reconcile, so helpers need not know the key. A result
- * that is cached between reconciles hides its reads: the cache must then enqueue its users.
- */
 export class TrackedReads {
   readonly #enqueue: (key: string) => void;
   readonly #current = new AsyncLocalStorage<string>();

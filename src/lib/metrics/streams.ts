@@ -1,3 +1,9 @@
+/**
+ * Writes large families in the text format of Prometheus, version 0.0.4.
+ *
+ * prom-client keeps an object for each series and formats all of them without a pause: with 10,000 real servers it
+ * blocks the event loop for seconds and needs 190 MB. This keeps nothing, and pauses every few milliseconds.
+ */
 import type { MetricDefinitions } from './definition.ts';
 import { labels, type LabelText } from './labels.ts';
 
@@ -7,12 +13,6 @@ export type Series = Iterable<readonly [labels: LabelText, value: number | bigin
 /** After about this many characters, the writer yields to the event loop. */
 const partLength = 32 * 1024;
 
-/**
- * Writes large families in the text format of Prometheus, version 0.0.4.
- *
- * prom-client keeps an object for each series and formats all of them without a pause: with 10,000 real servers it
- * blocks the event loop for seconds and needs 190 MB. This keeps nothing, and pauses every few milliseconds.
- */
 export async function* writeStreams(
   definitions: MetricDefinitions,
   streams: ReadonlyMap<string, () => Series>,

@@ -1,3 +1,9 @@
+/**
+ * Lets one director at a time change the settings of an established session, because that may restart it. The turn
+ * passes on only when the session works again, so a wrong edit stops at the first director.
+ *
+ * Directors agree on the turn by their own messages, so it also works from files.
+ */
 import { compareIpAddresses, type Clock, type IpAddress } from '#base';
 import { beatMs, ReportExchange, type Peers } from '#peers';
 
@@ -10,10 +16,6 @@ const silentMs = 15_000;
 /** A session counts as working once it has lasted this long with the new settings. */
 const steadyMs = 5000;
 
-/**
- * Lets one director at a time change the settings of an established session, because that may restart it. The turn
- * passes on only when the session works again, so a wrong edit stops at the first director.
- */
 export class EditTurns {
   readonly #peers: TurnPeers;
   readonly #clock: Clock;

@@ -1,3 +1,10 @@
+/**
+ * Keeps BIRD configured, and reads the state of its sessions. It runs beside the reconcile loop, which never waits for
+ * it.
+ *
+ * A slow BIRD or Secret therefore delays no change of the kernel. BIRD's configuration holds the last good passwords,
+ * and the settings of a session whose edit has to wait.
+ */
 import {
   maxAnnouncedPrefixes,
   type AddressPoolResource,
@@ -80,7 +87,6 @@ const patienceMs = 3000;
 /** An edit that waits for longer is reported. */
 const turnPatienceMs = 60_000;
 
-/** Keeps BIRD configured, and reads the state of its sessions. It runs beside the reconcile loop, which never waits for it. */
 export class BgpSpeaker {
   readonly #options: SpeakerOptions;
   readonly #turns: EditTurns | undefined;

@@ -1,3 +1,11 @@
+/**
+ * Decides which datagrams come from a director, and in which form each director needs ours. It has no sockets.
+ *
+ * A director that has once proven the key is believed only in envelopes from then on. Until then its source address
+ * counts, so that an upgrade or a new key can reach one host after the other without a gap.
+ *
+ * Freshness comes from challenges, because the clocks of directors may differ.
+ */
 import { randomBytes } from 'node:crypto';
 import { ipFamily, type IpAddress, type Logger } from '#base';
 import { isEnvelope, openEnvelope, sealEnvelope, sessionBytes } from './envelope.ts';
@@ -21,12 +29,6 @@ export interface Trusted {
   readonly from: IpAddress;
 }
 
-/**
- * Decides which datagrams come from a director, and in which form each director needs ours. It has no sockets.
- *
- * A director that has once proven the key is believed only in envelopes from then on. Until then its source address
- * counts, so that an upgrade or a new key can reach one host after the other without a gap.
- */
 export class Trust {
   readonly #proven: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>;
   readonly #logger: Logger;

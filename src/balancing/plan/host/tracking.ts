@@ -1,3 +1,7 @@
+/**
+ * Tracking is decided for each port, because `net.ipv4.vs.conntrack` is one switch for the host, which NAT needs and DR
+ * cannot bear. The host's rules show which packets must keep the state `NEW`.
+ */
 import type { DirectTracking } from '#host-network/pure';
 import type { DirectorFacts } from '../types.ts';
 import type { AllNeeds } from './sysctl-needs.ts';

@@ -1,3 +1,10 @@
+/**
+ * Moves the source port of BFD packets to routers into the range from 49152 (RFC 5881, section 4), by setting its
+ * two highest bits. BIRD takes any ephemeral port. Nothing replies to that port, so this needs no NAT and no conntrack.
+ * Without nf_tables, it does nothing.
+ *
+ * BIRD has no option for the port, and `ip_local_port_range` belongs to the whole host.
+ */
 import { createHash } from 'node:crypto';
 import { ipFamily, ipToBytes, type IpAddress, type IpFamily } from '#base';
 import { ipFamilies } from './iptables-commands.ts';
@@ -23,11 +30,6 @@ const NFT_PAYLOAD_CSUM_INET = 1;
 const IPPROTO_UDP = 17;
 const udpOffsets = { source: 0, destination: 2, checksum: 6 } as const;
 
-/**
- * Moves the source port of BFD packets to routers into the range from 49152 (RFC 5881, section 4), by setting its
- * two highest bits. BIRD takes any ephemeral port. Nothing replies to that port, so this needs no NAT and no conntrack.
- * Without nf_tables, it does nothing.
- */
 export class BfdPorts {
   readonly #nftables: NftablesClient;
   #callsToSkip = 0;

@@ -1,3 +1,13 @@
+/**
+ * Keeps NAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
+ * rule cannot: after its ACCEPT the other tables still follow, and NAT services need conntrack. So a table of our own
+ * comes before them all. It exists only beside such a table, because it would otherwise enable conntrack.
+ * It also hides the state INVALID of packets for VIPs from a firewall that would drop them.
+ *
+ * The table is written by netlink, since hosts may lack `nft`. It translates each VIP to itself, because only that
+ * stops the nat chains of other tables. VIPs and ports are elements of sets. A new process, or a foreign edit of a set,
+ * replaces the table in one transaction.
+ */
 import { ipFamily, isEqualJson, type IpAddress, type IpFamily } from '#base';
 import { emptyPacketRules, indexRules, listChangedAddresses, rulesOfVip } from '../rules/packet-rules.ts';
 import type { PacketRules } from '../types.ts';
@@ -28,12 +38,6 @@ interface Written {
   readonly setEdits: number;
 }
 
-/**
- * Keeps NAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
- * rule cannot: after its ACCEPT the other tables still follow, and NAT services need conntrack. So a table of our own
- * comes before them all. It exists only beside such a table, because it would otherwise enable conntrack.
- * It also hides the state INVALID of packets for VIPs from a firewall that would drop them.
- */
 export class NatBypass {
   readonly #nftables: Nftables;
   readonly #written = new Map<IpFamily, Written>();

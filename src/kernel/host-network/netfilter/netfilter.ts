@@ -1,3 +1,7 @@
+/**
+ * On a host with many rules, and while another program holds the xtables lock, our commits run in the background. The
+ * reconcile waits for them, but health checks, metrics and messages between directors continue.
+ */
 import { compareText, isLvsError, type IpFamily } from '#base';
 import {
   IptablesCommands,

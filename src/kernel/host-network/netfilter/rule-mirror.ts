@@ -1,3 +1,9 @@
+/**
+ * Keeps a copy of the iptables rules of one backend. A small host is read at once and as a whole. A large one is read in
+ * the background, and with nf_tables only in the chains that have changed and concern us.
+ *
+ * Notifications of nf_tables name those chains. Of kube-proxy's NAT rules, only one path to a DNAT is watched.
+ */
 import { inParts, isLvsError, type IpFamily } from '#base';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { ownChainPattern } from '../rules/rule-tables.ts';
@@ -43,10 +49,6 @@ function countEntries(tables: FamilyTables): number {
     .reduce((sum, rules) => sum + rules.length + 2, 0);
 }
 
-/**
- * Keeps a copy of the iptables rules of one backend. A small host is read at once and as a whole. A large one is read in
- * the background, and with nf_tables only in the chains that have changed and concern us.
- */
 export class RuleMirror {
   /** The number of finished reads. */
   reads = 0;

@@ -1,3 +1,8 @@
+/**
+ * Restores our routes, policy rules and neighbour entries, by repeating the calls that made them.
+ *
+ * The kernel's notifications are read ten times a second.
+ */
 import { ipFromBytes, isLvsError, type IpAddress } from '#base';
 import {
   AF_INET,
@@ -58,7 +63,6 @@ const groups = [
 /** A routing daemon can send events faster than they are read. */
 const datagramsPerPoll = 1000;
 
-/** Restores our routes, policy rules and neighbour entries, by repeating the calls that made them. */
 export class RoutingGuard {
   readonly #libc: Libc;
   readonly #connection: Pick<NetlinkConnection, 'dump'>;

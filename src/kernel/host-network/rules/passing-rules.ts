@@ -1,3 +1,17 @@
+/**
+ * With `sourceNAT`, the SNAT state of a connection is in the conntrack table of one director only. When the VIP moves,
+ * its new owner relays the packets, and the old owner serves them as before:
+ *
+ *      client ──► new owner ──► old owner ──► real server
+ *         ▲                         │
+ *         └─────────────────────────┘
+ *
+ * All directors have the same rules, whichever has the VIP, so that no process needs to act when it moves. Each relays
+ * packets of unknown connections to the next, and the last to the first. So a packet that no director knows returns to
+ * the owner, which resets the connection. The source MAC address shows whether a packet comes from another director.
+ *
+ * The policy routing for relayed packets comes before the local table.
+ */
 import {
   inlineDirectorsMax,
   matchPorts,
@@ -14,19 +28,6 @@ import { formatMark, legacyMarks, passingMarks } from '../marks.ts';
 import { markTree } from './mark-rules.ts';
 import { passedPorts } from './port-spans.ts';
 import type { Passing } from '../types.ts';
-
-/**
- * With `sourceNAT`, the SNAT state of a connection is in the conntrack table of one director only. When the VIP moves,
- * its new owner relays the packets, and the old owner serves them as before:
- *
- *      client ──► new owner ──► old owner ──► real server
- *         ▲                         │
- *         └─────────────────────────┘
- *
- * All directors have the same rules, whichever has the VIP, so that no process needs to act when it moves. Each relays
- * packets of unknown connections to the next, and the last to the first. So a packet that no director knows returns to
- * the owner, which resets the connection. The source MAC address shows whether a packet comes from another director.
- */
 
 /**
  * Matches connections that are not relayed. It tests legacy marks too, because conntrack entries outlive an upgrade.

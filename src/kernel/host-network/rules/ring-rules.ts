@@ -1,3 +1,8 @@
+/**
+ * Routed VIPs have a relay of their own, because no director owns them. Connection sync would copy every connection to
+ * every director and miss handshakes, and the `sloppy_tcp` that `mh` needs would schedule an unknown packet before its
+ * sync arrives.
+ */
 import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
 import { formatMark, ringMarks } from '../marks.ts';
 import { ringTunnel, type Ring } from '../types.ts';

@@ -2,6 +2,8 @@
  * The ExternalAuth filter. A Lua action sends a copy of the request's head to a frontend of the same HAProxy, which
  * passes it to the backend of the authorization server. So that server gets TLS, HTTP/2, balancing and shared
  * connections like any other.
+ *
+ * No request depends on our own process.
  */
 import { hash } from 'node:crypto';
 import type { AuthSubrequest, HttpFilterSettings } from '#api';

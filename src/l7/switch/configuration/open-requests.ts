@@ -4,6 +4,8 @@
  *
  * A backend with few requests is never refused. The others share a pool, and each may have a multiple of what is free
  * there (Choudhury and Hahne's dynamic thresholds). So several hung backends still leave room for one more.
+ *
+ * A backend may use nearly all of an idle L7 switch, and only busy backends pay for the counting.
  */
 
 /** The variable that turns the limits on. The only backend can harm no other, so its clients queue as they come. */

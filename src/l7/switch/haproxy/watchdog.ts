@@ -1,3 +1,4 @@
+/** HAProxy is killed only if it neither responds nor is runnable, so overload causes no restart. */
 import { isLvsError, type Logger, type Timers } from '#base';
 import { sendCommand } from './command-socket.ts';
 import type { HaproxyProcess } from './haproxy-process.ts';
@@ -13,7 +14,7 @@ export interface WatchdogOptions {
 }
 
 const tickMs = 1000;
-/** A process hangs if it neither responds nor runs at this many ticks. One that is only overloaded is runnable. */
+/** A process hangs if it neither responds nor runs at this many ticks. */
 const hangTicks = 6;
 /** HAProxy is not ready after this many ticks without a response, whatever the cause. */
 const silentTicks = 7;

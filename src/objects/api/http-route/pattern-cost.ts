@@ -4,6 +4,8 @@
  * At worst, such a matcher tries every path through the pattern. So we follow all paths at once, without merging those
  * that meet, for every sequence of bytes. In a linear pattern, the same sets of paths soon recur. In a quadratic or
  * exponential one, such as `.*a.*b`, they grow until they exceed the limit.
+ *
+ * A route needs this proof, because HAProxy's PCRE2 backtracks and all tenants share its threads.
  */
 import { anyByte, PatternError, type ByteSet, type PatternNode } from './pattern-syntax.ts';
 

@@ -1,3 +1,12 @@
+/**
+ * Replicates SNAT state, which the IPVS sync daemon does not know. Each director gets the exact source port of each
+ * connection. Deriving it from the client's port would need no messages, but two clients with the same port could then
+ * end up in each other's connection after a failover.
+ *
+ * The table is polled, because events would cost time for every connection, and most end within a second.
+ *
+ * conntrackd could copy the entries too, but would be another daemon.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLvsError, type Clock, type IpAddress, type LvsError } from '#base';
 import type { SourceNatEntry, ConntrackTable } from '#host-network';
@@ -30,13 +39,6 @@ export interface SourceNatNews {
   readonly others: readonly SourceNatEntry[];
 }
 
-/**
- * Replicates SNAT state, which the IPVS sync daemon does not know. Each director gets the exact source port of each
- * connection. Deriving it from the client's port would need no messages, but two clients with the same port could then
- * end up in each other's connection after a failover.
- *
- * The table is polled, because events would cost time for every connection, and most end within a second.
- */
 export class SourceNatSync {
   readonly #table: Pick<ConntrackTable, 'list' | 'replicate'>;
   readonly #clock: Clock;

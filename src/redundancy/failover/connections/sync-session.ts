@@ -1,3 +1,8 @@
+/**
+ * Adds what the kernel's sync daemon lacks. That daemon sends a connection only when a packet arrives, so a director
+ * that has rebooted would never learn idle ones: the master sends it the whole table, in the daemon's own format. The
+ * daemon is also silent without traffic, so the master sends empty messages, by which a backup knows that sync works.
+ */
 import { randomInt } from 'node:crypto';
 import { inParts, isLvsError, type LvsError, type Clock, type IpAddress } from '#base';
 import {
@@ -54,11 +59,6 @@ export interface SyncRole {
   readonly rules: PacketRules | undefined;
 }
 
-/**
- * Adds what the kernel's sync daemon lacks. That daemon sends a connection only when a packet arrives, so a director
- * that has rebooted would never learn idle ones: the master sends it the whole table, in the daemon's own format. The
- * daemon is also silent without traffic, so the master sends empty messages, by which a backup knows that sync works.
- */
 export class SyncSession {
   readonly #options: SyncSessionOptions;
   readonly #session = randomInt(2 ** 32);

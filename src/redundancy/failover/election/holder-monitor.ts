@@ -1,3 +1,9 @@
+/**
+ * Finds the shared VIPs that no host holds. Adverts show a backup that there is a master, but not which VIPs it has: it
+ * may lack a manifest, have rejected it, or be on another VLAN. So the backup probes the VIPs as a client would.
+ *
+ * The result only reports, and moves no VIP.
+ */
 import type { IpAddress } from '#base';
 import type { Link, VipBinding } from '#host-network';
 
@@ -18,10 +24,6 @@ const missesUntilUnheld = 5;
 /** The replies must fit into the queue of the socket that listens for claims. */
 const probesPerRound = 64;
 
-/**
- * Finds the shared VIPs that no host holds. Adverts show a backup that there is a master, but not which VIPs it has: it
- * may lack a manifest, have rejected it, or be on another VLAN. So the backup probes the VIPs as a client would.
- */
 export class HolderMonitor {
   readonly #link: ProbingLink;
   #watched = new Map<IpAddress, Watched>();

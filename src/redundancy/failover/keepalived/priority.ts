@@ -1,3 +1,7 @@
+/**
+ * Faults lower the priority, and only a dead VRRP interface leaves the election, so a fault that all directors share
+ * takes no VIP down. Uplinks share one instance, because NAT real servers have one gateway.
+ */
 import type { TrackedScriptSpec } from '#api';
 
 /**

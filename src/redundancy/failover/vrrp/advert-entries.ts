@@ -1,3 +1,9 @@
+/**
+ * Keeps an established conntrack entry for the VRRP adverts of each other director. Adverts get no replies, so a full
+ * table would evict their entry first, and both directors would become masters. They cannot bypass conntrack instead,
+ * because a firewall that drops untracked packets may be loaded at any time. An established entry also passes a
+ * stateful firewall whose reload has removed our rules.
+ */
 import { attempt, ipFamily, type IpAddress } from '#base';
 import { isTracking, type Link, type PacketRules } from '#host-network';
 import type { VrrpRouter } from './vrrp-router.ts';
@@ -6,12 +12,6 @@ const renewMs = 900;
 /** A kernel without ctnetlink looks for the module at each request. */
 const retryMs = 10_000;
 
-/**
- * Keeps an established conntrack entry for the VRRP adverts of each other director. Adverts get no replies, so a full
- * table would evict their entry first, and both directors would become masters. They cannot bypass conntrack instead,
- * because a firewall that drops untracked packets may be loaded at any time. An established entry also passes a
- * stateful firewall whose reload has removed our rules.
- */
 export class AdvertEntries {
   readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
   readonly #link: Pick<Link, 'conntrack' | 'listFirewalls'>;

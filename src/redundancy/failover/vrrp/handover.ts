@@ -1,3 +1,8 @@
+/**
+ * Keeps a VIP on this host while it passes from the director to keepalived, or back. keepalived removes its addresses
+ * when it starts and when it exits, regardless of who added them, so the host keeps a copy on the loopback device in
+ * the meantime.
+ */
 import type { Clock, IpAddress } from '#base';
 import {
   vipAddressProtocol,
@@ -27,11 +32,6 @@ type HandoverLink = Pick<
   | 'receiveClaims'
 >;
 
-/**
- * Keeps a VIP on this host while it passes from the director to keepalived, or back. keepalived removes its addresses
- * when it starts and when it exits, regardless of who added them, so the host keeps a copy on the loopback device in
- * the meantime.
- */
 export class Handover {
   readonly #link: HandoverLink;
   readonly #clock: Clock;
