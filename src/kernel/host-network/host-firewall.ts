@@ -45,7 +45,10 @@ export function findAdmittingRule(
   return rules.findIndex((rule) => {
     if (isOfCalico(rule) || rule.includes('-j KUBE-ROUTER-')) return false;
     const leavesToPolicy = /(?:^| )(?:-g \S+|-j RETURN)$/.test(rule);
-    return leavesToPolicy || follow(parseRule(rule), chains).some(({ target }) => target === 'ACCEPT');
+    return (
+      leavesToPolicy ||
+      follow(parseRule(rule), chains).some(({ target }) => /^(?:ACCEPT|NFQUEUE)$/.test(target))
+    );
   });
 }
 
@@ -132,7 +135,7 @@ export function findStateRules(text: string, isOwn: (chain: string) => boolean):
   // A missing jump of ours is about to be inserted first.
   const before = (chain: string, ours: string): readonly ForeignRule[] => {
     const rules = filter.get(chain) ?? [];
-    return follow(rules.slice(0, rules.findIndex(({ target }) => target === ours) + 1), filter);
+    return follow(rules.slice(0, rules.findLastIndex(({ target }) => target === ours) + 1), filter);
   };
   const dropsInvalid = (rules: readonly ForeignRule[], chains: ForeignChains): boolean =>
     follow(

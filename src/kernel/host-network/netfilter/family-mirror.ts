@@ -73,7 +73,9 @@ export class FamilyMirror {
         if (this.#setOwn(table, name, chains.get(name))) this.#overwritten[table].add(name);
     }
     if (!movesJumps(want, have)) return;
-    this.#jumps = new Map([...want].map(([name, table]) => [name, { ...have.get(name), ...table }]));
+    this.#jumps = new Map(
+      [...want].map(([name, table]) => [name, { ...have.get(name), earlyGuard: undefined, ...table }]),
+    );
     this.#isAnalysed = false;
   }
 

@@ -428,7 +428,7 @@ function formatShape(tables: RuleTables): string {
       return [
         name,
         ...chainShapes,
-        ...jumps.map(({ chain, isHidden }) => `${chain} ${isHidden}`).toSorted(),
+        ...jumps.map(({ chain, isHidden, isBypassed }) => `${chain} ${isHidden ?? isBypassed}`).toSorted(),
       ].join(' ');
     })
     .join('\n');

@@ -23,8 +23,8 @@ export interface Jump {
   readonly isLast?: true;
   /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
   readonly isHidden?: true;
-  /** Set only on hidden jumps: the position of the foreign rule that it must precede, counted from 1. */
-  readonly belongsAt?: number;
+  /** Set only on the guard's jump that was read: it stays, but lacks the jumps of early-guard.ts. */
+  readonly isBypassed?: true;
   /** Set only on jumps that were read: it is hidden as soon as a Service must bypass kube-proxy's firewall. */
   readonly isBehindProxy?: true;
 }
@@ -37,6 +37,10 @@ export interface RuleTable {
   readonly ends?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
   readonly proxyJumps?: readonly string[];
+  /** The jumps of early-guard.ts that INPUT has anywhere, and those that it lacks before the rule at `position`. */
+  readonly earlyGuard?:
+    | { readonly present: readonly string[]; readonly missing: readonly string[]; readonly position: number }
+    | undefined;
 }
 
 export const emptyTable: RuleTable = { chains: new Map(), jumps: [] };

@@ -14,6 +14,7 @@ import {
   type RuleTables,
   type TableName,
 } from './chain-parts.ts';
+import { earlyGuardJumps, guardJump, placeEarlyGuard, readEarlyGuard } from './early-guard.ts';
 import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
 import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
 
@@ -23,7 +24,6 @@ import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
  */
 
 const openJump = '-j LVS-OPEN';
-const guardJump = '-j LVS-GUARD';
 
 /**
  * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
@@ -63,10 +63,10 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
   if (filter !== undefined) {
     hideBehindProxy(filter);
     hideMisplacedOpen(filter, text, own);
-    hideBypassedGuard(filter, text, own);
+    markBypassedGuard(filter, text, own);
   }
   const ours = new Map<TableName, RuleTable>();
-  for (const [name, { chains, jumps, ends, input }] of tables) {
+  for (const [name, { chains, jumps, ends, input, earlyGuard }] of tables) {
     const proxyJumps = input.filter(isProxyJump);
     if (chains.size + jumps.length + ends.size + proxyJumps.length > 0)
       ours.set(name, {
@@ -74,6 +74,7 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
         jumps,
         ...(ends.size > 0 && { ends }),
         ...(proxyJumps.length > 0 && { proxyJumps }),
+        ...(earlyGuard && { earlyGuard }),
       });
   }
   return ours;
@@ -89,6 +90,7 @@ interface TableDraft {
   readonly proxyFirewalls: Map<string, number>;
   /** All rules of INPUT. */
   readonly input: string[];
+  earlyGuard?: RuleTable['earlyGuard'];
 }
 
 /** Marks the jump to LVS-OPEN if it accepts clients that a later rule bans, or if kube-proxy drops them before it. */
@@ -107,22 +109,20 @@ function hideMisplacedOpen({ chains, jumps, ends, input }: TableDraft, text: str
     if (jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
 }
 
-/** Marks the jump to LVS-GUARD if a foreign rule admits clients before it. It moves no further than it has to. */
-function hideBypassedGuard({ jumps, input }: TableDraft, text: string, own: RegExp): void {
-  const earlier = input.slice(0, Math.max(0, input.indexOf(guardJump)));
-  const position = findAdmittingRule(earlier, text, (chain) => own.test(chain));
-  if (position < 0) return;
-  // LVS-STRAY moves too, because it must drop its packets before the guard accepts them as established.
-  const moving = [guardJump, ...earlier.slice(position).filter((rule) => rule.endsWith(`-j ${strayChain}`))];
-  for (const [index, jump] of jumps.entries())
-    if (jump.chain === 'INPUT' && moving.includes(jump.rule))
-      jumps[index] = { ...jump, isHidden: true, belongsAt: position + 1 };
+function markBypassedGuard(filter: TableDraft, text: string, own: RegExp): void {
+  filter.earlyGuard = readEarlyGuard(filter.input, (rules) =>
+    findAdmittingRule(rules, text, (chain) => own.test(chain)),
+  );
+  if ((filter.earlyGuard?.missing.length ?? 0) === 0) return;
+  for (const [index, jump] of filter.jumps.entries())
+    if (jump.rule === guardJump) filter.jumps[index] = { ...jump, isBypassed: true };
 }
 
 /** Returns the tables as if our jumps in INPUT were in their right places, or undefined if they are. */
 export function forgiveInputJumps(tables: RuleTables): RuleTables | undefined {
   const filter = tables.get('filter') ?? emptyTable;
-  const isMisplaced = ({ chain, isHidden }: Jump) => chain === 'INPUT' && isHidden === true;
+  const isMisplaced = ({ chain, isHidden, isBypassed }: Jump) =>
+    chain === 'INPUT' && (isHidden ?? isBypassed) === true;
   if (!filter.jumps.some(isMisplaced)) return undefined;
   const jumps = filter.jumps.map((jump) =>
     isMisplaced(jump) ? { chain: jump.chain, rule: jump.rule } : jump,
@@ -187,6 +187,7 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
   const target = /(?:^| )-[jg] (\S+)/.exec(withoutTexts(rule))?.[1];
   if (isProxyJump(rule) && !table.proxyFirewalls.has(chain))
     table.proxyFirewalls.set(chain, table.jumps.length);
+  if (chain === 'INPUT' && earlyGuardJumps.includes(rule)) return;
   if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
 }
 
@@ -267,11 +268,7 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
     if (index < 0 || (jump.isBehindProxy && want.chains.has(proxyBypassChain))) surplus.push(jump);
     else missing.splice(index, 1);
   }
-  const bypassed = surplus.filter(({ belongsAt }) => belongsAt !== undefined);
-  const placeOf = ({ chain, rule }: Jump) =>
-    bypassed.find((old) => old.chain === chain && old.rule === rule)?.belongsAt;
-  const moved = missing.filter((jump) => placeOf(jump) !== undefined);
-  const first = missing.filter((jump) => jump.isLast !== true && !moved.includes(jump));
+  const first = missing.filter(({ isLast }) => isLast !== true);
   const last = missing.filter(({ isLast }) => isLast === true);
   return [
     // With --noflush, declaring a chain empties it, or creates it.
@@ -281,17 +278,14 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
       const end = have.ends?.get(chain);
       return end === undefined ? `-A ${chain} ${rule}` : `-I ${chain} ${end} ${rule}`;
     }),
-    ...bypassed.map(formatDeletion),
-    ...moved.map((jump) => `-I ${jump.chain} ${placeOf(jump)} ${jump.rule}`),
-    ...surplus.filter((jump) => !bypassed.includes(jump)).map(formatDeletion),
+    ...placeEarlyGuard(want, have),
+    ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
     ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),
     ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
     ...stale.map((chain) => `-X ${chain}`),
   ];
 }
-
-const formatDeletion = ({ chain, rule }: Jump): string => `-D ${chain} ${rule}`;
 
 function isSameTable(a: RuleTable, b: RuleTable): boolean {
   if (a === b) return true;
@@ -315,5 +309,5 @@ function isSameJump(a: Jump, b: Jump): boolean {
 }
 
 function formatJump(jump: Jump): string {
-  return `${jump.chain} ${jump.rule}${jump.isHidden === true ? ' (hidden)' : ''}`;
+  return `${jump.chain} ${jump.rule}${(jump.isHidden ?? jump.isBypassed) ? ' (hidden)' : ''}`;
 }

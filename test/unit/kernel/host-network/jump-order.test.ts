@@ -71,10 +71,12 @@ for (const [name, appended, position] of [
   });
 
 const accept = '-p tcp -m tcp --dport 80 -j ACCEPT';
+const early = [`! -p tcp ${guard}`, `-p tcp -m tcp --tcp-flags SYN,ACK SYN ${guard}`];
 const calico = '-m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j cali-INPUT';
 for (const [name, inserted, position] of [
   ['an open port', [accept], 0],
   ['a chain that opens a port', ['-i eth0 -j PORTS'], 0],
+  ['a queue', ['-j NFQUEUE --queue-num 0'], 0],
   ['a return to the policy', ['-p tcp -j RETURN'], 0],
   ['a goto, which ends at the policy', ['-p tcp -g BANS'], 0],
   ['a ban and two open ports', [ban, accept, '-p udp -j ACCEPT'], 1],
@@ -83,7 +85,7 @@ for (const [name, inserted, position] of [
   ['Calico and an open port', [calico, accept], 1],
   ['kube-router', ['-j KUBE-ROUTER-INPUT'], 1],
 ] as const)
-  test(`the guard is behind ${position} inserted rules of ${name}`, () => {
+  test(`new clients meet the guard behind ${position} inserted rules of ${name}`, () => {
     const host = new Host();
     host.apply(plain);
     host.chain('filter', 'BANS').push(ban, '-j RETURN');
@@ -91,15 +93,20 @@ for (const [name, inserted, position] of [
       host.chain('filter', chain).push(accept);
     host.chain('filter', 'INPUT').unshift(...inserted);
     host.apply(plain);
-    assert.deepEqual(host.input, [...inserted.toSpliced(position, 0, guard), open]);
+    const before = position < inserted.length ? inserted.toSpliced(position, 0, ...early) : inserted;
+    assert.deepEqual(host.input, [...before, guard, open]);
+    host.apply(emptyPacketRules);
+    assert.deepEqual(host.input, inserted);
   });
 
-test('stray packets are still dropped before a guard that has moved', () => {
-  const [host, rules] = [new Host(), { ...plain, hasNodePaths: true }];
-  host.apply(rules);
-  host.chain('filter', 'INPUT').unshift(accept);
-  host.apply(rules);
-  assert.deepEqual(host.input, ['-i lvs-in -j LVS-STRAY', guard, accept, open]);
+test('open connections still meet a ban, however many ports are opened before it', () => {
+  const host = new Host();
+  host.apply(plain);
+  for (const rule of [ban, accept, accept]) {
+    host.chain('filter', 'INPUT').unshift(rule);
+    host.apply(plain);
+  }
+  assert.deepEqual(host.input, [...early, accept, accept, ban, guard, open]);
 });
 
 test("kube-proxy's jump moves only while a Service needs that, and its chain still gets all other packets", () => {
@@ -137,7 +144,14 @@ test("after any history, a Service's clients pass every ban and not kube-proxy's
       const host = new Host();
       for (const event of [...history, 'withRanges']) events[event](host);
       const { input } = host;
-      assert.ok(!input.slice(0, input.indexOf(guard)).includes(accept));
+      assert.ok(
+        !input
+          .slice(
+            0,
+            input.findIndex((rule) => rule.endsWith(guard)),
+          )
+          .includes(accept),
+      );
       assert.ok(input.lastIndexOf(ban) < input.indexOf(open));
       assert.ok(!input.slice(0, input.indexOf(open)).includes(proxy));
       assert.equal(
