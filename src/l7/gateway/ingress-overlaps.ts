@@ -12,7 +12,7 @@ export interface RankedPath {
   readonly rank: number;
 }
 
-/** The requests that a protected path takes from open ones. Its match has to outrank `rank`. */
+/** A further match of a path, for requests that several paths share. It has to outrank `rank`. */
 export interface Overlap extends RankedPath {
   readonly losers: readonly WrittenPath[];
 }
@@ -32,7 +32,7 @@ const maxOverlaps = 64;
 
 /**
  * @param paths the oldest first
- * @returns the overlaps of the weakest protected path first
+ * @returns the weakest first
  */
 export function findOverlaps(paths: readonly RankedPath[], fold: Fold): readonly Overlap[] {
   const weakestFirst = paths
@@ -41,25 +41,41 @@ export function findOverlaps(paths: readonly RankedPath[], fold: Fold): readonly
     .toReversed()
     .toSorted((a, b) => a.length - b.length);
   const open: Contender[] = [];
-  return weakestFirst.flatMap((own): readonly Overlap[] => {
+  const beaten = new Set<Contender>();
+  return weakestFirst.flatMap((own) => {
     if (!own.path.isProtected) {
       open.push(own);
-      return [];
+      return giveBack(own, findRivals(own, [...beaten]));
     }
-    const rivals = open.filter(
-      (other) => other.rank >= own.rank && (isWithin(other, own) || isWithin(own, other)),
-    );
-    if (rivals.length <= maxOverlaps)
-      return rivals.map((rival) => ({
-        ...own,
-        match: narrow(own, rival),
-        rank: rival.rank,
-        losers: [rival.path],
-      }));
-    return [
-      { ...own, rank: Math.max(...rivals.map(({ rank }) => rank)), losers: rivals.map(({ path }) => path) },
-    ];
+    const rivals = findRivals(own, open);
+    for (const rival of rivals) beaten.add(rival);
+    return take(own, rivals);
   });
+}
+
+function findRivals(own: Contender, weaker: readonly Contender[]): readonly Contender[] {
+  return weaker.filter((other) => other.rank >= own.rank && (isWithin(other, own) || isWithin(own, other)));
+}
+
+function take(own: Contender, rivals: readonly Contender[]): readonly Overlap[] {
+  if (rivals.length <= maxOverlaps)
+    return rivals.map((rival) => ({
+      ...own,
+      match: narrow(own, rival),
+      rank: rival.rank,
+      losers: [rival.path],
+    }));
+  return [
+    { ...own, rank: Math.max(...rivals.map(({ rank }) => rank)), losers: rivals.map(({ path }) => path) },
+  ];
+}
+
+/** A still longer open path exempts its requests from the protection, so they stay where nginx's order has them. */
+function giveBack(own: Contender, rivals: readonly Contender[]): readonly Overlap[] {
+  return rivals
+    .filter(({ match }) => match.path.type === 'PathPrefix')
+    .slice(0, maxOverlaps)
+    .map((rival) => ({ ...rival, match: narrow(own, rival), losers: [] }));
 }
 
 function measure(ranked: RankedPath, fold: Fold): Contender {
@@ -72,7 +88,7 @@ function measure(ranked: RankedPath, fold: Fold): Contender {
 const isWithin = (inner: Contender, outer: Contender): boolean =>
   inner.foldedStart.startsWith(outer.foldedStart);
 
-/** Limits the protected match to the requests of its rival, so that other open paths keep theirs. */
+/** Limits a match to the requests of its rival, so that other open paths keep theirs. */
 function narrow(own: Contender, rival: Contender): PathMatch {
   return { ...own.match, start: isWithin(rival, own) ? rival.start : own.start };
 }

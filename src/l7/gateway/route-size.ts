@@ -168,6 +168,7 @@ function hostsOf(
 ): ReadonlyMap<string, Host> {
   const { hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute'), payers } = options;
   const hosts = new Map<string, Host>();
+  const counted = new Set<string>();
   for (const route of routes) {
     if (!('hostnames' in route)) continue;
     const matches = matchesOf(route);
@@ -179,7 +180,6 @@ function hostsOf(
       const host = hosts.get(name) ?? { levels: new Map<string, Level>(), inheritsFrom };
       hosts.set(name, host);
       host.inheritsFrom = Math.min(host.inheritsFrom, inheritsFrom);
-      const counted = new Set<string>();
       for (const match of matches) {
         const path = keyOf(match);
         const level = host.levels.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
@@ -188,9 +188,9 @@ function hostsOf(
         const condition = measureCondition(match, isGrpc);
         const list = match.path.type === 'RegularExpression' ? level.patterns : level.conditions;
         if (condition === undefined) level.isFinal = true;
-        // An Ingress has one pattern in several places, but a request is tested against it once.
-        else if (match.rank === undefined || list !== level.patterns || !counted.has(condition.text)) {
-          counted.add(condition.text);
+        // Ingresses have one pattern in several places, but a request is tested against it once.
+        else if (match.rank === undefined || list !== level.patterns || !counted.has(name + condition.text)) {
+          if (match.rank !== undefined) counted.add(name + condition.text);
           list.push({ ...condition, rank });
         }
       }

@@ -384,6 +384,16 @@ describe('a protected path beside an open pattern that is written longer', () =>
     );
   });
 
+  it('leaves open what a still longer open pattern matches', () => {
+    const { ask } = translate(
+      guarded('/.*/admin'),
+      open('shop', '/shop(/|$)(.*)'),
+      open('versions', '/shop/v[0-9]+'),
+    );
+    assert.match(ask(shop, '/shop/v1/admin'), /shop:/);
+    assert.match(ask(shop, '/shop/x/admin'), /guarded:/);
+  });
+
   for (const count of [60, 200])
     it(`exceeds no limit beside ${count} of them`, () => {
       const others = Array.from({ length: count }, (_, nth) => open(`app${nth}`, `/app${nth}(/|$)(.*)`));
