@@ -1,5 +1,6 @@
 import net, { type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
+import { isRecord } from '#base';
 import { openLink, type Link } from '#host-network';
 import { inNetns, loadLibc } from '#netlink';
 import type { LabHost } from '../lab/host.ts';
@@ -21,12 +22,19 @@ const libc = loadLibc();
 
 /** Our link room on a host: every call runs in the host's namespace, commands included. Close it. */
 export function openLinkOn(host: LabHost): Link {
-  const link = inNetns(libc, host.netnsPath, () => openLink());
-  return new Proxy(link, {
-    get:
-      (target, name: keyof Link) =>
-      (...args: unknown[]) =>
-        inNetns(libc, host.netnsPath, () => (target[name] as (...all: unknown[]) => unknown)(...args)),
+  return runningOn(
+    host,
+    inNetns(libc, host.netnsPath, () => openLink()),
+  );
+}
+
+function runningOn<Part extends object>(host: LabHost, part: Part): Part {
+  return new Proxy(part, {
+    get: (target, name) => {
+      const member = target[name];
+      if (typeof member !== 'function') return isRecord(member) ? runningOn(host, member) : member;
+      return (...args: unknown[]) => inNetns(libc, host.netnsPath, () => member.apply(target, args));
+    },
   });
 }
 
