@@ -96,6 +96,8 @@ export interface DirectorHealthOptions {
   readonly wallMs: () => number;
   /** Resolves references to Secrets and ConfigMaps. Without it, they are not resolved. */
   readonly references?: CheckReferences | undefined;
+  /** Whether most servers were silent when the previous process ended. @default false */
+  readonly wasIsolated?: boolean | undefined;
 }
 
 type Table = Pick<IpvsTable, 'get'>;
@@ -145,6 +147,7 @@ export class DirectorHealth {
     caches = new Caches(),
   ): StateWithHealth {
     const { checkStates, nowMs, wallMs } = this.#options;
+    const wasIsolated = this.#options.wasIsolated === true && this.#services === undefined;
     const reported = checkStates.takeChanged()?.map(serviceOfEntry);
     const asked = this.#updateChecks(desired.services, table, caches);
     const now = nowMs();
@@ -152,6 +155,7 @@ export class DirectorHealth {
       stateOf: (entry) => this.#waiting.get(entry) ?? checkStates.stateOf(entry),
       weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
       isUplinkDown,
+      wasIsolated,
     };
     const changed = reported && new Set([...reported, ...asked]);
     const answer = applyHealth({ desired, view, memory: this.#state.memory, changed, nowMs: now }, caches);
@@ -328,13 +332,15 @@ export function openDirectorHealth(options: {
   readonly onCheckStates: () => void;
   readonly scripts?: readonly ScriptSpec[] | undefined;
   readonly references?: CheckReferences | undefined;
+  readonly wasIsolated?: boolean;
 }): DirectorHealth {
   const checker = new Checker({ ...options, nowMs: sharedNowMs, startWorker: startProbeWorker });
-  const { clock, references } = options;
+  const { clock, references, wasIsolated } = options;
   return new DirectorHealth({
     checkStates: checker,
     nowMs: sharedNowMs,
     wallMs: () => clock.wallMs(),
     references,
+    wasIsolated,
   });
 }

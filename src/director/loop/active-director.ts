@@ -125,8 +125,14 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const kernel = host.readKernelFacts();
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
     const transitionLog = new TransitionLog(logger, timers);
-    const statusReporter = openStatusReporter({ ...options, kernel, transitionLog, peers }, () => weights);
-    const { health, scripts } = openChecks(options, host, () => agent.wake());
+    const statusFile = new StatusFile(options.stateDirectory, logger, options.clock);
+    const statusReporter = openStatusReporter(
+      { ...options, statusFile, kernel, transitionLog, peers },
+      () => weights,
+    );
+    const { health, scripts } = openChecks({ ...options, wasIsolated: statusFile.wasIsolated }, host, () =>
+      agent.wake(),
+    );
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
       onWeights: () => agent.wake(),
       onBasisChange: () => statusReporter.refresh(),
@@ -245,7 +251,7 @@ function watchHost({ timers, clock }: DirectorOptions, host: Host, agent: Direct
 }
 
 function openChecks(
-  options: ActiveDirectorOptions,
+  { wasIsolated, ...options }: ActiveDirectorOptions & { readonly wasIsolated: boolean },
   host: Host,
   wake: () => void,
 ): { readonly health: DirectorHealth; readonly scripts: DirectorScripts | undefined } {
@@ -253,7 +259,15 @@ function openChecks(
   // No object of a cluster may ever run a program.
   const scripts = options.isStandalone === true ? configuration.scripts : undefined;
   return {
-    health: openDirectorHealth({ clock, timers, logger, references, scripts, onCheckStates: wake }),
+    health: openDirectorHealth({
+      clock,
+      timers,
+      logger,
+      references,
+      scripts,
+      wasIsolated,
+      onCheckStates: wake,
+    }),
     scripts: options.isStandalone === true ? openScripts(options, host.failover, wake) : undefined,
   };
 }
@@ -285,11 +299,13 @@ function openWeights(
 
 function openStatusReporter(
   options: ActiveDirectorOptions &
-    Required<Pick<StatusReporterOptions, 'kernel' | 'transitionLog'>> & { readonly peers: Peers },
+    Required<Pick<StatusReporterOptions, 'kernel' | 'transitionLog'>> & {
+      readonly peers: Peers;
+      readonly statusFile: StatusFile;
+    },
   weights: () => DirectorWeights | undefined,
 ): StatusReporter {
-  const { stateDirectory, configuration, clock, logger, version, pid, kernel, peers } = options;
-  const statusFile = new StatusFile(stateDirectory, logger, clock);
+  const { statusFile, configuration, clock, version, pid, kernel, peers } = options;
   return new StatusReporter({
     version,
     pid,

@@ -13,6 +13,8 @@ export const confirmSeconds = 10;
  * crash.
  */
 export class StatusFile {
+  /** Whether the previous process had lost most of its servers. The kernel shows only that they are down. */
+  readonly wasIsolated: boolean;
   readonly #path: string;
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -23,8 +25,9 @@ export class StatusFile {
     this.#clock = clock;
     this.#path = join(stateDirectory, 'status.json');
     this.#logger = logger;
-    // The file is loaded only so that a damaged or newer one is set aside instead of overwritten.
-    loadStoredFile(this.#path, statusFormat, { logger, keepAside: true });
+    // A damaged or newer file is set aside instead of overwritten.
+    const previous = loadStoredFile(this.#path, statusFormat, { logger, keepAside: true });
+    this.wasIsolated = previous?.conditions.some(({ reason }) => reason === 'MostServersFail') === true;
   }
 
   /** A failed write does not stop the director. It is logged once. @returns whether it was written */

@@ -1,9 +1,10 @@
 import { Caches, cacheSlot, emptyMap, listEdits, objectKey, withEdits } from '#base';
-import { detectIsolation, mayBeNetworkFault, type CheckState, type ServiceView } from '#health/pure';
+import { detectIsolation, type CheckState, type ServiceView } from '#health/pure';
 import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
 import { evaluateService } from './evaluate-service.ts';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
+import { isUnanswered } from './isolation-grace.ts';
 
 export const noHealthMemory: HealthMemory = {
   services: new Map(),
@@ -38,11 +39,13 @@ const lastEffective = cacheSlot<DesiredState>();
  */
 export function applyHealth(input: HealthInput, caches = new Caches()): AppliedHealth {
   const { desired, view, memory, changed, nowMs } = input;
-  const isolation = detectIsolation({
+  const detected = detectIsolation({
     ...countFailing(input, caches),
     isUplinkDown: view.isUplinkDown,
     wasIsolated: memory.isolation !== undefined,
   });
+  // A new process has no counts before its second reconcile, so it goes by what its predecessor knew.
+  const isolation = detected ?? (view.wasIsolated === true ? 'MostServersFail' : undefined);
   const isIsolated = isolation !== undefined;
   const isMoved = isolation !== memory.isolation;
   const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
@@ -163,7 +166,7 @@ function viewService(service: DesiredVirtualService, { servers }: ServiceHealth,
     const server = service.realServers.get(serverKey);
     if (checkState === undefined || server?.check === undefined) continue;
     serving++;
-    if (mayBeNetworkFault(server.check.probe.spec.type, checkState.reason)) hosts.push(server.key.rip);
+    if (isUnanswered(server.check, checkState)) hosts.push(server.key.rip);
   }
   const { namespace = '', name } = service.owner;
   return { tenant: namespace, owner: objectKey({ namespace, name }), serving, failing: hosts.length, hosts };

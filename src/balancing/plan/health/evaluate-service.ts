@@ -5,7 +5,6 @@ import {
   isDeclined,
   isPanicking,
   isQuorumMet,
-  mayBeNetworkFault,
   newFlapHistory,
   rampWeight,
 } from '#health/pure';
@@ -13,7 +12,7 @@ import { formatEntry } from '../format-entry.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
-import { findGrace, findReachedSince, type GraceInput } from './isolation-grace.ts';
+import { findGrace, findReachedSince, isUnanswered, type GraceInput } from './isolation-grace.ts';
 import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
 
 export interface ServiceHealthInput extends GraceInput {
@@ -217,8 +216,10 @@ function evaluateServer(
     check !== undefined &&
     checkState?.isUp === false &&
     service.policy.hasBypass !== true &&
-    mayBeNetworkFault(check.probe.spec.type, checkState.reason);
-  const isCutOff = isSilent && isolation !== undefined && (flaps.isUp || known?.isCutOff === true);
+    isUnanswered(check, checkState);
+  const isCutOff =
+    isSilent &&
+    (view.wasIsolated === true || (isolation !== undefined && (flaps.isUp || known?.isCutOff === true)));
   const graceUntilMs =
     isSilent && flaps.isUp
       ? findGrace(check, Math.max(checkState.sinceMs, reachedSinceMs), input)

@@ -9,6 +9,8 @@ export interface HealthView {
   weightOf(service: string, server: string): number | undefined;
   /** Whether every uplink is down, so that no probe can leave the host. */
   readonly isUplinkDown: boolean;
+  /** Set in the first reconcile if the previous process was isolated. The servers that are down then count as cut off. */
+  readonly wasIsolated?: boolean;
 }
 
 /** The state that one reconcile keeps for the next. It is lost when the process exits. */

@@ -1,5 +1,5 @@
 /** How long a silent server stays in use because this director is, or was, isolated. */
-import { isSuspect, longestTurnMs } from '#health/pure';
+import { isSuspect, longestTurnMs, mayBeNetworkFault, type CheckState } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
 import type { HealthMemory, HealthView } from './health-types.ts';
@@ -11,6 +11,13 @@ export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUn
   readonly view: HealthView;
   /** The current time, on the clock of the check states. */
   readonly nowMs: number;
+}
+
+type ServerCheck = NonNullable<DesiredRealServer['check']>;
+
+/** Whether a server gave no response to its last probe, or is down and has not been probed since a restart. */
+export function isUnanswered({ probe }: ServerCheck, { isUp, reason }: CheckState): boolean {
+  return reason === undefined ? !isUp : mayBeNetworkFault(probe.spec.type, reason);
 }
 
 /** Returns since when an isolated director has had a passing server that could take the clients, or Infinity. */
@@ -31,7 +38,7 @@ export function findReachedSince({ key, service, view, isolation }: GraceInput):
  * @param outdoneSinceMs since when it has been failing while another server of its service passes, or Infinity
  */
 export function findGrace(
-  { policy, probe }: NonNullable<DesiredRealServer['check']>,
+  { policy, probe }: ServerCheck,
   outdoneSinceMs: number,
   { isolation, isolatedUntilMs = -Infinity, nowMs }: GraceInput,
 ): number | undefined {

@@ -77,16 +77,26 @@ export class HealthWorld {
     return this.#turn(servers, { kind: 'kept', isUp: false, reason });
   }
 
+  /** A new process knows from the kernel which servers are down, but not why. */
+  restart(): this {
+    const wasIsolated = this.memory.isolation !== undefined;
+    this.memory = noHealthMemory;
+    for (const [id, { isUp }] of this.#checkStates)
+      this.#checkStates.set(id, firstCheckState({ kind: 'kept', isUp }, this.nowMs));
+    return this.evaluate(wasIsolated);
+  }
+
   after(ms: number): this {
     this.nowMs += ms;
     return this.evaluate();
   }
 
-  evaluate(): this {
+  evaluate(wasIsolated = false): this {
     const view: HealthView = {
       stateOf: (entry) => this.#checkStates.get(entry),
       weightOf: (key, server) => this.table.get(key)?.realServers.get(server)?.config.weight,
       isUplinkDown: this.isUplinkDown,
+      wasIsolated,
     };
     const answer = applyHealth(
       { desired: this.desired, view, memory: this.memory, nowMs: this.nowMs },

@@ -419,6 +419,18 @@ describe('an isolated director', () => {
     assert.equal(web.up().memory.isolation, undefined);
   });
 
+  it('is still isolated after a restart, although its silent servers are down by then', () => {
+    const web = many().down(1, 2, 11, 12, 21, 22).after(graceMs).restart();
+    assert.equal(web.after(1000).after(1000).memory.isolation, 'MostServersFail');
+    assert.equal(web.weights(), '1: out, 2: out, 3: 100');
+    assert.equal(web.up().memory.isolation, undefined);
+  });
+
+  it('does not become one by a restart if its servers have failed one after the other', () => {
+    const web = many().down(1, 2).down(11, 12).down(21, 22).restart();
+    assert.equal(web.after(1000).memory.isolation, undefined);
+  });
+
   it('drops no server because another one is the first to pass after a long outage', () => {
     const web = many().down().after(600_000).up(1);
     assert.equal(web.after(graceMs - 1).weights(), '1: 100, 2: 100, 3: 100');
