@@ -9,6 +9,7 @@ import path from 'node:path';
 const { env } = process;
 const node = 'node_modules/node/bin/node';
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
+const isTemporaryClone = /[\\/]_cacache[\\/]tmp[\\/]git-clone/.test(process.cwd());
 
 /** `npm ci` in a checkout, and the `npm install` with which npm sets up a Git clone, only install tools. */
 function isSettingUp() {
@@ -22,7 +23,7 @@ function isSettingUp() {
  * replaces the destination with a link to the temporary clone, so the package would vanish together with the clone.
  */
 function restoreDestination() {
-  if (!isGlobal || !/[\\/]_cacache[\\/]tmp[\\/]git-clone/.test(process.cwd())) return;
+  if (!isGlobal || !isTemporaryClone) return;
   const destination = path.join(env.npm_config_global_prefix, 'lib/node_modules', env.npm_package_name);
   if (!lstatSync(destination, { throwIfNoEntry: false })?.isSymbolicLink()) return;
   if (realpathSync(destination) !== process.cwd()) return;
@@ -54,5 +55,8 @@ if (spawnSync(node, ['--version']).stderr?.includes('libatomic')) {
 if (!isSettingUp()) {
   restoreDestination();
   if (!existsSync(node)) run('npm', 'ci', '--include=dev', '--include=optional', `--prefix=${process.cwd()}`);
-  run(node, 'tools/release/npm-package.ts');
+  // With --ignore-scripts, some versions of npm run this script, but not `postpack`.
+  const isPacked =
+    isTemporaryClone || (env.npm_command === 'pack' && env.npm_config_ignore_scripts !== 'true');
+  run(node, 'tools/release/npm-package.ts', ...(isPacked ? ['--packed'] : []));
 }

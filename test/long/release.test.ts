@@ -33,17 +33,16 @@ it('another folder, time, umask, locale and number of threads give the same chec
   assert.equal(sums?.trim().split('\n').length, 10);
 });
 
-it('"npm pack" of a fresh clone gives the program of the release', async () => {
+it('"npm pack" of a fresh clone gives the npm package of the release', async () => {
   const archive = `lvs-operator-${version}.tgz`;
   await shell('npm install --global --prefix packed "./$1"', scratch, archive);
-  await assertNpmInstallation(path.join(scratch, 'packed'), { isOfRelease: false });
-  const compare = 'tar -xf "$1"; diff --recursive package/dist packed/lib/node_modules/lvs-operator/dist';
-  await shell(compare, scratch, `${release}/lvs-operator-npm-${version}.tgz`);
+  await assertNpmInstallation(path.join(scratch, 'packed'));
+  await shell('cmp "$1" "$2"', scratch, archive, `${release}/lvs-operator-npm-${version}.tgz`);
 });
 
 it('npm installs the command from the Git URL', async () => {
   await shell('npm install --global --prefix git "git+file://$1"', scratch, repository);
-  await assertNpmInstallation(path.join(scratch, 'git'), { isOfRelease: false });
+  await assertNpmInstallation(path.join(scratch, 'git'));
 });
 
 it('a project can depend on the Git URL', async () => {

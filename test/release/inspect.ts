@@ -59,10 +59,8 @@ export async function assertWorks(command: string, node: string, programFolder: 
 }
 
 /** What `npm install --global --prefix PREFIX` has left. */
-export async function assertNpmInstallation(prefix: string, { isOfRelease = true } = {}): Promise<void> {
+export async function assertNpmInstallation(prefix: string): Promise<void> {
   const folder = path.join(prefix, 'lib/node_modules/lvs-operator');
-  // A package from the sources brings its dependencies, and must work without them.
-  if (!isOfRelease) rmSync(path.join(folder, 'node_modules'), { recursive: true });
   for (const name of ['lvs-operator', 'kubectl-lvs'])
     await assertWorks(path.join(prefix, 'bin', name), process.execPath, path.join(folder, 'dist'));
   assert.ok(sizeOf(prefix) < 40e6, `${sizeOf(prefix)} bytes`);

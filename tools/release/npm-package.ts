@@ -1,8 +1,9 @@
 /**
- * The npm package of a release. It has no dependencies: the bundle contains them, and koffi lies beside it for both architectures. So an
+ * The npm package. It has no dependencies: the bundle contains them, and koffi lies beside it for both architectures. So an
  * installation downloads nothing else and runs no script.
  *
- * As a program, this file completes `dist/` for `npm pack`.
+ * As a program, this file completes `dist/`. With `--packed`, it also replaces package.json until the script `postpack`.
+ * For a Git URL, npm reads package.json before that, and `bundleDependencies` keeps it from installing the dependencies.
  */
 import { copyFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,12 +14,14 @@ import { formatLicences } from './licences.ts';
 import { addKoffi, addParts } from './program.ts';
 import { allArchitectures, project, repository, type PackageOptions } from './project.ts';
 
-/** The fields of package.json that a bundle has no use for. */
-const ofSources = { imports: undefined, dependencies: undefined, devDependencies: undefined };
-
 function completeDist(tree: FileTree, bundle: string): void {
   for (const architecture of allArchitectures) addKoffi(tree, 'dist', architecture, ['linux', 'musl']);
   tree.write('dist/THIRD-PARTY-LICENSES.txt', formatLicences(bundle));
+}
+
+function writeManifest(tree: FileTree): void {
+  const manifest = { ...project, imports: undefined, dependencies: undefined, bundleDependencies: undefined };
+  tree.write('package.json', `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
 
 /** Packs a copy, so that the checkout stays as it is. @returns the file */
@@ -27,7 +30,7 @@ export function buildNpmPackage({ outputFolder }: PackageOptions): Promise<strin
     const { file: bundle } = await buildProduct();
     const tree = new FileTree(scratch);
     for (const name of ['README.md', 'LICENSE']) tree.copy(path.join(repository, name), name);
-    tree.write('package.json', `${JSON.stringify({ ...project, ...ofSources }, undefined, 2)}\n`);
+    writeManifest(tree);
     tree.copy(bundle, path.relative(repository, bundle), 0o755);
     addParts(tree, 'dist', bundle);
     completeDist(tree, bundle);
@@ -38,4 +41,11 @@ export function buildNpmPackage({ outputFolder }: PackageOptions): Promise<strin
   });
 }
 
-if (import.meta.main) completeDist(new FileTree(repository), (await buildProduct()).file);
+if (import.meta.main) {
+  const tree = new FileTree(repository);
+  completeDist(tree, (await buildProduct()).file);
+  if (process.argv.includes('--packed')) {
+    tree.copy(path.join(repository, 'package.json'), 'dist/package.json.saved');
+    writeManifest(tree);
+  }
+}
