@@ -74,7 +74,7 @@ export function recallAllocations(
     const stored = view.virtualAddresses.get(ip);
     const isBelieved =
       last.unstored.has(ip) ||
-      (own !== undefined && stored !== undefined && isSameRecord(own, stored)) ||
+      (own !== undefined && stored !== undefined && isSameRecord(stored, own)) ||
       own?.holders.some((holder) => holder.releasedAt === undefined && exists(objectKey(holder))) === true;
     const record = isBelieved ? own : stored;
     if (record !== undefined) records[ip] = record;
@@ -206,14 +206,14 @@ export function findUnstored(
   const unstored = new Set<IpAddress>();
   for (const [ip, stored] of virtualAddresses) {
     const decided = addresses[ip];
-    if (decided === undefined || !isSameRecord(decided, stored)) unstored.add(ip);
+    if (decided === undefined || !isSameRecord(stored, decided)) unstored.add(ip);
   }
   for (const ip of Object.keys(addresses) as IpAddress[]) if (!virtualAddresses.has(ip)) unstored.add(ip);
   return unstored;
 }
 
 /** Every decision compares thousands of records, usually the same pairs. */
-const isSameRecord = memoizeWith((decided: VirtualAddressSpec, stored: VirtualAddressSpec): boolean =>
+const isSameRecord = memoizeWith((stored: VirtualAddressSpec, decided: VirtualAddressSpec): boolean =>
   isEqualJson(decided, stored),
 );
 

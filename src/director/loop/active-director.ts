@@ -125,14 +125,9 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const kernel = host.readKernelFacts();
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
     const transitionLog = new TransitionLog(logger, timers);
-    const statusFile = new StatusFile(options.stateDirectory, logger, options.clock);
-    const statusReporter = openStatusReporter(
-      { ...options, statusFile, kernel, transitionLog, peers },
-      () => weights,
-    );
-    const { health, scripts } = openChecks({ ...options, wasIsolated: statusFile.wasIsolated }, host, () =>
-      agent.wake(),
-    );
+    const status = openStatus({ ...options, kernel, transitionLog, peers }, () => weights);
+    const { statusReporter, wasIsolated } = status;
+    const { health, scripts } = openChecks({ ...options, wasIsolated }, host, () => agent.wake());
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
       onWeights: () => agent.wake(),
       onBasisChange: () => statusReporter.refresh(),
@@ -297,16 +292,14 @@ function openWeights(
   return new DirectorWeights({ ...options, running });
 }
 
-function openStatusReporter(
+function openStatus(
   options: ActiveDirectorOptions &
-    Required<Pick<StatusReporterOptions, 'kernel' | 'transitionLog'>> & {
-      readonly peers: Peers;
-      readonly statusFile: StatusFile;
-    },
+    Required<Pick<StatusReporterOptions, 'kernel' | 'transitionLog'>> & { readonly peers: Peers },
   weights: () => DirectorWeights | undefined,
-): StatusReporter {
-  const { statusFile, configuration, clock, version, pid, kernel, peers } = options;
-  return new StatusReporter({
+): { readonly statusReporter: StatusReporter; readonly wasIsolated: boolean } {
+  const { stateDirectory, configuration, clock, logger, version, pid, kernel, peers } = options;
+  const statusFile = new StatusFile(stateDirectory, logger, clock);
+  const statusReporter = new StatusReporter({
     version,
     pid,
     kernel,
@@ -321,6 +314,7 @@ function openStatusReporter(
     transitionLog: options.transitionLog,
     ...options.reporting,
   });
+  return { statusReporter, wasIsolated: statusFile.wasIsolated };
 }
 
 function openConnectionSearch(
