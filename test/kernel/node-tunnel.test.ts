@@ -61,6 +61,11 @@ before(async () => {
     `route add 10.7.0.0/24 via ${router.rip4}`,
     `route add 2001:db8:7::/64 via ${router.rip6}`,
   ]);
+  // The client's firewall drops ICMP errors, so it learns no MTU, and sees each failure as a timeout.
+  const { client } = network;
+  await client.check(['iptables-legacy', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
+  const tooBig = ['-p', 'icmpv6', '--icmpv6-type', 'packet-too-big', '-j', 'DROP'];
+  await client.check(['ip6tables-legacy', '-A', 'INPUT', ...tooBig]);
   pods = await addPods(node, 1, 2);
   for (const pod of pods) await sockets.serve(pod, 'TCP', 8080);
   await runKubeProxy(node, [
@@ -144,8 +149,6 @@ beforeEach(async () => {
 afterEach(async () => {
   tunnel.resume();
   await tunnel.stop();
-  for (const command of ['iptables-legacy', 'ip6tables-legacy'])
-    await network.client.check([command, '-F', 'INPUT']);
 });
 
 it('clients reach the pod, which sees their addresses', async () => {
@@ -155,10 +158,6 @@ it('clients reach the pod, which sees their addresses', async () => {
 });
 
 it('an upload arrives although a firewall hides from clients what the tunnel takes', async () => {
-  const { client } = network;
-  await client.check(['iptables-legacy', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
-  const tooBig = ['-p', 'icmpv6', '--icmpv6-type', 'packet-too-big', '-j', 'DROP'];
-  await client.check(['ip6tables-legacy', '-A', 'INPUT', ...tooBig]);
   assert.deepEqual(await upload(), [true, true]);
   tunnel.pause();
   for (const command of ['iptables-legacy', 'ip6tables-legacy'])
