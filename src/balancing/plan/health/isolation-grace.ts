@@ -1,7 +1,7 @@
 /** How long a silent server stays in use because this director is, or was, isolated. */
 import { isSuspect, longestTurnMs, mayBeNetworkFault, type CheckState } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
-import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
+import type { DesiredVirtualService, ServerCheck } from '../types.ts';
 import type { HealthMemory, HealthView } from './health-types.ts';
 
 export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUntilMs'> {
@@ -12,8 +12,6 @@ export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUn
   /** The current time, on the clock of the check states. */
   readonly nowMs: number;
 }
-
-type ServerCheck = NonNullable<DesiredRealServer['check']>;
 
 /** Whether a server gave no response to its last probe, or is down and has not been probed since a restart. */
 export function isUnanswered({ probe }: ServerCheck, { isUp, reason }: CheckState): boolean {
