@@ -1,21 +1,4 @@
-/**
- * `npm run bench`: speed and memory in one boot of the lab, side by side with ipvsadm and keepalived, as a table or,
- * with `-- --json`, for programs. `-- --quick` is a smoke size. `-- cluster` (or
- * `programming`, `director`, `traffic`, `health`, `failover`) runs one part; `-- health --aspect cpu` a part of that. `-- weights` is
- * another benchmark: weights that follow the load, on simulated servers, without the lab; `-- weights --plot FILE` draws it,
- * and `-- weights --aspect loads` (or `hardships`, `troubles`, `steadiness`) runs a part.
- * `-- burst` and `-- scale` measure the controller on a real API server; `--services N` sets their size.
- * `-- real-weights` measures them with real pods, on the real cluster.
- * `-- scrape` and `-- switch` are without the lab, too: what a reading of /metrics costs, and what a switch does.
- * `-- evidence` is what it costs a director to watch whether clients are served.
- * `-- connections` is a pair of directors with many connections; `--connections N,N` sets the sizes.
- * Directors run beside the rules of the real kube-proxy, and `-- --bare` leaves those out.
- * `-- scale-out` is 2, 4 and 8 directors behind a router with ECMP; `--directors N,N` sets other numbers.
- * `-- cache` is the hit ratio of three Squids with each scheduler for caches.
- * `-- page` is the live page in Chromium.
- * `-- --product FILE` measures another bundle, such as that of an earlier version. With `-- --own-time` the clock of the lab counts
- * only its own work, so that a busy machine matters less.
- */
+/** `npm run bench`. README.md beside this file describes the parts and their flags. */
 import { readFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -27,6 +10,7 @@ import { buildProduct } from '../tools/build.ts';
 import { findKubernetesProgram } from '../tools/kubernetes-programs.ts';
 import { benchmarkConnections } from './connections/benchmark.ts';
 import { measureDirectorNatively } from './director-scale.ts';
+import { benchmarkEveryday } from './everyday/benchmark.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
 import { benchmarkPage } from './page.ts';
@@ -42,6 +26,20 @@ import { formatReport, formatReportAsJson, type PartResult, type Report } from '
 import { provideSquid } from '../test/lab/example-servers.ts';
 
 const resultFile = 'bench-report.json';
+const separateParts = [
+  'burst',
+  'cache',
+  'scale',
+  'scale-out',
+  'connections',
+  'everyday',
+  'evidence',
+  'weights',
+  'real-weights',
+  'scrape',
+  'page',
+  'switch',
+];
 const partsOnNode: ReadonlySet<string> = new Set(['director', 'cluster', 'forwarding']);
 
 async function main(argv: readonly string[]): Promise<number> {
@@ -63,8 +61,14 @@ async function main(argv: readonly string[]): Promise<number> {
     allowPositionals: true,
   });
   const asked = [...(values.part ?? []), ...positionals];
+  const alone = asked.find((part) => separateParts.includes(part));
+  if (alone !== undefined && asked.length > 1)
+    throw new Error(`"${alone}" is a benchmark of its own: name no part beside it.`);
+  if (asked.includes('everyday')) {
+    console.log(await benchmarkEveryday(values));
+    return 0;
+  }
   if (asked.includes('weights')) {
-    if (asked.length > 1) throw new Error('"weights" is a benchmark of its own: name no part beside it.');
     const unknown = values.aspect?.find((aspect) => !weightsAspects.some((known) => known === aspect));
     if (unknown !== undefined)
       throw new Error(`There is no aspect "${unknown}" of weights: ${weightsAspects.join(', ')}.`);
@@ -79,19 +83,16 @@ async function main(argv: readonly string[]): Promise<number> {
     return 0;
   }
   if (asked.includes('scrape')) {
-    if (asked.length > 1) throw new Error('"scrape" is a benchmark of its own: name no part beside it.');
     const size = values.quick === true ? { services: 50, rounds: 1 } : { services: 1000, rounds: 5 };
     process.stdout.write(`${await benchmarkScrape({ ...size, realServers: 10 })}\n`);
     return 0;
   }
   if (asked.includes('page')) {
-    if (asked.length > 1) throw new Error('"page" is a benchmark of its own: name no part beside it.');
     const size = values.quick === true ? { services: 50, rounds: 1 } : { services: 1000, rounds: 5 };
     process.stdout.write(`${await benchmarkPage({ ...size, realServers: 10 })}\n`);
     return 0;
   }
   if (asked.includes('switch')) {
-    if (asked.length > 1) throw new Error('"switch" is a benchmark of its own: name no part beside it.');
     const size =
       values.quick === true
         ? { routes: 100, requests: 1000, rounds: 1 }
@@ -100,13 +101,10 @@ async function main(argv: readonly string[]): Promise<number> {
     return 0;
   }
   if (asked.includes('real-weights')) {
-    if (asked.length > 1)
-      throw new Error('"real-weights" is a benchmark of its own: name no part beside it.');
     process.stdout.write(`${await benchmarkRealWeights(values.quick === true, console.error)}\n`);
     return 0;
   }
   if (asked.includes('evidence')) {
-    if (asked.length > 1) throw new Error('"evidence" is a benchmark of its own: name no part beside it.');
     const { file } = await buildProduct({
       entry: 'bench/evidence-program.ts',
       outfile: 'build/bench/evidence.mjs',
@@ -118,31 +116,24 @@ async function main(argv: readonly string[]): Promise<number> {
     return ended.outcome === 'exited' && ended.code === 0 ? 0 : 1;
   }
   if (asked.includes('scale-out')) {
-    if (asked.length > 1) throw new Error('"scale-out" is a benchmark of its own: name no part beside it.');
     await benchmarkScaleOut(values.directors ?? (values.quick === true ? '2' : '2,4,8'), await buildSender());
     return 0;
   }
   if (asked.includes('cache')) {
-    if (asked.length > 1) throw new Error('"cache" is a benchmark of its own: name no part beside it.');
     return measureHitRatio();
   }
   if (asked.includes('connections')) {
-    if (asked.length > 1) throw new Error('"connections" is a benchmark of its own: name no part beside it.');
     print(await measureConnections(values), values.json);
     return 0;
   }
   if (asked.includes('burst') || asked.includes('scale')) {
-    if (asked.length > 1)
-      throw new Error('"burst" and "scale" are benchmarks of their own: name no part beside them.');
     print(await measureOnRealServer(asked.includes('scale'), values), values.json);
     return 0;
   }
   if (values.plot !== undefined) throw new Error('--plot belongs to "weights".');
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
-    throw new Error(
-      `There is no part "${unknown}": ${parts.join(', ')}, burst, cache, scale, scale-out, connections, evidence, weights, real-weights, scrape, page, switch.`,
-    );
+    throw new Error(`There is no part "${unknown}": ${[...parts, ...separateParts].join(', ')}.`);
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   const inside = await buildProduct({ entry: 'bench/inside.ts', outfile: 'build/bench/inside.mjs' });
 

@@ -285,7 +285,7 @@ function anyAddress(like: string): string {
 }
 
 /** struct sockaddr_in or sockaddr_in6; the lab runs on little-endian machines. */
-function encodeSocketAddress(address: string, port: number): Uint8Array {
+export function encodeSocketAddress(address: string, port: number): Uint8Array {
   const isIpv6 = address.includes(':');
   const ip = address === '0.0.0.0' || address === '::' ? undefined : ipToBytes(parseIpAddress(address));
   const bytes = Buffer.alloc(isIpv6 ? 28 : 16);
