@@ -2072,14 +2072,15 @@ spec:
                   maximum: 100
                   format: int32
                 slowStart:
-                  description: Gradually raises the weight of new and recovered real servers. Supported by the schedulers wrr,
-                    wlc, lblc, lblcr, sed, nq and twos.
+                  description: Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that
+                    wlc, twos and load-based weights have by default. Supported by the schedulers wrr, wlc,
+                    lblc, lblcr, sed, nq and twos.
                   type: object
                   properties:
                     durationSeconds:
-                      description: "Time to reach the full weight. Range: 1 to 3600."
+                      description: "Time to reach the full weight. 0 turns every ramp off. Range: 0 to 3600."
                       type: integer
-                      minimum: 1
+                      minimum: 0
                       maximum: 3600
                       format: int32
                   required:
@@ -2155,7 +2156,8 @@ spec:
                     base:
                       description: "Role of the configured weight. With Prior, it is the initial weight, used until the load is
                         known and whenever metrics are missing. With Policy, it is a constant factor on the
-                        computed weight. Valid only with CapacityEstimate and InFlight. Default: Prior."
+                        computed weight. Valid only with CapacityEstimate and InFlight. Default: Prior, except
+                        that a RealServer with `weightOf: Group` keeps its share unless Prior is written."
                       type: string
                       enum:
                         - Prior
@@ -2514,13 +2516,6 @@ spec:
                     every change of a weight would move some of them', 'mh': 'hashes clients to real servers,
                     so every change of a weight would move some of them'}[self.scheduler]])"
                   fieldPath: .weightPolicy.type
-                  reason: FieldValueForbidden
-                - rule: "!has(self.slowStart) || !has(self.weightPolicy) || self.weightPolicy.type in ['Static', 'CPULimit']"
-                  message: cannot be combined with a weightPolicy that follows the load, which raises the weight of new servers
-                    itself; remove one of them
-                  messageExpression: "'cannot be combined with weightPolicy %s, which raises the weight of new servers itself;
-                    remove one of them'.format([self.weightPolicy.type])"
-                  fieldPath: .slowStart
                   reason: FieldValueForbidden
             status:
               description: Observed state of the object. Only the operator writes it.
@@ -4414,6 +4409,12 @@ spec:
                       lastResort:
                         description: True for a draining endpoint that is still ready. It gets new connections while all other
                           endpoints of the VirtualService are draining or failing.
+                        type: boolean
+                      notReady:
+                        description: True for an endpoint that drains only because it is not ready.
+                        type: boolean
+                      unramped:
+                        description: True if `advisedWeight` leaves the ramp of a new server to the directors.
                         type: boolean
                       advisedWeight:
                         description: "Weight that the controller computed from the load, scaled to a mean of 100. Default: the weight
@@ -7862,14 +7863,15 @@ spec:
                   maximum: 100
                   format: int32
                 slowStart:
-                  description: Gradually raises the weight of new and recovered real servers. Supported by the schedulers wrr,
-                    wlc, lblc, lblcr, sed, nq and twos.
+                  description: Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that
+                    wlc, twos and load-based weights have by default. Supported by the schedulers wrr, wlc,
+                    lblc, lblcr, sed, nq and twos.
                   type: object
                   properties:
                     durationSeconds:
-                      description: "Time to reach the full weight. Range: 1 to 3600."
+                      description: "Time to reach the full weight. 0 turns every ramp off. Range: 0 to 3600."
                       type: integer
-                      minimum: 1
+                      minimum: 0
                       maximum: 3600
                       format: int32
                   required:
@@ -7944,7 +7946,8 @@ spec:
                     base:
                       description: "Role of the configured weight. With Prior, it is the initial weight, used until the load is
                         known and whenever metrics are missing. With Policy, it is a constant factor on the
-                        computed weight. Valid only with CapacityEstimate and InFlight. Default: Prior."
+                        computed weight. Valid only with CapacityEstimate and InFlight. Default: Prior, except
+                        that a RealServer with `weightOf: Group` keeps its share unless Prior is written."
                       type: string
                       enum:
                         - Prior

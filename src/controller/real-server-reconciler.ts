@@ -257,7 +257,7 @@ export class RealServerReconciler {
     signal: AbortSignal,
   ): Promise<KubeError | undefined> {
     const found = resolution.endpoints.map((endpoint) =>
-      sliceEntryOf(endpoint, weights?.weights.get(endpoint.address)?.advisedWeight),
+      sliceEntryOf(endpoint, weights?.weights.get(endpoint.address)),
     );
     const write = (choose: (own: readonly StoredSlice[]) => readonly SliceEntry[]) =>
       catchRejection(() =>

@@ -44,6 +44,7 @@ export {
   type ServerRejection,
 } from './real-servers/server-policy.ts';
 export {
+  isOnlyUnready,
   rankOfState,
   servingState,
   stateOfEndpoint,
@@ -86,7 +87,7 @@ export {
   withdrawUnservedVips,
 } from './health/withdrawal.ts';
 export { formatEntry, serviceOfEntry } from './format-entry.ts';
-export { defaultDrainSettings, moveDrain } from './changes/drain.ts';
+export { defaultDrainSettings, isUdpService, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
   findDirectServer,

@@ -307,8 +307,9 @@ export interface HealthPolicy {
   readonly expectedUp: number | undefined;
   /** 0 disables panic mode, so health checks always count. */
   readonly panicThresholdPercent: number;
-  /** Duration of slow start; undefined if a server gets its full weight at once. */
+  /** The duration of a written `slowStart`. */
   readonly slowStartMs: number | undefined;
+  readonly hasDefaultRamp?: true;
   /** How long the servers of a new service get no clients; undefined for no delay. */
   readonly startDelayMs: number | undefined;
   /** Clients do better without a server than with a dead one, so the director's isolation does not apply. */
@@ -338,6 +339,10 @@ export interface DesiredRealServer {
   readonly configuredWeight: number;
   /** Set if all servers of the RealServer share this weight (`weightOf: Group`). */
   readonly hasGroupWeight?: true;
+  /** Set if the weight follows the load. `Ramped` advice already has a ramp for new servers. */
+  readonly advice?: 'Ramped' | 'Unramped';
+  /** Set while the default ramp lowers the weight. */
+  readonly isRamping?: true;
   /** For a node, the number of endpoints that its weight represents. @default 1 */
   readonly members?: number;
   /** The health check. A server without one counts as up. */

@@ -1,4 +1,4 @@
-import type { VirtualServiceSpec } from '#api';
+import { fixesGroupShares, hasOwnRamp, isRampedByDirectors, type VirtualServiceSpec } from '#api';
 import { isEqualJson, type Problem } from '#base';
 import type { ContainerResources } from '#cluster';
 import { effectiveWeightOf, advisedWeightUnit } from '#plan';
@@ -34,6 +34,8 @@ export interface PoolServer {
   readonly configuredWeight: number;
   /** This server's share of the configured weight, in the same unit. */
   readonly startWeight: number;
+  /** The name of its RealServer, if that has `weightOf: Group`. */
+  readonly group?: string;
   /** The weight in its slice, if there is one. */
   readonly storedWeight: number | undefined;
   /** Whether it is already in a slice, so that directors have it. */
@@ -47,7 +49,9 @@ export interface EndpointWeight {
   readonly configuredWeight: number;
   /** The weight for the slice, scaled to a mean of 100, if there is one. */
   readonly advisedWeight: number | undefined;
-  /** The weight in the kernels. */
+  /** Set if the policy leaves its ramp to the directors. */
+  readonly unramped?: true;
+  /** The weight in the kernels, unless a director ramps it up. */
   readonly effectiveWeight: number;
   readonly reason: WeightReason | 'Drained' | 'ConfiguredZero';
 }
@@ -85,6 +89,7 @@ export class WeightPool {
       policy: weightPolicyOf(spec),
       virtualService: key,
       hasKernelChecks: hasKernelChecks(spec),
+      leavesRamp: isRampedByDirectors(spec),
     });
   }
 
@@ -97,6 +102,7 @@ export class WeightPool {
     return (
       spec.scheduler === this.#spec.scheduler &&
       isEqualJson(spec.weightPolicy, this.#spec.weightPolicy) &&
+      isRampedByDirectors(spec) === isRampedByDirectors(this.#spec) &&
       hasKernelChecks(spec) === hasKernelChecks(this.#spec)
     );
   }
@@ -204,8 +210,9 @@ export class WeightPool {
   /** Returns the weights of a RealServer's endpoints, by address. */
   weightsOf(realServerKey: string): ReadonlyMap<string, EndpointWeight> {
     const weights = new Map<string, EndpointWeight>();
+    const unramped = hasOwnRamp(this.#spec) && isRampedByDirectors(this.#spec);
     for (const server of this.#servers.get(realServerKey) ?? [])
-      weights.set(server.address, this.#weightOf(server));
+      weights.set(server.address, { ...this.#weightOf(server), ...(unramped && { unramped }) });
     return weights;
   }
 
@@ -296,6 +303,7 @@ export class WeightPool {
       name,
       title: server.podName ?? server.address,
       configuredWeight: startWeight,
+      group: fixesGroupShares(this.#spec) ? server.group : undefined,
       state: isServing ? 'Serving' : 'Drained',
       ...(resources?.cpuLimit === undefined ? {} : { cpuLimitCores: resources.cpuLimit }),
       ...(resources?.cpuRequest === undefined ? {} : { cpuRequestCores: resources.cpuRequest }),

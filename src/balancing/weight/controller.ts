@@ -7,6 +7,7 @@ import { LvsDynamicFeedback } from './policies/lvs-dynamic-feedback.ts';
 import { Member, type PolicyEngine, type PolicyOutcome } from './member/member.ts';
 import { meanEffectiveWeight } from './policy.ts';
 import { StaticWeights } from './policies/static-weights.ts';
+import { divideGroupShares, listGroups } from './shares/group-shares.ts';
 import type {
   ServerAdvice,
   ConnectionReading,
@@ -112,17 +113,24 @@ class Controller implements WeightController {
       return this.#advice;
     }
     const members = [...this.#members.values()];
-    const before = members.map(({ advised, server }) => server.effectiveWeight ?? advised);
+    const before = members.map(
+      ({ advised, inGroup, server }) => server.effectiveWeight ?? inGroup ?? advised,
+    );
     const elapsedMs = nowMs - (this.#steppedMs ?? nowMs);
-    const { policy } = this.#options;
+    const { policy, scheduler } = this.#options;
+    const groups = listGroups(members);
     const base = 'base' in policy ? policy.base : undefined;
     const shares = computeStartShares(
       members.map(({ server }) => server),
-      base ?? 'Prior',
+      base ?? (groups.length > 0 ? 'Policy' : 'Prior'),
     );
     const outcome =
       members.length === 0 ? emptyPool : this.#engine.step({ members, shares }, nowMs, elapsedMs);
-    for (const member of members) member.connections.forgetSilent(nowMs);
+    const inGroups = divideGroupShares(groups, meanEffectiveWeight(scheduler));
+    for (const member of members) {
+      member.inGroup = inGroups.get(member);
+      member.connections.forgetSilent(nowMs);
+    }
     this.#steppedMs = nowMs;
     this.#isPoolChanged = false;
     this.#advice = this.#advise(members, before, outcome);
@@ -144,7 +152,8 @@ class Controller implements WeightController {
     const weights = new Map<string, ServerAdvice>();
     let changes = 0;
     for (const [index, member] of members.entries()) {
-      const { trace, advised = defaultWeight } = member;
+      const { trace } = member;
+      const advised = member.inGroup ?? member.advised ?? defaultWeight;
       const isChanged = advised !== before[index];
       if (isChanged) changes++;
       weights.set(member.server.name, {
@@ -190,7 +199,12 @@ class Controller implements WeightController {
   }
 }
 
-function createEngine({ policy, scheduler, hasKernelChecks = false }: WeightControllerOptions): PolicyEngine {
+function createEngine({
+  policy,
+  scheduler,
+  hasKernelChecks = false,
+  leavesRamp = false,
+}: WeightControllerOptions): PolicyEngine {
   const obstacle = rejectDynamicWeights(scheduler);
   if (policy.type === 'Static' || obstacle !== undefined) return new StaticWeights(policy, obstacle);
   const meanWeight = meanEffectiveWeight(scheduler);
@@ -205,6 +219,7 @@ function createEngine({ policy, scheduler, hasKernelChecks = false }: WeightCont
     meanWeight,
     hasMetrics,
     hasKernelChecks,
+    leavesRamp,
     countsConnections: !isInTurns,
     countsClosed: schedulerTraits(scheduler)?.countsClosed === true,
   });

@@ -6,7 +6,7 @@ import { weightReasons } from './shares/verdict.ts';
 
 /** Explains a weight to users: its inputs and steps, in the order of the computation. */
 export function explainMember(member: Member, type: WeightPolicy['type']): WeightExplanation {
-  const { trace, advised, server } = member;
+  const { trace, advised, inGroup, server } = member;
   const steps: ExplanationStep[] = [];
   const say = (step: string, value: number | undefined, text: string): void => {
     steps.push({ step, value, text });
@@ -32,7 +32,9 @@ export function explainMember(member: Member, type: WeightPolicy['type']): Weigh
     say('exact', trace.exactWeight, 'the same as a weight for the scheduler');
   }
   say('weight', advised, 'rounded; written if it differs enough from the current weight');
-  return { realServer: server.name, weight: advised, reason: weightReasons[trace.reason], steps };
+  if (inGroup !== undefined)
+    say('group', inGroup, 'scaled so that each RealServer keeps its configured share');
+  return { realServer: server.name, weight: inGroup ?? advised, reason: weightReasons[trace.reason], steps };
 }
 
 /** Explains why a server gets no advised weight. */

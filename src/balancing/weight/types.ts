@@ -15,6 +15,8 @@ export interface WeightControllerOptions {
    * Whether the servers' kernels reply to health checks, which are then fast even for a busy program. @default false
    */
   readonly hasKernelChecks?: boolean;
+  /** Whether directors decide about the ramp of new servers, so that the weights must have none. @default false */
+  readonly leavesRamp?: boolean;
 }
 
 /** A real server as the caller knows it. */
@@ -24,6 +26,8 @@ export interface WeightedRealServer {
   readonly title?: string;
   /** The configured weight, 0..1000. With 0 it gets no advice. @default 100 */
   readonly configuredWeight?: number;
+  /** Servers of one group keep the sum of their configured shares. @default none */
+  readonly group?: string | undefined;
   /** The CPU limit of the pod in cores, if it declares one. */
   readonly cpuLimitCores?: number;
   /** The CPU request of the pod in cores. Used if some server of the pool has no limit and all have a request. */

@@ -7,6 +7,7 @@ import {
   type RealServerSliceSpec,
 } from '#api';
 import { isEqualJson } from '#base';
+import { isOnlyUnready } from '#plan';
 import type { SlicePort } from './join-slice-ports.ts';
 import { packSlices, type PackedSlice } from './pack-slices.ts';
 import { formatPortsKey, type ResolvedEndpoint } from './resolve-endpoints.ts';
@@ -92,8 +93,12 @@ export function planSliceWrites({ owner, own, orphans, entries }: SliceWritesInp
   ];
 }
 
-/** @param advisedWeight the load-based weight, or undefined if the configured weight applies */
-export function sliceEntryOf(endpoint: ResolvedEndpoint, advisedWeight?: number): SliceEntry {
+/** @param advice the load-based weight, or undefined if the configured weight applies */
+export function sliceEntryOf(
+  endpoint: ResolvedEndpoint,
+  advice?: Pick<Endpoint, 'advisedWeight' | 'unramped'>,
+): SliceEntry {
+  const { advisedWeight, unramped } = advice ?? {};
   const weight = advisedWeight === undefined ? undefined : Math.min(advisedWeight, maxAdvisedWeight);
   const { address, portsKey, ports, phase, deadlineMs, isLastResort, nodeName, nodeHealthPort, pod } =
     endpoint;
@@ -109,6 +114,8 @@ export function sliceEntryOf(endpoint: ResolvedEndpoint, advisedWeight?: number)
         : { deadline: new Date(deadlineMs).toISOString().replace('.000Z', 'Z') }),
       ...(isLastResort ? { lastResort: true } : {}),
       ...(weight === undefined ? {} : { advisedWeight: weight, weight }),
+      ...(unramped && { unramped }),
+      ...(isOnlyUnready(endpoint) && { notReady: true }),
       ...(nodeName === undefined ? {} : { nodeName }),
       ...(nodeHealthPort === undefined ? {} : { nodeHealthPort }),
       ...(pod === undefined ? {} : { podUID: pod.uid }),

@@ -371,12 +371,13 @@ export class WeightLoop {
 
 /** With `weightOf: Group`, each server starts with its part of the weight. */
 function divideGroupWeight(
-  { spec: { weight, weightOf } }: RealServerResource,
+  { metadata, spec: { weight, weightOf } }: RealServerResource,
   servers: readonly PoolServer[],
 ): readonly PoolServer[] {
   if (weightOf === 'Server') return servers;
-  const startWeight = weight / Math.max(1, servers.filter(({ isServing }) => isServing).length);
-  return servers.map((server) => ({ ...server, startWeight }));
+  const serving = new Set(servers.flatMap(({ name, isServing }) => (isServing ? name : [])));
+  const startWeight = weight / Math.max(1, serving.size);
+  return servers.map((server) => ({ ...server, startWeight, group: metadata.name }));
 }
 
 function describeCountersFailure({ directors, failures }: DirectorPoller): string | undefined {

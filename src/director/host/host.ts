@@ -1,7 +1,7 @@
 import { release } from 'node:os';
 import { isEqualJson, isLvsError, keepEqualItems, keepIfEqual, type IpAddress, type LvsError } from '#base';
 import { endFailover, type Failover, type FailoverOptions, type Heir, type VipLink } from '#failover';
-import { readHashBits, type IpvsOperation, type OperationOutcome } from '#ipvs';
+import { readHashBits, type IpvsOperation, type IpvsTimeouts, type OperationOutcome } from '#ipvs';
 import {
   isAnnouncedOn,
   routedVipDevice,
@@ -206,6 +206,10 @@ export class Host implements HostWriter {
         before,
       });
     this.#hasSetTimeouts = true;
+  }
+
+  readTimeouts(): IpvsTimeouts {
+    return this.#options.client.getTimeouts();
   }
 
   /** Undoes the default of a cluster. For `cleanup`. */

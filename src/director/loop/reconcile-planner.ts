@@ -21,6 +21,7 @@ import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
 import type { DirectorWeights } from '../weights/director-weights.ts';
 import { DeclaredState, type DeclaredStateOptions } from './declared-state.ts';
+import { Ramps } from './ramps.ts';
 
 /**
  * Selects the draining real servers for which connections are counted before planning, because those counts end drains.
@@ -103,6 +104,7 @@ export class ReconcilePlanner {
   readonly #uplinks = new UplinkMonitor();
   readonly #drainCounts = new DrainCounts();
   readonly #maintenance: MaintenanceMonitor;
+  readonly #ramps: Ramps;
   /** When the drains of the last plan need new connection counts, in wall-clock time. */
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
@@ -115,6 +117,7 @@ export class ReconcilePlanner {
     this.#declared = new DeclaredState(options, this.#caches);
     this.#fitness = new FitnessMonitor(options, this.#caches);
     this.#maintenance = new MaintenanceMonitor(options.host);
+    this.#ramps = new Ramps(options.host);
   }
 
   /** The desired state of the last reconcile, before health checks and maintenance were applied. */
@@ -122,13 +125,14 @@ export class ReconcilePlanner {
     return this.#declared.current;
   }
 
-  /** The time until health checks or maintenance need another reconcile, or undefined if they need none. */
+  /** The time until health checks, ramps or maintenance need another reconcile, or undefined if they need none. */
   get dueInMs(): number | undefined {
     const { clock } = this.#options;
-    const { recheckAtMs } = this.#maintenance;
     const times = [
       ...(this.#healthWakeAtMs === undefined ? [] : [this.#healthWakeAtMs - clock.wallMs()]),
-      ...(recheckAtMs === undefined ? [] : [recheckAtMs - clock.monotonicMs()]),
+      ...[this.#maintenance.recheckAtMs, this.#ramps.dueAtMs].flatMap((atMs) =>
+        atMs === undefined ? [] : atMs - clock.monotonicMs(),
+      ),
     ];
     return times.length === 0 ? undefined : Math.min(...times);
   }
@@ -161,7 +165,8 @@ export class ReconcilePlanner {
       health: health.memory,
       isDrained,
     });
-    const desired = this.#caches.keep(lastDesired, this.#withdraw(effective, verdict, maintenance));
+    const ramped = await this.#ramps.apply(effective, startMs);
+    const desired = this.#caches.keep(lastDesired, this.#withdraw(ramped, verdict, maintenance));
     const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
     // With thousands of servers the steps before and after this line take tens of milliseconds each.

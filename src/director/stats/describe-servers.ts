@@ -162,8 +162,9 @@ function explainWeight(
   if (desired.lastResort !== undefined) return serving('LastResort', 'it terminates, but no other is left');
   const { upSinceMs = -Infinity } = health ?? {};
   if (
+    desired.isRamping ||
     upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >
-    facts.nowMs - facts.pass.health.clockOffsetMs
+      facts.nowMs - facts.pass.health.clockOffsetMs
   )
     return serving('SlowStart', 'its weight is still rising');
   if (health?.checkState?.weight !== undefined)

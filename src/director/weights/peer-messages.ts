@@ -13,6 +13,8 @@ export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason
   readonly virtualService: string;
   /** Advised weights, with a mean near 100. A server with 0 has none. */
   readonly weights: readonly (readonly [address: string, weight: number])[];
+  /** Set if they leave the ramp of a new server to each director. */
+  readonly unramped?: true;
 }
 
 const version = 1;
@@ -31,12 +33,18 @@ export function encodeWeights(message: WeightsMessage): readonly Buffer[] {
 export function decodeWeights(bytes: Buffer): WeightsMessage | undefined {
   const message = orUndefined((): unknown => JSON.parse(bytes.toString('utf8', 2)));
   if (!isRecord(message) || message['version'] !== version) return undefined;
-  const { virtualService, isFromLoad, reason, weights } = message;
+  const { virtualService, isFromLoad, reason, weights, unramped } = message;
   if (typeof virtualService !== 'string' || !Array.isArray(weights) || !weights.every(isRow))
     return undefined;
   // A later release may have more reasons.
   const known = isReason(reason) ? reason : 'StartWeight';
-  return { virtualService, isFromLoad: isFromLoad === true, reason: known, weights };
+  return {
+    virtualService,
+    isFromLoad: isFromLoad === true,
+    reason: known,
+    weights,
+    ...(unramped === true && { unramped }),
+  };
 }
 
 export function encodeCounters({ monotonicMs, bootId, services }: OwnCounters): readonly Buffer[] {

@@ -1,4 +1,5 @@
-import { isSameMap, type IpAddress } from '#base';
+import { fixesGroupShares, hasOwnRamp, isRampedByDirectors } from '#api';
+import { isEqualJson, isSameMap, type IpAddress } from '#base';
 import type { IpvsTable } from '#ipvs';
 import { advisedWeightUnit, effectiveWeightOf, type AdvisedWeights, type HealthMemory } from '#plan';
 import { weightReasons } from '#weight';
@@ -6,7 +7,7 @@ import { explainPool, WeightPool, type WeightsExplanation } from '#weight-pools'
 import type { WeightsMessage } from './peer-messages.ts';
 import { listServers, type ListedServer, type WeighedService } from './weighed-services.ts';
 
-/** A server that has no weight yet, or has none while it fails, returns with this part of its share, as in a ramp. */
+/** A server that has no weight yet returns with this part of its share, as in the ramp of a weight policy. */
 const firstShare = 0.5;
 const usualWeight = 100;
 const largestKernelWeight = 65_535;
@@ -26,7 +27,7 @@ export class ServiceWeights {
   /** Undefined until weights are computed, and while they are copied. */
   #pool: WeightPool | undefined;
   #copied: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
-  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1 };
+  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, advice: 'Unramped', fixesGroups: true };
 
   /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
   constructor(service: WeighedService, table: IpvsTable) {
@@ -120,19 +121,33 @@ export class ServiceWeights {
     const { isFromLoad, reason } = this.#pool?.advice?.verdict ?? {};
     if (isFromLoad === undefined || reason === undefined) return undefined;
     const weights = this.#servers.map(({ address }) => [address, this.#advised.get(address) ?? 0] as const);
-    return { virtualService: this.#service.key, isFromLoad, reason, weights };
+    const { key, spec } = this.#service;
+    return {
+      virtualService: key,
+      isFromLoad,
+      reason,
+      weights,
+      ...(isRampedByDirectors(spec) && { unramped: true }),
+    };
   }
 
   /** Updates `forKernel`. @returns whether it has changed */
   publish(): boolean {
-    const { scheduler } = this.#service.spec;
+    const { spec } = this.#service;
+    const { scheduler } = spec;
     const { weights, scale } = this.#completeWeights();
     const byAddress = new Map<string, number>();
     for (const [address, weight] of weights)
       byAddress.set(address, Math.min(largestKernelWeight, effectiveWeightOf(scheduler, weight)));
-    const next = { byAddress, scale: scale / advisedWeightUnit(scheduler) };
-    if (next.scale === this.#forKernel.scale && isSameMap(byAddress, this.#forKernel.byAddress)) return false;
-    this.#forKernel = next;
+    const isRamped = hasOwnRamp(spec) && this.#copied !== undefined && this.#copied.unramped !== true;
+    const settings = {
+      scale: scale / advisedWeightUnit(scheduler),
+      advice: isRamped ? 'Ramped' : 'Unramped',
+      fixesGroups: fixesGroupShares(spec),
+    } as const;
+    const { byAddress: lastWeights, ...lastSettings } = this.#forKernel;
+    if (isEqualJson(settings, lastSettings) && isSameMap(byAddress, lastWeights)) return false;
+    this.#forKernel = { byAddress, ...settings };
     return true;
   }
 
@@ -164,7 +179,7 @@ export class ServiceWeights {
       configured += startWeight;
     }
     const scale = configured === 0 ? 1 : advised / configured;
-    const factor = known.length > 0 ? firstShare * scale : scale;
+    const factor = known.length > 0 && !isRampedByDirectors(this.#service.spec) ? firstShare * scale : scale;
     const weights = weighted.map(
       ({ address, startWeight }) => [address, this.#advised.get(address) ?? factor * startWeight] as const,
     );

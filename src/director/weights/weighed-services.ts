@@ -79,6 +79,7 @@ export function listServers(
       isServing: isServing(address),
       configuredWeight: weight,
       startWeight: weightOf === 'Group' ? weight / (serving.get(ipFamily(address))?.length ?? 1) : weight,
+      ...(weightOf === 'Group' && { group: metadata.name }),
       isShared: false,
     }));
   });

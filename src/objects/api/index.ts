@@ -49,7 +49,9 @@ export {
 export { defaultTunnel, type Forwarding, type ForwardingOverride } from './virtual-service/forwarding.ts';
 export {
   countsConnections,
+  fixesGroupShares,
   hasAdvisedWeights,
+  hasOwnRamp,
   metricsOf,
   type EndpointMetricsSpec,
   type PrometheusMetricsSpec,
@@ -57,6 +59,7 @@ export {
 } from './virtual-service/weight-policy.ts';
 export {
   hasFixedShares,
+  isRampedByDirectors,
   rejectDynamicWeights,
   schedulerModule,
   schedulerNames,

@@ -1,4 +1,4 @@
-import { isIntercepting, type QuorumSpec, type VirtualServiceSpec } from '#api';
+import { isIntercepting, isRampedByDirectors, type QuorumSpec, type VirtualServiceSpec } from '#api';
 import { defaultQuorum, type QuorumPolicy } from '#health/pure';
 import type { HealthPolicy, DesiredVirtualService } from '../types.ts';
 
@@ -28,7 +28,8 @@ export function healthPolicyOf(spec: VirtualServiceSpec): HealthPolicy {
     hasOwnQuorum: quorum !== undefined,
     expectedUp: spec.expectedUp,
     panicThresholdPercent,
-    slowStartMs: slowStart === undefined ? undefined : slowStart.durationSeconds * 1000,
+    slowStartMs: slowStart?.durationSeconds ? slowStart.durationSeconds * 1000 : undefined,
+    ...(slowStart === undefined && isRampedByDirectors(spec) && { hasDefaultRamp: true }),
     ...(isIntercepting(spec) && spec.whenUnavailable !== 'Refuse' && { hasBypass: true }),
     startDelayMs: spec.forwarding.deliverTo === 'Node' ? nodeRulesMs : undefined,
   };

@@ -6,6 +6,8 @@ export interface AdvisedWeights {
   readonly byAddress: ReadonlyMap<string, number>;
   /** The kernel weight for a configured weight of 1. It keeps the share of refused clients as configured. */
   readonly scale: number;
+  readonly advice: NonNullable<DesiredRealServer['advice']>;
+  readonly fixesGroups: boolean;
 }
 
 /**
@@ -29,15 +31,19 @@ export function applyAdvisedWeights(
 
 function reweigh(
   service: DesiredVirtualService,
-  { byAddress, scale }: AdvisedWeights,
+  { byAddress, scale, advice, fixesGroups }: AdvisedWeights,
 ): DesiredVirtualService {
   const realServers = new Map<string, DesiredRealServer>();
-  // The computed weights include `weightOf` already.
-  for (const [name, { hasGroupWeight: _divided, ...server }] of service.realServers) {
+  for (const [name, { hasGroupWeight, ...server }] of service.realServers) {
     const { key, config, configuredWeight, isSorry, refuses } = server;
     const advised = refuses ? Math.max(1, Math.round(configuredWeight * scale)) : byAddress.get(key.rip);
     const weight = isSorry || config.weight === 0 ? config.weight : (advised ?? config.weight);
-    realServers.set(name, { ...server, config: { ...config, weight } });
+    realServers.set(name, {
+      ...server,
+      ...(fixesGroups && hasGroupWeight && { hasGroupWeight }),
+      advice,
+      config: { ...config, weight },
+    });
   }
   return { ...service, realServers };
 }

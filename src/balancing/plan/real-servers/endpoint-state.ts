@@ -5,7 +5,7 @@
  * | --- | --- | --- |
  * | running and ready | Serving | |
  * | terminating | Draining, until its pod is killed | while it is ready |
- * | not ready | Draining | no |
+ * | not ready | Draining, while it has TCP connections | no |
  * | drained by a user, or on such a node | Draining | no |
  * | on a cordoned node, with `drain.onCordon` | Draining | yes |
  *
@@ -66,6 +66,11 @@ export function stateOfEndpoint(
   if (isTerminating || deadlineMs !== undefined)
     return draining('PodTerminating', deadlineMs, isServing || isReady);
   return isReady ? servingState : draining('EndpointNotReady', undefined, false);
+}
+
+/** Whether the endpoint is not leaving, and may serve again at any time. */
+export function isOnlyUnready({ reason }: Pick<ServingState, 'reason'>): boolean {
+  return reason === 'PodNotReady' || reason === 'EndpointNotReady';
 }
 
 /** The state of an endpoint on its node. A terminating pod keeps its deadline. */

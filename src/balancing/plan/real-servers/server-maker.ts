@@ -1,6 +1,8 @@
 import {
   drainsAddress,
+  fixesGroupShares,
   hasAdvisedWeights,
+  hasOwnRamp,
   type Endpoint,
   type HealthCheckSpec,
   type ObjectRef,
@@ -100,6 +102,7 @@ export class ServerMaker {
     const { phase, deadline, lastResort } = endpoint;
     const isEnding = phase === 'Draining';
     const weight = effectiveWeight(this.#context, endpoint);
+    const advice = describeAdvice(this.#context, endpoint);
     const isDrainedByName = drainsAddress(resource.spec, endpoint.address);
     const isDrained = isDrainedByName || isEnding;
     const config = this.#config(isDrained ? 0 : weight);
@@ -112,7 +115,8 @@ export class ServerMaker {
       drainDeadlineMs: isEnding && deadline !== undefined ? Date.parse(deadline) : undefined,
       lastResort: isLastResort ? this.#config(weight) : undefined,
       configuredWeight: resource.spec.weight,
-      ...(hasGroupWeight(this.#context) ? { hasGroupWeight: true } : {}),
+      ...(hasGroupWeight(this.#context, advice) ? { hasGroupWeight: true } : {}),
+      ...(advice && { advice }),
       check:
         healthCheck === undefined
           ? undefined
@@ -146,10 +150,23 @@ function effectiveWeight(
   return effectiveWeightOf(resource.spec.scheduler, advisedWeight);
 }
 
-/** If weights follow the load, the controller has taken `weightOf` into account already. */
-function hasGroupWeight({ resource, virtualService, rules }: JoinContext): boolean {
-  const isFromController = rules.hasCluster && hasAdvisedWeights(virtualService.resource.spec);
-  return resource.spec.weightOf === 'Group' && !isFromController;
+function describeAdvice(
+  { virtualService, rules }: JoinContext,
+  { unramped }: Endpoint,
+): DesiredRealServer['advice'] {
+  const { spec } = virtualService.resource;
+  if (!rules.hasCluster || !hasAdvisedWeights(spec)) return undefined;
+  return hasOwnRamp(spec) && unramped !== true ? 'Ramped' : 'Unramped';
+}
+
+function hasGroupWeight(
+  { resource, virtualService }: JoinContext,
+  advice: DesiredRealServer['advice'],
+): boolean {
+  return (
+    resource.spec.weightOf === 'Group' &&
+    (advice === undefined || fixesGroupShares(virtualService.resource.spec))
+  );
 }
 
 function realServerConfig(

@@ -1,4 +1,4 @@
-import { schedulerTraits } from '#api';
+import { maxAdvisedWeight, schedulerTraits } from '#api';
 import { areWeightsShared, sharedWeights } from './effective-weight.ts';
 import type { DesiredRealServer } from '../types.ts';
 
@@ -40,6 +40,7 @@ function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]):
   const unchanged = servers.map(({ config }) => config.weight);
   const serving = servers.filter(({ config }) => config.weight > 0);
   if (!serving.some(({ hasGroupWeight }) => hasGroupWeight)) return unchanged;
+  if (serving.some(({ advice }) => advice !== undefined)) return restoreGroupShares(servers, serving);
   const sizes = new Map<string, number>();
   for (const { owner, members = 1 } of serving) sizes.set(owner.name, (sizes.get(owner.name) ?? 0) + members);
   const divide = ({ configuredWeight, hasGroupWeight, owner }: DesiredRealServer): number =>
@@ -53,6 +54,35 @@ function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]):
     weights = serving.map((server) => Math.max(1, Math.round(divide(server)))).values();
   } else return unchanged;
   return unchanged.map((weight) => (weight > 0 ? (weights.next().value as number) : 0));
+}
+
+/**
+ * Advised weights give each group its share only while all of its servers are up, and once all slices have arrived.
+ * This raises the groups that fall short. Servers without a group count as one more.
+ */
+function restoreGroupShares(
+  servers: readonly DesiredRealServer[],
+  serving: readonly DesiredRealServer[],
+): readonly number[] {
+  const groupOf = ({ hasGroupWeight, owner }: DesiredRealServer): string =>
+    hasGroupWeight ? owner.name : '';
+  const scales = new Map<string, number>();
+  for (const [name, group] of Map.groupBy(
+    serving.filter(({ isSorry }) => !isSorry),
+    groupOf,
+  )) {
+    const configured =
+      group.reduce((sum, one) => sum + one.configuredWeight, 0) / (name === '' ? 1 : group.length);
+    scales.set(name, group.reduce((sum, { config }) => sum + config.weight, 0) / configured);
+  }
+  const largest = Math.max(...scales.values());
+  return servers.map((server) => {
+    const factor = largest / (scales.get(groupOf(server)) ?? largest);
+    const { weight } = server.config;
+    return factor > 1 + allowedError.ofShare
+      ? Math.min(maxAdvisedWeight, Math.round(weight * factor))
+      : weight;
+  });
 }
 
 /** How far a group may miss its share: as a fraction of all connections, and as a fraction of that share. */

@@ -30,6 +30,8 @@ export class Member {
   level: number | undefined;
   /** The weight that was advised last. */
   advised: number | undefined;
+  /** The weight that replaces `advised`, so that its group keeps its share. */
+  inGroup: number | undefined;
   /** The fraction of its share that the server completed when it last had a backlog. */
   backoff = 1;
   /** The fraction of its share that its response times confirm. */

@@ -1,6 +1,7 @@
 import type { WeightedRealServer } from '../types.ts';
 
 export interface StartShares {
+  readonly base: 'Prior' | 'Policy';
   /** The configured weights, relative to their mean. */
   readonly configured: readonly number[];
   /** The share before the load is known and after metrics were missing for too long, relative to the mean. */
@@ -28,10 +29,16 @@ export function computeStartShares(
   const areWeightsChosen = base === 'Prior' && configured.some((share) => Math.abs(share - 1) > 1e-9);
   if (areWeightsChosen || capacities === undefined) {
     const start = base === 'Prior' ? configured : configured.map(() => 1);
-    return { configured, start, origin: base === 'Prior' ? 'ConfiguredWeights' : 'Nothing', capacities };
+    return {
+      base,
+      configured,
+      start,
+      origin: base === 'Prior' ? 'ConfiguredWeights' : 'Nothing',
+      capacities,
+    };
   }
   const origin = limits === undefined ? 'CpuRequests' : 'CpuLimits';
-  return { configured, start: toShares(capacities), origin, capacities };
+  return { base, configured, start: toShares(capacities), origin, capacities };
 }
 
 export const defaultWeight = 100;

@@ -29,6 +29,7 @@ export interface LoadFollowerOptions {
   /** Whether pod metrics are used at all. */
   readonly hasMetrics: boolean;
   readonly hasKernelChecks: boolean;
+  readonly leavesRamp: boolean;
   /** Whether the scheduler counts connections itself, and so sends fewer to a server that falls behind. */
   readonly countsConnections: boolean;
   /** Whether the scheduler also counts closed connections, each as a small fraction of an open one. */
@@ -45,7 +46,8 @@ export interface LoadFollowerOptions {
  *   wanted     the product, between minPercent and maxPercent of the start weight
  *   level      approaches it as fast as old connections end; one step rises by at most 50 %, or falls to half, or to a
  *              quarter with a backlog
- *   ramp       a new or recovered server begins with half and has its whole share after a minute, or sooner if it is fast
+ *   ramp       unless directors ramp, a new server begins with half and has its whole share after a minute, or sooner
+ *              if it is fast
  *   weight     a whole number; written when it changed by a tenth, or by less where connections stay long
  *
  * Guarantees: a weight is at least 1. Without new metrics, weights stay and later return to the start weights. No metric
@@ -90,7 +92,7 @@ export class LoadFollower implements PolicyEngine {
     if (isHarmful || isUntested) returnToStart(members);
     const { countsConnections, countsClosed } = this.#options;
     const drawnMs = countsConnections ? drawingTime(residences, countsClosed ? closedMs : 0) : 0;
-    this.#setLevels(members, { nowMs, elapsedMs, isIdle, drawnMs });
+    this.#setLevels(pool, { nowMs, elapsedMs, isIdle, drawnMs });
     const least = this.#mayWrite(residences, nowMs) ? leastChange(drawnMs) : Infinity;
     for (const member of members) if (chooseWeight(member, least)) this.#writtenMs = nowMs;
     return explainOutcome(members, { ...freshness, hasReadings, isIdle, isUntested, isHarmful, hasMetrics });
@@ -174,10 +176,10 @@ export class LoadFollower implements PolicyEngine {
     decayBackoffs(members, pool !== undefined && hasSpareCapacity(pool.typicalMs, pool));
   }
 
-  #setLevels(members: readonly Member[], { nowMs, elapsedMs, isIdle, drawnMs }: Circumstances) {
-    const { policy, meanWeight } = this.#options;
-    const { base = 'Prior', minPercent = 10, maxPercent = 400 } = policy;
-    const ramps = members.map((member) => rampOf(member, nowMs));
+  #setLevels({ members, shares }: Pool, { nowMs, elapsedMs, isIdle, drawnMs }: Circumstances) {
+    const { policy, meanWeight, leavesRamp } = this.#options;
+    const { minPercent = 10, maxPercent = 400 } = policy;
+    const ramps = members.map((member) => (leavesRamp ? 1 : rampOf(member, nowMs)));
     const fullest = Math.max(...ramps);
     const kept = ({ trace }: Member): number => trace.backoff * trace.confirmed;
     // Metrics lag, and may still show an idle pool when the first backlog appears.
@@ -188,7 +190,7 @@ export class LoadFollower implements PolicyEngine {
     const meanKept = sum(members.map(kept)) / members.length;
     for (const member of members) {
       const { trace } = member;
-      trace.factor = base === 'Policy' ? trace.configured : 1;
+      trace.factor = shares.base === 'Policy' ? trace.configured : 1;
       trace.lower = (trace.start * trace.factor * minPercent) / 100;
       trace.upper = (trace.start * trace.factor * maxPercent) / 100;
       const isHeld = mayHold && member.level !== undefined;

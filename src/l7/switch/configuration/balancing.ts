@@ -103,7 +103,7 @@ export function formatConnectionBalancing(policy: RequestPolicy | undefined): re
 /** Slow start applies to servers that are added while HAProxy runs. */
 function formatSlowStart(spec: RequestPolicy['spec']): readonly string[] {
   const { slowStart } = spec;
-  return slowStart === undefined || keepsClients(spec)
+  return !slowStart?.durationSeconds || keepsClients(spec)
     ? []
     : [`default-server slowstart ${slowStart.durationSeconds}s`];
 }

@@ -10,6 +10,8 @@ export interface WeighedPool {
   readonly key: string;
   readonly scheduler: SchedulerName;
   readonly policy: WeightPolicy;
+  /** Set if a written `slowStart` replaces the ramp of the policy. */
+  readonly leavesRamp?: true;
   /** By `198.51.100.11:8080`. */
   readonly servers: ReadonlyMap<string, ServerSize | undefined>;
 }
@@ -47,7 +49,7 @@ export class WeighedPools {
     servers: WeighedPool['servers'],
   ): BackendSection['weights'] {
     if (policy === undefined || !hasOwnWeights(policy)) return undefined;
-    const { scheduler = 'wrr', weightPolicy } = policy.spec;
+    const { scheduler = 'wrr', weightPolicy, slowStart } = policy.spec;
     const { type, minPercent, maxPercent } = weightPolicy ?? {};
     const limits = {
       ...(minPercent === undefined ? {} : { minPercent }),
@@ -57,6 +59,7 @@ export class WeighedPools {
       key,
       scheduler,
       policy: type === 'CPULimit' ? { type } : { type: 'InFlight', ...limits },
+      ...(slowStart && { leavesRamp: true }),
       servers,
     });
     return Object.fromEntries(

@@ -43,6 +43,10 @@ const endpointSchema = lenientFields({
       'True for a draining endpoint that is still ready. It gets new connections while all other endpoints of the ' +
         'VirtualService are draining or failing.',
     ),
+  notReady: flag().optional().describe('True for an endpoint that drains only because it is not ready.'),
+  unramped: flag()
+    .optional()
+    .describe('True if `advisedWeight` leaves the ramp of a new server to the directors.'),
   advisedWeight: integer(0, maxAdvisedWeight)
     .optional()
     .describe(

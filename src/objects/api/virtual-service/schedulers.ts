@@ -88,6 +88,14 @@ export function hasFixedShares(name: string): boolean {
   return schedulerTraits(name)?.hasFixedShares === true;
 }
 
+/** Whether directors decide how the weight of a new server rises. Otherwise a weight policy may do that. */
+export function isRampedByDirectors(spec: {
+  readonly scheduler: string;
+  readonly slowStart?: object | undefined;
+}): boolean {
+  return spec.slowStart !== undefined || schedulerTraits(spec.scheduler)?.countsClosed === true;
+}
+
 /** Each scheduler has its own kernel module, which a distribution may omit. */
 export function schedulerModule(name: string): string {
   return `ip_vs_${name}`;

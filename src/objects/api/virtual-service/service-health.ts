@@ -88,11 +88,12 @@ export const serviceHealthFields = {
         'connections to all servers. This protects the last healthy servers from overload. 0 disables it.',
     ),
   slowStart: fields({
-    durationSeconds: integer(1, 3600).describe('Time to reach the full weight.'),
+    durationSeconds: integer(0, 3600).describe('Time to reach the full weight. 0 turns every ramp off.'),
   })
     .optional()
     .describe(
-      'Gradually raises the weight of new and recovered real servers. Supported by the schedulers ' +
+      'Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that wlc, twos ' +
+        'and load-based weights have by default. Supported by the schedulers ' +
         `${listSchedulersWithout(slowStartObstacles)}.`,
     ),
 } as const;

@@ -2,7 +2,6 @@ import { controlPorts, neverServedPorts } from '../schema/control-ports.ts';
 import type { ResourceRule, FieldError } from '../schema/problem.ts';
 import type { VirtualServiceSpec } from './virtual-service.ts';
 import { listSchedulersWithout, loadObstacles, rejectDynamicWeights } from './schedulers.ts';
-import { countsConnections } from './weight-policy.ts';
 
 const at = ['spec', 'weightPolicy'];
 const adaptive = ['CapacityEstimate', 'InFlight'];
@@ -27,8 +26,6 @@ const sources = [
 /** The defaults of the dynamic feedback formula. */
 const defaultFloor = 1;
 const defaultScale = 10;
-
-const ownRamp = 'which raises the weight of new servers itself; remove one of them';
 
 const portIsControl = 'belongs to the control plane; choose the port on which real servers report their load';
 const pathNeedsOrca = 'applies to protocol ORCA only: an agent check has no path';
@@ -58,30 +55,6 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
           .map(([scheduler, why]) => `${quote(scheduler)}: ${quote(why)}`)
           .join(', ')}}[self.scheduler]])`,
         fieldPath: '.weightPolicy.type',
-        reason: 'FieldValueForbidden',
-      },
-    ],
-  },
-  {
-    name: 'SlowStartUnused',
-    promise:
-      'slowStart and a load-based weightPolicy are mutually exclusive, because both ramp up new servers.',
-    violations: ({ slowStart, weightPolicy }) =>
-      slowStart === undefined || !countsConnections(weightPolicy)
-        ? []
-        : [
-            {
-              path: ['spec', 'slowStart'],
-              message: `cannot be combined with weightPolicy ${weightPolicy?.type}, ${ownRamp}`,
-            },
-          ],
-    cel: [
-      {
-        at: ['spec'],
-        rule: "!has(self.slowStart) || !has(self.weightPolicy) || self.weightPolicy.type in ['Static', 'CPULimit']",
-        message: `cannot be combined with a weightPolicy that follows the load, ${ownRamp}`,
-        messageExpression: `'cannot be combined with weightPolicy %s, ${ownRamp}'.format([self.weightPolicy.type])`,
-        fieldPath: '.slowStart',
         reason: 'FieldValueForbidden',
       },
     ],

@@ -112,7 +112,8 @@ export const weightPolicySchema = fields({
     .describe(
       'Role of the configured weight. With Prior, it is the initial weight, used until the load is known and ' +
         'whenever metrics are missing. With Policy, it is a constant factor on the computed weight. Valid only ' +
-        'with CapacityEstimate and InFlight. Default: Prior.',
+        'with CapacityEstimate and InFlight. Default: Prior, except that a RealServer with `weightOf: Group` keeps ' +
+        'its share unless Prior is written.',
     ),
   minPercent: integer(1, 100)
     .optional()
@@ -165,4 +166,18 @@ export function metricsOf(policy: WeightPolicySpec | undefined): WeightMetricsSp
 /** Whether a policy needs the connection counts of the directors. */
 export function countsConnections(policy: WeightPolicySpec | undefined): boolean {
   return policy !== undefined && policy.type !== 'Static' && policy.type !== 'CPULimit';
+}
+
+interface WithPolicy {
+  readonly weightPolicy?: WeightPolicySpec | undefined;
+}
+
+/** Whether the policy ramps up new servers where directors do not. */
+export function hasOwnRamp({ weightPolicy }: WithPolicy): boolean {
+  return weightPolicy?.type === 'CapacityEstimate' || weightPolicy?.type === 'InFlight';
+}
+
+/** Whether load moves weight only inside a RealServer with `weightOf: Group`. */
+export function fixesGroupShares({ weightPolicy }: WithPolicy): boolean {
+  return weightPolicy?.base !== 'Prior';
 }

@@ -1785,14 +1785,15 @@ spec:
                   maximum: 100
                   format: int32
                 slowStart:
-                  description: Gradually raises the weight of new and recovered real servers. Supported by the schedulers wrr,
-                    wlc, lblc, lblcr, sed, nq and twos.
+                  description: Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that
+                    wlc, twos and load-based weights have by default. Supported by the schedulers wrr, wlc,
+                    lblc, lblcr, sed, nq and twos.
                   type: object
                   properties:
                     durationSeconds:
-                      description: "Time to reach the full weight. Range: 1 to 3600."
+                      description: "Time to reach the full weight. 0 turns every ramp off. Range: 0 to 3600."
                       type: integer
-                      minimum: 1
+                      minimum: 0
                       maximum: 3600
                       format: int32
                   required:
@@ -1867,7 +1868,8 @@ spec:
                     base:
                       description: "Role of the configured weight. With Prior, it is the initial weight, used until the load is
                         known and whenever metrics are missing. With Policy, it is a constant factor on the
-                        computed weight. Valid only with CapacityEstimate and InFlight. Default: Prior."
+                        computed weight. Valid only with CapacityEstimate and InFlight. Default: Prior, except
+                        that a RealServer with `weightOf: Group` keeps its share unless Prior is written."
                       type: string
                       enum:
                         - Prior

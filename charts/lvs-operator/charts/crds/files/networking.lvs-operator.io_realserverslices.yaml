@@ -117,6 +117,12 @@ spec:
                         description: True for a draining endpoint that is still ready. It gets new connections while all other
                           endpoints of the VirtualService are draining or failing.
                         type: boolean
+                      notReady:
+                        description: True for an endpoint that drains only because it is not ready.
+                        type: boolean
+                      unramped:
+                        description: True if `advisedWeight` leaves the ramp of a new server to the directors.
+                        type: boolean
                       advisedWeight:
                         description: "Weight that the controller computed from the load, scaled to a mean of 100. Default: the weight
                           of the RealServer. Range: 0 to 65535."

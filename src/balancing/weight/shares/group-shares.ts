@@ -1,0 +1,33 @@
+import type { Member } from '../member/member.ts';
+import { defaultWeight } from '../member/start-shares.ts';
+import { wholeWeight } from './whole-weights.ts';
+
+/** The groups with fixed shares. Servers without a group count as one more. A single group needs no share. */
+export function listGroups(members: readonly Member[]): readonly (readonly Member[])[] {
+  const groups = [...Map.groupBy(members, ({ server }) => server.group).values()];
+  return groups.length > 1 ? groups : [];
+}
+
+/** Divides the configured share of each group among its servers, in proportion to their advised weights. */
+export function divideGroupShares(
+  groups: readonly (readonly Member[])[],
+  meanWeight: number,
+): ReadonlyMap<Member, number> {
+  const all = groups.flat();
+  // The smallest share becomes a whole number, because rounding would change it most.
+  const smallest = Math.min(...all.map(configuredOf));
+  const scale = wholeWeight((meanWeight * all.length * smallest) / sum(all, configuredOf)) / smallest;
+  return new Map(
+    groups.flatMap((group) => {
+      const factor = (scale * sum(group, configuredOf)) / sum(group, advisedOf);
+      return group.map((member) => [member, wholeWeight(factor * advisedOf(member))] as const);
+    }),
+  );
+}
+
+const configuredOf = ({ server }: Member): number => server.configuredWeight ?? defaultWeight;
+const advisedOf = ({ advised }: Member): number => advised ?? defaultWeight;
+
+function sum(members: readonly Member[], valueOf: (member: Member) => number): number {
+  return members.reduce((total, member) => total + valueOf(member), 0);
+}
