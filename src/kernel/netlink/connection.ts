@@ -80,15 +80,7 @@ export class NetlinkConnection {
 
   /** @throws LvsError LVS_NETLINK_SOCKET */
   static open(options: NetlinkConnectionOptions): NetlinkConnection {
-    const connection = new NetlinkConnection(NetlinkSocket.open(options), options.debug);
-    try {
-      // The first chunk of a dump is built inside send(), sized by earlier receives: one large receive primes it.
-      connection.ping();
-      return connection;
-    } catch (error) {
-      connection.close();
-      throw error;
-    }
+    return new NetlinkConnection(NetlinkSocket.open(options), options.debug);
   }
 
   get counters(): NetlinkCounters {
@@ -98,17 +90,6 @@ export class NetlinkConnection {
   /** Idempotent. */
   close(): void {
     this.#socket.close();
-  }
-
-  /** The cheapest round trip there is: a control message that the kernel acknowledges unread. */
-  ping(): void {
-    this.#transact(() => {
-      this.#writer.reset();
-      const sequence = this.#writeFence();
-      this.#send();
-      const end = this.#receiveUntil(sequence, undefined);
-      if (end !== 'ended') throw unfinished(end, { operation: 'NLMSG_NOOP' });
-    });
   }
 
   /**
@@ -158,8 +139,8 @@ export class NetlinkConnection {
 
   /**
    * Sends many requests, `batchSize` per datagram. The kernel executes them in order and independently, so an error
-   * does not stop the rest. Only a trailing control message (the fence) requests an acknowledgement. A request has
-   * succeeded if no error for it precedes the fence's reply.
+   * does not stop the rest. Only the last one asks for an acknowledgement. A request has succeeded if no error
+   * for it has come by then.
    *
    * Measured cost per request: 3.8 µs one by one, 0.15 µs in batches of 64.
    * @returns one outcome per request, in order. LVS_NETLINK_OVERRUN and LVS_NETLINK_NO_ANSWER: the request was
@@ -182,12 +163,11 @@ export class NetlinkConnection {
     for (let i = first; i < last; i++) {
       const request = requests.at(i);
       assert(request !== undefined, 'a batch reached past its requests');
-      this.#write(request, 0);
+      this.#write(request, i === last - 1 ? NLM_F_ACK : 0);
     }
-    const fence = this.#writeFence();
     this.#send();
     const end = this.#receiveUntil(
-      fence,
+      this.#sequence,
       (message) => {
         const index = first + (message.sequence - firstSequence);
         const request = requests.at(index);
@@ -239,7 +219,7 @@ export class NetlinkConnection {
    */
   #receiveUntil(
     sequence: number,
-    onMessage: ((message: MessageReader, datagram: number) => void) | undefined,
+    onMessage: (message: MessageReader, datagram: number) => void,
     firstSequence = sequence,
   ): TransactionEnd {
     let isOverrun = false;
@@ -258,7 +238,7 @@ export class NetlinkConnection {
         if (message.sequence < firstSequence || message.sequence > sequence) continue;
         const isControl = message.type < NLMSG_MIN_TYPE;
         const isAck = message.type === NLMSG_ERROR && message.errorNumber() === 0;
-        if (!isAck && message.type !== NLMSG_NOOP) onMessage?.(message, datagram);
+        if (!isAck && message.type !== NLMSG_NOOP) onMessage(message, datagram);
         const isEnd = isControl && (message.type === NLMSG_ERROR || message.type === NLMSG_DONE);
         if (isEnd && message.sequence === sequence && !isOverrun) return 'ended';
       }
@@ -270,14 +250,6 @@ export class NetlinkConnection {
     this.#requests++;
     this.#writer.begin(request.type, NLM_F_REQUEST | flags | (request.flags ?? 0), sequence);
     request.encode(this.#writer);
-    this.#writer.end();
-    return sequence;
-  }
-
-  /** Control messages are not handed to any family: the kernel only acknowledges them (netlink_rcv_skb). */
-  #writeFence(): number {
-    const sequence = this.#nextSequence();
-    this.#writer.begin(NLMSG_NOOP, NLM_F_REQUEST | NLM_F_ACK, sequence);
     this.#writer.end();
     return sequence;
   }

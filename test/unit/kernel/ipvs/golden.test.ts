@@ -107,13 +107,10 @@ describe('requests are these bytes', () => {
     assert.equal(bytes, readGolden('ipvs-set-config').toString('hex'));
   });
 
-  it('a connection begins with a ping and asks for the family', () => {
+  it('a connection first asks for the family', () => {
     const kernel = new FakeKernel();
     IpvsClient.open({ libc: kernel.libc }).close();
-    assert.deepEqual(
-      kernel.sent.slice(0, 2).map((datagram) => datagram.toString('hex')),
-      [readGolden('netlink-ping').toString('hex'), readGolden('genl-getfamily-ipvs').toString('hex')],
-    );
+    assert.equal(kernel.sent[0].toString('hex'), readGolden('genl-getfamily-ipvs').toString('hex'));
     assert.equal(kernel.openSockets, 0);
   });
 });

@@ -124,10 +124,10 @@ describe('request', () => {
   it('a transaction inside another is our own mistake, and said so', () => {
     const connection = open(new FakeKernel());
     assert.throws(
-      () => connection.request(getInfo, () => connection.ping()),
+      () => connection.request(getInfo, () => connection.request(getInfo)),
       /bug in lvs-operator: a netlink transaction was started from within another/,
     );
-    connection.ping();
+    connection.request(getInfo);
   });
 });
 
@@ -213,7 +213,7 @@ describe('dump', () => {
 });
 
 describe('batch', () => {
-  it('sends as many to a datagram as it was told, with one fence each, and tells each verdict', () => {
+  it('sends as many to a datagram as it was told, and tells each verdict', () => {
     const kernel = new FakeKernel();
     const connection = open(kernel);
     const before = kernel.sent.length;
@@ -263,16 +263,10 @@ describe('NETLINK_DEBUG', () => {
   it('prints requests, answers, acknowledgements, errors and ends, a line each', () => {
     const lines: string[] = [];
     const connection = open(new FakeKernel(), undefined, lines);
-    connection.batch([addService(1), addService(1)]);
+    connection.batch([addService(1), addService(1), addService(2)]);
     connection.dump(dumpServices, () => 1);
     assert.ok(lines.every((line) => /^[<>] /.test(line) && !line.includes('\n')));
-    for (const wanted of [
-      /^> control 1 seq=1/,
-      /^< ACK seq=1/,
-      /^< ERROR EEXIST seq=3/,
-      /^< DONE seq=5/,
-      /^> type 28 .* bytes$/,
-    ]) {
+    for (const wanted of [/^< ACK seq=3/, /^< ERROR EEXIST seq=2/, /^< DONE seq=4/, /^> type 28 .* bytes$/]) {
       assert.ok(
         lines.some((line) => wanted.test(line)),
         String(wanted),

@@ -37,6 +37,15 @@ const ack = (sequence: number) =>
   message({ type: 2, flags: 0, sequence, portId: 1 }, i32(0), Buffer.alloc(16));
 const event = (type: number) => message({ type, flags: 0, sequence: 0, portId: 0 }, Buffer.alloc(16));
 
+function askOnce(libc: Libc): void {
+  const connection = NetlinkConnection.open({ libc, protocol: 0 });
+  try {
+    connection.request({ operation: 'RTM_GETLINK', type: 18, encode: () => {} });
+  } finally {
+    connection.close();
+  }
+}
+
 describe('a socket that cannot be had', () => {
   const table: [scenario: string, libc: Partial<Libc>, text: RegExp][] = [
     ['no socket', { socket: () => -1, errno: () => EPERM }, /socket: EPERM/],
@@ -47,22 +56,22 @@ describe('a socket that cannot be had', () => {
   for (const [scenario, replaced, text] of table) {
     it(`${scenario}: says so and leaves no descriptor behind`, () => {
       const { libc, calls } = scriptedLibc(replaced);
-      assert.throws(() => NetlinkConnection.open({ libc, protocol: 0 }), socketError(text));
+      assert.throws(() => askOnce(libc), socketError(text));
       assert.equal(calls.includes('close 3'), replaced.socket === undefined);
     });
   }
 
-  it('a kernel that is silent about a ping is no kernel', () => {
+  it('a kernel that is silent about a request is an error', () => {
     const { libc } = scriptedLibc();
     assert.throws(
-      () => NetlinkConnection.open({ libc, protocol: 0 }),
+      () => askOnce(libc),
       (error) => isLvsError(error, 'LVS_NETLINK_NO_ANSWER'),
     );
   });
 
   it('an interrupted receive is repeated', () => {
     const { libc } = scriptedLibc(receiving(EINTR, EINTR, ack(1)));
-    NetlinkConnection.open({ libc, protocol: 0 }).close();
+    askOnce(libc);
   });
 
   it('queues are asked for by force first, then politely', () => {
@@ -83,7 +92,7 @@ describe('a socket that cannot be had', () => {
   it('a datagram longer than the buffer is an error and not half an answer', () => {
     const { libc } = scriptedLibc({ recv: (_fd, bytes) => bytes.length + 1 });
     assert.throws(
-      () => NetlinkConnection.open({ libc, protocol: 0 }),
+      () => askOnce(libc),
       (error) => isLvsError(error, 'LVS_NETLINK_TRUNCATED'),
     );
   });
