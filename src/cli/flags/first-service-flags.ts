@@ -58,7 +58,8 @@ export const firstServiceFlags: readonly Flag[] = [
     name: 'check-path',
     type: 'string',
     placeholder: 'PATH',
-    description: 'Check the servers by an HTTP request for this path, instead of a TCP connection.',
+    description:
+      'Check the servers by an HTTP request for this path, instead of a TCP connection. Port 443 gets HTTPS.',
   },
 ];
 

@@ -54,9 +54,15 @@ export function formatManifests(service: FirstService): string {
   return documents.join('---\n');
 }
 
-function formatCheck({ protocol, httpPath }: FirstService): readonly string[] {
+function formatCheck({ protocol, httpPath, vip, servers }: FirstService): readonly string[] {
   if (protocol === 'UDP')
     return ['# A server is down while it rejects datagrams.', 'healthCheck: { udp: {}, timeoutSeconds: 4 }'];
+  // IPVS ends no TLS, so the servers behind port 443 speak it on any port.
+  if (httpPath !== undefined && (vip.port === 443 || servers.every(({ port }) => port === 443)))
+    return [
+      '# A server is down while this request fails. To verify its certificate, write: tls: { serverName: NAME }',
+      `healthCheck: { https: { path: ${JSON.stringify(httpPath)}, tls: { insecureSkipVerify: true } } }`,
+    ];
   return httpPath === undefined
     ? [
         '# A server is down while it accepts no connection. For HTTP, write: { http: { path: /healthz } }',

@@ -45,6 +45,16 @@ describe('init', () => {
       assert.deepEqual(await validate(folder), []);
     });
 
+  it('checks port 443 with TLS', async () => {
+    using temporary = temporaryFolder();
+    await init(temporary.path, '192.0.2.10:443 198.51.100.11:8443 --check-path /healthz');
+    assert.match(
+      readFileSync(path.join(temporary.path, 'manifests/web.yaml'), 'utf8'),
+      /healthCheck: \{ https:/,
+    );
+    assert.deepEqual(await validate(temporary.path), []);
+  });
+
   it('adds a service and failover to the files of the package, and keeps what is there', async () => {
     const packaged = readFileSync('packaging/root/etc/lvs-operator/director.yaml', 'utf8');
     using temporary = temporaryFolder();
