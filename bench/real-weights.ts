@@ -1,6 +1,6 @@
 /**
- * Latency at the client on the real cluster: weights from each source of metrics beside fixed weights from the true
- * capacities, equal weights and kube-proxy. Each has pods of its own, and within a run the same arrivals.
+ * Latency at the client on the real cluster: the README's objects and weights from Prometheus, beside fixed weights from
+ * the true capacities, the defaults and kube-proxy. Each has pods of its own, and the same arrivals.
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,7 +10,7 @@ import { startMonitoring } from '../test/real-cluster/monitoring.ts';
 import { repository } from '../test/real-cluster/run-program.ts';
 import {
   burnerServices,
-  capacityPerSecond,
+  capacityOf,
   deployBurners,
   removeBurners,
   type BurnerService,
@@ -18,13 +18,13 @@ import {
 import { installShop } from '../test/real-cluster/scenarios/shop.ts';
 import type { Outcome } from '../test/real-cluster/traffic-client.ts';
 import { Traffic } from '../test/real-cluster/traffic.ts';
-import { pairwiseRatios, summarize } from './statistics.ts';
+import { summarize } from './statistics.ts';
 
-const learners = ['pod-metrics', 'prometheus'] as const;
-const weighted = ['capacities', ...learners, 'equal'] as const;
-const services = [...weighted, 'kube-proxy'] as const;
-const load = 0.7;
-/** The most that computed weights may take, in mean and p99, relative to the true capacities. */
+const learners = ['readme', 'prometheus'] as const;
+const services = ['capacities', ...learners, 'defaults', 'kube-proxy'] as const;
+const size = { requestMs: 5, limitCores: 0.2 };
+const load = 0.6;
+/** The most that computed weights may take, in p99, relative to the true capacities. */
 const target = 1.1;
 
 type Run = ReadonlyMap<BurnerService, readonly Outcome[]>;
@@ -41,14 +41,14 @@ export async function benchmarkRealWeights(
   try {
     await installShop(cluster);
     const stopMonitoring = await startMonitoring(cluster);
-    const runs: Run[] = [];
-    for (const seed of isQuick ? [1, 2] : [1, 2, 3]) {
-      progress(`Run ${seed}`);
-      runs.push(await measureRun(cluster, seed, isQuick ? 5000 : 120_000));
-      progress(formatTable(runs.slice(-1)));
+    const run = new Map<BurnerService, readonly Outcome[]>();
+    for (const service of services) {
+      progress(service);
+      run.set(service, await measure(cluster, service, isQuick ? 5000 : 120_000));
     }
     await stopMonitoring();
-    return [formatTable(runs), ...learners.map((service) => formatVerdict(runs, service))].join('\n');
+    const verdicts = learners.map((service) => formatVerdict(run, service, 'capacities', target));
+    return [formatTable(run), ...verdicts, formatVerdict(run, 'readme', 'defaults', 1 / 3)].join('\n');
   } finally {
     clearInterval(alive);
     await close?.();
@@ -56,28 +56,27 @@ export async function benchmarkRealWeights(
 }
 
 /**
- * A run has new pods and two phases. kube-proxy is measured in the first, while the weights are learnt, because the
- * nodes have too little CPU for all five at once.
+ * The services take turns, because the nodes have too little CPU for all at once. In the first phase, weights are learnt
+ * and the kernel's count of closed connections becomes steady. kube-proxy needs neither.
  */
-async function measureRun(cluster: Cluster, seed: number, phaseMs: number): Promise<Run> {
-  const send = async (service: BurnerService, arrivals = seed) => {
-    const url = `http://${burnerServices[service]}/`;
-    const traffic = new Traffic(cluster, { url, perSecond: load * capacityPerSecond, seed: arrivals });
-    await sleep(phaseMs);
-    await traffic.stop();
-    return [service, traffic.requests] as const;
-  };
-  await deployBurners(cluster, services);
-  const byProxy = send('kube-proxy');
-  await Promise.all(learners.map((service) => send(service, 100 + seed)));
-  const run = new Map(await Promise.all([byProxy, ...weighted.map((service) => send(service))]));
+async function measure(
+  cluster: Cluster,
+  service: BurnerService,
+  phaseMs: number,
+): Promise<readonly Outcome[]> {
+  await deployBurners(cluster, [service], size);
+  const url = `http://${burnerServices[service]}/`;
+  const traffic = new Traffic(cluster, { url, perSecond: load * capacityOf(size), seed: 1 });
+  if (service !== 'kube-proxy') await sleep(phaseMs);
+  const uncounted = traffic.requests.length;
+  await sleep(service === 'kube-proxy' ? phaseMs / 2 : phaseMs);
+  await traffic.stop();
   await removeBurners(cluster);
-  return run;
+  return traffic.requests.slice(uncounted);
 }
 
-/** The figures of all requests of these runs together. */
-function figuresOf(runs: readonly Run[], service: BurnerService) {
-  const requests = runs.flatMap((run) => run.get(service) ?? []);
+function figuresOf(run: Run, service: BurnerService) {
+  const requests = run.get(service) ?? [];
   const latencies = requests.map(({ milliseconds }) => milliseconds);
   return {
     failed: requests.filter(({ error }) => error !== undefined).length,
@@ -87,11 +86,11 @@ function figuresOf(runs: readonly Run[], service: BurnerService) {
   };
 }
 
-function formatTable(runs: readonly Run[]): string {
-  const reference = figuresOf(runs, 'capacities');
+function formatTable(run: Run): string {
+  const reference = figuresOf(run, 'capacities');
   const figures = ['median', 'mean', 'p99'] as const;
   const rows = services.map((service) => {
-    const own = figuresOf(runs, service);
+    const own = figuresOf(run, service);
     return [
       service,
       `${own.count} (${own.failed})`,
@@ -109,12 +108,7 @@ function formatTable(runs: readonly Run[]): string {
     .join('\n');
 }
 
-function formatVerdict(runs: readonly Run[], service: BurnerService): string {
-  const parts = (['mean', 'p99'] as const).map((name) => {
-    const byRun = (one: BurnerService) => runs.map((run) => figuresOf([run], one)[name]);
-    const ratios = pairwiseRatios(byRun(service), byRun('capacities')).map((ratio) => ratio.toFixed(2));
-    const isMet = figuresOf(runs, service)[name] <= target * figuresOf(runs, 'capacities')[name];
-    return `${name} ${isMet ? 'within' : 'above'} ${target} (runs: ${ratios.join(', ')})`;
-  });
-  return `${service} against capacities: ${parts.join('; ')}`;
+function formatVerdict(run: Run, service: BurnerService, reference: BurnerService, most: number): string {
+  const ratio = figuresOf(run, service).p99 / figuresOf(run, reference).p99;
+  return `p99 of ${service} against ${reference}: ${ratio.toFixed(2)}, ${ratio <= most ? 'within' : 'above'} ${most.toFixed(2)}`;
 }

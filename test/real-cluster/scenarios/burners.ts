@@ -1,21 +1,27 @@
 /** An application whose pods burn CPU under a limit, behind a Service with a weight policy. */
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import type { Cluster } from '../cluster.ts';
 import { readCodeBlock } from '../manual.ts';
 import { perlImage } from '../perl-image.ts';
 import { nodeAddress } from '../topology.ts';
 import { untilPasses } from '../until.ts';
 
-/** The CPU time of a request in each pod. `slow` stands for an old processor or a busy neighbour. */
-export const costsMs = { plain: 20, sidecar: 20, slow: 60 } as const;
-export type BurnerName = keyof typeof costsMs;
-const limitCores = 0.1;
+/** The relative CPU time of a request in each pod. `slow` stands for an old processor or a busy neighbour. */
+const costs = { plain: 1, sidecar: 1, slow: 3 } as const;
+export type BurnerName = keyof typeof costs;
+
+export interface BurnerSize {
+  /** The CPU time of a request in a fast pod. */
+  readonly requestMs: number;
+  readonly limitCores: number;
+}
+
+export const usualSize: BurnerSize = { requestMs: 20, limitCores: 0.1 };
 
 /** The requests a second that all pods together can serve. */
-export const capacityPerSecond = Object.values(costsMs).reduce(
-  (sum, ms) => sum + (1000 * limitCores) / ms,
-  0,
-);
+export function capacityOf({ requestMs, limitCores }: BurnerSize): number {
+  return Object.values(costs).reduce((sum, cost) => sum + (1000 * limitCores) / (cost * requestMs), 0);
+}
 
 const nodePort = 30_080;
 
@@ -23,7 +29,8 @@ const nodePort = 30_080;
 export const burnerServices = {
   'pod-metrics': '192.0.2.124',
   prometheus: '192.0.2.125',
-  equal: '192.0.2.126',
+  readme: '192.0.2.124',
+  defaults: '192.0.2.126',
   capacities: '192.0.2.127',
   'kube-proxy': `${nodeAddress(1)}:${nodePort}`,
 } as const;
@@ -35,7 +42,6 @@ const label = 'burners';
 const windowSeconds = 40;
 
 function weightPolicyOf(service: BurnerService): object {
-  if (service === 'equal') return { type: 'Static' };
   if (service === 'pod-metrics') return { type: 'CapacityEstimate' };
   // The policy of the manual, with a shorter range.
   const policy = readCodeBlock('docs/guides/weights.md', 'container_cpu_usage_seconds_total')
@@ -44,12 +50,17 @@ function weightPolicyOf(service: BurnerService): object {
   return parse(policy).spec.weightPolicy;
 }
 
-function describePod(service: BurnerService, name: string, costMs: number): object {
+function describePod(
+  service: BurnerService,
+  name: string,
+  cost: number,
+  { requestMs, limitCores }: BurnerSize,
+): object {
   const application = {
     name: 'application',
     image: 'perl',
     args: ['/programs/burner.pl'],
-    env: [{ name: 'MILLISECONDS', value: `${costMs}` }],
+    env: [{ name: 'MILLISECONDS', value: `${cost * requestMs}` }],
     ports: [{ containerPort: 80 }],
     resources: { requests: { cpu: '10m' }, limits: { cpu: limitCores } },
   };
@@ -73,9 +84,9 @@ function describePod(service: BurnerService, name: string, costMs: number): obje
   };
 }
 
-function describeService(name: BurnerService, scheduler: string): object[] {
+function describeService(name: BurnerService): object[] {
   const metadata = { name, labels: { [label]: name } };
-  if (name === 'capacities') return describeFixedWeights(name, scheduler);
+  if (name === 'capacities' || name === 'readme' || name === 'defaults') return describeOwnObjects(name);
   if (name === 'kube-proxy') {
     const spec = { type: 'NodePort', selector: { [label]: name }, ports: [{ port: 80, nodePort }] };
     return [{ apiVersion: 'v1', kind: 'Service', metadata, spec }];
@@ -89,7 +100,7 @@ function describeService(name: BurnerService, scheduler: string): object[] {
       apiVersion: 'networking.lvs-operator.io/v1alpha1',
       kind: 'BalancingPolicy',
       metadata,
-      spec: { scheduler, weightPolicy: weightPolicyOf(name) },
+      spec: { weightPolicy: weightPolicyOf(name) },
     },
     {
       apiVersion: 'v1',
@@ -105,23 +116,28 @@ function describeService(name: BurnerService, scheduler: string): object[] {
   ];
 }
 
-/** One RealServer for each pod, with a weight in proportion to its true capacity. */
-function describeFixedWeights(name: BurnerService, scheduler: string): object[] {
+/** `capacities` has one RealServer for each pod, with a weight in proportion to its true capacity. */
+function describeOwnObjects(name: BurnerService): object[] {
   const apiVersion = 'networking.lvs-operator.io/v1alpha1';
   const labels = { [label]: name };
-  const spec = { addresses: [{ ip: burnerServices[name] }], ports: [{ port: 80 }], scheduler };
+  const [readme] = parseAllDocuments(readCodeBlock('README.md', 'kind: VirtualService'));
+  const spec = {
+    addresses: [{ ip: burnerServices[name] }],
+    ports: [{ port: 80 }],
+    ...(name === 'readme' && readme?.toJS().spec),
+  };
+  const select = (suffix: string, more: object, weight?: number): object => ({
+    apiVersion,
+    kind: 'RealServer',
+    metadata: { name: name + suffix, labels },
+    spec: { virtualServiceRef: { name }, podSelector: { matchLabels: { ...labels, ...more } }, weight },
+  });
+  const weighted = Object.entries(costs).map(([burner, cost]) =>
+    select(`-${burner}`, { burner }, costs.slow / cost),
+  );
   return [
     { apiVersion, kind: 'VirtualService', metadata: { name, labels }, spec },
-    ...Object.entries(costsMs).map(([burner, ms]) => ({
-      apiVersion,
-      kind: 'RealServer',
-      metadata: { name: `${name}-${burner}`, labels },
-      spec: {
-        virtualServiceRef: { name },
-        podSelector: { matchLabels: { ...labels, burner } },
-        weight: costsMs.slow / ms,
-      },
-    })),
+    ...(name === 'capacities' ? weighted : [select('', {})]),
   ];
 }
 
@@ -129,18 +145,18 @@ function describeFixedWeights(name: BurnerService, scheduler: string): object[] 
 export async function deployBurners(
   cluster: Cluster,
   services: readonly BurnerService[],
-  scheduler = 'sed',
+  size = usualSize,
 ): Promise<void> {
   const apply = (items: readonly object[]) =>
     cluster.apply(JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   await cluster.images.push(perlImage);
   await apply(
     services.flatMap((service) =>
-      Object.entries(costsMs).map(([name, ms]) => describePod(service, name, ms)),
+      Object.entries(costs).map(([name, cost]) => describePod(service, name, cost, size)),
     ),
   );
   await cluster.wait(`--for=condition=Ready pods --selector=${label}`);
-  await apply(services.flatMap((service) => describeService(service, scheduler)));
+  await apply(services.flatMap((service) => describeService(service)));
   for (const service of services)
     await untilPasses(`the Service ${service} responds`, () =>
       cluster

@@ -8,7 +8,8 @@ import { Traffic } from '../traffic.ts';
 import { untilPasses } from '../until.ts';
 import {
   burnerServices,
-  capacityPerSecond,
+  capacityOf,
+  usualSize,
   deployBurners,
   readWeights,
   removeBurners,
@@ -27,7 +28,7 @@ export async function followRealMetrics(cluster: Cluster, test: TestContext): Pr
 
 async function expectWeights(cluster: Cluster, test: TestContext, service: BurnerService): Promise<void> {
   const address = burnerServices[service];
-  const traffic = new Traffic(cluster, { url: `http://${address}/`, perSecond: 0.5 * capacityPerSecond });
+  const traffic = new Traffic(cluster, { url: `http://${address}/`, perSecond: 0.5 * capacityOf(usualSize) });
   test.after(() => traffic.abort());
   const { owner } = await findOwner(cluster);
 
