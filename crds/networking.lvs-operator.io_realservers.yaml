@@ -270,8 +270,9 @@ spec:
                         message: must be an IP address
                   x-kubernetes-list-type: atomic
                 upperThreshold:
-                  description: "Connection limit for each real server. Each director counts its own connections. 0 means no
-                    limit. Range: 0 to 2147483647. Default: 0."
+                  description: "Connection limit for each real server. Closed connections count for two more minutes, so 100
+                    short connections a second need a limit above 12000. Each director counts its own. 0 means
+                    no limit. Range: 0 to 2147483647. Default: 0."
                   type: integer
                   default: 0
                   minimum: 0

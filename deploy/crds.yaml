@@ -2107,7 +2107,8 @@ spec:
                   properties:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
-                        terminates them at once. Range: 0 to 604800. Default: 300."
+                        terminates them at once. With the default, a pod that is only unready keeps its TCP
+                        connections without a limit. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0
@@ -3117,8 +3118,9 @@ spec:
                         message: must be an IP address
                   x-kubernetes-list-type: atomic
                 upperThreshold:
-                  description: "Connection limit for each real server. Each director counts its own connections. 0 means no
-                    limit. Range: 0 to 2147483647. Default: 0."
+                  description: "Connection limit for each real server. Closed connections count for two more minutes, so 100
+                    short connections a second need a limit above 12000. Each director counts its own. 0 means
+                    no limit. Range: 0 to 2147483647. Default: 0."
                   type: integer
                   default: 0
                   minimum: 0
@@ -5888,8 +5890,8 @@ spec:
                         type: string
                         maxLength: 600
                       reason:
-                        description: NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled or
-                          VipProbeFailed.
+                        description: NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled,
+                          VipProbeFailed or RealServersFull.
                         type: string
                         maxLength: 64
                       message:
@@ -7897,7 +7899,8 @@ spec:
                   properties:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
-                        terminates them at once. Range: 0 to 604800. Default: 300."
+                        terminates them at once. With the default, a pod that is only unready keeps its TCP
+                        connections without a limit. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0

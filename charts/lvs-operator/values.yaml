@@ -164,7 +164,7 @@ director:
   # upgrade. withdraw removes it.
   onStop: keep
   # Fields of the DirectorConfiguration (docs/reference/api.md), except sysctlRoot, keepalived and bird, which the
-  # chart sets.
+  # chart sets. For example, { failover: { moveOnCordon: false } } keeps the VIPs on a cordoned node.
   configuration: {}
   # Host directory for the state file and the last good objects. It must survive a reboot.
   stateDirectory: /var/lib/lvs-operator

@@ -33,9 +33,6 @@ spec:
   # Half of the pods must be up. Otherwise there is an event, a condition and an alert.
   quorum:
     minimumPercent: 50
-  # Slow start protects a new or recovered pod from a burst of connections.
-  slowStart:
-    durationSeconds: 30
 ---
 apiVersion: networking.lvs-operator.io/v1alpha1
 kind: RealServer

@@ -12,8 +12,6 @@ spec:
   ports:
     - name: http
       port: 80
-  # Each new connection goes to the server with the shortest expected delay.
-  scheduler: sed
   weightPolicy:
     type: CPULimit
 ---

@@ -77,10 +77,6 @@ spec:
   addresses:
     - 198.51.100.41
     - 198.51.100.42
-  # A replica accepts 9000 connections from each director. Once full, it gets no new ones until it has fewer than
-  # 8000.
-  upperThreshold: 9000
-  lowerThreshold: 8000
 ---
 # Caching proxies in front of a website. They take turns, and each keeps its own copy of a page. lblc, lblcr and dh
 # would use only one of them, because all requests go to one address; they are for the transparent cache in ../cache.

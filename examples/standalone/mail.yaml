@@ -10,8 +10,7 @@ spec:
   ports:
     - name: smtp
       port: 25
-  # Shortest expected delay: of two idle machines, the stronger one is picked first.
-  scheduler: sed
+  scheduler: wlc
   healthCheck:
     # Sends EHLO, starts TLS and quits. The certificate must be valid for the name that other mail servers use.
     smtp:

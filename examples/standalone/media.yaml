@@ -1,7 +1,6 @@
 # Media: responses are much larger than requests, so direct server return helps most here.
 #
-# Video over HTTP. A new viewer goes to the server with the fewest connections, and each server has a connection
-# limit.
+# Video over HTTP. A new viewer goes to the server with the fewest connections.
 apiVersion: networking.lvs-operator.io/v1alpha1
 kind: VirtualService
 metadata:
@@ -34,7 +33,6 @@ spec:
   addresses:
     - 198.51.100.61
     - 198.51.100.62
-  upperThreshold: 20000
 ---
 # Voice: a call is set up on port 5060 and then uses one of many media ports. All of them must reach the same server,
 # so they form one persistent service. A port range requires portGrouping Together.

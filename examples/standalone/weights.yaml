@@ -9,7 +9,6 @@ spec:
     - ip: 192.0.2.56
   ports:
     - port: 80
-  scheduler: sed
   healthCheck:
     http: {}
   weightPolicy:
@@ -41,7 +40,6 @@ spec:
     - ip: 192.0.2.57
   ports:
     - port: 80
-  scheduler: sed
   healthCheck:
     http: {}
   weightPolicy:

@@ -4,7 +4,7 @@ import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { until } from '../support/until.ts';
-import { Eyes, sleep } from './director-eyes.ts';
+import { Eyes, readStatus, sleep } from './director-eyes.ts';
 import { labPool, realServer, virtualService } from './director-objects.ts';
 
 /** Sessions live in the memory of their server: clients of a persistent service return to it while it is drained. */
@@ -118,20 +118,28 @@ describe('a server that a user drains', () => {
     await until('it is back', () => weight('shop', home) === 100 && weight('other', home) === 100);
   });
 
-  it('does not bind clients of other services to a server that fails', async () => {
+  it('yields to a failing server of another service, which loses its clients but not its connections', async () => {
     const home = (await serverOf('shop', 207)) ?? '';
     write('shop', home, { state: 'Drained' });
     await until('it is drained', () => weight('shop', home) === 0);
-    // A client whose server is well in one service and fails in the other.
-    let client = 208;
-    while ((await serverOf('other', client)) === home) client++;
-    const failing = (await serverOf('other', client)) ?? '';
-    servers.get(failing)?.close();
-    await until('it is out', () => (weight('other', failing) ?? 0) === 0);
-    const next = await serverOf('other', client);
+    const { socket } = await sockets.hold(network.client, vipOf('other'), 80, { from: clientOf(208) });
+    const failing = (await serverOf('other', 208)) ?? '';
+    write('other', failing, { healthCheck: { tcp: {}, port: 81, intervalSeconds: 1 } });
+    await until('it is out', () => weight('other', failing) === 0);
+    const next = await serverOf('other', 208);
     assert.ok(next !== failing && rips.some((rip) => rip === next), String(next));
-    assert.equal(await serverOf('shop', 207), home, 'the promise holds meanwhile');
-    await listen(failing);
+    const warned = () =>
+      readStatus(director).problems.filter(({ reason }) => reason === 'PersistenceSuspended');
+    await until(
+      'the drained service has a warning',
+      () => warned()[0]?.object === 'VirtualService default/shop',
+    );
+    socket.write('still here');
+    await sleep(3000);
+    assert.equal(socket.destroyed, false);
+    write('other', failing);
+    await until('the conflict has ended', () => warned().length === 0);
+    assert.equal(await serverOf('shop', 207), home, 'a client that was away meanwhile keeps its server');
   });
 
   it('the control: weight 0 sends them to other servers', async () => {

@@ -5,6 +5,7 @@ import { clients } from '../site/router.ts';
 import type { SiteDirector } from '../site/site.ts';
 import { countLost, echoPort } from '../site/streams.ts';
 import { until } from '../support/until.ts';
+import { sleep } from './director-eyes.ts';
 
 /** Static routes decide which director gets a packet. The tests build on each other. */
 
@@ -42,13 +43,24 @@ describe('the relay for routed VIPs', () => {
     assert.ok((await countPackets(third.host)).relayed > 0);
   });
 
-  it('carries "fragmentation needed" to the real server', async () => {
-    const streams = await openOn(first);
+  it('carries "fragmentation needed" to the real server, also beside and for a service with mh', async () => {
+    const hashed = await moves.addHashed();
+    const router = moves.site.network.client;
+    await router.ip([
+      `route add ${hashed} via ${first.host.uplink.ip4}`,
+      `route add ${hashed} via ${second.host.uplink.ip4} table 7`,
+      `rule add to ${hashed} ipproto 1 lookup 7`,
+    ]);
+    await sleep(5000);
+    const [alike, streams] = [await openOn(first, [hashed]), await openOn(first)];
     await moves.leadTo(second);
     const narrow = clients.admitted.map((ip) => `${ip} dev far mtu lock 1280`);
     await moves.site.network.client.ip(narrow.map((route) => `route add ${route}`));
-    for (const stream of streams) stream.send('x'.repeat(20_000));
-    assert.equal(await countLost(streams), 0);
+    for (const stream of [...alike, ...streams]) {
+      for (const server of moves.site.network.realServers) await server.sysctl({ 'net/ipv4/route/flush': 1 });
+      stream.send('x'.repeat(20_000));
+      assert.equal(await countLost([stream]), 0);
+    }
   });
 
   it('refuses clients outside the source ranges', async () => {

@@ -23,6 +23,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: "Opening a port ahead of the director's rules turned the source ranges off.",
   },
   {
+    setUp: 'a target port of grouped sticky ports',
+    releases: [v020, v030, v040],
+    was: { isServed: false },
+    ground: 'corrected result',
+    why: 'Clients were sent to the virtual port instead of the target port.',
+  },
+  {
     setUp: 'bans',
     releases: [v020, v030],
     was: { bannedLater: 'plain ranged open' },

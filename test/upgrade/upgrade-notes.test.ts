@@ -8,6 +8,9 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
+  'node is cordoned': [],
+  'keeps its share': [],
+  'Target ports apply': ['a target port of grouped sticky ports'],
   'firewall bans': ['bans', 'a Service with source ranges'],
   'UDP ports 32768 to 60999': ['source ranges on a high UDP port'],
   'iptables rules are written': ['new source ranges while iptables is locked'],

@@ -27,7 +27,9 @@ export {
   findRisen,
   keepDeficits,
   measureDeficits,
+  warmUpMs,
   type Deficit,
+  type Rise,
   type Weights,
 } from './policy/ramp.ts';
 export { rampWeight } from './policy/slow-start.ts';

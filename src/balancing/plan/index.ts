@@ -44,7 +44,6 @@ export {
   type ServerRejection,
 } from './real-servers/server-policy.ts';
 export {
-  isOnlyUnready,
   rankOfState,
   servingState,
   stateOfEndpoint,
@@ -75,7 +74,7 @@ export {
   type CheckedServer,
 } from './checks/health-checks.ts';
 export type { HealthMemory, HealthView, ServerHealth, ServiceHealth } from './health/health-types.ts';
-export { isServedAnywhere, quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
+export { quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
 export { listCheckIntervals, listIsolatedServices, listServiceReach } from './health/service-reach.ts';
 export { reportVipFaults } from './addresses/vip-faults.ts';
 export { findUnannouncedVips } from './addresses/vip-placement.ts';
@@ -87,7 +86,7 @@ export {
   withdrawUnservedVips,
 } from './health/withdrawal.ts';
 export { formatEntry, serviceOfEntry } from './format-entry.ts';
-export { defaultDrainSettings, isUdpService, moveDrain } from './changes/drain.ts';
+export { isUdpService, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
   findDirectServer,
@@ -120,6 +119,7 @@ export {
   type ChangeReason,
   type ClusterFacts,
   type PeerFacts,
+  defaultDrainSettings,
   type DesiredRealServer,
   type DesiredState,
   type DesiredStateInput,
@@ -138,3 +138,4 @@ export {
 } from './types.ts';
 export { isGenerated } from './real-servers/generated-server.ts';
 export { ownerKindAnnotation } from './host/desired-rules.ts';
+export { isServedAnywhere } from './services/scheduled-alike.ts';

@@ -204,6 +204,7 @@ export interface NodeFacts {
 
 export interface PeerFacts {
   readonly ip: IpAddress;
+  readonly isCordoned?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -286,6 +287,9 @@ export interface DrainSettings {
   readonly udpMs: number;
 }
 
+/** The API defaults, used for a real server if its VirtualService is gone and this process has never seen it. */
+export const defaultDrainSettings: DrainSettings = { timeoutMs: 300_000, settleMs: 120_000, udpMs: 0 };
+
 /** The health check of one real server in one service. */
 export interface ServerCheck {
   readonly probe: Probe;
@@ -329,6 +333,8 @@ export interface DesiredRealServer {
    * Clients of other drained servers are rescheduled on their next connection.
    */
   readonly keepsClients: boolean;
+  /** Why a server that is not leaving gets no clients. It may then stay in the kernel; see `isParked`. */
+  readonly absence?: 'Failed' | 'Unready' | undefined;
   /** The endpoint's own drain deadline (a terminating pod), in wall-clock time. If undefined, `DrainSettings` apply. */
   readonly drainDeadlineMs: number | undefined;
   /**
@@ -538,6 +544,8 @@ export type Change =
   | { readonly type: 'releaseVip'; readonly binding: VipBinding };
 
 export interface ChangePlan {
+  /** What the kernel's host-wide settings keep a service from doing. */
+  readonly warnings: readonly Rejection[];
   readonly changes: readonly Change[];
   /** The content of our chains after this reconcile: the rules of the desired state and of draining services. */
   readonly packetRules: PacketRules;

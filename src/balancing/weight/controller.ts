@@ -194,7 +194,7 @@ class Controller implements WeightController {
     if (perSecond === 0 || round / perSecond <= longestRoundSeconds) return [];
     return [
       `One round of wrr takes ${(round / perSecond).toFixed(1)} s at this rate of connections, and within a round ` +
-        'shares are uneven. Use wlc or sed for low traffic.',
+        'shares are uneven. Use wlc for low traffic.',
     ];
   }
 }

@@ -100,7 +100,7 @@ export function formatFromStatuses(
 
 function bounds({ base, minPercent, maxPercent, type }: WeightsExplanation['policy']): string {
   if (type !== 'CapacityEstimate' && type !== 'InFlight') return '';
-  return ` (base ${base ?? 'Prior'}, ${minPercent ?? 10} to ${maxPercent ?? 400} %)`;
+  return ` (${base === undefined ? '' : `base ${base}, `}${minPercent ?? 10} to ${maxPercent ?? 400} %)`;
 }
 
 function formatMetrics({ metrics }: WeightsExplanation): readonly string[] {

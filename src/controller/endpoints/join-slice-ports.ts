@@ -1,5 +1,6 @@
 import type { RealServerResource, RealServerSliceSpec } from '#api';
 import type { EndpointPort, EndpointSliceRecord, ServicePort } from '#cluster';
+import { isGenerated } from '#plan';
 
 export type SlicePort = RealServerSliceSpec['ports'][number];
 
@@ -20,10 +21,11 @@ export interface JoinablePort {
  * @returns undefined: no port of the slice matches.
  */
 export function joinSlicePorts(
-  { spec }: RealServerResource,
+  realServer: RealServerResource,
   slice: Pick<EndpointSliceRecord, 'ports'>,
   virtualPorts: readonly JoinablePort[] | undefined,
 ): readonly SlicePort[] | undefined {
+  const { spec } = realServer;
   if (spec.ports.length > 0) return spec.ports;
   if (virtualPorts === undefined) {
     return slice.ports.flatMap(({ name, port }) =>
@@ -36,7 +38,11 @@ export function joinSlicePorts(
     const name = virtual.name === undefined ? {} : { name: virtual.name };
     return [{ ...name, port: found.port ?? virtual.port }];
   });
-  return joined.length === 0 ? undefined : joined;
+  if (joined.length > 0) return joined;
+  // `plan` decides which of several virtual ports a port without a name serves.
+  const { port } =
+    slice.ports.find(({ name, protocol }) => name === '' && protocol === virtualPorts[0]?.protocol) ?? {};
+  return port === undefined || isGenerated(realServer) ? undefined : [{ port }];
 }
 
 /**

@@ -46,6 +46,7 @@ export interface ResolvedEndpoint {
   readonly pod: { readonly name: string; readonly uid: string } | undefined;
   /** It drains and is still ready, so directors send it new connections while no other endpoint serves (KEP-1669). */
   readonly isLastResort: boolean;
+  readonly isOnlyUnready?: boolean;
   /** Why it does not serve. */
   readonly reason: string | undefined;
 }

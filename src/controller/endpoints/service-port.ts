@@ -30,7 +30,8 @@ export function findServicePort(
       'VirtualPortNotFound',
       'The VirtualService does not have the port that these servers serve.',
     );
-  if (another !== undefined)
+  // A second virtual port must not take the servers from the first.
+  if (another !== undefined && virtualPort.port !== desired)
     return absent(
       'VirtualPortNotChosen',
       `serviceRef.port is for one virtual port, and the VirtualService has ${virtualPorts?.length}; set virtualServiceRef.port.`,

@@ -7,7 +7,6 @@ import {
   type RealServerSliceSpec,
 } from '#api';
 import { isEqualJson } from '#base';
-import { isOnlyUnready } from '#plan';
 import type { SlicePort } from './join-slice-ports.ts';
 import { packSlices, type PackedSlice } from './pack-slices.ts';
 import { formatPortsKey, type ResolvedEndpoint } from './resolve-endpoints.ts';
@@ -115,7 +114,7 @@ export function sliceEntryOf(
       ...(isLastResort ? { lastResort: true } : {}),
       ...(weight === undefined ? {} : { advisedWeight: weight, weight }),
       ...(unramped && { unramped }),
-      ...(isOnlyUnready(endpoint) && { notReady: true }),
+      ...(endpoint.isOnlyUnready && { notReady: true }),
       ...(nodeName === undefined ? {} : { nodeName }),
       ...(nodeHealthPort === undefined ? {} : { nodeHealthPort }),
       ...(pod === undefined ? {} : { podUID: pod.uid }),

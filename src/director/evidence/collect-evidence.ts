@@ -28,7 +28,7 @@ const mostStandIns = 3;
 export function collectEvidence(
   witnesses: Witnesses,
   nowMs: number,
-): Omit<Evidence, 'capacity' | 'isConntrackFull'> {
+): Omit<Evidence, 'capacity' | 'full' | 'isConntrackFull'> {
   const { services, vipProbes = [] } = witnesses.index.desired;
   const { obstacle } = witnesses.traffic;
   const probed = new Set(vipProbes.map(({ service }) => service));

@@ -7,6 +7,7 @@ import type { HostTraffic } from '../host/host-traffic.ts';
 import { CapacityWatch, type CapacityWatchOptions } from './capacity-watch.ts';
 import { collectEvidence } from './collect-evidence.ts';
 import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from './evidence.ts';
+import { FullServers } from './full-servers.ts';
 import { ServiceIndex } from './service-index.ts';
 import { TrafficWatch, type TrafficWatchOptions } from './traffic-watch.ts';
 import { VipProber } from './vip-prober.ts';
@@ -36,6 +37,7 @@ export class EvidenceWatch {
   readonly #traffic: TrafficWatch;
   readonly #prober: VipProber;
   readonly #tables: CapacityWatch;
+  readonly #full = new FullServers();
   #capacity = noEvidence.capacity;
   #services: ServiceIndex | undefined;
   #evidence = noEvidence;
@@ -106,6 +108,7 @@ export class EvidenceWatch {
       this.#conntrack = conntrack;
       this.#capacity = this.#tables.read(this.#services, conntrack, nowMs);
       this.#traffic.readCounters(this.#services, nowMs);
+      this.#full.read(this.#services, this.#options.traffic);
     }
     if (isDue || hasNews) {
       this.#publish();
@@ -131,7 +134,17 @@ export class EvidenceWatch {
       },
       nowMs,
     );
-    const after = { ...found, capacity: this.#capacity, isConntrackFull: nowMs < this.#fullUntilMs };
+    const services = new Map([
+      ...found.services,
+      ...[...this.#full.faults].filter(([key]) => !found.services.has(key)),
+    ]);
+    const after = {
+      ...found,
+      services,
+      full: this.#full.entries,
+      capacity: this.#capacity,
+      isConntrackFull: nowMs < this.#fullUntilMs,
+    };
     if (isSameEvidence(before, after)) return;
     this.#evidence = after;
     logEvidence(before, after, this.#options);

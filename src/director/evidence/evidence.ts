@@ -27,7 +27,7 @@ export interface ServerFault {
 export interface ServiceFault {
   readonly object: ObjectRef;
   readonly service: string;
-  readonly reason: ServerFault['reason'];
+  readonly reason: ServerFault['reason'] | 'RealServersFull';
   /** Its figures are rounded and lag, so that it changes rarely. */
   readonly message: string;
   readonly isOutage: boolean;
@@ -39,6 +39,8 @@ export type Proof = 'Traffic' | 'Probe' | 'None';
 /** What clients get, as opposed to what is configured. It is only reported, and changes nothing in the kernel. */
 export interface Evidence {
   readonly servers: readonly ServerFault[];
+  /** The real servers at their `upperThreshold`, by `formatEntry`. */
+  readonly full: readonly string[];
   /** By `formatObjectRef`, outages first. */
   readonly services: ReadonlyMap<string, ServiceFault>;
   /** By `formatObjectRef`. A VirtualService without an entry is not proven yet. */
@@ -58,6 +60,7 @@ export interface Evidence {
 
 export const noEvidence: Evidence = {
   servers: [],
+  full: [],
   services: new Map(),
   proofs: new Map(),
   unreached: [],

@@ -4,7 +4,9 @@ import {
   findRisen,
   keepDeficits,
   measureDeficits,
+  warmUpMs,
   type Deficit,
+  type Rise,
   type Weights,
 } from '#health/pure';
 import type { IpvsTable, IpvsTimeouts } from '#ipvs';
@@ -13,7 +15,7 @@ import { isUdpService, type DesiredRealServer, type DesiredState, type DesiredVi
 export interface RampHost {
   readonly state: { readonly table: IpvsTable };
   /** Updates the connection counts in `state`. */
-  readRealServers(services: Iterable<string>): Promise<void>;
+  readRealServers(services: readonly string[]): Promise<void>;
   readTimeouts(): IpvsTimeouts;
 }
 
@@ -31,6 +33,8 @@ const timeWaitSeconds = 120;
 export class Ramps {
   readonly #host: RampHost;
   readonly #ramps = new Map<string, Ramp>();
+  /** When a service got its first server, within the last minute. */
+  readonly #coldSinceMs = new Map<string, number>();
   #input: DesiredState['services'] | undefined;
   #output: DesiredState['services'] | undefined;
   #stepAtMs = 0;
@@ -46,42 +50,24 @@ export class Ramps {
 
   /** @param desired the state with health applied */
   async apply(desired: DesiredState, nowMs: number): Promise<DesiredState> {
-    const { services, allocations } = desired;
-    const isResumed = this.#input === undefined;
-    const edited = listEdits(this.#input, services);
-    const rises = new Map(
-      edited.flatMap(({ key, was, is }) => {
-        if (is?.policy.hasDefaultRamp !== true) return [];
-        const before = weightsOf(was ?? this.#host.state.table.get(key));
-        const servers = findRamping(is, before, isResumed);
-        return servers.size === 0 ? [] : [[key, { servers, before, isResumed }] as const];
-      }),
-    );
+    const { services } = desired;
+    const edited = listEdits(this.#input, services).map(({ key }) => key);
+    const steps = new Map<string, Rise | undefined>();
     const isDue = nowMs >= this.#stepAtMs;
-    if (isDue) this.#stepAtMs = nowMs + stepMs;
-    const keys = new Set(rises.keys());
-    for (const [key, { base }] of this.#ramps) if (isDue || base !== services.get(key)) keys.add(key);
-    if (keys.size > 0) await this.#host.readRealServers(keys);
-    for (const key of keys) {
-      const [base, last, rise] = [services.get(key), this.#ramps.get(key), rises.get(key)];
-      const observed = this.#host.state.table.get(key)?.realServers;
-      this.#ramps.delete(key);
-      if (base?.policy.hasDefaultRamp !== true || observed === undefined) continue;
-      const input = { weights: weightsOf(base), observed, deficits: last?.deficits ?? [], nowMs };
-      const added =
-        rise &&
-        measureDeficits(input, {
-          ...rise,
-          countedMs: this.#countedMs(isUdpService(base.key, allocations.marks)),
-        });
-      const deficits = keepDeficits({ ...input, deficits: [...input.deficits, ...(added ?? [])] });
-      if (deficits.length === 0) continue;
-      const ramped = withFactors(base, computeRampFactors({ ...input, deficits }));
-      const isSame = last?.base === base && isSameMap(weightsOf(last.ramped), weightsOf(ramped));
-      this.#ramps.set(key, { deficits, base, ramped: isSame ? last.ramped : ramped });
+    if (isDue) {
+      this.#stepAtMs = nowMs + stepMs;
+      for (const [key, sinceMs] of this.#coldSinceMs)
+        if (nowMs - sinceMs > warmUpMs) this.#coldSinceMs.delete(key);
+      for (const key of this.#ramps.keys()) steps.set(key, undefined);
     }
+    for (const key of edited) {
+      const rise = this.#findRise(key, desired, nowMs);
+      if (rise !== undefined || this.#ramps.has(key)) steps.set(key, rise);
+    }
+    if (steps.size > 0) await this.#host.readRealServers([...steps.keys()]);
+    for (const [key, rise] of steps) this.#step(key, services.get(key), rise, nowMs);
     // Later steps find changes fastest in a map that derives from the last one.
-    const edits = [...edited.map(({ key }) => key), ...keys].map(
+    const edits = [...edited, ...steps.keys()].map(
       (key) => [key, this.#ramps.get(key)?.ramped ?? services.get(key)] as const,
     );
     this.#input = services;
@@ -89,8 +75,36 @@ export class Ramps {
     return { ...desired, services: this.#output };
   }
 
-  #countedMs(isUdp: boolean): number {
-    return 1000 * (isUdp ? this.#host.readTimeouts().udp : timeWaitSeconds);
+  #findRise(key: string, { services, allocations }: DesiredState, nowMs: number): Rise | undefined {
+    const service = services.get(key);
+    if (service?.policy.hasDefaultRamp !== true) return undefined;
+    const was = this.#input?.get(key);
+    const before = weightsOf(was ?? this.#host.state.table.get(key));
+    if (before.size === 0) {
+      this.#coldSinceMs.set(key, nowMs);
+      return undefined;
+    }
+    const isResumed = was === undefined;
+    const servers = findRamping(service, before, isResumed);
+    if (servers.size === 0) return undefined;
+    const seconds = isUdpService(service.key, allocations.marks)
+      ? this.#host.readTimeouts().udp
+      : timeWaitSeconds;
+    return { servers, before, isResumed, countedMs: 1000 * seconds };
+  }
+
+  #step(key: string, base: DesiredVirtualService | undefined, rise: Rise | undefined, nowMs: number): void {
+    const last = this.#ramps.get(key);
+    const observed = this.#host.state.table.get(key)?.realServers;
+    this.#ramps.delete(key);
+    if (base?.policy.hasDefaultRamp !== true || observed === undefined) return;
+    const input = { weights: weightsOf(base), observed, deficits: last?.deficits ?? [], nowMs };
+    const added = rise === undefined ? [] : measureDeficits(input, rise);
+    const deficits = keepDeficits({ ...input, deficits: [...input.deficits, ...added] });
+    if (deficits.length === 0) return;
+    const ramped = withFactors(base, computeRampFactors({ ...input, deficits }, this.#coldSinceMs.get(key)));
+    const isSame = last?.base === base && isSameMap(weightsOf(last.ramped), weightsOf(ramped));
+    this.#ramps.set(key, { deficits, base, ramped: isSame ? last.ramped : ramped });
   }
 }
 
@@ -113,8 +127,7 @@ function findRamping(
   isResumed: boolean,
 ): ReadonlySet<string> {
   const servers = [...service.realServers.values()];
-  if (before.size === 0 || servers.some(({ advice, config }) => advice === 'Ramped' && config.weight > 0))
-    return new Set();
+  if (servers.some(({ advice, config }) => advice === 'Ramped' && config.weight > 0)) return new Set();
   const weights = weightsOf(service);
   const isDerived = servers.some(({ hasGroupWeight, members }) => hasGroupWeight ?? members !== undefined);
   return isDerived || isResumed

@@ -46,7 +46,7 @@ export class ResultPublisher {
     const lists = {
       failures: [...failures.values()],
       awaited: this.#options.host.conflicts.awaited,
-      problems: JSON.stringify(problems),
+      problems: JSON.stringify([problems, reconciled.plan.warnings]),
     };
     const inputs = {
       ...states,
@@ -84,14 +84,14 @@ export class ResultPublisher {
   }
 
   #describe(
-    { view, desired, health, progress, verdict }: Reconciled,
+    { view, desired, health, progress, verdict, plan }: Reconciled,
     { problems = [], ...outcome }: Outcome,
   ): ReconcileResult {
     const { host, source } = this.#options;
     const { contested, awaited } = host.conflicts;
-    const unreachable = rejectUnreachableVips(desired, outcome.failover);
-    this.#logRejections([...desired.refusals, ...unreachable]);
-    const ofVips = [...rejectContestedVips(desired, contested), ...unreachable];
+    const ofHost = [...rejectUnreachableVips(desired, outcome.failover), ...plan.warnings];
+    this.#logRejections([...desired.refusals, ...ofHost]);
+    const added = [...rejectContestedVips(desired, contested), ...ofHost];
     const { addressPools } = view.resources;
     const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
@@ -103,7 +103,7 @@ export class ResultPublisher {
       ...outcome,
       view,
       programmed: this.#programmed.after(view.cluster?.versions ?? {}, awaited),
-      desired: ofVips.length === 0 ? desired : { ...desired, refusals: [...desired.refusals, ...ofVips] },
+      desired: added.length === 0 ? desired : { ...desired, refusals: [...desired.refusals, ...added] },
       contested,
       health,
       host: host.state,

@@ -36,7 +36,7 @@ export const lastGoodFormat: StoredFormat<StoredLastGood> = {
       object<StoredFacts>({
         nodeAddresses: list(ip),
         directorAddresses: optional(list(ip)),
-        peers: optional(list(object<PeerFacts>({ ip, labels: map(text) }))),
+        peers: optional(list(object<PeerFacts>({ ip, labels: map(text), isCordoned: optional(flag) }))),
         nodes: optional(
           map(
             object<NonNullable<ClusterFacts['nodes']>[string]>({

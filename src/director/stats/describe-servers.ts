@@ -10,12 +10,19 @@ import {
   type ServerHealth,
   type ServiceHealth,
 } from '#plan';
+import { isFull } from '../evidence/full-servers.ts';
 import type { FailingStatus } from '../status/director-status.ts';
 import type { ServerFault } from '../evidence/evidence.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import { explainDrain, explainFailure } from './describe-status.ts';
 
 type Explanation = Pick<RealServerOverview, 'state' | 'reason' | 'message' | 'isFailingClients'>;
+
+const full: Explanation = {
+  state: 'Idle',
+  reason: 'Full',
+  message: 'it is full: its open and closed connections have reached its upperThreshold',
+};
 
 /** What is known about the servers of one VirtualService. */
 export interface ServerFacts {
@@ -56,6 +63,7 @@ export function describeServers(
       object: desired?.owner,
       forwarding: (there ?? desired)?.config.forwarding,
       ...(explainNoClients(address, { weight, desired, drain, failure, service }, facts) ??
+        (there && isFull(there, pass.evidence?.full.includes(entry) === true) ? full : undefined) ??
         explainFault(faults.find((one) => one.realServer === address)) ??
         explainWeight({ weight, desired, service, health, failure }, facts)),
       weight,

@@ -112,10 +112,7 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
     // ICMP errors for a server, such as "fragmentation needed" for its responses, arrive here because the VIP is the
     // source of the responses. They must reach the server even if another director scheduled the connection.
     // The relay does that for every scheduler, unless IPVS takes them on their way (ip_vs_forward_icmp).
-    profile.set(
-      'net/ipv4/vs/schedule_icmp',
-      needs.hasRoutedRelay === true && !needs.hasRoutedHash ? '0' : '1',
-    );
+    profile.set('net/ipv4/vs/schedule_icmp', needs.hasRoutedRelay === true ? '0' : '1');
   }
   if (needs.hasSctpPaths) {
     // An association that fails over to another address continues there without a new INIT. This setting lets IPVS

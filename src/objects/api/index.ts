@@ -65,6 +65,7 @@ export {
   schedulerNames,
   schedulerTraits,
   type SchedulerName,
+  type SchedulerTraits,
 } from './virtual-service/schedulers.ts';
 export {
   describeVirtualServiceStatus,

@@ -1,4 +1,11 @@
-import { clusterPool, file, objectText, realServer, virtualService } from '../../kernel/director-objects.ts';
+import {
+  clusterPool,
+  file,
+  labPool,
+  objectText,
+  realServer,
+  virtualService,
+} from '../../kernel/director-objects.ts';
 import { startPair } from '../../kernel/director-pair.ts';
 import { countByServer } from '../../lab/sockets.ts';
 import { compareOutcomes } from './compare-outcomes.ts';
@@ -108,5 +115,30 @@ compareOutcomes('directors that are DR servers', {
       return { failed, servers: Object.keys(served).length };
     };
     return { processes: await startPair(network, files, {}, program), observe };
+  },
+});
+
+compareOutcomes('a target port of grouped sticky ports', {
+  right: { isServed: true },
+  setUp: async (program, context) => {
+    const { network, sockets } = await layOutHosts(context, 2);
+    const vip = network.vip4(0);
+    const spec = {
+      ports: [{ port: 81 }],
+      portGrouping: 'Together',
+      persistence: {},
+      forwarding: { sourceNAT: true },
+    };
+    const objects = [
+      labPool,
+      virtualService('web', vip, spec),
+      realServer('web', '198.51.100.11', { ports: [{ port: 80 }] }),
+    ];
+    return {
+      processes: await startPair(network, { 'all.yaml': file(...objects) }, {}, program),
+      observe: async () => ({
+        isServed: (await sockets.ask(network.client, vip, 81)).outcome === 'answered',
+      }),
+    };
   },
 });

@@ -49,7 +49,7 @@ const closedPerOpen = 256;
 const harmless = 4;
 /** A server may hold this part of its share of open connections at first, and all of it after `warmUpMs`. */
 const firstOpen = 0.4;
-const warmUpMs = 60_000;
+export const warmUpMs = 60_000;
 
 /** Returns the servers whose weight has risen by more than a tenth, relative to that of another. */
 export function findRisen(before: Weights, weights: Weights): ReadonlySet<string> {
@@ -95,8 +95,11 @@ export function keepDeficits(input: RampInput): readonly Deficit[] {
   return isQuiet ? [] : input.deficits.filter(({ endMs }) => endMs > input.nowMs);
 }
 
-/** Returns the factor for the weight of each server. The largest is 1. */
-export function computeRampFactors(input: RampInput): ReadonlyMap<string, number> {
+/**
+ * Returns the factor for the weight of each server. The largest is 1.
+ * @param coldSinceMs when all servers were last new at once
+ */
+export function computeRampFactors(input: RampInput, coldSinceMs = -Infinity): ReadonlyMap<string, number> {
   const all = listServers(input);
   const firstMs = Math.min(...all.map(({ joinedMs }) => joinedMs));
   const oldest = all.filter(({ joinedMs }) => joinedMs === firstMs);
@@ -105,7 +108,8 @@ export function computeRampFactors(input: RampInput): ReadonlyMap<string, number
     closedPerOpen * Math.min(...oldest.map(({ active, weight }) => Math.max(0, active - 1) / weight));
   const closed = levelOf(all);
   const factors = all.map(({ server, weight, lacking, joinedMs }) => {
-    const warmth = Math.min(1, Math.max(firstOpen, (input.nowMs - joinedMs) / warmUpMs));
+    const ageMs = input.nowMs - Math.max(joinedMs, coldSinceMs);
+    const warmth = Math.min(1, Math.max(firstOpen, ageMs / warmUpMs));
     const allowed = Math.max(0, closed * weight - lacking) + warmth * open * weight;
     return [server, (allowed + harmless) / ((closed + open) * weight + harmless)] as const;
   });

@@ -1,3 +1,4 @@
+import type { ObjectRef } from '#api';
 import { Caches } from '#base';
 import type { ObservedVirtualService } from '#ipvs/pure';
 import {
@@ -11,14 +12,13 @@ import { formatEntry } from '../format-entry.ts';
 import { compareTables, type TableComparison } from './compare-tables.ts';
 import { nextDrainCheckMs } from './drain.ts';
 import { computeDesiredRules } from './desired-rules.ts';
-import { isKeepingClients } from './kept-clients.ts';
 import { emptyPhases, inOrder, type Phases } from './order.ts';
 import { holdBackOwnPods } from './own-pods.ts';
 import { computeVipOwnership, formatBinding, type VipOwnership } from './ownership.ts';
 import { pruneAllocations } from './prune-allocations.ts';
 import { addService, editService, removeService, type DiffContext } from './service-diff.ts';
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
-import type { ChangePlan, ChangesInput } from '../types.ts';
+import type { ChangePlan, ChangesInput, Rejection } from '../types.ts';
 import { entranceOf, leadsTo } from '../addresses/mark-allocation.ts';
 import { withInterceptions } from './intercept-actions.ts';
 
@@ -47,8 +47,8 @@ export function computeChanges(
     phases,
     drains: [],
     hasCutConnections: false,
-    isKeepingClients: isKeepingClients(input, caches),
-    keepsClientsAfter: false,
+    keepingClients: new Set(),
+    mustMoveClients: false,
   };
   const services = compareTables(input.desired.services, input.observed.table, caches);
   diffTable(context, services);
@@ -76,6 +76,7 @@ export function computeChanges(
     packetRules: rules,
     sysctls,
     drains: context.drains,
+    warnings: context.mustMoveClients ? [...context.keepingClients].map(warnOfMovedClients) : [],
     wakeAtMs: earliest(context.drains.map((record) => nextDrainCheckMs(record, input.nowMs))),
     // iptables rules and addresses depend on services, and the default reject rule of an address depends on the
     // address.
@@ -120,10 +121,28 @@ function diffSysctls(profile: SysctlProfile, { input, phases, hasCutConnections 
 }
 
 /** Adapts the profile to the host's own settings and to draining servers, which the desired state cannot know. */
-function desiredSysctls({ input, keepsClientsAfter }: DiffContext, before: SysctlValues): SysctlProfile {
+function desiredSysctls(
+  { input, keepingClients, mustMoveClients }: DiffContext,
+  before: SysctlValues,
+): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
-  if (!keepsClientsAfter || !profile.has(expireQuiescentTemplatePath)) return profile;
+  if (keepingClients.size === 0 || mustMoveClients || !profile.has(expireQuiescentTemplatePath))
+    return profile;
   return new Map(profile).set(expireQuiescentTemplatePath, '0');
+}
+
+function warnOfMovedClients(object: ObjectRef): Rejection {
+  const message =
+    'Persistent clients leave its drained real server at their next connection, because a server of a persistent ' +
+    'service on this director is failing or terminating, and IPVS has one setting for both. Open connections ' +
+    'continue. To keep the clients, undrain the server and drain it later.';
+  return {
+    object,
+    path: ['spec', 'persistence'],
+    severity: 'warning',
+    reason: 'PersistenceSuspended',
+    message,
+  };
 }
 
 function diffPacketRules(

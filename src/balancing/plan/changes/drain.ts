@@ -1,9 +1,6 @@
 import type { ConnectionCounts, RealServerConfig, VirtualServiceKey } from '#ipvs/pure';
 import type { Allocations, DrainRecord, DrainSettings } from '../types.ts';
 
-/** The API defaults, used for a real server if its VirtualService is gone and this process has never seen it. */
-export const defaultDrainSettings: DrainSettings = { timeoutMs: 300_000, settleMs: 120_000, udpMs: 0 };
-
 /** How often connection counts are read during a drain. */
 export const drainRecheckMs = 1000;
 
@@ -105,9 +102,18 @@ export function nextDrainCheckMs(record: DrainRecord, nowMs: number): number {
   return Math.min(nowMs + drainRecheckMs, Math.max(record.deadlineMs, nowMs));
 }
 
-/** Whether a service carries only UDP. For a mark service, the ports that the mark was allocated for decide. */
+/** Whether a service carries only UDP. */
 export function isUdpService(key: VirtualServiceKey, marks: Allocations['marks']): boolean {
-  if (key.kind === 'address') return key.protocol === 'UDP';
-  const allocation = Object.values(marks).find(({ mark }) => mark === key.mark);
-  return allocation !== undefined && allocation.claims.every(({ protocol }) => protocol === 'UDP');
+  return listPorts(key, marks)?.every(({ protocol }) => protocol === 'UDP') === true;
+}
+
+export function hasUdp(key: VirtualServiceKey, marks: Allocations['marks']): boolean {
+  return listPorts(key, marks)?.some(({ protocol }) => protocol === 'UDP') === true;
+}
+
+function listPorts(
+  key: VirtualServiceKey,
+  marks: Allocations['marks'],
+): readonly { readonly protocol: string }[] | undefined {
+  return key.kind === 'address' ? [key] : Object.values(marks).find(({ mark }) => mark === key.mark)?.claims;
 }

@@ -1,4 +1,4 @@
-import { schedulerTraits } from '#api';
+import { schedulerTraits, type ObjectRef } from '#api';
 import {
   isSameRealServerConfig,
   isSameVirtualServiceConfig,
@@ -8,18 +8,11 @@ import {
   type RealServerConfig,
   type VirtualServiceConfig,
 } from '#ipvs/pure';
-import {
-  defaultDrainSettings,
-  drainRecord,
-  isUdpService,
-  stepDrain,
-  type DrainEnd,
-  type DrainStart,
-} from './drain.ts';
-import { hasPersistence } from './kept-clients.ts';
+import { drainRecord, isUdpService, stepDrain, type DrainEnd, type DrainStart } from './drain.ts';
 import { ipvsChange, type Phases } from './order.ts';
 import { formatEntry } from '../format-entry.ts';
 import {
+  defaultDrainSettings,
   hasOwnerFlag,
   type ChangeReason,
   type ChangesInput,
@@ -28,6 +21,7 @@ import {
   type DrainIndex,
   type DrainRecord,
 } from '../types.ts';
+import { isParked } from './parked.ts';
 
 /** The input and the results of one comparison with the IPVS table. */
 export interface DiffContext {
@@ -39,13 +33,10 @@ export interface DiffContext {
   readonly drains: DrainRecord[];
   /** Whether a real server that may have open connections is permanently deleted. */
   hasCutConnections: boolean;
-  /**
-   * Whether a drained server keeps its clients (`DesiredRealServer.keepsClients`). The kernel then keeps the clients of
-   * every server with weight 0, since it has one sysctl for all.
-   */
-  readonly isKeepingClients: boolean;
-  /** Whether a drained server still keeps its clients after this reconcile. */
-  keepsClientsAfter: boolean;
+  /** The VirtualServices with a drained server that should keep its persistent clients. */
+  readonly keepingClients: Set<ObjectRef>;
+  /** Whether persistent clients must leave a server of weight 0. The kernel has one sysctl for all services. */
+  mustMoveClients: boolean;
 }
 
 /** Adds a service that the kernel does not have. Real servers that drain are not added. */
@@ -254,24 +245,29 @@ function drainOrDelete(input: LeavingServer): number | undefined {
     remove(desiredServer?.isDrained ? 'Drained' : 'Removed');
     return undefined;
   }
-  const isPersistent = hasPersistence(service.config);
-  if (context.isKeepingClients && isPersistent && mustLoseClients(desiredServer) && pass.isComplete) {
-    remove('Removed');
-    return undefined;
+  const isPersistent = (service.config.flags & serviceFlags.PERSISTENT) !== 0;
+  // The counts are current only once the server has weight 0.
+  const mayHaveClients = isPersistent && (there.config.weight > 0 || there.connections.persistent > 0);
+  const mustMoveClients = mayHaveClients && mustLoseClients(desiredServer);
+  if (desired && desiredServer && isParked(desired, desiredServer, there, pass.desired)) {
+    context.mustMoveClients ||= mustMoveClients;
+    return 0;
   }
   const keepsClients = isPersistent && desiredServer?.keepsClients === true;
   const start = drainRecord(drainStart({ key, serverKey, desiredServer, desired, context }), before);
   const { record, end } = stepDrain(start, there, pass.nowMs, keepsClients);
   // The director refreshes connection counts only for known drains. For a new drain, the count of a server at weight 0
   // may be stale.
-  const isCounted = before !== undefined || end === 'DrainDeadline';
+  const mayPark = desiredServer?.absence !== undefined && canFallBack(service.config);
+  const isCounted = before !== undefined || (end === 'DrainDeadline' && !mayPark);
   if (end !== undefined && isCounted && pass.isComplete) {
     // Without a drain, the count dates from the last read of the table, so the server may have connections.
     remove(deleteReason(end), end === 'Drained' && connectionsOf(there) === 0);
     return undefined;
   }
   context.drains.push(record);
-  context.keepsClientsAfter ||= keepsClients;
+  context.mustMoveClients ||= mustMoveClients;
+  if (keepsClients && desired !== undefined) context.keepingClients.add(desired.owner);
   const config: RealServerConfig = { ...(desiredServer?.config ?? there.config), weight: 0 };
   if (!isSameRealServerConfig(there.config, config)) {
     const isDrift = before !== undefined && isSameDesiredServer(desiredServer, previous);

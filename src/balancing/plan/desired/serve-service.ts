@@ -1,5 +1,5 @@
 import { ipFamily, type IpAddress } from '#base';
-import { objectRefOf, type RealServerResource, type VirtualServiceResource } from '#api';
+import { isIntercepting, objectRefOf, type RealServerResource, type VirtualServiceResource } from '#api';
 import { warnOfCheck } from '../checks/server-check.ts';
 import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
 import { enterRealServers } from '../real-servers/enter-real-servers.ts';
@@ -7,7 +7,6 @@ import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import type { ServiceGroup } from '../real-servers/group-real-servers.ts';
 import { breakCircles } from '../host/circles.ts';
-import { warnOfOnePacketAnswers } from '../host/one-packet-answers.ts';
 import { warnOfOwnNetwork } from '../host/own-network.ts';
 import { warnOfReturnPath } from '../host/return-path.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
@@ -16,6 +15,8 @@ import { shareWeights } from '../real-servers/share-weights.ts';
 import { enterSorryServers } from '../real-servers/sorry-server.ts';
 import { staticSlices } from '../real-servers/static-slices.ts';
 import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
+import { hasTargetPort, ignoresTargetPorts, warnOfIgnoredFields } from '../services/ignored-fields.ts';
+import { draftSeparately } from '../services/service-draft.ts';
 import type { DesiredVirtualService, Rejection, Uplink, VirtualServiceDraft } from '../types.ts';
 
 /** A VirtualService with its real servers, and everything that follows from them. */
@@ -50,6 +51,7 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   };
   const refusals = new RejectionList();
   const served = enterRealServers(draft, { realServers, slices }, rules, refusals);
+  if (needsSeparatePorts(draft, served)) return serveSeparately(input, rules);
   for (const resource of served) {
     const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
     if (finding !== undefined) refusals.warn(finding);
@@ -61,19 +63,56 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   for (const { service } of draft.services) shareWeights(service.config.scheduler, service.realServers);
   enterSorryServers(draft, rules, warnings);
   warnOfTunnelMtu(draft, uplinks, warnings);
-  warnOfOnePacketAnswers(draft, warnings);
+  for (const warning of warnOfIgnoredFields(draft, served)) warnings.warn(warning);
   if (!hasSourceNat) {
     warnOfReturnPath(draft, rules, uplinks, warnings);
     warnOfOwnNetwork(draft, rules, uplinks, warnings);
   }
   warnOfSpared(draft, rules, warnings);
+  const packetRules = computePacketRulesPart(draft, {
+    uplinks,
+    hasSourceNat,
+    ownAddresses: rules.ownAddresses,
+  });
+  const hasRelayedPorts = packetRules.routed.some(({ vip }) => rules.pools.isRouted(vip));
   return {
     services: draft.services.map(({ key, service }) => [key, service]),
     served,
     rejections: [...refusals.list, ...warnings.list],
-    packetRules: computePacketRulesPart(draft, { uplinks, hasSourceNat, ownAddresses: rules.ownAddresses }),
-    needs: computeForwardingNeeds(draft, hasSourceNat),
+    packetRules,
+    needs: computeForwardingNeeds(draft, { hasSourceNat, hasRelayedPorts }),
   };
+}
+
+/** Whether one IPVS service for all ports would reach no real server on its port. */
+function needsSeparatePorts(
+  { resource, services }: VirtualServiceDraft,
+  served: readonly RealServerResource[],
+): boolean {
+  if (!ignoresTargetPorts(resource.spec) || isIntercepting(resource.spec)) return false;
+  const servers = services.flatMap(({ service }) => [...service.realServers.values()]);
+  if (servers.length > 0) return servers.some(hasTargetPort) && servers.every(({ key }) => key.port !== 0);
+  // The pods are not known yet.
+  const isMapped = ({ port }: { readonly port: number }): boolean =>
+    resource.spec.ports.every((virtual) => virtual.port !== port && virtual.endPort === undefined);
+  return served.length > 0 && served.every(({ spec }) => spec.ports.some(isMapped));
+}
+
+function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
+  const { resource, vips, owner, services } = input.draft;
+  const draft = draftSeparately({ ...resource, spec: { ...resource.spec, portGrouping: 'Separate' } }, vips);
+  const served = serveVirtualService({ ...input, draft }, rules);
+  if (draft.services.length === services.length) return served;
+  const warning: Rejection = {
+    object: owner,
+    path: ['spec', 'portGrouping'],
+    severity: 'warning',
+    reason: 'FieldIgnored',
+    message:
+      'IPVS cannot change the port under portGrouping Together with persistence, so each port and address keeps its ' +
+      'clients separately. Let the real servers listen on the virtual ports, or replace persistence by the scheduler mh.',
+  };
+  return { ...served, rejections: [...served.rejections, warning] };
 }
 
 function warnOfSpared(

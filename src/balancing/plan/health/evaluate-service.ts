@@ -270,8 +270,12 @@ function effectiveServerOf(input: EffectiveServerInput): {
   if (!isUp && (server.keepsClients || server.config.weight > 0)) {
     const effective = quiesce(server, true);
     // The deadline lies in the past, so the next change deletes the server with its connections.
-    return still(onFailure === 'Remove' ? { ...effective, drainDeadlineMs: 0 } : effective);
+    if (onFailure === 'Remove') return still({ ...effective, drainDeadlineMs: 0 });
+    const isLeaving = server.keepsClients || server.lastResort !== undefined;
+    return still(isLeaving ? effective : { ...effective, absence: 'Failed' });
   }
+  if (!isUp && server.absence === 'Unready')
+    return still({ ...server, absence: onFailure === 'Remove' ? undefined : 'Failed' });
   if (server.config.weight === 0) return still(server);
   if (isSorryServing) return still(quiesce(server, server.isDrained));
   if (slowStartMs === undefined) return still(server);

@@ -1,8 +1,6 @@
 import { Caches, cacheSlot } from '#base';
 import type { IpvsTable, ObservedRealServer, ObservedVirtualService } from '#ipvs/pure';
-import { routedVipDevice } from '#host-network/pure';
 import { formatEntry } from '../format-entry.ts';
-import { isScheduledAlike } from '../services/scheduled-alike.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
 
 const lastQuiesced = cacheSlot<DesiredState>();
@@ -14,22 +12,6 @@ const lastQuiesced = cacheSlot<DesiredState>();
  */
 export function quiesceDirector(desired: DesiredState, caches = new Caches()): DesiredState {
   return caches.keep(lastQuiesced, { ...desired, services: caches.map(quiesceService, desired.services) });
-}
-
-/**
- * Whether the connections of a service survive on any director that routers send them to, because every director picks
- * the same real server. With NAT they do not, because the replies would come to this director.
- */
-export function isServedAnywhere(
-  { key, config, realServers }: DesiredVirtualService,
-  { vips }: DesiredState,
-): boolean {
-  return (
-    key.kind === 'address' &&
-    isScheduledAlike({ key, config }) &&
-    vips.some(({ vip, device }) => vip === key.vip && device === routedVipDevice) &&
-    [...realServers.values()].every((server) => server.config.forwarding !== 'NAT')
-  );
 }
 
 function quiesceService(service: DesiredVirtualService): DesiredVirtualService {

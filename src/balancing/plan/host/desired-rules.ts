@@ -45,6 +45,8 @@ export type PacketRulesPart = Omit<
 > & {
   /** Whether this host is one of its real servers. */
   readonly hasOwnServer: boolean;
+  /** The VIPs with ports that need no relay, except for their ICMP errors. */
+  readonly hashedVips: readonly IpAddress[];
 };
 
 /** A service without real servers uses the method of its VirtualService, as it does for the sysctls. */
@@ -115,6 +117,7 @@ export function computePacketRulesPart(
     direct: isFilteredByProxy || isDeliveredToNodes(spec) ? [] : direct,
     servedHere: hasSourceNat ? servedHere : [],
     routed: routed.slice(),
+    hashedVips: services.some(({ service }) => isScheduledAlike(service)) ? vips : [],
     hasOwnServer: servedHere.length > 0,
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
@@ -153,6 +156,7 @@ export function collectRuleSources(
     pools,
     hasFailover: facts.failover !== undefined,
     hasRelay: (facts.relay ?? 'Off') !== 'Off',
+    hasRelayedPorts: needs.has('hasRelayedPorts'),
     ftpPorts: facts.ftpPorts ?? [],
   };
   return caches.keep(lastSources, {
@@ -177,13 +181,14 @@ interface PartSettings extends Pick<PacketRulesInput, 'pools'> {
   readonly directPorts: TrackingChoice['ports'];
   readonly hasFailover: boolean;
   readonly hasRelay: boolean;
+  readonly hasRelayedPorts: boolean;
   readonly ftpPorts: readonly number[];
 }
 
 function completePart(
   ofService: Part | undefined,
   ofAddress: Part | undefined,
-  { pools, hasFailover, hasRelay, ftpPorts, directPorts }: PartSettings,
+  { pools, hasFailover, hasRelay, hasRelayedPorts, ftpPorts, directPorts }: PartSettings,
   last: Part | undefined,
 ): Part {
   const {
@@ -191,9 +196,17 @@ function completePart(
     servedHere = [],
     routed = [],
     direct = [],
+    hashedVips = [],
     hasOwnServer,
     ...part
   } = ofService ?? ofAddress ?? {};
+  // A relay needs `schedule_icmp` off, so it must carry the ICMP errors of `mh` too. It does for each VIP with a
+  // relayed port, and port 0 has no connections.
+  const forErrors = hasRelayedPorts && routed.length === 0 ? hashedVips : [];
+  const relayed = [
+    ...routed,
+    ...forErrors.map((vip): PortSpan => ({ vip, protocol: 'TCP', port: 0, endPort: 0 })),
+  ];
   return keepIfEqual<Part>(last, {
     ...part,
     // On an address of the host itself, an unclaimed port could be its SSH server.
@@ -202,7 +215,7 @@ function completePart(
     openVips: vips.filter((vip) => pools.isOpen(vip)),
     servedHere: hasFailover ? servedHere : [],
     direct: directPorts === 'All' || (directPorts === 'Remote' && hasOwnServer !== true) ? direct : [],
-    routed: routed.filter(({ vip }) => hasRelay && pools.isRouted(vip)),
+    routed: relayed.filter(({ vip }) => hasRelay && pools.isRouted(vip)),
     ftp: ftpControlPorts(part.tracked ?? [], ftpPorts),
   });
 }

@@ -18,11 +18,13 @@ export type ForwardingNeeds = Omit<
 > & {
   /** The VIPs with the scheduler `mh`, which chooses the same real server on every director. */
   readonly hashedVips: readonly IpAddress[];
+  /** Whether directors relay its connections to each other, if they have a relay. */
+  readonly hasRelayedPorts: boolean;
 };
 
 export function computeForwardingNeeds(
   { resource, services }: VirtualServiceDraft,
-  hasSourceNat: boolean,
+  known: Pick<ForwardingNeeds, 'hasSourceNat' | 'hasRelayedPorts'>,
 ): ForwardingNeeds {
   const { method } = resource.spec.forwarding;
   const nat = { IPv4: false, IPv6: false };
@@ -43,7 +45,7 @@ export function computeForwardingNeeds(
     hasIpv6Nat: nat.IPv6,
     hasTunnel,
     hasDirectRouting,
-    hasSourceNat,
+    ...known,
     hasInterception,
     hasInterceptionTunnel: hasInterception && hasTunnel && services.some(({ family }) => family === 'IPv4'),
     hashedVips:
@@ -70,6 +72,7 @@ export function joinSysctlNeeds(
   bindings: readonly VipBinding[],
   facts: DirectorFacts,
 ): SysctlNeeds {
+  const hasRoutedHash = bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip));
   return {
     hasServices: needs.has('hasServices'),
     hasIpv4Nat: needs.has('hasIpv4Nat'),
@@ -87,9 +90,10 @@ export function joinSysctlNeeds(
     reservedPages: facts.reservedPages,
     synchronizesConnections: facts.synchronizesConnections === true,
     hasSctpPaths: needs.has('hasSctpPaths'),
-    hasRoutedHash: bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip)),
+    hasRoutedHash,
     hasRoutedRelay:
       isRelayComplete(facts) &&
+      (!hasRoutedHash || needs.has('hasRelayedPorts')) &&
       bindings.some(({ device, isDual }) => device === routedVipDevice && isDual !== true),
     hasRoutedIpv4Vips: bindings.some(
       ({ vip, device }) => device === routedVipDevice && ipFamily(vip) === 'IPv4',

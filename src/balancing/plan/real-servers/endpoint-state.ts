@@ -20,6 +20,8 @@ export interface ServingState {
   /** Why the endpoint does not serve. */
   readonly reason: string | undefined;
   readonly isLastResort: boolean;
+  /** Whether it is not ready, and nobody drains or deletes it. */
+  readonly isOnlyUnready?: boolean;
 }
 
 interface PodFacts {
@@ -53,7 +55,9 @@ export function stateOfPod({
   const isServing = phase === 'Running' && isReady;
   if (isDraining && isServing) return draining('PodDrained', deletionDeadlineMs, false);
   if (deletionDeadlineMs !== undefined) return draining('PodTerminating', deletionDeadlineMs, isServing);
-  return isServing ? servingState : draining('PodNotReady', undefined, false);
+  return isServing
+    ? servingState
+    : { ...draining('PodNotReady', undefined, false), isOnlyUnready: !isDraining };
 }
 
 /** @param pod the endpoint's pod, if any; its deletion is often known before the EndpointSlice reports it */
@@ -65,12 +69,9 @@ export function stateOfEndpoint(
   if (pod?.isDraining && (isReady || isServing)) return draining('PodDrained', deadlineMs, false);
   if (isTerminating || deadlineMs !== undefined)
     return draining('PodTerminating', deadlineMs, isServing || isReady);
-  return isReady ? servingState : draining('EndpointNotReady', undefined, false);
-}
-
-/** Whether the endpoint is not leaving, and may serve again at any time. */
-export function isOnlyUnready({ reason }: Pick<ServingState, 'reason'>): boolean {
-  return reason === 'PodNotReady' || reason === 'EndpointNotReady';
+  return isReady
+    ? servingState
+    : { ...draining('EndpointNotReady', undefined, false), isOnlyUnready: !pod?.isDraining };
 }
 
 /** The state of an endpoint on its node. A terminating pod keeps its deadline. */
@@ -83,6 +84,7 @@ export function stateOnNode(
   if (node?.isDraining === true && (isServing || state.isLastResort))
     return draining('NodeDrained', state.deadlineMs, false);
   const isCordoned = node?.isUnschedulable === true && drainsOnCordon;
+  if (state.isOnlyUnready && (isCordoned || node?.isDraining)) return { ...state, isOnlyUnready: false };
   return isCordoned && isServing ? draining('NodeCordoned', undefined, true) : state;
 }
 

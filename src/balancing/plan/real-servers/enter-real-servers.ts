@@ -2,6 +2,7 @@ import { compareText } from '#base';
 import { objectRefOf, type RealServerResource, type RealServerSliceResource } from '#api';
 import { compareByAge } from '../age.ts';
 import type { ObjectProblem, ServiceDraft, VirtualServiceDraft } from '../types.ts';
+import { nameTargetPorts } from './nameless-ports.ts';
 import { joinRealServer, pathOf } from './real-server-join.ts';
 import type { RealServerEntry, RealServerRules } from './server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
@@ -42,7 +43,10 @@ export function enterRealServers(
   );
   const displaced: Candidate[] = [];
   const problemsOf = new Map<RealServerResource, ObjectProblem[]>();
-  const slicesOf = Map.groupBy(slices, ({ spec }) => spec.realServerName);
+  const slicesOf = Map.groupBy(
+    nameTargetPorts(draft, realServers, slices, refusals),
+    ({ spec }) => spec.realServerName,
+  );
   for (const resource of realServers) {
     const { entries, findings, warning } = joinRealServer(
       resource,

@@ -83,9 +83,9 @@ export function withDirectRouting(server: DesiredRealServer): DesiredRealServer 
 
 /** Merges the real servers of a node's endpoints into one real server for the node. */
 export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredRealServer {
-  const [first] = endpoints;
-  if (first === undefined) throw new Error('a node has endpoints');
   const serving = endpoints.filter(({ isDrained }) => !isDrained);
+  const first = serving[0] ?? endpoints.find(({ absence }) => absence === 'Unready') ?? endpoints[0];
+  if (first === undefined) throw new Error('a node has endpoints');
   if (serving.length > 0) {
     return {
       ...first,

@@ -112,6 +112,7 @@ export class ServerMaker {
       config,
       isDrained,
       keepsClients: isDrainedByName && !isEnding,
+      ...(isEnding && endpoint.notReady === true && !isDrainedByName && { absence: 'Unready' }),
       drainDeadlineMs: isEnding && deadline !== undefined ? Date.parse(deadline) : undefined,
       lastResort: isLastResort ? this.#config(weight) : undefined,
       configuredWeight: resource.spec.weight,

@@ -1,6 +1,7 @@
 import { ipBits, ipFamily } from '#base';
+import { routedVipDevice } from '#host-network/pure';
 import { schedulerFlags } from '#ipvs/pure';
-import type { DesiredVirtualService } from '../types.ts';
+import type { DesiredState, DesiredVirtualService } from '../types.ts';
 
 /**
  * Whether every director picks the same real server for a connection. With persistence, each one hashes only the first
@@ -12,5 +13,21 @@ export function isScheduledAlike({ key, config }: Pick<DesiredVirtualService, 'k
   const family = key.kind === 'mark' ? key.family : ipFamily(key.vip);
   return (
     (config.flags & schedulerFlags['mh-port']) === 0 && config.persistencePrefixLength === ipBits(family)
+  );
+}
+
+/**
+ * Whether the connections of a service survive on any director that routers send them to, because every director picks
+ * the same real server. With NAT they do not, because the replies would come to this director.
+ */
+export function isServedAnywhere(
+  { key, config, realServers }: DesiredVirtualService,
+  { vips }: DesiredState,
+): boolean {
+  return (
+    key.kind === 'address' &&
+    isScheduledAlike({ key, config }) &&
+    vips.some(({ vip, device }) => vip === key.vip && device === routedVipDevice) &&
+    [...realServers.values()].every((server) => server.config.forwarding !== 'NAT')
   );
 }

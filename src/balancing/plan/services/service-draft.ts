@@ -39,15 +39,7 @@ export function draftServices(
   const base = { resource, owner };
   const standIns = [...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)]))];
   const hasNetworks = standIns.length > 0;
-  if (spec.portGrouping === 'Separate' && !hasNetworks) {
-    const services = vips.flatMap((vip) =>
-      spec.ports.map((port) => {
-        const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
-        return draft({ ...base, key, vips: [vip], ports: [port] });
-      }),
-    );
-    return { ...base, vips, services };
-  }
+  if (spec.portGrouping === 'Separate' && !hasNetworks) return draftSeparately(resource, vips);
   const services: ServiceDraft[] = [];
   const claims = spec.ports.map(({ protocol, port, endPort }) => ({
     protocol,
@@ -70,6 +62,20 @@ export function draftServices(
     const one = draft({ ...base, key: { kind: 'mark', family, mark }, vips: group, ports: spec.ports });
     services.push(hasNetworks ? { ...one, claims: [] } : one);
   }
+  return { ...base, vips, services };
+}
+
+export function draftSeparately(
+  resource: VirtualServiceResource,
+  vips: readonly IpAddress[],
+): VirtualServiceDraft {
+  const base = { resource, owner: objectRefOf(resource) };
+  const services = vips.flatMap((vip) =>
+    resource.spec.ports.map((port) => {
+      const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
+      return draft({ ...base, key, vips: [vip], ports: [port] });
+    }),
+  );
   return { ...base, vips, services };
 }
 

@@ -1,4 +1,4 @@
-import { formatCidr, ipBits, ipFamily, type IpAddress } from '#base';
+import { formatCidr, ipFamily, type IpAddress } from '#base';
 import {
   controlPorts,
   healthCheckTypes,
@@ -6,7 +6,6 @@ import {
   requestedAddresses,
   schedulerModule,
   schedulerNames,
-  schedulerTraits,
   type FieldPath,
   type HealthCheckType,
   type VirtualServiceResource,
@@ -14,7 +13,6 @@ import {
 import { checkMessage, checkProblemOnHost, warnOfCheck } from '../checks/server-check.ts';
 import { hasCluster, nodesNeedCluster } from '../needs-cluster.ts';
 import type { DirectorFacts, ObjectProblem } from '../types.ts';
-import { networksOf } from './intercept-admission.ts';
 
 /** Returns the first error in a VirtualService that can be found before addresses are assigned, if any. */
 export function rejectVirtualService(
@@ -58,29 +56,8 @@ export function warnOfVirtualService(
   return [
     warnOfStreamCheck(resource),
     warnOfReportPort(resource),
-    warnOfSingleDestination(resource),
     ...checksOf(resource).map(([at, check]) => warnOfCheck(objectRefOf(resource), at, check)),
   ];
-}
-
-/** Warns if a scheduler that balances by destination sees only one in a kernel service. */
-function warnOfSingleDestination(resource: VirtualServiceResource): ObjectProblem | undefined {
-  const { spec } = resource;
-  if (schedulerTraits(spec.scheduler)?.usesDestination !== true) return undefined;
-  const isSingle = (['IPv4', 'IPv6'] as const).some((family) => {
-    const vips = requestedAddresses(spec).filter((request) => request.family === family).length;
-    if (vips > 0) return vips === 1 || spec.portGrouping === 'Separate';
-    const networks = networksOf(spec).filter(({ address }) => ipFamily(address) === family);
-    return networks.length === 1 && networks[0]?.prefixLength === ipBits(family);
-  });
-  if (!isSingle) return undefined;
-  return finding(
-    resource,
-    ['spec', 'scheduler'],
-    'SingleDestination',
-    `${spec.scheduler} chooses by destination address and sees only one here, so it sends all clients to one real ` +
-      'server while that can take them. Use wlc or mh, or list networks in spec.addresses for a transparent cache.',
-  );
 }
 
 /** Warns about a load report port that belongs to the control plane. New objects with one are rejected when read. */

@@ -130,6 +130,12 @@ export const directorConfigurationSchema = fields({
       .describe(
         'If false, this director takes no VIPs from a working master, despite its priority. Default: true.',
       ),
+    moveOnCordon: flag()
+      .optional()
+      .describe(
+        'Whether a director on a cordoned node leaves the VIPs to an equally healthy one that is not cordoned. It ' +
+          'applies only in a cluster. Default: true.',
+      ),
     preemptDelaySeconds: integer(0, 1000)
       .optional()
       .describe(

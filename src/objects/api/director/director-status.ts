@@ -227,7 +227,8 @@ export const directorStatusSchema = lenientFields({
     lenientFields({
       object: words('an object', 600).describe('The VirtualService.'),
       reason: words('a word in CamelCase', 64).describe(
-        'NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled or VipProbeFailed.',
+        'NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled, VipProbeFailed or ' +
+          'RealServersFull.',
       ),
       message: words('a sentence', 1024).describe('The real servers, the likely cause and the remedy.'),
       outage: flag().describe(

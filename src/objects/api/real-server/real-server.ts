@@ -136,7 +136,8 @@ export const realServerSpecSchema = fields({
   upperThreshold: integer(0, maxThreshold)
     .default(0)
     .describe(
-      'Connection limit for each real server. Each director counts its own connections. 0 means no limit.',
+      'Connection limit for each real server. Closed connections count for two more minutes, so 100 short ' +
+        'connections a second need a limit above 12000. Each director counts its own. 0 means no limit.',
     ),
   lowerThreshold: integer(0, maxThreshold)
     .default(0)

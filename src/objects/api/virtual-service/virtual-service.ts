@@ -95,7 +95,7 @@ const drainSchema = fields({
     .default(300)
     .describe(
       'Maximum time that a draining real server keeps its connections before they are terminated. 0 terminates ' +
-        'them at once.',
+        'them at once. With the default, a pod that is only unready keeps its TCP connections without a limit.',
     ),
   settleSeconds: integer(0, maxDrainSeconds)
     .default(120)

@@ -29,6 +29,7 @@ export interface ClusterFacts {
 
 export interface PeerFacts {
   readonly ip: IpAddress;
+  readonly isCordoned?: boolean;
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -75,8 +76,8 @@ export function computeClusterFacts(input: ClusterFactsInput): ClusterFacts {
 /** Deduplicates by address, because a recreated node can briefly appear twice. */
 function listPeers(directors: readonly NodeRecord[]): readonly PeerFacts[] {
   const byAddress = new Map(
-    directors.flatMap(({ internalAddresses: [ip], labels }) =>
-      ip === undefined ? [] : [[ip, { ip, labels }]],
+    directors.flatMap(({ internalAddresses: [ip], labels, isUnschedulable }) =>
+      ip === undefined ? [] : [[ip, { ip, labels, ...(isUnschedulable && { isCordoned: true }) }]],
     ),
   );
   return [...byAddress.values()].toSorted((a, b) => compareText(a.ip, b.ip));

@@ -25,6 +25,8 @@ export interface CandidacyFacts {
   readonly hasContact: boolean;
   /** Whether it is known that no other director replies. */
   readonly isAlone: boolean;
+  /** Whether this director or another one ranks last because of a cordon. @default neither */
+  readonly cordon?: 'Own' | 'Other' | undefined;
   readonly services: readonly ServiceReach[];
   /** The tracked scripts that fail. One with a `vip` affects only the instance of that address. @default none */
   readonly failingScripts?: readonly Pick<TrackedScriptSpec, 'vip' | 'weight'>[] | undefined;
@@ -85,14 +87,14 @@ export class Candidacy {
    * Returns the weight of this director in one VRRP instance.
    * @param covers whether a VIP depends on the instance
    */
-  weigh(isMaster: boolean, covers: (vip: IpAddress) => boolean): number {
+  weigh(isMaster: boolean, covers: (vip: IpAddress) => boolean, isPreferred = false): number {
     const { services: all = [], isDrained = false, failingScripts = [] } = this.#facts ?? {};
     const isIncumbent = isMaster && this.hasContact;
     const isCovered = ({ vips }: ServiceReach): boolean => vips.some(covers);
     const isLost = (service: ServiceReach): boolean =>
       isIncumbent ? this.#isLostForLong(service) : this.#losses.has(service.name);
     return computeWeight({
-      standing: this.#standing(isIncumbent),
+      standing: this.#standing(isIncumbent, isPreferred),
       lost: all.filter((one) => (isLost(one) || (!isIncumbent && this.#isUntested(one))) && isCovered(one))
         .length,
       isAllLost:
@@ -102,8 +104,11 @@ export class Candidacy {
     });
   }
 
-  #standing(isIncumbent: boolean): Standing {
-    if (isIncumbent) return this.#facts?.hasClients === true ? 'Busy' : 'Master';
+  #standing(isIncumbent: boolean, isPreferred: boolean): Standing {
+    const { cordon, hasClients = false } = this.#facts ?? {};
+    if (cordon === 'Own') return 'Cordoned';
+    // A busy and preferred master would tie with a healthier director that is cordoned.
+    if (isIncumbent) return hasClients && !(isPreferred && cordon === 'Other') ? 'Busy' : 'Master';
     return this.isSteady ? 'Backup' : 'Newcomer';
   }
 

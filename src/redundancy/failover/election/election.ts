@@ -11,7 +11,7 @@ import type { SharedVips } from '../addresses/shared-vips.ts';
 import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-export interface ElectionFacts extends Omit<CandidacyFacts, 'hasContact' | 'isAlone'> {
+export interface ElectionFacts extends Omit<CandidacyFacts, 'hasContact' | 'isAlone' | 'cordon'> {
   /** Whether the kernel knows open connections to shared VIPs. */
   readonly hasConnections: boolean;
   /** Whether an interface is up and has a carrier. */
@@ -53,6 +53,7 @@ export class Election {
   readonly #priorities: PriorityExchange;
   readonly #caches = new Caches();
   #listeningSinceMs: number | undefined;
+  #cordon: CandidacyFacts['cordon'];
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
   #peers: { readonly isAlone: boolean; readonly checkedMs: number };
@@ -94,7 +95,7 @@ export class Election {
 
   /** Whether this director may take back the VIPs for which it is preferred. */
   get mayPreempt(): boolean {
-    return this.#candidacy.isSteady;
+    return this.#candidacy.isSteady && this.#cordon !== 'Own';
   }
 
   /** Call it once a second, after keepalived is configured. */
@@ -110,8 +111,9 @@ export class Election {
     const isListening = keepalived.isElecting && deadVrrpDevice === undefined && instances.length > 0;
     this.#listeningSinceMs = isListening ? (this.#listeningSinceMs ?? nowMs) : undefined;
     const { isAlone } = this.#peers;
+    this.#cordon = policy.findCordon(peers.vrrpInterface);
     this.#candidacy.observe(
-      { ...facts, canServe: facts.canServe && isListening, hasContact, isAlone },
+      { ...facts, canServe: facts.canServe && isListening, hasContact, isAlone, cordon: this.#cordon },
       nowMs,
     );
     const isMaster = this.#observeMasters();
@@ -191,14 +193,17 @@ export class Election {
         const added = sumScriptWeights(
           (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
         );
-        keepalived.writeWeight(virtualRouterId, fault ?? added);
-        const takesPart = fault === undefined && facts.canServe && this.#listeningSinceMs !== undefined;
+        const isOut = fault !== undefined || this.#cordon === 'Own';
+        keepalived.writeWeight(virtualRouterId, isOut ? faultWeight : added);
+        const takesPart = !isOut && facts.canServe && this.#listeningSinceMs !== undefined;
         const priority = takesPart ? Math.max(1, Math.min(254, preference.priority + added)) : 0;
         const bid = { virtualRouterId, priority, isMaster: isMaster(virtualRouterId) };
         bids.push(bid);
         isPreferred = preempts && this.mayPreempt && this.#priorities.isWinning(bid);
       }
-      const weight = this.#candidacy.weigh(isMaster(id), covers) + (isPreferred ? homeWeight : 0);
+      const weight =
+        this.#candidacy.weigh(isMaster(id), covers, isPreferred || instance.isHome) +
+        (isPreferred ? homeWeight : 0);
       keepalived.writeWeight(id, fault ?? (isJoining ? joiningWeight : weight));
     }
     if (facts.weighingScripts !== undefined) this.#priorities.announce(bids, this.#clock.monotonicMs());

@@ -12,6 +12,7 @@ export interface Peer {
   readonly ip: IpAddress;
   /** The labels of its Node. Without a cluster, a director has none. */
   readonly labels: Readonly<Record<string, string>>;
+  readonly isCordoned?: boolean | undefined;
 }
 
 /** Addresses that move together: one VRRP instance. */

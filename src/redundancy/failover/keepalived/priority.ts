@@ -11,6 +11,7 @@ import type { TrackedScriptSpec } from '#api';
  * | priority | director                                                |
  * |----------|---------------------------------------------------------|
  * | 98–104   | serves everything; `Standing` and preference break ties |
+ * | 97       | serves everything, but its node is cordoned             |
  * | 56–97    | has lost some services or links, or scripts fail        |
  * | 55       | has just started keepalived                             |
  * | 48–51    | has no heartbeat, or is isolated                        |
@@ -41,6 +42,8 @@ const allLinksWeight = -42;
  * that start to hear each other.
  */
 const standingWeights = {
+  /** Its node is cordoned. It gets no bonus for a preference either. */
+  Cordoned: -3,
   /** It has not been in contact with the network for long enough to know the connections. */
   Newcomer: -2,
   Backup: -1,

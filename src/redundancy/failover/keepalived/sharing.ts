@@ -1,7 +1,7 @@
 import type { AddressPoolResource } from '#api';
 import type { IpAddress } from '#base';
 import { groupAddresses, isInPool, type AddressGroup, type Peer } from './address-groups.ts';
-import type { AddressOnDevice, FailoverConfiguration } from './keepalived-configuration.ts';
+import type { AddressOnDevice, FailoverConfiguration, VrrpInterface } from './keepalived-configuration.ts';
 
 /** The directors that share VIPs, and the pools that decide which VIPs are shared. */
 export interface Sharing {
@@ -56,6 +56,15 @@ export class SharingPolicy {
 
   isAnnounced(vip: IpAddress, how: 'l2' | 'routed'): boolean {
     return this.addressPools.some((pool) => pool.spec.announce?.[how] !== undefined && isInPool(vip, pool));
+  }
+
+  /** Which director of a network a cordon ranks last. If all are cordoned, none is. */
+  findCordon(place: VrrpInterface | undefined): 'Own' | 'Other' | undefined {
+    if (place === undefined || this.configuration.moveOnCordon === false) return undefined;
+    const near = this.directors.filter(({ ip }) => ip === place.ip || place.others.includes(ip));
+    const cordoned = near.filter(({ isCordoned }) => isCordoned);
+    if (cordoned.length === 0 || cordoned.length === near.length) return undefined;
+    return cordoned.some(({ ip }) => ip === place.ip) ? 'Own' : 'Other';
   }
 
   isGateway(ip: IpAddress): boolean {

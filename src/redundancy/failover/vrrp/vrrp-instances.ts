@@ -8,7 +8,7 @@ import {
 import type { SharingPolicy } from '../keepalived/sharing.ts';
 
 /** An instance as it is known after a restart. Its preference is missing until the first reconcile. */
-export type InstanceAddresses = Omit<Instance, 'isHome'>;
+export type InstanceAddresses = Omit<Instance, 'isHome'> & { readonly isHome?: boolean };
 
 /** Computes the VRRP instances of one director. */
 export function computeInstances(

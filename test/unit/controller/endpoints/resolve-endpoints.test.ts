@@ -389,6 +389,18 @@ describe('endpoints from EndpointSlices', () => {
       told: ['10.0.0.1http:8080 Serving'],
     },
     {
+      name: 'a port without a name stays when the VirtualService gets a second one',
+      ...service(
+        [
+          endpointSlice([endpoint('10.0.0.1', { pod: 'a' })], {
+            ports: [{ name: '', protocol: 'TCP', port: 8080 }],
+          }),
+        ],
+        { virtualService: twoPorts },
+      ),
+      told: ['10.0.0.1:8080 Serving'],
+    },
+    {
       name: 'no port in common',
       ...service(
         [
@@ -533,6 +545,18 @@ describe('endpoints behind one port of a Service', () => {
       virtualService: several,
       realServer: to(80),
       told: ['none: VirtualPortNotChosen'],
+    },
+    {
+      name: 'several virtual ports, of which the first has the same number',
+      ...situation,
+      virtualService: virtualService({
+        ports: [
+          { name: 'a', port: 80 },
+          { name: 'b', port: 443 },
+        ],
+      }),
+      realServer: to(80),
+      told: ['10.0.0.1a:8080 Serving'],
     },
     {
       name: 'a virtual port that does not exist',

@@ -230,21 +230,26 @@ describe('computed weights of a standalone director', () => {
     assert.ok(first < 0.6 * second);
   });
 
-  it('let a server that recovers begin with half', async () => {
-    const time = new FakeTime();
-    const director = new Director(time, declare(three, { healthCheck: { tcp: {} } }));
-    director.active = { [a]: 2, [b]: 2, [c]: 2 };
-    await run(time, 10, director);
-    director.failing.add(c);
-    await run(time, 100, director);
-    assert.deepEqual(director.reconcile(), [100, 100, 0]);
-    director.failing.clear();
-    assert.deepEqual(director.reconcile(), [100, 100, 50]);
-    await run(time, 5, director);
-    assert.deepEqual(director.reconcile(), [100, 100, 50]);
-    await run(time, 65, director);
-    assert.ok((director.reconcile()[2] ?? 0) >= 90);
-  });
+  for (const [spec, first] of [
+    [{ scheduler: 'sed' }, 50],
+    [{ scheduler: 'wlc' }, 100],
+    [{ scheduler: 'sed', slowStart: { durationSeconds: 0 } }, 100],
+  ] as const)
+    it(`advise ${first} for a server that recovers under ${JSON.stringify(spec)}`, async () => {
+      const time = new FakeTime();
+      const director = new Director(time, declare(three, { healthCheck: { tcp: {} }, ...spec }));
+      director.active = { [a]: 2, [b]: 2, [c]: 2 };
+      await run(time, 10, director);
+      director.failing.add(c);
+      await run(time, 100, director);
+      assert.deepEqual(director.reconcile(), [100, 100, 0]);
+      director.failing.clear();
+      assert.deepEqual(director.reconcile(), [100, 100, first]);
+      await run(time, 5, director);
+      assert.deepEqual(director.reconcile(), [100, 100, first]);
+      await run(time, 65, director);
+      assert.ok((director.reconcile()[2] ?? 0) >= 90);
+    });
 
   it('stay as they are in a preview', async () => {
     const { director, weights } = await withSlowServer();

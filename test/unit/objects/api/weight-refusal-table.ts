@@ -43,12 +43,6 @@ export const weightRefusals: readonly RefusalRow[] = [
     `WeightPolicyMismatch: ${at}.metrics ${measured} Static`,
   ],
   [
-    'a slow start beside weights that rise by themselves',
-    policy({ type: 'InFlight' }, { slowStart: { durationSeconds: 60 } }),
-    'SlowStartUnused: spec.slowStart cannot be combined with weightPolicy InFlight, which raises the weight ' +
-      'of new servers itself; remove one of them',
-  ],
-  [
     'metrics for InFlight',
     policy({ type: 'InFlight', metrics: {} }),
     `WeightPolicyMismatch: ${at}.metrics ${measured} InFlight`,

@@ -38,6 +38,18 @@ const master = (facts = {}) => live(true, [70, facts]).at(-1);
 const backup = (facts = {}, seconds = 70) => live(false, [seconds, facts]).at(-1);
 
 describe('the priority of a director', () => {
+  it('ranks a cordoned director below all that are as healthy, and above all others', () => {
+    for (const lost of [0, 1]) {
+      const own = { services: services(4, lost), cordon: 'Own', hasClients: true };
+      assert.equal(master(own), backup(own));
+      assert.ok(master(own) < backup({ ...own, cordon: 'Other' }, 20));
+      const worse = new Candidacy();
+      for (let second = 0; second < 70; second++)
+        worse.observe({ ...sound, ...own, cordon: 'Other', services: services(4, lost + 1) }, 1000 * second);
+      assert.ok(backup(own) > basePriority + homeWeight + worse.weigh(true, () => true, true));
+    }
+  });
+
   it('moves nothing when all directors lose and regain a service, whichever notices first', () => {
     for (const count of [1, 2, 20])
       for (const lead of [-3, 0, 3])

@@ -576,8 +576,8 @@ spec:
                         type: string
                         maxLength: 600
                       reason:
-                        description: NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled or
-                          VipProbeFailed.
+                        description: NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled,
+                          VipProbeFailed or RealServersFull.
                         type: string
                         maxLength: 64
                       message:

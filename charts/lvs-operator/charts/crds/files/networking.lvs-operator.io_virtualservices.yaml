@@ -2104,7 +2104,8 @@ spec:
                   properties:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
-                        terminates them at once. Range: 0 to 604800. Default: 300."
+                        terminates them at once. With the default, a pod that is only unready keeps its TCP
+                        connections without a limit. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0

@@ -256,10 +256,13 @@ describe('what is refused, and why', () => {
       ['PortNotFound a spec.ports.0.name'],
     ],
     [
-      'a nameless port where there are several',
+      'a nameless port where there are several, and the first has other servers',
       {
         virtualServices: [two],
-        realServers: [realServer('a', 'two', ['10.0.0.5'], { ports: [{ port: 8080 }] })],
+        realServers: [
+          realServer('a', 'two', ['10.0.0.5'], { ports: [{ port: 8080 }] }),
+          realServer('b', 'two', ['10.0.0.6']),
+        ],
       },
       ['PortNotFound a spec.ports.0.name'],
     ],

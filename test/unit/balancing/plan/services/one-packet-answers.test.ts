@@ -26,7 +26,7 @@ describe('onePacket: who is warned that answers do not come from the VIP', () =>
   for (const [name, spec, realServerSpec, isWarned] of scenarios) {
     it(name, () => {
       const state = desire({
-        virtualServices: [virtualService('web', { ports: datagrams, ...spec })],
+        virtualServices: [virtualService('web', { ports: datagrams, scheduler: 'wrr', ...spec })],
         realServers: [realServer('a', 'web', ['10.0.0.5', '10.0.0.6'], realServerSpec)],
       });
       assert.deepEqual(

@@ -1,0 +1,30 @@
+import { schedulerTraits } from '#api';
+import type { ObservedRealServer } from '#ipvs/pure';
+import { isServedAnywhere } from '../services/scheduled-alike.ts';
+import {
+  defaultDrainSettings,
+  type DesiredRealServer,
+  type DesiredState,
+  type DesiredVirtualService,
+} from '../types.ts';
+import { hasUdp } from './drain.ts';
+
+/**
+ * Whether a server that may return stays at weight 0, without a drain and its deadline.
+ *
+ * - An unready pod keeps its open connections, as behind kube-proxy, unless the user has chosen a drain timeout.
+ * - Under `sh` and `mh`, a server without connections keeps its place, because its removal would move the clients of
+ *   others. Directors that continue each other's connections by the hash must have equal tables, so they all remove it.
+ */
+export function isParked(
+  service: DesiredVirtualService,
+  { absence }: DesiredRealServer,
+  { config, connections: { active, inactive } }: ObservedRealServer,
+  desired: DesiredState,
+): boolean {
+  if (absence === undefined || config.weight > 0) return false;
+  if (active > 0) return absence === 'Unready' && service.drain.timeoutMs === defaultDrainSettings.timeoutMs;
+  if (schedulerTraits(service.config.scheduler)?.weight !== 'Buckets' || isServedAnywhere(service, desired))
+    return false;
+  return inactive === 0 || !hasUdp(service.key, desired.allocations.marks);
+}

@@ -1,0 +1,241 @@
+/**
+ * The settings that IPVS accepts together and then does not follow, from net/netfilter/ipvs of Linux 6.1. Each row has
+ * a test with packets in test/kernel/ignored-fields.test.ts.
+ */
+import {
+  hasAdvisedWeights,
+  requestedAddresses,
+  schedulerTraits,
+  type FieldPath,
+  type RealServerResource,
+  type SchedulerTraits,
+  type VirtualServiceSpec,
+} from '#api';
+import { ipBits, ipFamily } from '#base';
+import {
+  defaultDrainSettings,
+  type DesiredRealServer,
+  type ObjectProblem,
+  type VirtualServiceDraft,
+} from '../types.ts';
+import { networksOf } from './intercept-admission.ts';
+
+interface Settings {
+  readonly spec: VirtualServiceSpec;
+  readonly traits: Partial<SchedulerTraits>;
+  readonly hasUdp: boolean;
+  /** Whether a RealServer has an `upperThreshold`. */
+  readonly hasLimit: boolean;
+  /** For each virtual port, the RealServers that have a weight. */
+  readonly rivals: readonly (readonly RealServerResource['spec'][])[];
+  /** The real servers of each IPVS service. */
+  readonly entries: readonly (readonly DesiredRealServer[])[];
+}
+
+interface Row {
+  /** @default FieldIgnored */
+  readonly reason?: string;
+  readonly path: FieldPath;
+  applies(settings: Settings): boolean;
+  /** What happens, and the remedy. */
+  describe(scheduler: string): string;
+}
+
+export const ignoredFields = {
+  singleDestination: {
+    reason: 'SingleDestination',
+    path: ['scheduler'],
+    applies: ({ spec, traits }) => traits.usesDestination === true && hasSingleDestination(spec),
+    describe: (scheduler) =>
+      `${scheduler} chooses by destination address and sees only one here, so it sends all clients to one real ` +
+      'server while that can take them. Use wlc or mh, or list networks in spec.addresses for a transparent cache.',
+  },
+  udpNeverOpen: {
+    path: ['scheduler'],
+    applies: ({ spec, hasUdp }) => hasUdp && !spec.onePacket && ['sed', 'nq', 'ovf'].includes(spec.scheduler),
+    describe: (scheduler) =>
+      `${scheduler} counts only open connections, and IPVS counts no UDP flow as open, so one real server gets all ` +
+      'UDP clients. Use wlc.',
+  },
+  udpNeverOverloads: {
+    path: ['scheduler'],
+    applies: ({ traits, hasUdp }) => hasUdp && traits.weight === 'Overload',
+    describe: (scheduler) =>
+      `${scheduler} adds a real server when open connections exceed the weight, and IPVS counts no UDP flow as open, ` +
+      'so a busy destination stays on one server. Use wlc to spread it, or dh to keep it there.',
+  },
+  onePacketUncounted: {
+    path: ['onePacket'],
+    applies: ({ spec }) => spec.onePacket && ['lc', 'wlc', 'sed', 'nq', 'ovf'].includes(spec.scheduler),
+    describe: (scheduler) =>
+      `${scheduler} counts flows, and onePacket keeps none, so one real server gets all UDP datagrams. Use the scheduler wrr.`,
+  },
+  onePacketAnswers: {
+    reason: 'OnePacketAnswers',
+    path: ['onePacket'],
+    // Protocols without replies work, such as syslog. A UDP check that expects nothing indicates one.
+    applies: ({ spec: { onePacket, healthCheck, forwarding }, rivals }) =>
+      onePacket &&
+      (healthCheck?.udp === undefined || healthCheck.udp.expect !== undefined) &&
+      rivals.flat().some((one) => (one.forwarding ?? forwarding).method === 'NAT'),
+    describe: () =>
+      'With NAT and onePacket, replies reach clients from the address of the real server, ' +
+      'not from the virtual one, and most clients drop them. Use DR or TUN, unless clients expect no reply.',
+  },
+  onePacketLimit: {
+    path: ['onePacket'],
+    applies: ({ spec, hasLimit }) => spec.onePacket && hasLimit,
+    describe: () =>
+      'onePacket keeps no flows, so no real server ever reaches its upperThreshold. Remove one of the two.',
+  },
+  onePacketDrain: {
+    path: ['drain', 'udpSeconds'],
+    applies: ({ spec }) => spec.onePacket && spec.drain.udpSeconds > 0,
+    describe: () =>
+      'onePacket keeps no flows, so a draining real server loses its clients at once, despite drain.udpSeconds. ' +
+      'Remove one of the two.',
+  },
+  mixedDrain: {
+    path: ['drain', 'udpSeconds'],
+    applies: ({ spec: { drain, portGrouping, ports }, hasUdp }) =>
+      hasUdp &&
+      drain.udpSeconds > 0 &&
+      portGrouping === 'Together' &&
+      ports.some(({ protocol }) => protocol !== 'UDP'),
+    describe: () =>
+      'With portGrouping Together, a real server leaves all ports at once, so its UDP flows drain as its connections ' +
+      'do. Remove drain.udpSeconds, or use portGrouping Separate.',
+  },
+  noDrain: {
+    path: ['drain'],
+    applies: ({ spec: { drain }, traits }) =>
+      traits.atZero === 'Refused' &&
+      (drain.udpSeconds > 0 || ![0, defaultDrainSettings.timeoutMs].includes(drain.timeoutSeconds * 1000)),
+    describe: (scheduler) =>
+      `${scheduler} cannot skip a draining real server, so that is removed at once, with its connections. Use lblc, ` +
+      'or remove the times from drain.',
+  },
+  persistentLimit: {
+    path: ['persistence'],
+    applies: ({ spec, hasLimit }) => spec.persistence !== undefined && hasLimit,
+    describe: () =>
+      'With persistence, a returning client gets its real server even above the upperThreshold. Limit connections ' +
+      'on the server, or replace persistence by the scheduler mh with mh-fallback.',
+  },
+  cachedLimit: {
+    path: ['scheduler'],
+    applies: ({ traits, hasLimit }) => traits.weight === 'Overload' && hasLimit,
+    describe: (scheduler) =>
+      `${scheduler} can send a known destination to its real server even above the upperThreshold. Write the limit as ` +
+      'the weight instead.',
+  },
+  hashedLimit: {
+    path: ['scheduler'],
+    applies: ({ spec, traits, hasLimit }) =>
+      hasLimit &&
+      traits.atZero !== 'Skipped' &&
+      !spec.schedulerFlags.some((flag) => flag.endsWith('-fallback')),
+    describe: (scheduler) =>
+      `${scheduler} refuses the clients of a real server at its upperThreshold, even if others have room. ` +
+      (scheduler === 'dh' ? 'Remove the upperThreshold.' : `Add ${scheduler}-fallback to schedulerFlags.`),
+  },
+  persistentPortHash: {
+    path: ['schedulerFlags'],
+    applies: ({ spec }) =>
+      spec.persistence !== undefined && spec.schedulerFlags.some((flag) => flag.endsWith('-port')),
+    describe: (scheduler) =>
+      `With persistence, all connections of a client go to one real server, despite ${scheduler}-port. Remove one of the two.`,
+  },
+  persistentTargetPort: {
+    path: ['portGrouping'],
+    applies: ({ spec, entries }) => ignoresTargetPorts(spec) && entries.flat().some(hasTargetPort),
+    describe: () =>
+      'With portGrouping Together and persistence, IPVS ignores the target port of a real server or sorry server, and ' +
+      'uses the virtual port. Let all servers listen on the virtual ports, or replace persistence by the scheduler mh.',
+  },
+  weights: {
+    path: ['scheduler'],
+    applies: ({ traits, rivals }) =>
+      traits.weight === 'Ignored' &&
+      rivals.some((some) => hasGroups(some) || new Set(some.map(({ weight }) => weight)).size > 1),
+    describe: (scheduler) =>
+      `${scheduler} ignores weight and weightOf, so all real servers get the same share. Use ` +
+      `${scheduler === 'dh' ? 'lblc' : `w${scheduler}`}, or remove these fields from the RealServers.`,
+  },
+  groups: {
+    path: ['scheduler'],
+    applies: ({ spec, rivals }) => ['sed', 'nq', 'fo'].includes(spec.scheduler) && rivals.some(hasGroups),
+    describe: (scheduler) =>
+      `${scheduler} gives a RealServer with weightOf Group no fixed share, so one server can get all clients. Use wlc or wrr.`,
+  },
+  slowStartSteps: {
+    path: ['slowStart'],
+    applies: ({ spec, rivals }) =>
+      (spec.slowStart?.durationSeconds ?? 0) > 0 &&
+      !hasAdvisedWeights(spec) &&
+      rivals.flat().some(({ weight, weightOf }) => weight === 1 && weightOf === 'Server'),
+    describe: () =>
+      'IPVS has no weight between 0 and 1, so slowStart cannot lower a weight of 1. Multiply all weights by 100.',
+  },
+  buckets: {
+    path: ['scheduler'],
+    applies: ({ traits: { tableSize = Infinity }, entries }) =>
+      entries.some(({ length }) => length > tableSize),
+    describe: (scheduler) =>
+      `${scheduler} has room for 256 real servers, and the others get no clients. Use mh.`,
+  },
+} satisfies Record<string, Row>;
+
+/** @param served the RealServers of the draft */
+export function warnOfIgnoredFields(
+  { resource: { spec }, owner, services }: VirtualServiceDraft,
+  served: readonly RealServerResource[],
+): readonly ObjectProblem[] {
+  const weighted = served.map((one) => one.spec).filter(({ weight }) => weight > 0);
+  const settings: Settings = {
+    spec,
+    traits: schedulerTraits(spec.scheduler) ?? {},
+    hasUdp: spec.ports.some(({ protocol }) => protocol === 'UDP'),
+    hasLimit: weighted.some(({ upperThreshold }) => upperThreshold > 0),
+    rivals: spec.ports.map(({ name }) => weighted.filter((one) => servesPort(one, name))),
+    entries: services.map(({ service }) => [...service.realServers.values()]),
+  };
+  return Object.values<Row>(ignoredFields)
+    .filter((row) => row.applies(settings))
+    .map((row) => ({
+      object: owner,
+      path: ['spec', ...row.path],
+      reason: row.reason ?? 'FieldIgnored',
+      message: row.describe(spec.scheduler),
+    }));
+}
+
+/** ip_vs_sched_persist translates only the port of the service, and a service for a firewall mark has none. */
+export function ignoresTargetPorts({ portGrouping, persistence }: VirtualServiceSpec): boolean {
+  return portGrouping === 'Together' && persistence !== undefined;
+}
+
+export function hasTargetPort({ key, refuses }: DesiredRealServer): boolean {
+  return key.port !== 0 && refuses !== true;
+}
+
+function servesPort(
+  { virtualServiceRef, ports }: RealServerResource['spec'],
+  name: string | undefined,
+): boolean {
+  const isListed = ports.length === 0 || ports.some((port) => (port.name ?? name) === name);
+  return isListed && (virtualServiceRef?.port ?? name) === name;
+}
+
+function hasGroups(rivals: readonly RealServerResource['spec'][]): boolean {
+  return rivals.length > 1 && rivals.some(({ weightOf }) => weightOf === 'Group');
+}
+
+function hasSingleDestination(spec: VirtualServiceSpec): boolean {
+  return (['IPv4', 'IPv6'] as const).some((family) => {
+    const vips = requestedAddresses(spec).filter((request) => request.family === family).length;
+    if (vips > 0) return vips === 1 || spec.portGrouping === 'Separate';
+    const networks = networksOf(spec).filter(({ address }) => ipFamily(address) === family);
+    return networks.length === 1 && networks[0]?.prefixLength === ipBits(family);
+  });
+}
