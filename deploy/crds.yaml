@@ -3001,8 +3001,8 @@ spec:
                       maxLength: 63
                     port:
                       description: "Port of the Service. Traffic goes to its target port, regardless of port names. If the
-                        VirtualService has several ports, virtualServiceRef.port selects one. Default: ports
-                        are matched by name. Range: 1 to 65535."
+                        VirtualService has several ports, virtualServiceRef.port selects one, or else the same
+                        number does. Default: ports are matched by name. Range: 1 to 65535."
                       type: integer
                       minimum: 1
                       maximum: 65535

@@ -68,6 +68,7 @@ describe('a cordon of the master', () => {
     await cordon(first);
     for (let turn = 0; turn < 16; turn++, await sleep(500)) streams.push(...(await openAll()));
     assert.equal(holders(), '2 2 1');
+    assert.match(first.log, /this node is cordoned/);
     assert.equal(await countLost(streams), 0);
   });
 

@@ -121,7 +121,7 @@ const cases = {
     (vip) => spread(vip, undefined, 81),
     '12',
   ],
-  separated: [sticky, [toPort80, toPort80], (vip) => spread(vip, undefined, 82), '12'],
+  separated: [sticky, [toPort80, { weight: 0 }], (vip) => spread(vip, undefined, 82), '12'],
 };
 
 const names = Object.keys(cases).map((name) => name.toLowerCase());
@@ -202,7 +202,7 @@ test('servers that closed connections have filled are shown as full, until they 
     '--state-dir',
     director.stateDirectory,
   ]);
-  assert.match(stdout, /it is full/);
+  assert.match(stdout, /2 of 2 are up, 2 full[^]* Full: /);
   director.edit('control-limit.yaml', /"upperThreshold": 2/g, '"upperThreshold": 20');
   await until('the warning ends', () => problemsOf('control-limit').length === 0);
 });

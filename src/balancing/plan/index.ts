@@ -86,7 +86,7 @@ export {
   withdrawUnservedVips,
 } from './health/withdrawal.ts';
 export { formatEntry, serviceOfEntry } from './format-entry.ts';
-export { isUdpService, moveDrain } from './changes/drain.ts';
+export { hasUdp, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
   findDirectServer,

@@ -58,7 +58,10 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
       ['If down', requested?.whenUnavailable],
       ['Balancing', joinParts([service.scheduler ?? '', ...forwarding].filter((word) => word !== ''))],
       ['Check', service.healthChecks && (service.healthChecks.join('; ') || 'none')],
-      [service.countsSwitches === 'Only' ? 'L7 switches' : 'Servers', counts && formatCounts(counts)],
+      [
+        service.countsSwitches === 'Only' ? 'L7 switches' : 'Servers',
+        counts && formatCounts(counts, service),
+      ],
       ['Traffic', traffic && formatTraffic(traffic)],
       ['HTTP', service.responses && formatResponses(service.responses)],
       ['Proven', describeProof(service)],
@@ -247,10 +250,14 @@ function formatProblem(problem: ReportedProblem, view: InspectView): string {
   ].join('\n');
 }
 
-function formatCounts({ total, serving, failing, draining }: ServerCounts): string {
+function formatCounts(
+  { total, serving, failing, draining }: ServerCounts,
+  { realServers = [] }: ServiceOverview,
+): string {
   if (total === 0) return 'none';
+  const full = new Set(realServers.flatMap(({ reason, address }) => (reason === 'Full' ? address : []))).size;
   return [
-    `${serving} of ${total} get new connections`,
+    `${serving} of ${total} ${full > 0 ? `are up, ${full} full` : 'get new connections'}`,
     ...(failing > 0 ? [`${failing} failing`] : []),
     ...(draining > 0 ? [`${draining} draining`] : []),
   ].join(', ');

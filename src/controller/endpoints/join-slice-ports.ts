@@ -41,7 +41,9 @@ export function joinSlicePorts(
   if (joined.length > 0) return joined;
   // `plan` decides which of several virtual ports a port without a name serves.
   const { port } =
-    slice.ports.find(({ name, protocol }) => name === '' && protocol === virtualPorts[0]?.protocol) ?? {};
+    slice.ports.find(
+      ({ name, protocol }) => name === '' && virtualPorts.some((one) => one.protocol === protocol),
+    ) ?? {};
   return port === undefined || isGenerated(realServer) ? undefined : [{ port }];
 }
 

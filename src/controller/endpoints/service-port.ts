@@ -24,14 +24,15 @@ export function findServicePort(
     kind: 'absent',
     absence: { reason, message },
   });
-  const [virtualPort, another] = virtualPorts ?? [];
+  // A second virtual port must not take the servers from the one that has the Service's number.
+  const alike = virtualPorts?.filter(({ port }) => port === desired) ?? [];
+  const [virtualPort, another] = alike.length === 1 ? alike : (virtualPorts ?? []);
   if (virtualPort === undefined)
     return absent(
       'VirtualPortNotFound',
       'The VirtualService does not have the port that these servers serve.',
     );
-  // A second virtual port must not take the servers from the first.
-  if (another !== undefined && virtualPort.port !== desired)
+  if (another !== undefined)
     return absent(
       'VirtualPortNotChosen',
       `serviceRef.port is for one virtual port, and the VirtualService has ${virtualPorts?.length}; set virtualServiceRef.port.`,

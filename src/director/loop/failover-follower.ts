@@ -151,6 +151,8 @@ export class FailoverFollower implements Follower {
     if (state.hasSplitBrain && before?.hasSplitBrain !== true)
       logger.error('another director has the virtual addresses too (split brain); check that VRRP passes');
     if (!state.hasSplitBrain && before?.hasSplitBrain === true) logger.info('the split brain has ended');
+    if (state.isCordoned === true && before?.isCordoned !== true)
+      logger.info('this node is cordoned, so an equally healthy director gets the virtual addresses');
     for (const { virtualRouterId, isOwner, vips } of groups) {
       const last = before?.groups.find((group) => group.virtualRouterId === virtualRouterId);
       if (isOwner === (last?.isOwner ?? false)) continue;
@@ -217,6 +219,7 @@ function describe(state: SharingState | undefined): readonly unknown[] | undefin
       state.unreachable,
       state.isDecided,
       state.hasLeft,
+      state.isCordoned,
       state.heldUnheard,
       state.knownConnections,
       state.canServe,

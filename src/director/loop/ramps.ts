@@ -10,7 +10,7 @@ import {
   type Weights,
 } from '#health/pure';
 import type { IpvsTable, IpvsTimeouts } from '#ipvs';
-import { isUdpService, type DesiredRealServer, type DesiredState, type DesiredVirtualService } from '#plan';
+import { hasUdp, type DesiredRealServer, type DesiredState, type DesiredVirtualService } from '#plan';
 
 export interface RampHost {
   readonly state: { readonly table: IpvsTable };
@@ -87,9 +87,7 @@ export class Ramps {
     const isResumed = was === undefined;
     const servers = findRamping(service, before, isResumed);
     if (servers.size === 0) return undefined;
-    const seconds = isUdpService(service.key, allocations.marks)
-      ? this.#host.readTimeouts().udp
-      : timeWaitSeconds;
+    const seconds = hasUdp(service.key, allocations.marks) ? this.#host.readTimeouts().udp : timeWaitSeconds;
     return { servers, before, isResumed, countedMs: 1000 * seconds };
   }
 

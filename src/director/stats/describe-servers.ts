@@ -21,7 +21,7 @@ type Explanation = Pick<RealServerOverview, 'state' | 'reason' | 'message' | 'is
 const full: Explanation = {
   state: 'Idle',
   reason: 'Full',
-  message: 'it is full: its open and closed connections have reached its upperThreshold',
+  message: 'its open and closed connections have reached its upperThreshold',
 };
 
 /** What is known about the servers of one VirtualService. */

@@ -67,6 +67,7 @@ function describeBackup({
   heldUnheard,
   isDecided,
   hasLeft,
+  isCordoned,
   canServe,
 }: SharingState): ReasonAndMessage {
   if (deadVrrpDevice !== undefined)
@@ -85,7 +86,8 @@ function describeBackup({
   const role = canServe
     ? 'This one takes over when that one fails.'
     : 'This one cannot serve, and takes over only if no other is left.';
-  return ['Standby', `Another director advertises the virtual addresses. ${role}`];
+  const cordon = isCordoned === true ? ' It ranks last, because its node is cordoned.' : '';
+  return ['Standby', `Another director advertises the virtual addresses. ${role}${cordon}`];
 }
 
 function describeUnheard(vips: readonly IpAddress[]): string {

@@ -123,7 +123,7 @@ describe('lvs-operator weights explain', () => {
     const { namespace } = environment;
     assert.match(
       stdout,
-      new RegExp(`^VirtualService ${namespace}/web: weightPolicy CapacityEstimate \\(base`),
+      new RegExp(`^VirtualService ${namespace}/web: weightPolicy CapacityEstimate \\(10 to`),
     );
     assert.match(stdout, /^ {2}computed +(?:yes|no) \(\w+\)\. Weights: /m);
     assert.match(stdout, /^ {2}metrics +PodMetrics$/m);

@@ -134,7 +134,7 @@ function desiredSysctls(
 function warnOfMovedClients(object: ObjectRef): Rejection {
   const message =
     'Persistent clients leave its drained real server at their next connection, because a server of a persistent ' +
-    'service on this director is failing or terminating, and IPVS has one setting for both. Open connections ' +
+    'service on this director is failing, unready or terminating, and IPVS has one setting for both. Open connections ' +
     'continue. To keep the clients, undrain the server and drain it later.';
   return {
     object,

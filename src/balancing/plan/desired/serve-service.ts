@@ -84,18 +84,18 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   };
 }
 
-/** Whether one IPVS service for all ports would reach no real server on its port. */
+/** Whether one IPVS service for all ports would send clients to the wrong port of a real server. */
 function needsSeparatePorts(
   { resource, services }: VirtualServiceDraft,
   served: readonly RealServerResource[],
 ): boolean {
   if (!ignoresTargetPorts(resource.spec) || isIntercepting(resource.spec)) return false;
   const servers = services.flatMap(({ service }) => [...service.realServers.values()]);
-  if (servers.length > 0) return servers.some(hasTargetPort) && servers.every(({ key }) => key.port !== 0);
+  if (servers.length > 0) return servers.some(hasTargetPort);
   // The pods are not known yet.
   const isMapped = ({ port }: { readonly port: number }): boolean =>
     resource.spec.ports.every((virtual) => virtual.port !== port && virtual.endPort === undefined);
-  return served.length > 0 && served.every(({ spec }) => spec.ports.some(isMapped));
+  return served.some(({ spec }) => spec.ports.some(isMapped));
 }
 
 function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualService {

@@ -1,12 +1,12 @@
-import { type RealServerResource, type RealServerSliceResource } from '#api';
+import type { RealServerResource, RealServerSliceResource, VirtualPort } from '#api';
 import type { RejectionList } from '../rejections.ts';
 import type { VirtualServiceDraft } from '../types.ts';
 import { isGenerated } from './generated-server.ts';
 
 /**
- * A target port needs no name while the VirtualService has one port. So that a second port does not take the servers
- * from the first, such a target port goes on serving the virtual port with its number, or else the first one. It stays
- * an error if that port has other servers, whose clients a wrong guess would harm.
+ * A target port needs no name while the VirtualService has one port. A second port must not take the servers from the
+ * first, and nothing tells which is the first. So such a target port serves every virtual port that has no other
+ * servers, whose clients it could harm.
  */
 export function nameTargetPorts(
   { resource: { spec }, owner }: VirtualServiceDraft,
@@ -14,36 +14,38 @@ export function nameTargetPorts(
   slices: readonly RealServerSliceResource[],
   refusals: RejectionList,
 ): readonly RealServerSliceResource[] {
-  if (spec.ports.length === 1 || spec.portGrouping === 'Together' || !slices.some(isNameless)) return slices;
+  if (spec.ports.length === 1 || !slices.some(isNameless)) return slices;
   const owners = new Map(realServers.map((one) => [one.metadata.name, one]));
   const chosenBy = (slice: RealServerSliceResource): string | undefined =>
     owners.get(slice.spec.realServerName)?.spec.virtualServiceRef?.port;
-  const nameless = new Set(slices.filter((slice) => isNameless(slice) && chosenBy(slice) === undefined));
-  const [port, another] = new Set([...nameless].map((slice) => slice.spec.ports[0]?.port));
-  const { name } = spec.ports.find((virtual) => virtual.port === port) ?? spec.ports[0] ?? {};
-  const serves = (slice: RealServerSliceResource): boolean =>
+  const isAmbiguous = (slice: RealServerSliceResource): boolean =>
+    isNameless(slice) && chosenBy(slice) === undefined;
+  if (!slices.some(isAmbiguous)) return slices;
+  const serves = (slice: RealServerSliceResource, { name }: VirtualPort): boolean =>
     (chosenBy(slice) ?? name) === name &&
     (slice.spec.ports.length === 0 || slice.spec.ports.some((one) => (one.name ?? name) === name));
-  if (
-    port === undefined ||
-    another !== undefined ||
-    slices.some((slice) => !nameless.has(slice) && serves(slice))
-  )
-    return slices;
-  const warned = new Set([...nameless].flatMap((slice) => owners.get(slice.spec.realServerName) ?? []));
-  if ([...warned].some(isGenerated)) return slices;
-  for (const { metadata } of warned)
-    refusals.warn({
-      object: owner,
-      path: ['spec', 'ports'],
-      reason: 'PortNotFound',
-      message:
-        `The target port ${port} of RealServer ${metadata.name} has no name, so it serves only the port ${name}. ` +
-        'Name it after its virtual port, or set virtualServiceRef.port.',
-    });
-  return slices.map((slice) =>
-    nameless.has(slice) ? { ...slice, spec: { ...slice.spec, ports: [{ name, port }] } } : slice,
+  const free = spec.ports.filter((virtual) =>
+    slices.every((one) => isAmbiguous(one) || !serves(one, virtual)),
   );
+  const messages = new Set<string>();
+  const named = slices.map((slice) => {
+    const [server, port] = [owners.get(slice.spec.realServerName), slice.spec.ports[0]?.port];
+    if (server === undefined || port === undefined || !isAmbiguous(slice) || isGenerated(server))
+      return slice;
+    const translates = (server.spec.forwarding ?? spec.forwarding).method === 'NAT';
+    const ports = free
+      .filter((virtual) => virtual.port === port || (translates && virtual.endPort === undefined))
+      .map(({ name }) => ({ name, port }));
+    if (ports.length === 0) return slice;
+    messages.add(
+      `The target port ${port} of RealServer ${server.metadata.name} has no name, so it can get the clients of every ` +
+        'port that has no other servers. Name it after its virtual port, or set virtualServiceRef.port.',
+    );
+    return { ...slice, spec: { ...slice.spec, ports } };
+  });
+  for (const message of messages)
+    refusals.warn({ object: owner, path: ['spec', 'ports'], reason: 'PortNotFound', message });
+  return named;
 }
 
 function isNameless({ spec: { ports } }: RealServerSliceResource): boolean {

@@ -150,8 +150,8 @@ export const ignoredFields = {
     path: ['portGrouping'],
     applies: ({ spec, entries }) => ignoresTargetPorts(spec) && entries.flat().some(hasTargetPort),
     describe: () =>
-      'With portGrouping Together and persistence, IPVS ignores the target port of a real server or sorry server, and ' +
-      'uses the virtual port. Let all servers listen on the virtual ports, or replace persistence by the scheduler mh.',
+      'With portGrouping Together and persistence, IPVS ignores the target port of the sorry server, and ' +
+      'uses the virtual port. Let it listen on the virtual ports, or replace persistence by the scheduler mh.',
   },
   weights: {
     path: ['scheduler'],

@@ -59,7 +59,8 @@ export const realServerSpecSchema = fields({
       .optional()
       .describe(
         'Port of the Service. Traffic goes to its target port, regardless of port names. If the VirtualService ' +
-          'has several ports, virtualServiceRef.port selects one. Default: ports are matched by name.',
+          'has several ports, virtualServiceRef.port selects one, or else the same number does. ' +
+          'Default: ports are matched by name.',
       ),
   })
     .optional()

@@ -30,6 +30,8 @@ export interface ElectionState {
   readonly isDecided: boolean;
   /** Whether tracked scripts keep this director out of every VRRP instance. */
   readonly hasLeft: boolean;
+  /** Whether a cordon of its node ranks this director last. */
+  readonly isCordoned?: boolean;
   /** The addresses that another director holds although no adverts arrive. This director leaves them alone. */
   readonly heldUnheard: readonly IpAddress[];
 }
@@ -132,6 +134,7 @@ export class Election {
       unreachable: this.#unreachable,
       isDecided: nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs,
       hasLeft: instances.length > 0 && instances.every((instance) => this.#isFaulty(instance, facts)),
+      isCordoned: this.#cordon === 'Own',
       heldUnheard: instances.flatMap(({ virtualRouterId: id, addresses }) =>
         isMaster(id) ? addresses.map(({ ip }) => ip).filter((ip) => joining.isWithheld(id, ip)) : [],
       ),

@@ -547,7 +547,7 @@ describe('endpoints behind one port of a Service', () => {
       told: ['none: VirtualPortNotChosen'],
     },
     {
-      name: 'several virtual ports, of which the first has the same number',
+      name: 'several virtual ports, of which one has the same number',
       ...situation,
       virtualService: virtualService({
         ports: [

@@ -104,12 +104,14 @@ describe('the default ramp', () => {
       await kernel.expectShare(declare(6), 5, 100 / 6);
     });
 
-  it('lasts as long as the kernel counts a UDP flow', async () => {
-    const udp = { ports: [{ port: 53, protocol: 'UDP' }] };
-    const kernel = Object.assign(new Kernel(), { countedSeconds: 300 });
-    await kernel.run(declare(3, udp), 310);
-    await kernel.expectShare(declare(4, udp), 3, 25, 320);
-  });
+  for (const protocols of [['UDP'], ['TCP', 'UDP']])
+    it(`lasts as long as the kernel counts a UDP flow, for ${protocols.join(' and ')}`, async () => {
+      const ports = protocols.map((protocol, index) => ({ name: `p${index}`, port: 53, protocol }));
+      const udp = { ports, portGrouping: ports.length > 1 ? 'Together' : 'Separate' };
+      const kernel = Object.assign(new Kernel(), { countedSeconds: 300 });
+      await kernel.run(declare(3, udp), 310);
+      await kernel.expectShare(declare(4, udp), 3, 25, 320);
+    });
 
   it("keeps a canary's share while the other group grows and shrinks", async () => {
     const withCanary = (count: number) =>

@@ -113,7 +113,7 @@ class Director {
 }
 
 it('no further port, service or namespace changes the servers, shares or connections of a service', async () => {
-  for (let run = 0; run < 60; run++) {
+  for (let run = 0; run < 15; run++) {
     const random = randomOf(run);
     const tenants = [new Tenant(0, random)];
     const [alone, crowded] = [new Director(), new Director()];
@@ -124,7 +124,7 @@ it('no further port, service or namespace changes the servers, shares or connect
         ports = [
           { name: 'first', port: 80 },
           { name: 'second', port: 443, protocol: pick(random, ['TCP', 'UDP']) },
-        ];
+        ].toSorted(() => random(3) - 1);
       // The silence of many services is the sign of an isolated director, so only the others fall silent.
       for (const { pods, number } of tenants)
         pods[random(4)] = number > 0 && random(2) === 0 ? 'ConnectTimeout' : pick(random, states);

@@ -256,7 +256,7 @@ describe('what is refused, and why', () => {
       ['PortNotFound a spec.ports.0.name'],
     ],
     [
-      'a nameless port where there are several, and the first has other servers',
+      'a nameless port where there are several, and all have other servers',
       {
         virtualServices: [two],
         realServers: [
