@@ -169,6 +169,7 @@ export const ignoredFields = {
       `${scheduler} gives a RealServer with weightOf Group no fixed share, so one server can get all clients. Use wlc or wrr.`,
   },
   slowStartSteps: {
+    reason: 'SlowStartUnused',
     path: ['slowStart'],
     applies: ({ spec, rivals }) =>
       (spec.slowStart?.durationSeconds ?? 0) > 0 &&
