@@ -168,7 +168,7 @@ export class FailoverFollower implements Follower {
 }
 
 function listRelayed(desired: DesiredState): readonly string[] {
-  const vips = new Set(desired.packetRules.routed?.map(({ vip }) => vip));
+  const vips = new Set(desired.packetRules.routed?.flatMap(({ vip, endPort }) => (endPort > 0 ? vip : [])));
   return [...desired.services].flatMap(([name, service]) =>
     hasOnlyVips(service.key, desired, (vip) => vips.has(vip)) && !isServedAnywhere(service, desired)
       ? name

@@ -145,7 +145,10 @@ export interface PacketRules {
   readonly hasNodePaths?: boolean;
   /** The directors to which this one relays packets of unknown connections. @default none */
   readonly passing?: Passing | undefined;
-  /** The TCP ports of routed VIPs whose connections only one director can serve. @default none */
+  /**
+   * The TCP ports of routed VIPs whose connections only one director can serve. A VIP has port 0 if only its ICMP
+   * errors are relayed. @default none
+   */
   readonly routed?: readonly PortSpan[];
   /** The directors to which this one relays packets for those ports. @default none */
   readonly ring?: Ring | undefined;
