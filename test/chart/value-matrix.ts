@@ -120,6 +120,7 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
             priority: 150,
             preempt: true,
             preemptDelaySeconds: 30,
+            moveOnCordon: false,
             instances: [{ virtualRouterId: 80, addresses: ['192.0.2.11'] }],
             interfaces: [{ name: 'eth0', addresses: ['203.0.113.10'] }],
             ttlCheck: 'Always',
