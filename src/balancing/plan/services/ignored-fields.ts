@@ -73,11 +73,14 @@ export const ignoredFields = {
   onePacketAnswers: {
     reason: 'OnePacketAnswers',
     path: ['onePacket'],
+    // NAT needs the entry of the request for its reply, and ip_vs_conn_put expires that at once.
     // Protocols without replies work, such as syslog. A UDP check that expects nothing indicates one.
-    applies: ({ spec: { onePacket, healthCheck, forwarding }, rivals }) =>
+    applies: ({ spec: { onePacket, healthCheck, forwarding, sorryServer }, rivals }) =>
       onePacket &&
       (healthCheck?.udp === undefined || healthCheck.udp.expect !== undefined) &&
-      rivals.flat().some((one) => (one.forwarding ?? forwarding).method === 'NAT'),
+      [...rivals.flat(), sorryServer].some(
+        (one) => one !== undefined && (one.forwarding ?? forwarding).method === 'NAT',
+      ),
     describe: () =>
       'With NAT and onePacket, replies reach clients from the address of the real server, ' +
       'not from the virtual one, and most clients drop them. Use DR or TUN, unless clients expect no reply.',

@@ -15,6 +15,16 @@ describe('onePacket: who is warned that answers do not come from the VIP', () =>
         { forwarding: { method: 'NAT' } },
         true,
       ],
+      [
+        'a NAT sorry server behind DR',
+        {
+          onePacket: true,
+          forwarding: { method: 'DR' },
+          sorryServer: { addresses: ['10.0.0.9'], forwarding: { method: 'NAT' } },
+        },
+        {},
+        true,
+      ],
       ['NAT that remembers flows', {}, {}, false],
       [
         'NAT to servers that never answer',
