@@ -4,6 +4,7 @@
  *
  * It passes only while somebody waits by a function of this file. On a real API server it is the real time.
  */
+import { createHook } from 'node:async_hooks';
 import { setTimeout as sleepForReal } from 'node:timers/promises';
 import type { Clock, Timers } from '#base';
 import { hasRealServer } from '../../../apiserver/server-choice.ts';
@@ -152,7 +153,18 @@ async function quiet(): Promise<void> {
   }
 }
 
+/** The calls of `readFile` and `writeFile` in progress, which `getActiveResourcesInfo` omits. */
+const fileJobs = new Set<number>();
+createHook({
+  init(id, type, _trigger, resource) {
+    // An FSReqCallback is listed there, and never calls back if its arguments are invalid.
+    if (type === 'FSREQCALLBACK' && resource.constructor.name !== 'FSReqCallback') fileJobs.add(id);
+  },
+  after: (id) => void fileJobs.delete(id),
+  trackPromises: false,
+}).enable();
+
 /** Whether files are being read, or connections made: that happens outside of the event loop. */
 function isWorking(): boolean {
-  return process.getActiveResourcesInfo().some((name) => /Req|ConnectWrap/.test(name));
+  return fileJobs.size > 0 || process.getActiveResourcesInfo().some((name) => /Req|ConnectWrap/.test(name));
 }
