@@ -166,7 +166,10 @@ it('after a change to Local, no client is lost on its way to the pod of the dire
   // With wlc, lost clients would count as connections and keep others away.
   await rig.annotate({ 'networking.lvs-operator.io/scheduler': 'wrr' });
   await rig.change({ externalTrafficPolicy: 'Cluster', healthCheckNodePort: null });
-  await until('pods see the director', async () => / sees /.test(Object.keys(await rig.ask(1)).join()));
+  // Pods are added before nodes are drained. A node that still served would end the wait for Local too early.
+  await until('all pods see the director', async () =>
+    Object.keys(await rig.ask(8)).every((answer) => answer.includes(' sees ')),
+  );
   const { socket: open } = await rig.sockets.hold(rig.operator.network.client, rig.vip, 80);
   await rig.change({ externalTrafficPolicy: 'Local', healthCheckNodePort: rig.healthPort });
   await until('nodes serve', async () => far.name in (await rig.ask(2)));
