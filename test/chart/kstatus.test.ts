@@ -29,9 +29,16 @@ onRealServer('the status of an object, as tools read it', (server) => {
     await rig.close();
   });
 
-  function record(plural: string, isNamespaced = true): WatchClient {
+  async function record(plural: string, isNamespaced = true): Promise<WatchClient> {
     const where = isNamespaced ? `/namespaces/${server.namespace}` : '';
-    const watch = new WatchClient(server, `${crdBase}${where}/${plural}?watch=true`, server.headers);
+    const path = `${crdBase}${where}/${plural}`;
+    // Without a version, a watch that connects late would miss an object's first status.
+    const { resourceVersion } = (await ask(server, 'GET', path)).body.metadata;
+    const watch = new WatchClient(
+      server,
+      `${path}?watch=true&resourceVersion=${resourceVersion}`,
+      server.headers,
+    );
     watches.push(watch);
     return watch;
   }
@@ -50,7 +57,7 @@ onRealServer('the status of an object, as tools read it', (server) => {
   }
 
   it('is in progress before any controller has looked, and ready when it serves', async () => {
-    const watch = record('virtualservices');
+    const watch = await record('virtualservices');
     await rig.virtualService('web');
     await rig.realServer('web', 'web');
     await time.until('it is seen', () => Promise.resolve(storyOf(watch, 'web').length === 1));
@@ -65,7 +72,7 @@ onRealServer('the status of an object, as tools read it', (server) => {
   });
 
   it('is failed for what only a person can mend, and ready again when that is done', async () => {
-    const watch = record('virtualservices');
+    const watch = await record('virtualservices');
     await rig.virtualService('wrong', { addresses: [{ ip: '203.0.113.9' }] });
     await rig.realServer('wrong', 'wrong');
     await rig.pod('wrong-1', '10.8.0.9', { app: 'wrong' });
@@ -80,15 +87,17 @@ onRealServer('the status of an object, as tools read it', (server) => {
   });
 
   it('of a RealServer and an AddressPool begins in progress, too, and ends ready', async () => {
-    const realServers = record('realservers');
-    const pools = record('addresspools', false);
-    await rig.realServer('late', 'web', { podSelector: { matchLabels: { app: 'web' } } });
+    const realServers = await record('realservers');
+    const pools = await record('addresspools', false);
+    await rig.pod('late-1', '10.8.0.2', { app: 'late' });
+    await rig.realServer('late', 'web');
     await rig.pool('late', { addresses: ['192.0.2.100'] });
     for (const [watch, name] of [
       [realServers, 'late'],
       [pools, server.clusterName('late')],
     ] as const) {
       await time.until(`${name} is ready`, () => Promise.resolve(storyOf(watch, name).at(-1) === 'Current'));
+      await rig.settled();
       assert.deepEqual(storyOf(watch, name), ['InProgress', 'Current']);
     }
   });
