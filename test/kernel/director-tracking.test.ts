@@ -47,9 +47,11 @@ for (const [name, rules] of Object.entries({
 it('an SNAT service gets DR neither tracked nor masqueraded', async (test) => {
   const site = await openTrackingSite(test, ['dr', 'tun', 'own']);
   await load(site.host, byAddress + masquerade);
-  await site.assertLaw();
-  const before = await site.listTracked('dr');
-  await site.untilRight();
-  assert.ok((await site.listTracked('dr')).length <= before.length);
+  // Some of these clients come in the middle of the reconcile that adds it.
+  const clients: Promise<boolean>[] = [];
+  const timer = setInterval(() => clients.push(site.isServed('dr')), 25);
+  await site.assertLaw().finally(() => clearInterval(timer));
+  assert.deepEqual(new Set(await Promise.all(clients)), new Set([true]));
+  assert.deepEqual(await site.listTracked('dr'), []);
   assert.notDeepEqual(await site.listTracked('snat'), []);
 });

@@ -109,6 +109,7 @@ export async function openTrackingSite(test: TestContext, names: readonly Servic
     director,
     listWrong,
     untilRight,
+    isServed: (name: Service) => isServed(name, vipsOf(name)[0] ?? '', 'TCP', client.ip4),
     /** The law: admitted clients are served and banned ones are not, also after an SNAT service has come. */
     async assertLaw() {
       await untilRight(banned, false);

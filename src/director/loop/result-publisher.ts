@@ -1,5 +1,6 @@
 import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
 import { diffLists, isSameInputs, type Logger } from '#base';
+import { conntrackPath } from '#host-network/pure';
 import { rejectContestedVips, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
 import { SettingsMonitor } from '../host/settings-monitor.ts';
@@ -97,7 +98,7 @@ export class ResultPublisher {
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
     const dropsMovedConnections =
       host.failover?.synchronizesConnections === true &&
-      desired.sysctls.has('net/ipv4/vs/conntrack') &&
+      desired.sysctls.has(conntrackPath) &&
       host.state.stateRules?.includes('DropsUnknown') === true;
     return {
       ...outcome,

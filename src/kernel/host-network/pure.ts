@@ -31,6 +31,7 @@ export { renderRuleTables } from './rules/chain-layout.ts';
 export { serverNetworkBits } from './rules/rule-tables.ts';
 export {
   computeSysctlProfile,
+  conntrackPath,
   expireNodestConnPath,
   expireQuiescentTemplatePath,
   type SysctlNeeds,

@@ -37,6 +37,9 @@ export interface SysctlNeeds {
   readonly uplinks: readonly string[];
 }
 
+/** With 1, conntrack keeps the new connections of all services. */
+export const conntrackPath = 'net/ipv4/vs/conntrack';
+
 /** Written to 1 while the director deletes real servers on purpose; see `computeSysctlProfile`. */
 export const expireNodestConnPath = 'net/ipv4/vs/expire_nodest_conn';
 
@@ -97,10 +100,9 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   if (needs.hasRoutedHash) profile.set('net/ipv4/vs/sloppy_tcp', '1');
   // The nat table only sees tracked packets. It is never turned off, because the site's own SNAT rules may need it.
   const isTracked = needs.hasSourceNat || needs.isConntrackDemanded === true;
-  if (isTracked) profile.set('net/ipv4/vs/conntrack', '1');
+  if (isTracked) profile.set(conntrackPath, '1');
   // A stateful firewall forwards the responses of a cache only if conntrack has kept the request.
-  if (needs.hasInterception === true && needs.filtersForwarding === true)
-    profile.set('net/ipv4/vs/conntrack', '1');
+  if (needs.hasInterception === true && needs.filtersForwarding === true) profile.set(conntrackPath, '1');
   // When a VIP returns, conntrack still has its old entries, and would drop packets that acknowledge data which another
   // director forwarded meanwhile (tcp_in_window). IPVS translates an untracked packet into a second entry, which
   // clashes.

@@ -2,6 +2,7 @@ import type { ObjectRef } from '#api';
 import { Caches } from '#base';
 import type { ObservedVirtualService } from '#ipvs/pure';
 import {
+  conntrackPath,
   expireNodestConnPath,
   expireQuiescentTemplatePath,
   isSamePacketRules,
@@ -66,8 +67,8 @@ export function computeChanges(
     caches,
   );
   const sysctls = desiredSysctls(context, sysctlsBefore);
-  diffSysctls(sysctls, context);
   diffPacketRules(rules, input, phases);
+  diffSysctls(sysctls, rules, context);
   const hasMovedVip = diffVips(context, vips, caches);
   const mayFreeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
@@ -103,12 +104,24 @@ function diffTable(context: DiffContext, { outdated, leftover }: TableComparison
   }
 }
 
-function diffSysctls(profile: SysctlProfile, { input, phases, hasCutConnections }: DiffContext): void {
+function diffSysctls(
+  profile: SysctlProfile,
+  rules: PacketRules,
+  { input, phases, hasCutConnections }: DiffContext,
+): void {
   const was = input.observed.sysctls;
   for (const [path, value] of profile) {
     if (was.get(path) === value) continue;
     const isRepair = input.previousSysctls?.get(path) === value;
-    phases.sysctls.push({ type: 'setSysctl', path, value, was: was.get(path), isRepair });
+    // DR and TUN ports need their rules first. Without them, the host would masquerade or drop their tracked packets.
+    const awaitsRules = path === conntrackPath && rules.directTracking !== undefined;
+    (awaitsRules ? phases.packetRules : phases.sysctls).push({
+      type: 'setSysctl',
+      path,
+      value,
+      was: was.get(path),
+      isRepair,
+    });
   }
   // Connections to a permanently deleted server would hang until they time out. With this sysctl the kernel expires
   // them at once. It is turned off again afterwards, so that connections survive when a user deletes a server by

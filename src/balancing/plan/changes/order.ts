@@ -9,7 +9,8 @@ import type { Change, ChangeReason } from '../types.ts';
  *  2. newServices       each with its real servers; no client reaches them before steps 5 and 6
  *  3. serviceEdits      the mh/sh fallback is turned on before any server gets weight 0
  *  4. realServers       servers are added and raised before others are lowered, so that one can always respond
- *  5. packetRules       a port is opened when its service is complete; a mark needs its service, too
+ *  5. packetRules       a port is opened when its service is complete; a mark needs its service, too;
+ *                       then conntrack is turned on, if DR or TUN ports need rules for it
  *  6. bindVips          an address is bound when its iptables rules exist
  *  7. quiesced          servers get weight 0
  *  8. deletedServers    their drain has ended
