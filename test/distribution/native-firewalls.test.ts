@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { it } from 'node:test';
+import { execFileSync } from 'node:child_process';
+import { before, it } from 'node:test';
 import { readStatus } from '../kernel/director-eyes.ts';
 import { banned, openTrackingSite } from '../kernel/tracking-law.ts';
 import type { LabHost } from '../lab/host.ts';
@@ -19,6 +20,9 @@ function load(host: LabHost, policy: string, input: string, more = ''): Promise<
   ${more}\n}\n`,
   });
 }
+
+// A later load would block the director until the kernel has removed the namespaces of the earlier tests.
+before(() => execFileSync('modprobe', ['nf_conntrack_netlink']));
 
 for (const [name, policy, input] of [
   ['opens a port and rejects the rest', 'accept', `${ban('')}; ${port} accept; reject`],
