@@ -187,16 +187,20 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
   {
     setUp: 'Ingresses of ingress-nginx',
     releases: [v030],
-    was: { 'harmless.org/': 500, 'moved.org/': 200, 'case.org/PUBLIC': 401 },
+    was: { 'harmless.org/': 500, 'moved.org/': 200 },
     ground: 'corrected result',
     why: 'An annotation closed its Ingress without need, or was misread.',
   },
   {
     setUp: 'Ingresses of ingress-nginx',
     releases: [v040],
-    was: { 'overlap.org/shop/admin/users': 200 },
+    was: {
+      'overlap.org/shop/admin/users': 200,
+      'case.org/PUBLIC': 200,
+      'unsupported.org/admin/reports/today': 200,
+    },
     ground: 'security fix',
-    why: 'An open prefix took the requests of a protected pattern that was written shorter.',
+    why: 'The order of nginx gave an open path what 0.3.0 protected.',
   },
   {
     setUp: 'many open requests of one backend',

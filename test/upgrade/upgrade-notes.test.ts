@@ -18,7 +18,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'stateful nftables firewall': ['NAT behind a stateful nftables firewall'],
   'two masters': ['a firewall that accepts NEW', 'a firewall that drops UNTRACKED'],
   'ingress-nginx would refuse': ['Ingresses of ingress-nginx'],
-  'protected Ingress pattern': ['Ingresses of ingress-nginx'],
+  'Ingress path that 0.3.0 protected': ['Ingresses of ingress-nginx'],
   'order of ingress-nginx': ['Ingresses of ingress-nginx'],
   'open requests': ['many open requests of one backend'],
   // test/long/helm-histories.test.ts and the lives of the chart cover these two.
@@ -81,6 +81,11 @@ it('each set-up of a note is compared', () => {
       .filter((name) => !isCompared(name)),
     [],
   );
+});
+
+it('no exception serves a client that a release turned away', () => {
+  for (const { why, was } of outcomeExceptions)
+    assert.ok(!Object.values(was).some((status) => status === 401 || status === 403), why);
 });
 
 it('each exception has a ground, and each changed outcome a note', () => {

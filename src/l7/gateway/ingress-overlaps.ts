@@ -1,94 +1,66 @@
-/**
- * nginx ranks patterns by their written length, so an open `/shop(/|$)(.*)` would take `/shop/admin` from a protected
- * `/.+/admin`. Here an open pattern that only means a prefix counts against a protected path with that prefix alone.
- */
+/** Finds the open paths that lose requests to a protected one against the order of nginx. The L7 switch decides that. */
 import type { WrittenPath } from '#cluster';
-import { startOfPattern, type PathMatch } from './ingress-paths.ts';
+import { isAcmeChallenge, startOfPattern } from './ingress-paths.ts';
 import { prefixOf } from './paths.ts';
 
-export interface RankedPath {
+interface RankedPath {
   readonly path: WrittenPath;
-  readonly match: PathMatch;
   readonly rank: number;
-}
-
-/** A further match of a path, for requests that several paths share. It has to outrank `rank`. */
-export interface Overlap extends RankedPath {
-  readonly losers: readonly WrittenPath[];
 }
 
 interface Contender extends RankedPath {
   readonly length: number;
   /** The text with which all its requests begin. */
   readonly start: string;
-  readonly foldedStart: string;
+  /** Whether it has spellings that it gets only because its host ignores case. */
+  readonly hasCases: boolean;
 }
 
-/** Lowers the case if the host ignores it. */
-type Fold = (path: string) => string;
-
-/** Beyond this, a protected path outranks its rivals as a whole, or the matches of a host could grow quadratically. */
-const maxOverlaps = 64;
+/** These beat the length of any other path. */
+const lengths = { exact: 2e6, unsupported: 1e6 } as const;
 
 /**
  * @param paths the oldest first
- * @returns the weakest first
+ * @returns the rest of a sentence about each such path
  */
-export function findOverlaps(paths: readonly RankedPath[], fold: Fold): readonly Overlap[] {
-  const weakestFirst = paths
-    .filter(({ path, match }) => match.path.type !== 'Exact' && path.pathType !== 'Default')
-    .map((path) => measure(path, fold))
-    .toReversed()
-    .toSorted((a, b) => a.length - b.length);
-  const open: Contender[] = [];
-  const beaten = new Set<Contender>();
-  return weakestFirst.flatMap((own) => {
-    if (!own.path.isProtected) {
-      open.push(own);
-      return giveBack(own, findRivals(own, [...beaten]));
-    }
-    const rivals = findRivals(own, open);
-    for (const rival of rivals) beaten.add(rival);
-    return take(own, rivals);
-  });
+export function describeOverlaps(
+  paths: readonly RankedPath[],
+  ignoresCase: boolean,
+): ReadonlyMap<WrittenPath, string> {
+  const longestFirst = paths
+    .flatMap((path) => measure(path, ignoresCase) ?? [])
+    .toSorted((a, b) => b.length - a.length);
+  const guards = [...longestFirst.entries()].filter(([, { path }]) => path.isProtected);
+  const losses = new Map<WrittenPath, string>();
+  for (const [place, own] of longestFirst.entries()) {
+    if (own.path.isProtected) continue;
+    const [other, guard] = guards.find(([, one]) => one.rank <= own.rank && mayOverlap(one, own)) ?? [];
+    if (other === undefined || (other > place && !own.hasCases)) continue;
+    const lost = other < place ? 'the requests' : 'the requests in another letter case';
+    losses.set(
+      own.path,
+      `loses ${lost} that also match the protected path ${guard?.path.path}, unlike in ingress-nginx`,
+    );
+  }
+  return losses;
 }
 
-function findRivals(own: Contender, weaker: readonly Contender[]): readonly Contender[] {
-  return weaker.filter((other) => other.rank >= own.rank && (isWithin(other, own) || isWithin(own, other)));
-}
-
-function take(own: Contender, rivals: readonly Contender[]): readonly Overlap[] {
-  if (rivals.length <= maxOverlaps)
-    return rivals.map((rival) => ({
-      ...own,
-      match: narrow(own, rival),
-      rank: rival.rank,
-      losers: [rival.path],
-    }));
-  return [
-    { ...own, rank: Math.max(...rivals.map(({ rank }) => rank)), losers: rivals.map(({ path }) => path) },
-  ];
-}
-
-/** A still longer open path exempts its requests from the protection, so they stay where nginx's order has them. */
-function giveBack(own: Contender, rivals: readonly Contender[]): readonly Overlap[] {
-  return rivals
-    .filter(({ match }) => match.path.type === 'PathPrefix')
-    .slice(0, maxOverlaps)
-    .map((rival) => ({ ...rival, match: narrow(own, rival), losers: [] }));
-}
-
-function measure(ranked: RankedPath, fold: Fold): Contender {
-  const { path, match } = ranked;
+function measure({ path, rank }: RankedPath, ignoresCase: boolean): Contender | undefined {
+  const { match } = path;
+  if (match === undefined || isAcmeChallenge(path)) return undefined;
   const isPattern = match.path.type === 'RegularExpression';
   const start = match.start ?? (isPattern ? startOfPattern(path.path) : `${prefixOf(match)}/`);
-  return { ...ranked, length: match.prefixLength ?? prefixOf(match).length, start, foldedStart: fold(start) };
+  let length = path.pathType === 'Default' ? -1 : (match.prefixLength ?? prefixOf(match).length);
+  if (match.path.type === 'Exact') length = lengths.exact;
+  if (path.closedStart !== undefined) length = lengths.unsupported;
+  const hasCases = ignoresCase && !isPattern && /[a-z]/i.test(start);
+  return { path, rank, length, hasCases, start: ignoresCase ? start.toLowerCase() : start };
 }
 
-const isWithin = (inner: Contender, outer: Contender): boolean =>
-  inner.foldedStart.startsWith(outer.foldedStart);
-
-/** Limits a match to the requests of its rival, so that other open paths keep theirs. */
-function narrow(own: Contender, rival: Contender): PathMatch {
-  return { ...own.match, start: isWithin(rival, own) ? rival.start : own.start };
+function mayOverlap(a: Contender, b: Contender): boolean {
+  const includes = (outer: Contender, inner: Contender): boolean =>
+    outer.length === lengths.exact
+      ? inner.length === lengths.exact && inner.path.path.toLowerCase() === outer.path.path.toLowerCase()
+      : inner.start.startsWith(outer.start);
+  return includes(a, b) || includes(b, a);
 }

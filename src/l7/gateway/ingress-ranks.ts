@@ -9,10 +9,10 @@ import { closedRule } from './closed-routes.ts';
 import { compareAge } from './compare-age.ts';
 import { closeAliases } from './ingress-aliases.ts';
 import { Locations } from './ingress-locations.ts';
-import { findOverlaps } from './ingress-overlaps.ts';
-import { isAcmeChallenge, matchStart, type PathMatch } from './ingress-paths.ts';
+import { describeOverlaps } from './ingress-overlaps.ts';
+import { isAcmeChallenge, matchStart, toPattern, type PathMatch } from './ingress-paths.ts';
 import { differs, hostConditions } from './ingress-routes.ts';
-import { prefixesOf, prefixOf } from './paths.ts';
+import { normalizePath, prefixesOf, prefixOf } from './paths.ts';
 
 /** These come before all locations, whose ranks count from 0. */
 const ranks = { exact: 1e6, takenExact: 3e6, appRoot: 4e6, closed: 5e6, challenge: 6e6 } as const;
@@ -55,7 +55,7 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
     const conditions = { headers: hostConditions(hostnames[0]), queryParams: [] };
     const rules = [
       ...route.rules.map((record) =>
-        withMatches(record, record.written ? host.matchesOf(record.written) : [appRoot]),
+        withMatches(record, record.written ? host.matchesOf(record.written) : appRoot),
       ),
       ...closed.map((match) => closedRule([{ ...match, ...conditions }])),
     ];
@@ -72,7 +72,15 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   return [...ranked, ...closeAliases(ranked)];
 }
 
-const appRoot: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
+const root: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
+/** The redirect reaches no server, so it comes first in both orders. */
+const appRoot: readonly PathMatch[] = [root, { ...root, prefixLength: Infinity, onlyBy: 'Length' }];
+
+/** Nobody knows which requests an unsupported path means, so only exact paths are exempt from it. */
+function closeStart(start: string): PathMatch {
+  const value = toPattern(start.replaceAll('.', String.raw`\.`));
+  return { path: { type: 'RegularExpression', value }, rank: 0, ignoresCase: true, onlyBy: 'Length' };
+}
 
 /** The first match of a rule has the conditions for all. */
 function withMatches(record: HttpRouteRuleRecord, paths: readonly PathMatch[]): HttpRouteRuleRecord {
@@ -87,8 +95,7 @@ class HostPaths {
   /** The first is the path's own match. */
   readonly #matches = new Map<WrittenPath, PathMatch[]>();
   readonly #differences = new Map<WrittenPath, string>();
-  /** The protected path to which an open one loses requests, against the order of nginx. */
-  readonly #outrankedBy = new Map<WrittenPath, WrittenPath>();
+  readonly #overlaps: ReadonlyMap<WrittenPath, string>;
 
   /** @param paths the oldest first */
   constructor(paths: readonly WrittenPath[]) {
@@ -103,7 +110,10 @@ class HostPaths {
           'gets no requests, because an older rule has it; ingress-nginx would reject that',
         );
     }
-    this.#protectOverlaps(paths);
+    this.#overlaps = describeOverlaps(
+      paths.map((path) => ({ path, rank: this.#matches.get(path)?.[0]?.rank ?? 0 })),
+      this.ignoresCase,
+    );
   }
 
   get ignoresCase(): boolean {
@@ -111,32 +121,16 @@ class HostPaths {
   }
 
   matchesOf(path: WrittenPath): readonly PathMatch[] {
-    return (this.#matches.get(path) ?? []).flatMap((match) => withCases(match, this.ignoresCase));
+    const ranked = (this.#matches.get(path) ?? [])
+      .flatMap((match) => withCases(match, this.ignoresCase))
+      .map((match, index): PathMatch => (index === 0 ? match : { ...match, onlyBy: 'Rank' }));
+    return path.closedStart === undefined ? ranked : [...ranked, closeStart(path.closedStart)];
   }
 
   differencesOf(path: WrittenPath): readonly Problem[] {
-    const winner = this.#outrankedBy.get(path);
-    const loss =
-      winner &&
-      `loses the requests that also match the protected path ${winner.path}, unlike in ingress-nginx`;
-    return [this.#differences.get(path), loss].flatMap((text) =>
+    return [this.#differences.get(path), this.#overlaps.get(path)].flatMap((text) =>
       text === undefined ? [] : differs(`The path ${path.path} ${text}.`),
     );
-  }
-
-  #protectOverlaps(paths: readonly WrittenPath[]): void {
-    const overlaps = findOverlaps(
-      paths.flatMap((path) => {
-        const [match] = this.#matches.get(path) ?? [];
-        return match?.rank === undefined ? [] : { path, match, rank: match.rank };
-      }),
-      (text) => this.#locations.fold(text),
-    );
-    for (const [index, { path, match, rank, losers }] of overlaps.entries()) {
-      // Less than a nudge, so that a longer prefix below the loser still comes first.
-      this.#matches.get(path)?.push({ ...match, rank: rank + (nudge * (index + 1)) / (overlaps.length + 1) });
-      for (const loser of losers) this.#outrankedBy.set(loser, path);
-    }
   }
 
   /** The order is that of nginx, except that an open prefix never hides a longer one, as `/(.*)` would hide `/ui`. */
@@ -228,9 +222,10 @@ function covers(own: PathMatch, other: PathMatch): boolean {
 /** The L7 switch looks a path up as it was sent, and then in lower case. */
 function withCases(match: PathMatch, ignoresCase: boolean): readonly PathMatch[] {
   if (!ignoresCase) return [match];
-  const { path, start } = match;
-  const own = { ...match, ignoresCase };
-  const isPattern = path.type === 'RegularExpression';
+  const { start } = match;
+  const isPattern = match.path.type === 'RegularExpression';
+  const path = isPattern ? match.path : { ...match.path, value: normalizePath(match.path.value) };
+  const own = { ...match, path, ignoresCase };
   if (!/[A-Z]/.test(start ?? (isPattern ? '' : path.value))) return [own];
   const lower = isPattern ? path : { ...path, value: path.value.toLowerCase() };
   return [own, { ...own, path: lower, ...(start !== undefined && { start: start.toLowerCase() }) }];

@@ -234,7 +234,8 @@ class IngressTranslator {
         ? { ...matchStart(start), prefixLength: path.length }
         : undefined;
     const isPattern = usesRegex || (rewriteTarget ?? path) !== path;
-    const written = { path, pathType, isPattern, isProtected, match };
+    const closedStart = isProtected && !isSupported ? start : undefined;
+    const written = { path, pathType, isPattern, isProtected, match, closedStart };
     const treatment = isSupported && !this.#isClosed ? this.#treat(written, backend) : {};
     return {
       ...makeRule(match ? [{ ...match, headers, queryParams: [] }] : [], treatment),

@@ -168,7 +168,6 @@ function hostsOf(
 ): ReadonlyMap<string, Host> {
   const { hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute'), payers } = options;
   const hosts = new Map<string, Host>();
-  const counted = new Set<string>();
   for (const route of routes) {
     if (!('hostnames' in route)) continue;
     const matches = matchesOf(route);
@@ -188,11 +187,7 @@ function hostsOf(
         const condition = measureCondition(match, isGrpc);
         const list = match.path.type === 'RegularExpression' ? level.patterns : level.conditions;
         if (condition === undefined) level.isFinal = true;
-        // Ingresses have one pattern in several places, but a request is tested against it once.
-        else if (match.rank === undefined || list !== level.patterns || !counted.has(name + condition.text)) {
-          if (match.rank !== undefined) counted.add(name + condition.text);
-          list.push({ ...condition, rank });
-        }
+        else list.push({ ...condition, rank });
       }
     }
   }

@@ -3,7 +3,7 @@ import type { ListenerResponses, RealServerOverview, Responses, RouteOverview } 
 import { listTables } from './configuration/route-map.ts';
 import type { NamedShare, RuleName } from './desired/backends.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import type { HostTable } from './routes/route-table.ts';
+import { listOutcomes, type HostTable } from './routes/route-table.ts';
 
 /** The routes of one listener that HAProxy has, and the servers of their backends. */
 export interface ListenerStats extends ListenerResponses {
@@ -71,10 +71,8 @@ type Use = Pick<NamedShare, 'backend'> & { readonly rule: RuleName; readonly hos
 function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly Use[] {
   return tables.flatMap(({ host, paths }) =>
     [...paths.values()]
-      .flatMap(({ conditional, otherwise = [] }) => [
-        ...conditional.flatMap((one) => one.outcome),
-        ...otherwise,
-      ])
+      .flatMap((decision) => [decision, decision.byLength ?? []].flat())
+      .flatMap((decision) => listOutcomes(decision).flat())
       .flatMap(({ rule, backend }) => (rule === undefined ? [] : [{ rule, host, backend }])),
   );
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { compareText, inParts } from '#base';
-import type { Decision, HostTable } from '../routes/route-table.ts';
+import { listOutcomes, type Decision, type HostTable } from '../routes/route-table.ts';
 import { divideParts } from '../routes/share.ts';
 import { Tally, type Step } from '../routes/tally.ts';
 import { formatCondition } from './conditions.ts';
@@ -27,6 +27,8 @@ export interface ConditionList {
   readonly listeners: ReadonlySet<number>;
   /** Whether a decision with this list has a rule that turns clients away. */
   readonly hasGuard?: boolean;
+  /** Whether it belongs to the `byLength` of its decisions. */
+  readonly isByLength?: boolean;
 }
 
 /** Keys and values. They can change without a reload, but condition lists cannot. */
@@ -71,7 +73,7 @@ export const outcomesInEntry = 16;
  * A decision is `b7`, a backend; or `s70-30:b7:b9`, shares of two; or `c2|b7|b9`, a list of conditions with what applies if
  * none of them holds, and then what applies for each. A backend may have the tag and tenant of its rule, as in
  * `b7@TAG@TENANT`. It begins with `ub` if the rule lifts the client's timeouts. An `i` precedes a decision that ignores
- * case.
+ * case. One with a `byLength` is `!BYLENGTH!DECISION`, so that both change at once.
  */
 export class RouteMap<Outcome> {
   readonly #sharesOf: (outcome: Outcome) => Shares;
@@ -82,6 +84,7 @@ export class RouteMap<Outcome> {
     readonly listener: number;
     readonly conditions: Conditions;
     readonly hasGuard: boolean;
+    readonly isByLength: boolean;
   }>();
   readonly #divisions = new Tally<readonly number[]>();
   #numbers: ReadonlyMap<string, number> = new Map();
@@ -123,7 +126,7 @@ export class RouteMap<Outcome> {
     if (this.#lists.commit().hasOtherKeys) {
       this.#numberLists();
       for (const [key, { place, decision }] of this.#rows)
-        if (place && decision && decision.conditional.length > 0 && !pending.has(key))
+        if (place && decision && (decision.conditional.length > 0 || decision.byLength) && !pending.has(key))
           pending.set(key, { place, decision });
     }
     for (const [key, { place, decision }] of pending) {
@@ -141,20 +144,21 @@ export class RouteMap<Outcome> {
     return { rows: [...this.#rows.values()], conditionLists: this.#conditionLists };
   }
 
-  #countList({ place, decision }: Omit<MapRow<Outcome>, 'entries'> = {}, step: Step): void {
-    if (place === undefined || decision === undefined || decision.conditional.length === 0) return;
-    const [{ listener }, conditions] = [place, listOf(decision)];
+  #countList(
+    { place, decision }: Omit<MapRow<Outcome>, 'entries'> = {},
+    step: Step,
+    isByLength = false,
+  ): void {
+    if (place === undefined || decision === undefined) return;
+    if (decision.byLength) this.#countList({ place, decision: decision.byLength }, step, true);
+    if (decision.conditional.length === 0) return;
     const hasGuard =
       decision.conditional.some(({ condition }) => condition.path !== undefined) &&
-      [...decision.conditional.map(({ outcome }) => outcome), decision.otherwise].some(
-        (outcome) =>
-          outcome !== undefined && this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(guardMark)),
+      listOutcomes(decision).some((outcome) =>
+        this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(guardMark)),
       );
-    this.#lists.count(
-      JSON.stringify([listener, conditions, hasGuard]),
-      { listener, conditions, hasGuard },
-      step,
-    );
+    const use = { listener: place.listener, conditions: listOf(decision), hasGuard, isByLength };
+    this.#lists.count(JSON.stringify(use), use, step);
   }
 
   #countDivisions(row: MapRow<Outcome> | undefined, step: Step): void {
@@ -163,13 +167,16 @@ export class RouteMap<Outcome> {
 
   #numberLists(): void {
     const lists = [
-      ...Map.groupBy(this.#lists.values.values(), ({ conditions }) => JSON.stringify(conditions)),
+      ...Map.groupBy(this.#lists.values.values(), ({ conditions, isByLength }) =>
+        JSON.stringify([conditions, isByLength]),
+      ),
     ].toSorted(([a], [b]) => compareText(a, b));
     this.#numbers = new Map(lists.map(([key], index) => [key, index + 1]));
     this.#conditionLists = lists.map(([, uses]) => ({
       conditions: uses[0]?.conditions ?? [],
       listeners: new Set(uses.map(({ listener }) => listener)),
       ...(uses.some(({ hasGuard }) => hasGuard) && { hasGuard: true }),
+      ...(uses[0]?.isByLength === true && { isByLength: true }),
     }));
   }
 
@@ -185,12 +192,18 @@ export class RouteMap<Outcome> {
       divisions.push(parts);
       return [`s${parts.join('-')}`, ...names].join(':');
     };
-    const mark = decision.ignoresCase ? 'i' : '';
-    const otherwise = formatShares(decision.otherwise);
-    if (decision.conditional.length === 0) return { entries: [[key, mark + otherwise]], divisions };
-    const number = this.#numbers.get(JSON.stringify(listOf(decision)));
-    const outcomes = decision.conditional.map(({ outcome }) => formatShares(outcome));
-    return { entries: splitDecision(key, `${mark}c${number}|${otherwise}`, outcomes), divisions };
+    const format = (name: string, one: Decision<Outcome>): readonly [value: string, rest: Entries] => {
+      const mark = one.ignoresCase ? 'i' : '';
+      const otherwise = formatShares(one.otherwise);
+      if (one.conditional.length === 0) return [mark + otherwise, []];
+      const number = this.#numbers.get(JSON.stringify([listOf(one), one !== decision]));
+      const outcomes = one.conditional.map(({ outcome }) => formatShares(outcome));
+      return splitDecision(name, `${mark}c${number}|${otherwise}`, outcomes);
+    };
+    const [value, rest] = format(key, decision);
+    if (decision.byLength === undefined) return { entries: [[key, value], ...rest], divisions };
+    const [byLength, more] = format(`!${key}`, decision.byLength);
+    return { entries: [[key, `!${byLength}!${value}`], ...rest, ...more], divisions };
   }
 }
 
@@ -231,15 +244,16 @@ function formatDivision(key: string, parts: readonly number[]): Entries {
     .map((backend, number) => [`${key}/${number}`, String(backend)]);
 }
 
-function splitDecision(key: string, head: string, outcomes: readonly string[]): Entries {
+function splitDecision(
+  key: string,
+  head: string,
+  outcomes: readonly string[],
+): readonly [value: string, rest: Entries] {
   const [first = '', ...others] = inParts(outcomes, outcomesInEntry).map((part) => part.join('|'));
-  if (others.length === 0) return [[key, `${head}|${first}`]];
+  if (others.length === 0) return [`${head}|${first}`, []];
   // The name depends only on the key, because the map may be replaced between the two lookups.
   const more = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
-  return [
-    [key, `${head}|${first}|${more}`],
-    ...others.map((part, index) => [`${more}/${index + 1}`, part] as const),
-  ];
+  return [`${head}|${first}|${more}`, others.map((part, index) => [`${more}/${index + 1}`, part] as const)];
 }
 
 function listOf({ conditional }: Decision<unknown>): Conditions {

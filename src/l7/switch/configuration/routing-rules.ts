@@ -29,6 +29,12 @@ interface RoutingInput {
   readonly mostUntimed: number;
 }
 
+/** Names the variable for the `byLength` of the decision in another one. */
+const byLength = (variable: string): string => `${variable}_by_length`;
+/** The variables with the decisions for a path and for its lax reading. */
+const ofRank = { to: 'to', other: 'other' };
+const ofLength = { to: byLength('to'), other: byLength('other') };
+
 const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
 
@@ -87,10 +93,10 @@ export function earlyRules(input: RoutingInput): readonly string[] {
 export function routingRules(input: RoutingInput): readonly string[] {
   const { listener, conditionLists, isShared, hasStreams } = input;
   const isDone = hasStreams ? `${hasBackend} !${besideStreams}` : hasBackend;
-  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments}`;
+  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${ofLength.to}) -m found }`;
   const allowPlain = [`${restoreTarget} ${isPlain}`, `http-request allow if ${isPlain}`];
   const lists = conditionLists
-    .map((list, index) => ({ ...list, number: index + 1 }))
+    .map((list, index) => ({ ...list, number: index + 1, ...(list.isByLength === true ? ofLength : ofRank) }))
     .filter(({ listeners }) => listeners.has(listener));
   return [
     ...(isShared ? rejectMisdirected(input) : []),
@@ -104,18 +110,18 @@ export function routingRules(input: RoutingInput): readonly string[] {
     // Most requests have their backend by now, and can skip the conditions and shares of other routes.
     ...allowPlain,
     ...compareReadings(listener),
-    ...lists.flatMap(({ conditions, number, hasGuard = false }) =>
-      conditions.flatMap((tests, nth) => conditionRules(tests, { list: number, nth, hasGuard })),
-    ),
-    'http-request set-var(txn.to) var(txn.to),field(2,|) if { var(txn.to) -m beg c }',
+    ...lists.flatMap((list) => list.conditions.flatMap((tests, nth) => conditionRules(tests, list, nth))),
+    takeOtherwise('to'),
     ...allowPlain,
+    takeOtherwise(ofLength.to),
     ...lists
       .filter(({ hasGuard }) => hasGuard)
-      .map(
-        ({ number }) =>
-          `http-request set-var(txn.other) var(txn.other),field(2,|) if { var(txn.other) -m beg c${number}| }`,
-      ),
-    `http-request deny deny_status 400 if ${losesGuard('other')} !{ var(txn.other) -m beg c }`,
+      .map(({ number, other }) => takeOtherwise(other, `${number}|`)),
+    ...[ofRank, ofLength].map(
+      ({ to, other }) =>
+        `http-request deny deny_status 400 if ${losesGuard(other, to)} !{ var(txn.${other}) -m beg c }`,
+    ),
+    `http-request set-var(txn.to) var(txn.${ofLength.to}) if ${hasGuardIn(ofLength.to)} !${hasGuardIn('to')}`,
     ...chooseShare('http-request'),
     restoreTarget,
     ...liftClientTimeouts(input),
@@ -127,16 +133,20 @@ export function routingRules(input: RoutingInput): readonly string[] {
 function noteDecision(listener: number, path: Reading, variable: string): readonly string[] {
   const set = `http-request set-var(txn.${variable})`;
   const exists = `if { var(txn.${path}) -m found }`;
-  const isInLowerCase = `{ ${findInLowerCase(listener, 'host', path)},set-var(txn.lower) -m beg i }`;
-  const isFinal = `{ ${findDecision(listener, 'host', path)},set-var(txn.${variable}) -m beg b c s u n }`;
+  const isInLowerCase = `{ ${findInLowerCase(listener, 'host', path)},field(-1,!),set-var(txn.lower) -m beg i }`;
+  const isFinal = `{ ${findDecision(listener, 'host', path)},set-var(txn.${variable}_entry),field(-1,!),set-var(txn.${variable}) -m beg b c s u n }`;
   return [
     `${set} var(txn.lower) ${exists} !${isFinal} ${isInLowerCase}`,
     `${set} var(txn.${variable}),bytes(1) if { var(txn.${variable}) -m beg i }`,
+    `http-request set-var(txn.${byLength(variable)}) var(txn.${variable}_entry),field(2,!) if { var(txn.${variable}_entry) -m beg ! }`,
   ];
 }
 
 const hasGuardIn = (variable: string) => `{ var(txn.${variable}) -m sub @${guardMark} }`;
-const losesGuard = (variable: string) => `${hasGuardIn(variable)} !{ var(txn.${variable}),strcmp(txn.to) 0 }`;
+const losesGuard = (variable: string, to = 'to') =>
+  `${hasGuardIn(variable)} !{ var(txn.${variable}),strcmp(txn.${to}) 0 }`;
+const takeOtherwise = (variable: string, list = ''): string =>
+  `http-request set-var(txn.${variable}) var(txn.${variable}),field(2,|) if { var(txn.${variable}) -m beg c${list} }`;
 
 /** Leaves the decision for the lax reading in `txn.other`. */
 function compareReadings(listener: number): readonly string[] {
@@ -150,7 +160,8 @@ function compareReadings(listener: number): readonly string[] {
     `${reject} ${losesGuard('other')}`,
     // The third reading is too rare to run the patterns of Ingresses for it.
     ...noteDecision(listener, 'merged', 'third'),
-    `${reject} ${losesGuard('third')} || ${hasMergedPath} ${hasGuardIn('third')} { ${findInLowerCase(listener, 'host', 'merged')} -m beg ic }`,
+    `${reject} ${losesGuard('third')} || ${hasMergedPath} ${hasGuardIn('third')} { ${findInLowerCase(listener, 'host', 'merged')},field(-1,!) -m beg ic }`,
+    ...['literal', 'other', 'third'].map((one) => `${reject} ${losesGuard(byLength(one), ofLength.to)}`),
   ];
 }
 
@@ -160,16 +171,17 @@ function compareReadings(listener: number): readonly string[] {
  */
 function conditionRules(
   tests: readonly string[],
-  { list, nth, hasGuard }: { readonly list: number; readonly nth: number; readonly hasGuard: boolean },
+  { number: list, hasGuard = false, to, other }: ConditionList & typeof ofRank & { readonly number: number },
+  nth: number,
 ): readonly string[] {
   const dotted = withPath('dotted', tests);
   const isOpen = (variable: string) => `var(txn.${variable}) -m beg c${list}|`;
   const decide = (variable: string, some: readonly string[], chain: string) =>
     chainTests(some, isOpen(variable), chain, `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`);
   return [
-    ...decide('to', tests, `${list}.${nth}`),
-    ...(dotted ? chainTests(dotted, isOpen('to'), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
-    ...(hasGuard ? decide('other', withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
+    ...decide(to, tests, `${list}.${nth}`),
+    ...(dotted ? chainTests(dotted, isOpen(to), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
+    ...(hasGuard ? decide(other, withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
   ];
 }
 

@@ -1,7 +1,7 @@
-import { listTables } from '../configuration/route-map.ts';
+import { guardMark, listTables } from '../configuration/route-map.ts';
 import { divideParts } from '../routes/share.ts';
 import type { Condition } from '../routes/route-match.ts';
-import { describePathKey, type HostTable } from '../routes/route-table.ts';
+import { describePathKey, type Decision, type HostTable } from '../routes/route-table.ts';
 import type { NamedShare } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 
@@ -22,19 +22,33 @@ function describePort(port: number, tables: readonly HostTable<readonly NamedSha
   return tables.flatMap(({ host, paths }) =>
     Array.from(paths, ([key, decision]) => ({ path: describePathKey(key), decision }))
       .toSorted((a, b) => (a.path < b.path ? -1 : 1))
-      .flatMap(({ path, decision: { conditional, otherwise } }) => {
+      .flatMap(({ path, decision }) => {
         const prefix = `port ${port} ${host}${path}`;
-        return [
-          ...conditional.map(
-            ({ condition, outcome }) =>
-              `${prefix} with ${describeCondition(condition)}: ${describeShares(outcome)}`,
-          ),
-          ...(otherwise === undefined || isInside(otherwise)
-            ? []
-            : [`${prefix}: ${describeShares(otherwise)}`]),
-        ];
+        const lines = describeDecision(prefix, decision, (shares) => !isInside(shares));
+        const guards = decision.byLength ? describeDecision(prefix, decision.byLength, isGuard) : [];
+        return [...guards.filter((line) => !lines.includes(line)), ...lines];
       }),
   );
+}
+
+function describeDecision(
+  prefix: string,
+  { conditional, otherwise }: Decision<readonly NamedShare[]>,
+  isShown: (shares: readonly NamedShare[]) => boolean,
+): readonly string[] {
+  return [
+    ...conditional
+      .filter(({ outcome }) => isShown(outcome))
+      .map(
+        ({ condition, outcome }) =>
+          `${prefix} with ${describeCondition(condition)}: ${describeShares(outcome)}`,
+      ),
+    ...(otherwise !== undefined && isShown(otherwise) ? [`${prefix}: ${describeShares(otherwise)}`] : []),
+  ];
+}
+
+export function isGuard(shares: readonly NamedShare[]): boolean {
+  return shares.some(({ rule }) => rule?.tag.startsWith(guardMark));
 }
 
 /** Whether the backends only hand over to another listener, which describes its own routes. */

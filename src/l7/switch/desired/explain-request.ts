@@ -1,12 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import { headersForRoutes } from '../configuration/request-rules.ts';
 import { mergeSlashes, readLaxly, rejectPath, resolveDotSegments } from '../configuration/request-target.ts';
-import { guardMark, listTables } from '../configuration/route-map.ts';
-import { findDecision, findTable, findUnmet, type SampleRequest } from '../routes/find-rule.ts';
+import { listTables } from '../configuration/route-map.ts';
+import {
+  findDecision,
+  findTable,
+  findUnmet,
+  type FoundDecision,
+  type SampleRequest,
+} from '../routes/find-rule.ts';
 import { isAlwaysTrue, type Condition } from '../routes/route-match.ts';
-import type { Decision, HostTable } from '../routes/route-table.ts';
+import { listOutcomes, type HostTable } from '../routes/route-table.ts';
 import type { NamedShare } from './backends.ts';
-import { describeCondition, describeShares } from './describe-routes.ts';
+import { describeCondition, describeShares, isGuard } from './describe-routes.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { explainTarget, type ExplainedTarget } from './explain-filters.ts';
 
@@ -60,6 +66,7 @@ export function explainRequest(
 }
 
 type Table = HostTable<readonly NamedShare[]>;
+type Found = FoundDecision<readonly NamedShare[]>;
 type RuleExplanation = Omit<RouteExplanation, 'listener' | 'hostname'>;
 
 function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplanation {
@@ -70,15 +77,32 @@ function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplana
   const [found, literal] = [request, sent].map(({ path }) => table && findDecision(table, path));
   if (
     resolved !== undefined &&
-    (found === undefined || !isDeepStrictEqual(found.decision, literal?.decision))
+    (found === undefined ||
+      !isDeepStrictEqual(found.decision, literal?.decision) ||
+      (literal?.byLength && !isDeepStrictEqual(found.byLength?.decision, literal.byLength.decision)))
   )
     return { skipped: [], refusal: '400: no rule has this path both with and without its "." segments' };
   if (table === undefined) return { skipped: [], refusal: '404: no route has this host' };
-  const guarded = findGuardedReading(table, request, found?.decision);
+  const guarded =
+    findGuardedReading(request, (path) => findDecision(table, path)) ??
+    findGuardedReading(request, (path) => findDecision(table, path)?.byLength);
   if (guarded !== undefined)
     return { skipped: [], refusal: `400: a server may read this path as ${guarded}, which is protected` };
   if (found === undefined) return { skipped: [], refusal: '404: no rule of this host has this path' };
-  const { path, decision } = found;
+  const isGuarded = ({ decision }: Found): boolean => isGuard(chooseOutcome(decision, request));
+  const byRank = explainDecision(found, request, sent);
+  if (found.byLength === undefined) return byRank;
+  const byLength = explainDecision(found.byLength, request, sent);
+  const rejected = [byRank, byLength].find(({ refusal }) => refusal?.startsWith('400'));
+  return rejected ?? (isGuarded(found.byLength) && !isGuarded(found) ? byLength : byRank);
+}
+
+/** @param request the one that was sent, without its `.` segments */
+function explainDecision(
+  { path, decision }: Found,
+  request: RouteQuestion,
+  sent: RouteQuestion,
+): RuleExplanation {
   const skipped: ExplainedRule[] = [];
   for (const { condition, outcome } of decision.conditional) {
     const unmet = findUnmet(condition, request);
@@ -88,7 +112,7 @@ function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplana
         skipped,
         match: { ...describeMatch(outcome, condition), ...describeTarget(outcome, sent) },
       };
-    if (resolved !== undefined && isAlwaysTrue(findUnmet(condition, sent)))
+    if (request.path !== sent.path && isAlwaysTrue(findUnmet(condition, sent)))
       return { path, skipped, refusal: '400: a rule matches this path only with its "." segments' };
     skipped.push(describeRule(outcome, unmet));
   }
@@ -103,29 +127,30 @@ function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplana
 
 /** Returns another reading of the path that belongs to a guard which the request would miss. */
 function findGuardedReading(
-  table: Table,
   request: RouteQuestion,
-  own: Decision<readonly NamedShare[]> | undefined,
+  find: (path: string) => Found | undefined,
 ): string | undefined {
+  const own = find(request.path)?.decision;
   const [lax, merged] = [readLaxly(request.path), mergeSlashes(request.path)];
   for (const path of merged === undefined ? [lax] : [lax, merged]) {
-    const other = findDecision(table, path);
-    if (other === undefined || !hasGuard(other.decision)) continue;
+    const other = find(path);
+    if (other === undefined || !listOutcomes(other.decision).some(isGuard)) continue;
     const { conditional, otherwise, ignoresCase } = other.decision;
     if (!isDeepStrictEqual([conditional, otherwise], [own?.conditional, own?.otherwise])) return other.path;
     if (path === merged) return ignoresCase && conditional.length > 0 ? path : undefined;
-    const [sent, read] = [request, { ...request, path }].map(
-      (one) =>
-        conditional.find(({ condition }) => isAlwaysTrue(findUnmet(condition, one)))?.outcome ?? otherwise,
-    );
-    if (hasGuard({ conditional: [], otherwise: read }) && !isDeepStrictEqual(sent, read)) return path;
+    const [sent, read] = [request, { ...request, path }].map((one) => chooseOutcome(other.decision, one));
+    if (isGuard(read) && !isDeepStrictEqual(sent, read)) return path;
   }
   return undefined;
 }
 
-function hasGuard({ conditional, otherwise = [] }: Decision<readonly NamedShare[]>): boolean {
-  const shares = [...conditional.flatMap(({ outcome }) => outcome), ...otherwise];
-  return shares.some(({ rule }) => rule?.tag.startsWith(guardMark));
+function chooseOutcome(
+  { conditional, otherwise = [] }: Found['decision'],
+  request: RouteQuestion,
+): readonly NamedShare[] {
+  return (
+    conditional.find(({ condition }) => isAlwaysTrue(findUnmet(condition, request)))?.outcome ?? otherwise
+  );
 }
 
 /** Returns undefined if the connection is handed over to another listener, which explains the rest. */

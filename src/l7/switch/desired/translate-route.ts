@@ -85,7 +85,8 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
     );
     const users = rule.actions?.basicAuth && world.passwords?.(rule.actions.basicAuth.secret);
     const passwords = typeof users === 'string' ? undefined : users;
-    const isGuard = record.isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
+    const { isProtected } = record;
+    const isGuard = isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
     return rule.matches.flatMap((match, matchIndex) => {
       // The further matches of an Ingress's rule are other spellings of the first.
       const [written = match] = ingress ? rule.matches : [];
@@ -100,7 +101,7 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
       const order = ruleIndex * maxMatches + matchIndex;
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
       const own = ingress ? {} : { isGrpc };
-      return hosts.map((host) => ({ ...ofRoute, ...own, host, match, order, outcome }));
+      return hosts.map((host) => ({ ...ofRoute, ...own, host, match, order, outcome, isProtected }));
     });
   });
 }

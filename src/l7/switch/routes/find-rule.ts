@@ -22,11 +22,17 @@ export function findTable<Outcome>(
   return hostsAbove(host).flatMap((above) => tables.find((table) => table.host === above) ?? [])[0];
 }
 
-/** Returns the decision for a path, and the path in the table, which ends with `/…` if it is a prefix. */
+export interface FoundDecision<Outcome> {
+  /** The path in the table, which ends with `/…` if it is a prefix. */
+  readonly path: string;
+  readonly decision: Decision<Outcome>;
+}
+
+/** Returns the decisions of both orders for a path. */
 export function findDecision<Outcome>(
   { paths }: HostTable<Outcome>,
   written: string,
-): { readonly path: string; readonly decision: Decision<Outcome> } | undefined {
+): (FoundDecision<Outcome> & { readonly byLength: FoundDecision<Outcome> | undefined }) | undefined {
   const normal = normalizePath(written);
   const [own, lower] = [normal, normal.toLowerCase()].map(
     (path) =>
@@ -35,7 +41,14 @@ export function findDecision<Outcome>(
         return decision === undefined ? [] : [{ path: describePathKey(key), decision }];
       })[0],
   );
-  return (own === undefined || own.decision.ignoresCase) && lower?.decision.ignoresCase ? lower : own;
+  const found = (own === undefined || own.decision.ignoresCase) && lower?.decision.ignoresCase ? lower : own;
+  if (found === undefined) return undefined;
+  const { byLength: _, ...decision } = found.decision;
+  return {
+    path: found.path,
+    decision,
+    byLength: own?.decision.byLength && { path: own.path, decision: own.decision.byLength },
+  };
 }
 
 /** Returns the tests of a condition that a request fails. The compiler asks for each new kind of test here. */

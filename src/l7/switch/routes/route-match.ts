@@ -19,6 +19,8 @@ export interface RouteMatch<Outcome> {
   readonly hidesWider?: boolean;
   /** Whether narrower hostnames do not inherit it. Those of Ingresses would serve the hosts of other namespaces. */
   readonly isForOwnHost?: boolean;
+  /** Whether its author wants some clients turned away. */
+  readonly isProtected?: boolean | undefined;
   /** The position of the match in its route. */
   readonly order: number;
   readonly outcome: Outcome;

@@ -1,5 +1,13 @@
+import { isSameList } from '#base';
 import { hostsAbove, normalizePath, prefixOf } from '#gateway/pure';
-import { conditionOf, isAlwaysTrue, orderMatches, type Condition, type RouteMatch } from './route-match.ts';
+import {
+  compareMatches,
+  conditionOf,
+  isAlwaysTrue,
+  orderMatches,
+  type Condition,
+  type RouteMatch,
+} from './route-match.ts';
 
 /** How the requests for one host and path are routed. */
 export interface Decision<Outcome> {
@@ -9,6 +17,11 @@ export interface Decision<Outcome> {
   readonly otherwise: Outcome | undefined;
   /** Such a decision yields to that for the path in lower case, if that one ignores case too. */
   readonly ignoresCase?: true;
+  /**
+   * The ranks of Ingresses follow nginx, which may give an open path what the longest match protects. This decision
+   * goes by length and minds case. It wins if only its outcome is protected.
+   */
+  readonly byLength?: Decision<Outcome>;
 }
 
 /** The decisions of one host name, by `pathKeyOf`. */
@@ -138,10 +151,26 @@ export class RouteTable<Outcome> {
 
 /** Orders the matches that can apply to a path, up to the first unconditional one. */
 export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
+  const ranked = orderMatches(matches.filter(({ match }) => match.onlyBy !== 'Length'));
+  // A path that exists only for the other order must not end the lookup in lower case.
+  const byRank = { ...decideInOrder(ranked), ...(ranked.length === 0 && caseOf(matches)) };
+  if (matches.every(({ match }) => match.rank === undefined)) return byRank;
+  const written = matches.filter(({ match }) => match.onlyBy !== 'Rank').toSorted(compareMatches);
+  const { conditional, otherwise } = decideInOrder(written);
+  const byLength = { conditional, otherwise };
+  const hasGuard = written.slice(0, conditional.length + 1).some(({ isProtected }) => isProtected);
+  const isOther = byRank.ignoresCase ?? !isSameList(listOutcomes(byRank), listOutcomes(byLength));
+  return hasGuard && isOther ? { ...byRank, byLength } : byRank;
+}
+
+export function listOutcomes<Outcome>({ conditional, otherwise }: Decision<Outcome>): readonly Outcome[] {
+  return [...conditional.map(({ outcome }) => outcome), ...(otherwise === undefined ? [] : [otherwise])];
+}
+
+function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
   const conditional: { condition: Condition; outcome: Outcome }[] = [];
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
-  const hasHttp = matches.some(({ isGrpc }) => isGrpc !== true);
-  const ordered = withoutRepeats(orderMatches(matches));
+  const hasHttp = ordered.some(({ isGrpc }) => isGrpc !== true);
   for (const [index, { match, cookie, isGrpc = false, outcome }] of ordered.entries()) {
     const condition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
     if (isAlwaysTrue(condition))
@@ -149,18 +178,6 @@ export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decisi
     conditional.push({ condition, outcome });
   }
   return { conditional, otherwise: undefined, ...caseOf(ordered) };
-}
-
-/** An Ingress may have one pattern at several ranks. Only the first can match. */
-function withoutRepeats<Match extends RouteMatch<unknown>>(ordered: readonly Match[]): readonly Match[] {
-  const seen = new Set<string>();
-  return ordered.filter(({ match, cookie }) => {
-    if (match.rank === undefined || match.path.type !== 'RegularExpression') return true;
-    const test = JSON.stringify([conditionOf(match), cookie]);
-    const isNew = !seen.has(test);
-    seen.add(test);
-    return isNew;
-  });
 }
 
 /** The lookup in lower case would miss the `/Admin` of an HTTPRoute. */

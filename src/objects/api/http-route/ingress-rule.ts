@@ -9,6 +9,8 @@ export interface MatchPlacement {
   readonly start?: string;
   /** Whether a request may also match with its path in lower case. */
   readonly ignoresCase?: boolean;
+  /** Set if it counts in only one of the two orders of a host: by rank, or by length. See `Decision`. */
+  readonly onlyBy?: 'Rank' | 'Length';
 }
 
 /** A template is text with the `templateVariables`, and with `$1` to `$9` for the groups of `pattern`. */

@@ -58,6 +58,8 @@ export interface WrittenPath {
   readonly isProtected: boolean;
   /** What it matches by itself, or undefined if it gets no requests. */
   readonly match: Omit<HttpRouteMatch, 'headers' | 'queryParams'> | undefined;
+  /** If it is protected and not supported, the text with which its requests begin. */
+  readonly closedStart?: string | undefined;
 }
 
 export type HttpRouteRuleRecord = {

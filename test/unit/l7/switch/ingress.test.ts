@@ -364,6 +364,13 @@ describe('a protected path beside an open pattern that is written longer', () =>
     ['/shop/a.+', '/shop(/|$)(.*)', '/shop/admin', 'guarded'],
     ['/shop', '/shop(/|$)(.*)', '/shop', 'guarded'],
     ['/.*/admin', '/documentation(/|$)(.*)', '/documentation/admin', 'open'],
+    ['/.*/admin', '/documentation(/|$)(.*)', '/Documentation/admin', 'guarded'],
+    ['/.*/admin', '/documentation(/|$)(.*)', '/Documentation/page', 'open'],
+    ['/', '/public(/|$)(.*)', '/public', 'open'],
+    ['/', '/public(/|$)(.*)', '/PUBLIC', 'guarded'],
+    ['/', '/Public(/|$)(.*)', '/public', 'guarded'],
+    ['/admin/(?!pub)', '/admin/reports(/|$)(.*)', '/Admin/reports', 'guarded'],
+    ['/admin/(?!pub)', '/shop(/|$)(.*)', '/SHOP', 'open'],
   ])
     it(`${asked} is ${winner} between ${ofGuarded} and ${ofOpen}`, () => {
       const { ask } = translate(guarded(ofGuarded), open('open', ofOpen));
@@ -377,7 +384,9 @@ describe('a protected path beside an open pattern that is written longer', () =>
       open('docs', '/docs/admin'),
     );
     assert.match(ask(shop, '/docs/admin'), /docs:/);
-    const told = desired.refusals.filter(({ message }) => message.includes('protected path /.*/admin'));
+    const told = desired.refusals.filter(({ message }) =>
+      message.includes('requests that also match the protected path /.*/admin'),
+    );
     assert.deepEqual(
       told.map(({ object }) => object.name),
       ['shop'],
