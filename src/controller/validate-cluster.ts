@@ -122,7 +122,8 @@ export function validateForCluster(
       found.reason === 'VirtualServiceNotFound' ? { ...found, severity: 'warning' } : found,
     );
   }
-  const severities = { Served: 'note', Differs: 'warning', Closed: values ? 'error' : 'warning' } as const;
+  const ofLoss = values ? 'error' : 'warning';
+  const severities = { Served: 'note', Differs: 'warning', Closed: ofLoss, Unprotected: ofLoss } as const;
   const ingresses = judgeIngresses(resources, values ?? {}).map(({ resource, verdict, findings }) => {
     const object = formatObjectRef(objectRefOf(resource));
     const written = all.get(object);

@@ -30,7 +30,7 @@ import { makeCertificate } from '../unit/lib/kube/certificates.ts';
 import { RecordingLogger } from '../unit/lib/kube/objects.ts';
 import { hostTime } from '../unit/lib/kube/own-time.ts';
 import { until } from '../support/until.ts';
-import { ofNginx } from '../unit/l7/switch/ingress-objects.ts';
+import { ofNginx, pathTo, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
 import { applyAll, controllerAccount, grantedRights, readAccess, readManifests } from './deployment.ts';
 import { grant, usedRights } from './granted.ts';
 import { chart, helm, render } from './render.ts';
@@ -231,6 +231,7 @@ onRealServer(
           defaultCertificate: 'default/wildcard',
           loginServices: ['default/login'],
           allowUnverifiedBackends: true,
+          allowSharedHosts: true,
         },
         gateways: { className: rig.className },
       };
@@ -277,6 +278,12 @@ onRealServer(
       await until('there is a default certificate', async () =>
         compute()?.certificates.has('default/wildcard'),
       );
+
+      await rig.client.create(ingressType, {
+        metadata: { namespace: 'default', name: 'guest' },
+        spec: { ingressClassName: 'lvs', rules: [ruleFor('shop.example.org', pathTo('/guest', 'missing'))] },
+      });
+      await untilDescribed('it shares its host', /shop\.example\.org\/guest\/…: status 500$/m);
 
       const annotate = (notes: object) =>
         rig.client.mergePatch(

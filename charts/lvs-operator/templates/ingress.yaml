@@ -13,7 +13,8 @@ metadata:
   name: {{ .Values.ingress.className }}
   labels:
     {{- include "lvs-operator.labels" . | nindent 4 }}
-  {{- if or .Values.ingress.default .Values.ingress.loginServices .Values.ingress.allowUnverifiedBackends }}
+  {{- $ingress := .Values.ingress }}
+  {{- if or $ingress.default $ingress.loginServices $ingress.allowUnverifiedBackends $ingress.allowSharedHosts }}
   annotations:
     {{- if .Values.ingress.default }}
     ingressclass.kubernetes.io/is-default-class: 'true'
@@ -23,6 +24,9 @@ metadata:
     {{- end }}
     {{- if .Values.ingress.allowUnverifiedBackends }}
     networking.lvs-operator.io/allow-unverified-backends: 'true'
+    {{- end }}
+    {{- if .Values.ingress.allowSharedHosts }}
+    networking.lvs-operator.io/allow-shared-hosts: 'true'
     {{- end }}
   {{- end }}
 spec:

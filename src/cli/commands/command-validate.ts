@@ -114,8 +114,14 @@ type Verdicts = ReturnType<typeof validateForCluster>['ingresses'];
 
 function formatVerdicts(ingresses: Verdicts): string {
   if (ingresses.length === 0) return '';
-  const { Served = [], Differs = [], Closed = [] } = Object.groupBy(ingresses, ({ verdict }) => verdict);
-  return `Ingresses: ${Served.length} served, ${Differs.length} served with differences, ${Closed.length} closed in whole or in part\n`;
+  const {
+    Served = [],
+    Differs = [],
+    Closed = [],
+    Unprotected,
+  } = Object.groupBy(ingresses, ({ verdict }) => verdict);
+  const lost = Unprotected ? `, ${Unprotected.length} whose protection is lost` : '';
+  return `Ingresses: ${Served.length} served, ${Differs.length} served with differences, ${Closed.length} closed in whole or in part${lost}\n`;
 }
 
 interface Checked {

@@ -36,7 +36,7 @@ export class AssumedCluster {
       const [scope = '', key = ''] = name.split('.');
       return values.switch?.quotas?.[scope]?.[key];
     });
-    const { className, gateway, loginServices, allowUnverifiedBackends } = this.#values;
+    const { className, gateway, loginServices, allowUnverifiedBackends, allowSharedHosts } = this.#values;
     const ours = this.#classes.filter(({ controller }) => controller === ingressController);
     const written = findIngressClass(className ?? '', ours) ?? ours[0];
     this.#target = {
@@ -47,6 +47,7 @@ export class AssumedCluster {
       permissions: {
         loginServices: loginServices ?? written?.permissions.loginServices ?? [],
         allowsUnverified: allowUnverifiedBackends ?? written?.permissions.allowsUnverified ?? false,
+        sharesHosts: allowSharedHosts ?? written?.permissions.sharesHosts ?? false,
       },
     };
     const grants = resources.referenceGrants.map(asObject).map(parseReferenceGrant);

@@ -20,8 +20,11 @@ import { asObject, AssumedCluster } from './assumed-cluster.ts';
 import { noClientAddresses, noGateway } from './ingress-reconciler.ts';
 
 interface Finding extends Problem {
-  /** With `Closed`, some or all requests fail. `Served` marks what only the cluster can tell. */
-  readonly verdict: 'Served' | 'Differs' | 'Closed';
+  /**
+   * With `Closed`, some or all requests fail. With `Unprotected`, another namespace gets those that it should protect.
+   * `Served` marks what only the cluster can tell.
+   */
+  readonly verdict: 'Served' | 'Differs' | 'Closed' | 'Unprotected';
 }
 
 export interface IngressVerdict extends Pick<Finding, 'verdict'> {
@@ -34,7 +37,10 @@ export function judgeIngresses(resources: GroupedResources, values: ChartValues)
   const translated = resources.ingresses.flatMap((resource) => translate(resource, cluster) ?? []);
   const gateways = [...Map.groupBy(translated, ({ key }) => key)].map(([key, own]) => {
     const gateway = cluster.gateway(key);
-    const routes = joinIngresses(own.flatMap((one) => one.routes));
+    const routes = joinIngresses(
+      own.flatMap((one) => one.routes),
+      cluster,
+    );
     const options = {
       listeners: validateListeners(gateway, { hasSwitches: true }),
       labelsOf: cluster.labelsOf,
@@ -53,7 +59,7 @@ export function judgeIngresses(resources: GroupedResources, values: ChartValues)
         ...routes.flatMap((route) => checkBackends(route, cluster)),
         ...checkSecrets(resource, [...(report?.secrets ?? []), ...listPasswordSecrets(routes)], values),
       ];
-      const worst = (['Closed', 'Differs'] as const).find((one) =>
+      const worst = (['Unprotected', 'Closed', 'Differs'] as const).find((one) =>
         all.some(({ verdict }) => verdict === one),
       );
       const findings = [...new Map(all.map((one) => [one.message, one])).values()];
@@ -82,6 +88,8 @@ function translate(resource: IngressResource, cluster: AssumedCluster): Translat
 
 /** A host without a certificate is served, but its clients fail in the handshake. */
 function judge(problem: Problem, routes: readonly IngressRoute[]): Finding {
+  const isProtected = routes.some(({ rules }) => rules.some((rule) => rule.isProtected));
+  if (problem.reason === 'HostTaken' && isProtected) return { ...problem, verdict: 'Unprotected' };
   const isServed = routes.length > 0 && isServedDespite(problem) && problem.reason !== 'NoDefaultCertificate';
   return { ...problem, verdict: isServed ? 'Differs' : 'Closed' };
 }

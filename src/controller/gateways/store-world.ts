@@ -85,11 +85,11 @@ export function routesBy(
   ];
 }
 
-export function ingressRoutesOf(
-  { ingressClasses, ingresses }: TrackedKinds,
-  gateway: ObjectKey,
-): readonly ServedRoute[] {
+export function ingressRoutesOf(kinds: TrackedKinds, gateway: ObjectKey): readonly ServedRoute[] {
+  const { ingressClasses, ingresses, gateways } = kinds;
   return listIngressRoutes(gateway, {
+    gateway: (key) => gateways.store.part(gatewayOutline).get(key),
+    labelsOf: labelsIn(kinds),
     classes: [...(ingressClasses?.store.values() ?? [])],
     ingressesOf: (className) => ingresses?.store.part(ingressOutline).byIndex('class', className) ?? [],
   });

@@ -18,7 +18,7 @@ export function closeAliases(routes: readonly IngressRoute[]): readonly IngressR
         .flatMap((record) => (record.isProtected === true ? (ruleOf(record)?.matches ?? []) : []))
         .map((match) => ({ ...match, headers: hostConditions(alias) }));
       if (matches.length === 0) return [];
-      const ingress = { rule: route.ingress.rule, isAlias: true };
+      const ingress = { rule: route.ingress.rule, sharesHosts: route.ingress.sharesHosts, isAlias: true };
       const rules = [closedRule(matches)];
       return [{ ...route, kind: 'HTTPRoute', hostnames: [alias], rules, backendRefs: [], ingress }];
     }),

@@ -169,11 +169,7 @@ const readers: Readonly<Record<string, Reader>> = {
     value === '0' ? undefined : { warns: 'has no effect: the L7 switch does not limit the size of a body' },
   affinity: ignored('set requests.persistence in the BalancingPolicy of the Gateway'),
   'load-balance': ignored('set the scheduler in the BalancingPolicy of the Gateway'),
-  'server-alias': (value, settings) => {
-    const names = splitList(value.toLowerCase().replaceAll(/\s/g, ','));
-    settings.aliases = names.filter((name) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,250}$/.test(name)).slice(0, 64);
-    return { warns: 'has no effect: add a rule for each host' };
-  },
+  'server-alias': readAliases,
 };
 
 /** For the annotations without a row above. The first match applies. They also cover other controllers. */
@@ -300,6 +296,17 @@ function readBasicAuth(...[type, settings, other]: Parameters<Reader>): Effect {
   if (![...copied, ...passed].includes('authorization'))
     settings.filters.push(changeHeaders([{ name: 'Authorization', value: '' }]));
   return undefined;
+}
+
+function readAliases(value: string, settings: IngressSettings): Effect {
+  const names = splitList(value.toLowerCase().replaceAll(/\s/g, ','));
+  const aliases = names.filter((name) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,250}$/.test(name)).slice(0, 64);
+  settings.aliases = aliases;
+  const others = names.filter((name) => !aliases.includes(name)).join(', ');
+  const loss =
+    others &&
+    `. The protection of its host, such as a login or source ranges, does not apply to ${others.slice(0, 200)}, which a wildcard or default backend may serve`;
+  return { warns: `has no effect: add a rule for each host${loss}` };
 }
 
 function readProtocol(value: string, settings: IngressSettings): Effect {

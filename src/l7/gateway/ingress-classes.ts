@@ -3,11 +3,12 @@ import type { HttpRoute, Ingress, IngressClassRecord } from '#cluster';
 import { readAnnotations } from './ingress-annotations.ts';
 import { joinIngresses } from './ingress-ranks.ts';
 import { translateIngress } from './ingress-routes.ts';
+import type { SharingWorld } from './ingress-sharing.ts';
 
 /** The name of this controller in IngressClasses. */
 export const ingressController = 'networking.lvs-operator.io/ingress';
 
-export interface IngressWorld {
+export interface IngressWorld extends SharingWorld {
   readonly classes: readonly IngressClassRecord[];
   /** @param className empty for the Ingresses that name no class */
   ingressesOf(className: string): readonly Ingress[];
@@ -44,5 +45,5 @@ export function listIngressRoutes(gateway: string, world: IngressWorld): readonl
       .ingressesOf(className)
       .flatMap((one) => translateIngress(one, gateway, found.permissions).routes);
   });
-  return joinIngresses(routes);
+  return joinIngresses(routes, world);
 }

@@ -47,8 +47,12 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     })
     .toSorted((a, b) => b.rank - a.rank || compareAge(a.route, b.route));
   const owners = new HostOwners();
-  for (const { at, route, host } of claims) {
-    if (isOfIngress(route) && owners.isForeign(host, route.namespace)) {
+  for (const { at, route, host, rank } of claims) {
+    const owner = owners.find(host);
+    const isForeign = owner !== undefined && owner.namespace !== route.namespace;
+    const isShared =
+      isForeign && sharesHosts(route) && !owner.isExclusive && rank >= rankOf(host, owner.namespace);
+    if (isOfIngress(route) && isForeign && !isShared) {
       at.lost.add(route);
       at.problems.set(route, describeLoss(route, host));
       continue;
@@ -70,12 +74,21 @@ export function admitIngresses<Listener extends ListenerRoutes>(
   }));
 }
 
-function describeLoss({ rules }: IngressRoute, host: string): Problem {
+export function sharesHosts(route: ServedRoute): boolean {
+  return isOfIngress(route) && route.ingress.sharesHosts === true;
+}
+
+function describeLoss({ rules, ingress }: IngressRoute, host: string): Problem {
+  const paths = [...new Set(rules.flatMap(({ written }) => (written?.isProtected ? written.path : [])))];
+  const listed = paths.slice(0, 4).join(', ') + (paths.length > 4 ? ' and more' : '');
   const message =
     `An Ingress or route of another namespace has the requests for ${host === '*' ? 'unknown hosts' : host}.` +
-    (rules.some(({ isProtected }) => isProtected)
-      ? ' The protection of this Ingress does not apply to them.'
-      : '');
+    (paths.length > 0
+      ? ` The protection of this Ingress does not apply to them: that namespace may serve ${listed} without the ${ingress.protections?.join(' and ')}.`
+      : '') +
+    (ingress.sharesHosts === true
+      ? ''
+      : ' The chart value ingress.allowSharedHosts lets namespaces share a host.');
   return { reason: 'HostTaken', message };
 }
 
@@ -98,23 +111,30 @@ function rankReservations(listeners: readonly ListenerRoutes[], admits: Admits) 
   };
 }
 
+interface HostOwner {
+  readonly namespace: string;
+  /** Which hosts below a wildcard are owned too. */
+  reach: 'None' | 'OneLabel' | 'All';
+  /** Whether the host has an Ingress whose class shares no hosts. */
+  isExclusive?: boolean;
+}
+
 /** It must see the claims in the order of their precedence. */
 class HostOwners {
-  /** `reach` says which hosts below a wildcard are owned too. */
-  readonly #owners = new Map<string, { namespace: string; reach: 'None' | 'OneLabel' | 'All' }>();
+  readonly #owners = new Map<string, HostOwner>();
   /** The first route of each namespace with a host directly below each wildcard. */
   readonly #below = new Map<string, Map<string, ServedRoute>>();
   readonly #secrets = new Map<string, Set<string>>();
 
   /** The most specific claim decides. */
-  isForeign(host: string, namespace: string): boolean {
+  find(host: string): HostOwner | undefined {
     for (const above of [host, ...hostsAbove(host)]) {
       const owner = this.#owners.get(above);
       const reach = matchesIngressHost(above, host) ? 'OneLabel' : 'All';
       if (owner !== undefined && (above === host || owner.reach === 'All' || owner.reach === reach))
-        return owner.namespace !== namespace;
+        return owner;
     }
-    return false;
+    return undefined;
   }
 
   /** @param isCatchAll whether the route names no host. It then owns only what no other route names. */
@@ -123,6 +143,7 @@ class HostOwners {
     const reach = isCatchAll ? 'None' : isOfIngress(route) ? 'OneLabel' : 'All';
     const owner = this.#owners.get(host) ?? { namespace, reach };
     if (owner.namespace === namespace && (owner.reach === 'None' || reach === 'All')) owner.reach = reach;
+    owner.isExclusive ||= isOfIngress(route) && !sharesHosts(route);
     this.#owners.set(host, owner);
     if (host.startsWith('*')) return;
     const wildcard = host.replace(/^[^.]+/, '*');
@@ -133,7 +154,9 @@ class HostOwners {
   /** Returns the end of a sentence that says why a Secret must not be presented for a host. */
   admitCertificate(host: string, route: ServedRoute, secret: string, most: number): string | undefined {
     const { namespace } = route;
-    const below = [...(this.#below.get(host)?.values() ?? [])];
+    const below = [...(this.#below.get(host)?.values() ?? [])].filter(
+      (other) => !sharesHosts(other) || !sharesHosts(route),
+    );
     if (below.some((other) => other.namespace !== namespace && compareAge(other, route) < 0))
       return ` for ${host}, because it would also be presented for an older host of another namespace.`;
     const secrets = this.#secrets.get(namespace) ?? new Set<string>();

@@ -1,5 +1,5 @@
 /** Decides which hosts get `ssl-passthrough`. Their connections bypass all rules, so no rule may need them. */
-import type { Problem } from '#base';
+import { objectKey, type Problem } from '#base';
 import type { GatewayRecord } from '#cluster';
 import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
 import { validationOf } from './client-certificates.ts';
@@ -43,7 +43,11 @@ export function admitPassthrough(
       if (hostsAbove(host).find((one) => ofPort.has(one)) !== (listener.hostname ?? '*')) continue;
       if (validationOf(gateway, listener) !== undefined)
         problems.set(route, refuse(host, `the client certificates of port ${listener.port}`));
-      else if (byHost.get(host)?.some(({ route: other }) => !isOfIngress(other) || other.name !== route.name))
+      else if (
+        byHost
+          .get(host)
+          ?.some(({ route: other }) => !isOfIngress(other) || objectKey(other) !== objectKey(route))
+      )
         problems.set(route, refuse(host, 'the other Ingresses and routes of this host'));
       else if (!passed.has(host)) passed.set(host, route);
     }

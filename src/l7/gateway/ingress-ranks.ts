@@ -12,6 +12,7 @@ import { Locations } from './ingress-locations.ts';
 import { describeOverlaps } from './ingress-overlaps.ts';
 import { isAcmeChallenge, matchStart, toPattern, type PathMatch } from './ingress-paths.ts';
 import { differs, hostConditions } from './ingress-routes.ts';
+import { groupByHost, type SharingWorld } from './ingress-sharing.ts';
 import { normalizePath, prefixesOf, prefixOf } from './paths.ts';
 
 /** These come before all locations, whose ranks count from 0. */
@@ -25,13 +26,9 @@ const joinOnce = memoizeWith(
   isSameList,
 );
 
-/** A host has one owner, so namespaces are joined apart. */
-export function joinIngresses(routes: readonly IngressRoute[]): readonly IngressRoute[] {
-  const hosts = Map.groupBy(routes, ({ parentRefs, namespace, hostnames }) =>
-    [...parentRefs.map(objectKey), namespace, ...hostnames].join(),
-  );
+export function joinIngresses(routes: readonly IngressRoute[], world: SharingWorld): readonly IngressRoute[] {
   const named = new Set(routes.flatMap(({ hostnames }) => hostnames));
-  return [...hosts.values()].flatMap((unordered) => {
+  return groupByHost(routes, world).flatMap((unordered) => {
     const before = unordered.toSorted(compareAge);
     const [first] = before;
     if (first === undefined) return [];
@@ -45,7 +42,7 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   const paths = [...new Set(routes.flatMap(({ rules }) => rules.flatMap(({ written }) => written ?? [])))];
   const host = new HostPaths(paths);
   const closers = routes.filter(({ ingress }) => ingress.hostClosure !== undefined);
-  const isShared = new Set(routes.map(({ name }) => name)).size > 1;
+  const isShared = new Set(routes.map(objectKey)).size > 1;
   const withTls = routes.find(({ ingress }) => ingress.hasTls === true);
   const ranked = routes.map((route) => {
     const { ingress, hostnames } = route;
@@ -62,7 +59,7 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
     const problems = [
       ...route.rules.flatMap(({ written }) => (written ? host.differencesOf(written) : [])),
       ...closers
-        .filter(({ name }) => name !== route.name)
+        .filter((closer) => objectKey(closer) !== objectKey(route))
         .slice(0, 4)
         .map(describeClosure),
       ...(withTls && ingress.lacksRedirect === true ? [describePlainHttp(withTls)] : []),
@@ -231,15 +228,15 @@ function withCases(match: PathMatch, ignoresCase: boolean): readonly PathMatch[]
   return [own, { ...own, path: lower, ...(start !== undefined && { start: start.toLowerCase() }) }];
 }
 
-function describeClosure({ name, hostnames, ingress: { hostClosure } }: IngressRoute): Problem {
+function describeClosure({ namespace, name, hostnames, ingress: { hostClosure } }: IngressRoute): Problem {
   const message =
     `Requests for ${hostnames[0] ?? 'unknown hosts'} that begin with ${hostClosure?.starts.join(' or ')} fail, because ` +
-    `ingress-nginx applies the annotation ${hostClosure?.annotation} of Ingress ${name} to the whole host.`;
+    `ingress-nginx applies the annotation ${hostClosure?.annotation} of Ingress ${namespace}/${name} to the whole host.`;
   return { reason: 'HostClosed', message };
 }
 
-function describePlainHttp({ name, hostnames }: IngressRoute): Problem {
+function describePlainHttp({ namespace, name, hostnames }: IngressRoute): Problem {
   return differs(
-    `It serves ${hostnames.join()} by HTTP too. ingress-nginx would redirect, because Ingress ${name} has a certificate; add the host to tls.`,
+    `It serves ${hostnames.join()} by HTTP too. ingress-nginx would redirect, because Ingress ${namespace}/${name} has a certificate; add the host to tls.`,
   );
 }

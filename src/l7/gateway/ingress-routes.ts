@@ -77,7 +77,7 @@ class IngressTranslator {
   readonly #permissions: IngressPermissions;
   readonly #settings: Readonly<IngressSettings>;
   readonly #isClosed: boolean;
-  readonly #isProtected: boolean;
+  readonly #protections: readonly string[];
   /** By message. */
   readonly #problems = new Map<string, Problem>();
   readonly #ofAnnotations = new Set<Problem>();
@@ -92,9 +92,12 @@ class IngressTranslator {
     this.#permissions = permissions;
     this.#settings = settings;
     this.#isClosed = causes.length > 0;
-    this.#isProtected =
-      this.#isClosed ||
-      (settings.auth ?? settings.basicAuth ?? settings.sourceRanges ?? settings.isPassthrough) !== undefined;
+    this.#protections = Object.entries({
+      login: settings.auth ?? settings.basicAuth,
+      'source ranges': settings.sourceRanges,
+      'TLS passthrough': settings.isPassthrough,
+      'unsupported settings': causes[0],
+    }).flatMap(([name, setting]) => (setting === undefined ? [] : name));
     if (this.#isClosed)
       this.#report(
         'IngressClosed',
@@ -218,7 +221,7 @@ class IngressTranslator {
 
   #ruleOf({ backend, ...whole }: Path, headers: Headers): Rule {
     const { usesRegex, rewriteTarget } = this.#settings;
-    const isProtected = this.#isProtected;
+    const isProtected = this.#protections.length > 0;
     const own = translatePath(whole, usesRegex || rewriteTarget !== undefined);
     const [path, { pathType }] = [whole.path.slice(0, 1024), whole];
     const isSupported = typeof own !== 'string';
@@ -337,7 +340,7 @@ class IngressTranslator {
       ...(sourceRanges && { sourceRanges }),
       rules,
       backendRefs: ingress.passthrough ? [ingress.passthrough] : rules.flatMap(listRefs),
-      ingress,
+      ingress: { ...ingress, sharesHosts: this.#permissions.sharesHosts, protections: this.#protections },
     };
   }
 }

@@ -246,6 +246,8 @@ export class ClusterStateSource implements DesiredStateSource {
                 ),
         ),
         ...listIngressRoutes(gateway, {
+          gateway: (key) => kinds.gateways.store.get(key),
+          labelsOf: (name) => namespaces.store.get(name)?.labels,
           classes: [...(kinds.ingressClasses?.store.values() ?? [])],
           ingressesOf: (className) => kinds.ingresses?.store.byIndex('class', className) ?? [],
         }),

@@ -110,6 +110,22 @@ it('validate judges Ingresses beside each other', async () => {
   ]);
 });
 
+it('validate names the protection that is lost with a host, unless hosts are shared', async () => {
+  const late = { host: 'app.example.org', namespace: 'a', year: 2025 };
+  const items = [ingress('app'), ingress('admin', { 'auth-url': 'http://sso/' }, late)];
+  items[1].spec.rules[0].http.paths[0].path = '/admin';
+  assert.deepEqual(await judge(items, {}), [1, 'Served', 'Unprotected HostTaken']);
+  const { stdout } = await validate(items, undefined, []);
+  assert.match(stdout, /may serve \/admin without the login[^]* 0 closed .*, 1 whose protection is lost/);
+  assert.deepEqual(await judge(items, { ingress: { allowSharedHosts: true } }), [0, 'Served', 'Served']);
+});
+
+it('validate names the aliases that lose their protection', async () => {
+  const warn = async (names: string) => (await validate([ingress('app', { 'server-alias': names })])).stdout;
+  assert.match(await warn('a.org, ~^b.+$'), /protection .* does not apply to ~\^b\.\+\$,/);
+  assert.doesNotMatch(await warn('a.org'), /protection/);
+});
+
 it('validate uses the IngressClasses among the files', async () => {
   const parameters = {
     apiGroup: 'gateway.networking.k8s.io',

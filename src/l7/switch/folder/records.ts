@@ -112,7 +112,8 @@ export class FolderRecords {
   }
 
   listIngressRoutes(): readonly HttpRoute[] {
-    return joinIngresses(this.ingresses.flatMap(({ routes }) => routes));
+    const all = this.ingresses.flatMap(({ routes }) => routes);
+    return joinIngresses(all, { gateway: (key) => this.gateways.get(key), labelsOf: this.labelsOf });
   }
 
   get realServers(): ReadonlyMap<string, RealServerResource> {

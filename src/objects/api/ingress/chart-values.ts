@@ -15,6 +15,7 @@ const schema = lenientFields({
     gatewayAnnotations: textMap(name, text('text', /^/, 262_144), 1000).nullish(),
     defaultCertificate: reference.nullish(),
     loginServices: list(reference, 0, 10_000).nullish(),
+    allowSharedHosts: flag().nullish(),
     allowUnverifiedBackends: flag().nullish(),
   }).nullish(),
   switch: lenientFields({

@@ -38,6 +38,10 @@ export interface IngressOrigin {
   readonly lacksRedirect?: boolean;
   /** The beginnings of the paths that an annotation closes for all Ingresses of the host. */
   readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
+  /** Whether its class lets namespaces share a host. */
+  readonly sharesHosts?: boolean | undefined;
+  /** What turns its clients away, such as `login`. */
+  readonly protections?: readonly string[];
   /** The other names of its host in ingress-nginx. */
   readonly aliases?: readonly string[] | undefined;
   /** Whether it only closes the protected paths of such a name. */

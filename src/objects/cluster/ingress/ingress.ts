@@ -21,6 +21,8 @@ export interface IngressPermissions {
   readonly loginServices?: readonly string[];
   /** Whether servers without a BackendTLSPolicy may get TLS without verification. */
   readonly allowsUnverified?: boolean;
+  /** Whether they may add paths to the hosts of other namespaces. */
+  readonly sharesHosts?: boolean;
 }
 
 export interface Ingress extends GatewayObject {
@@ -74,6 +76,7 @@ export function parseIngressClass(object: KubeObject): IngressClassRecord {
     permissions: {
       loginServices: annotations[`${ownGroup}/login-services`]?.split(/[\s,]+/) ?? [],
       allowsUnverified: annotations[`${ownGroup}/allow-unverified-backends`] === 'true',
+      sharesHosts: annotations[`${ownGroup}/allow-shared-hosts`] === 'true',
     },
   };
 }

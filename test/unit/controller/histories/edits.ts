@@ -183,7 +183,11 @@ const realServer = pick(
 ).map((servers) => ({ virtualServiceRef: { name: 'own' }, ...servers }));
 
 const ingressClass = fc.record({
-  metadata: pick({}, { annotations: { 'ingressclass.kubernetes.io/is-default-class': 'true' } }),
+  metadata: pick(
+    {},
+    { annotations: { 'ingressclass.kubernetes.io/is-default-class': 'true' } },
+    { annotations: { [`${ours}/allow-shared-hosts`]: 'true' } },
+  ),
   spec: pick('shop', 'shop', 'team').map((namespace) => ({
     controller: `${ours}/ingress`,
     parameters: {

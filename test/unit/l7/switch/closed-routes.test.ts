@@ -83,5 +83,13 @@ it('closes the paths of an Ingress in any case', () => {
     ingress('open', { rules: [ruleFor(host, pathTo('/', 'app'))] }, { namespace }),
     ingress('staff', { rules }, { namespace, nginx: { 'use-regex': 'true', 'auth-url': 'http://auth/' } }),
   ].flatMap((one) => translateIngress(parseIngress(one), 'shop/web').routes);
-  assert.deepEqual(ask(joinIngresses(routes), '/Admin', '/V1/keys', '/other'), ['staff', 'staff', 'open']);
+  assert.deepEqual(
+    ask(
+      joinIngresses(routes, { gateway: () => undefined, labelsOf: () => ({}) }),
+      '/Admin',
+      '/V1/keys',
+      '/other',
+    ),
+    ['staff', 'staff', 'open'],
+  );
 });

@@ -204,6 +204,65 @@ describe('a host that a listener reserves for a namespace', () => {
   });
 });
 
+describe('a class that lets namespaces share a host', () => {
+  const annotations = { 'networking.lvs-operator.io/allow-shared-hosts': 'true' };
+  const sharing = (...objects: readonly object[]) =>
+    translate({ ...ingressBasics[0], metadata: { name: 'lvs', annotations } }, ...objects);
+  const nginx = { 'whitelist-source-range': '192.0.2.0/24' };
+  const site = ingress('web', at(shop), older);
+
+  it('ranks the paths of all together, and gives a repeated one to the oldest', () => {
+    const { ask, problems } = sharing(
+      ingress('web', at(shop, '/(.+)'), { ...older, nginx: { 'use-regex': 'true' } }),
+      ingress('web', at(shop, '/admin'), { ...newer, nginx }),
+      ingress('late', at(shop, '/admin')),
+    );
+    assert.deepEqual(
+      [ask(shop, '/page'), ask(shop, '/ADMIN')],
+      ['Ingress a/web: RealServer a/app:80', 'Ingress b/web: RealServer b/app:80'],
+    );
+    assert.deepEqual([...new Set(problems)], ['late DiffersFromNginx']);
+  });
+
+  it('admits an Ingress with its certificate beside a route or wildcard', () => {
+    for (const owner of [route({ hostnames: [shop] }), ingress('old', at('*.example.org'), older)]) {
+      const { ask, desired } = sharing(owner, ingress('new', { ...at(shop, '/orders'), tls }, newer));
+      assert.match(ask(shop, '/orders'), /b\/new/);
+      assert.deepEqual([...desired.certificates.keys()], ['b/tls']);
+    }
+  });
+
+  it('tells Ingresses of one name apart', () => {
+    const closer = ingress('web', at(shop, '/a'), { ...newer, nginx: { 'auth-tls-secret': 'b/ca' } });
+    assert.match(sharing(site, closer).ask(shop), /status 500/);
+    const passing = ingress('web', { ...at(shop), tls }, { ...newer, nginx: { 'ssl-passthrough': 'true' } });
+    assert.ok(sharing(site, passing).problems.includes('web HostClosed'));
+  });
+
+  it('shares nothing with another class', () => {
+    const other = { ...ingressBasics[0], metadata: { name: 'other' } };
+    for (const [first, second] of [
+      ['other', 'lvs'],
+      ['lvs', 'other'],
+    ]) {
+      const old = ingress('old', { ...at(shop), ingressClassName: first }, older);
+      const late = ingress('new', { ...at(shop, '/a'), ingressClassName: second }, newer);
+      assert.deepEqual(sharing(other, old, late).problems, ['new HostTaken']);
+    }
+  });
+
+  it('keeps a reserved host from other namespaces, whose Ingresses do not affect it', () => {
+    const own = { name: 'own', port: 80, protocol: 'HTTP', hostname: shop };
+    const { ask, problems } = sharing(
+      { ...ingressBasics[1], spec: { listeners: [...ingressListeners, own] } },
+      ingress('old', at(shop, '/page'), { ...older, nginx: { 'use-regex': 'true' } }),
+      ingress('owner', at(shop, '/page')),
+    );
+    assert.match(ask(shop, '/page'), /default\/owner/);
+    assert.deepEqual([ask(shop, '/PAGE'), problems], ['nobody', ['old HostTaken']]);
+  });
+});
+
 it('a default backend loses to a newer rule for the root', () => {
   const old = ingress('old', { defaultBackend: backendOf('app'), ...at(shop, '/api') }, older);
   assert.match(translate(old, ingress('new', at(shop), { ...newer, namespace: 'a' })).ask(shop), /a\/new/);
