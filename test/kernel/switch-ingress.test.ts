@@ -127,6 +127,12 @@ const objects = [
       },
     },
   ),
+  annotated('sticky', { affinity: 'cookie' }, pathTo('/', 'three')),
+  ingress(
+    'sticky-api',
+    { rules: [ruleFor('sticky', pathTo('/api', 'three'))] },
+    { nginx: { affinity: 'cookie', 'proxy-read-timeout': '5' } },
+  ),
   annotated('open', {}),
   ingress('admin', { rules: [ruleFor('open', prefix('/admin', 2))] }, { nginx: { 'auth-type': 'basic' } }),
 ];
@@ -182,6 +188,21 @@ describe('path rules', () =>
     'slash/aaa/bbb/': 1,
     'slash/foo': 404,
   }));
+
+it('affinity keeps a session on one server, and leaves other Ingresses of the Service alone', async () => {
+  const first = await rig.ask({ host: 'sticky', path: '/' });
+  const [cookie] = first.headers['set-cookie'][0].split(';');
+  const visit = async (host: string, headers = {}) => {
+    const answers = [];
+    for (const path of ['/', '/', '/', '/api', '/api', '/api'])
+      answers.push(await rig.ask({ host, path, headers }));
+    const servers = [...new Set(answers.map(({ echo }) => echo.server))].toSorted((a, b) => a - b);
+    return { servers, setsCookie: answers.some((one) => one.headers['set-cookie']) };
+  };
+  assert.deepEqual(await visit('sticky', { cookie }), { servers: [first.echo.server], setsCookie: false });
+  assert.deepEqual(await visit('sticky'), { servers: [1, 2, 3], setsCookie: true });
+  assert.deepEqual(await visit('balanced', { cookie }), { servers: [1, 2, 3], setsCookie: false });
+});
 
 describe('host rules', () => {
   expectAll({

@@ -9,6 +9,7 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'node is cordoned': [],
+  '`affinity: cookie`': [],
   'keeps its share': [],
   'Target ports apply': ['a target port of grouped sticky ports'],
   'firewall bans': ['bans', 'a Service with source ranges'],

@@ -26,6 +26,7 @@ export interface IngressSettings {
   auth?: IngressAuth;
   basicAuth?: { readonly namespace: string | undefined; readonly name: string; readonly realm: string };
   isPassthrough?: boolean;
+  isSticky?: boolean;
   isGrpc: boolean;
   needsTls: boolean;
   /** Whether TLS to its servers needs a BackendTLSPolicy, whatever its class allows. */
@@ -167,7 +168,15 @@ const readers: Readonly<Record<string, Reader>> = {
   },
   'proxy-body-size': (value) =>
     value === '0' ? undefined : { warns: 'has no effect: the L7 switch does not limit the size of a body' },
-  affinity: ignored('set requests.persistence in the BalancingPolicy of the Gateway'),
+  affinity: (value, settings, other) => {
+    if (value !== 'cookie') return { warns: 'has no effect: it must be cookie' };
+    if (isTrue(other('ssl-passthrough') ?? ''))
+      return { warns: 'has no effect: ssl-passthrough hides the cookies' };
+    settings.isSticky = true;
+    return undefined;
+  },
+  'affinity-mode': (value) =>
+    value === 'persistent' ? undefined : { warns: 'has no effect: a session never moves to a new server' },
   'load-balance': ignored('set the scheduler in the BalancingPolicy of the Gateway'),
   'server-alias': readAliases,
 };
@@ -178,6 +187,12 @@ const families: readonly (readonly [RegExp, Reader])[] = [
   [
     /^auth-(?:cache|keepalive|always-set-cookie)/,
     ignored('the server is asked for each request, and its cookies are passed on'),
+  ],
+  [
+    /^session-cookie-/,
+    ignored(
+      'the cookie of the L7 switch has its own name and attributes, and lasts until the browser is closed',
+    ),
   ],
   [/^limit-/, ignored('the L7 switch has no rate limits, so this protection is lost')],
   [

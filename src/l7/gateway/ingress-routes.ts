@@ -255,6 +255,7 @@ class IngressTranslator {
       filters,
       auth,
       responseHeaders,
+      isSticky,
     } = this.#settings;
     const { path, isPattern } = written;
     const backendRefs = backend ? [this.#refTo(backend)] : [];
@@ -273,7 +274,7 @@ class IngressTranslator {
       // The authorization server must see the path that the client has asked for.
       filters: [...(auth ? [auth.filter] : []), ...filters, ...(target.filters ?? [])],
       ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
-      actions: { ...actions, ...this.#basicAuth() },
+      actions: { ...actions, ...this.#basicAuth(), ...(isSticky && { isSticky }) },
       backendRefs,
       authRefs: this.#authRefs(),
     };

@@ -218,3 +218,4 @@ export type { OpenApiSchema } from './schema/open-api.ts';
 export { parseChartValues, type ChartValues } from './ingress/chart-values.ts';
 export { validateIngress, type IngressResource } from './ingress/ingress.ts';
 export { readBgpPeerStatus, type BgpPeerStatus } from './bgp-peer/bgp-peer-status.ts';
+export { defaultCookieName } from './balancing-policy/requests.ts';

@@ -138,7 +138,9 @@ function findGuardedReading(
     const { conditional, otherwise, ignoresCase } = other.decision;
     if (!isDeepStrictEqual([conditional, otherwise], [own?.conditional, own?.otherwise])) return other.path;
     if (path === merged) return ignoresCase && conditional.length > 0 ? path : undefined;
-    const [sent, read] = [request, { ...request, path }].map((one) => chooseOutcome(other.decision, one));
+    const [sent, read = []] = [request, { ...request, path }].map((one) =>
+      chooseOutcome(other.decision, one),
+    );
     if (isGuard(read) && !isDeepStrictEqual(sent, read)) return path;
   }
   return undefined;

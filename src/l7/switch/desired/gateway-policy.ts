@@ -1,4 +1,4 @@
-import { apiGroup, objectRefOf, type BalancingPolicyResource } from '#api';
+import { apiGroup, defaultCookieName, objectRefOf, type BalancingPolicyResource } from '#api';
 import { objectKey } from '#base';
 import type { GatewayClassRecord, GatewayRecord } from '#cluster';
 import { requestFields } from '#gateway/pure';
@@ -26,6 +26,25 @@ export function requestPolicyOf(
     object: objectRefOf(nearest),
     cookieKey: uid.replaceAll('.', '_'),
     spec: Object.fromEntries(fields),
+  };
+}
+
+/**
+ * Turns the session cookie on. Its key belongs to the Gateway, because the Ingresses of one host and Service would
+ * otherwise overwrite each other's cookie.
+ */
+export function withSessions(
+  policy: RequestPolicy | undefined,
+  { namespace, name, uid }: GatewayRecord,
+): RequestPolicy {
+  if (policy?.spec.requests?.persistence !== undefined) return policy;
+  const persistence = { cookie: { name: defaultCookieName } };
+  return {
+    id: '',
+    object: { kind: 'Gateway', namespace, name },
+    ...policy,
+    cookieKey: (uid || `${namespace}-${name}`).replaceAll('.', '_'),
+    spec: { ...policy?.spec, requests: { ...policy?.spec.requests, persistence } },
   };
 }
 

@@ -1,5 +1,5 @@
 import { assert, compareText, isSameList, objectKey, type ListChanges } from '#base';
-import type { GatewayRecord } from '#cluster';
+import { ruleOf, type GatewayRecord } from '#cluster';
 import {
   attachRoutes,
   keepsClientAddresses,
@@ -18,6 +18,7 @@ import { BackendUses } from './backend-uses.ts';
 import type { FoundServers, WeighedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { FrontendRoutes } from './frontend-routes.ts';
+import { withSessions } from './gateway-policy.ts';
 import { openPorts, type OpenListener, type RejectedCertificate } from './open-ports.ts';
 import type { Matches } from './port-layers.ts';
 import { reweigh } from './reweigh.ts';
@@ -289,16 +290,18 @@ export class Translation {
     const known = new Map<string, ServerLookup>();
     return wanted.map(({ route }) => {
       const lookups = new Set<ServerLookup>();
+      const isSticky = isOfIngress(route) && route.rules.some((one) => ruleOf(one)?.actions?.isSticky);
+      const policy = isSticky ? withSessions(open.policy, open.gateway) : open.policy;
       const matches = translateRoute(route, {
         listener: open.listener,
-        policy: open.policy,
+        policy,
         keepsTls: open.keepsTls,
         world: this.#world,
         isBehindNat: this.#world.hasSourceNat === true && !keepsClientAddresses(open.gateway),
         serversOf: (backend, isAuth = false) => {
           if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
-          const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${backend.ref.needsTls}`;
-          const caller = isAuth ? { ...open, policy: undefined } : open;
+          const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${isSticky} ${backend.ref.needsTls}`;
+          const caller = { ...open, policy: isAuth ? undefined : policy };
           const lookup = known.get(key) ?? findServers(backend, caller, sources);
           known.set(key, lookup);
           if (!hasOnlyServers(lookup)) lookups.add(lookup);

@@ -76,7 +76,8 @@ export class FolderRecords {
     const quotas = makeQuotas(() => Infinity);
     this.gateways = byKey(
       byName(resources.gateways.map(asObject).map(parseGateway)).map((gateway) =>
-        withListenerSets({ ...gateway, quotas }, sets.get(objectKey(gateway)) ?? [], this.labelsOf),
+        // Session cookies would be derived from the uid, which only some copies of a file have.
+        withListenerSets({ ...gateway, quotas, uid: '' }, sets.get(objectKey(gateway)) ?? [], this.labelsOf),
       ),
     );
     this.grants = resources.referenceGrants

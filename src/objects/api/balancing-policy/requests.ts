@@ -2,6 +2,8 @@ import { choice, cidr, fields, integer, set, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 
+export const defaultCookieName = 'lvs-session';
+
 const name = (what: string) => text(what, /^[A-Za-z0-9_-]+$/, 64);
 
 /** How the L7 switch handles requests. Directors do not see requests. */
@@ -9,7 +11,7 @@ export const requestsSchema = fields({
   persistence: fields({
     cookie: fields({
       name: name('a name of letters, digits, "_" and "-"')
-        .default('lvs-session')
+        .default(defaultCookieName)
         .describe(
           'Prefix of the cookie name. A suffix identifies the backend, because a client can have one cookie for ' +
             'each.',

@@ -23,6 +23,8 @@ export interface IngressActions {
   /** Its Secret is `namespace/name`. */
   readonly basicAuth?: { readonly secret: string; readonly realm: string };
   readonly responseHeaders?: readonly ResponseHeader[];
+  /** Whether its backend has the session cookie, even if the Gateway's policy asks for none. */
+  readonly isSticky?: boolean;
 }
 
 export interface ResponseHeader {

@@ -390,6 +390,13 @@ describe('annotations beside an open Ingress of the same host', () => {
     assert.equal(beside({ 'auth-tls-secret': 'default/ca' }).ask(shop, '/other'), closed);
   });
 
+  it('affinity warns only of what it cannot do', () => {
+    const affinity = 'cookie';
+    assert.deepEqual(beside({ affinity, 'affinity-mode': 'persistent' }).problems, []);
+    for (const more of [{ affinity: 'ip' }, { 'affinity-mode': 'balanced' }, { 'session-cookie-name': 'a' }])
+      assert.deepEqual(beside({ affinity, ...more }).problems, ['admin AnnotationIgnored']);
+  });
+
   it('a canary gets no requests', () => {
     assert.match(beside({ canary: 'true' }).ask(shop, '/admin'), /default\/open/);
   });
@@ -540,6 +547,22 @@ it('an Ingress of a class that the folder lacks gets only a warning, whatever it
     refusals.map(({ severity }) => severity),
     ['warning'],
   );
+});
+
+it('serves the canary of the migration guide beside its main Ingress', () => {
+  const [canary] = blocksOf('docs/guides/migrate-from-ingress-nginx.md').slice(-1).flatMap(objectsOf);
+  const parentRefs = [{ ...canary.spec.parentRefs[0], namespace: 'default', name: 'web' }];
+  const { desired, ask, problems } = translate(
+    ingress('main', { defaultBackend: backendOf('shop'), rules: [{ host: shop }], tls }, older),
+    { ...canary, metadata: { namespace: 'a', name: 'shop' }, spec: { ...canary.spec, parentRefs } },
+    ...['shop', 'shop-next'].map((name) => own('RealServer', name, { addresses: ['198.51.100.3'] }, 'a')),
+  );
+  const question = { scheme: 'https', port: 443, host: shop, path: '/', method: 'GET', query: '' };
+  const backendsFor = (value: string) =>
+    explainRequest(desired, { ...question, headers: [['x-canary', value]] })[0].match.backends;
+  assert.equal(backendsFor('always'), 'RealServer a/shop-next:80');
+  assert.match(backendsFor('other'), /^90 % .*, 10 % .*shop-next/);
+  assert.deepEqual([ask(shop), problems], ['Ingress a/main: a redirect', []]);
 });
 
 it('serves the example of the manual', () => {
