@@ -1,5 +1,6 @@
 /** A server that never responds harms only its own clients. The rig's HAProxy takes 1,000 connections. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
 import net from 'node:net';
@@ -7,6 +8,7 @@ import { it, type TestContext } from 'node:test';
 import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, echo, route, serverRef } from './switch-rig.ts';
+import { clients, startSite } from './tunnel-site.ts';
 
 const hung = route('hung', [{ backendRefs: [serverRef(1)], timeouts: { backendRequest: '1h' } }]);
 const neighbour = route('neighbour', [{ backendRefs: [serverRef(2)] }], ['www.example.org']);
@@ -76,4 +78,53 @@ it('gives a hung authorization server a quarter of the connections', async (test
   const rows = (await sendCommand(rig.socket, 'show stat')).split('\n').map((line) => line.split(','));
   const mostAtServer = Math.max(...rows.filter(([, name]) => name === 's1').map((row) => Number(row[5])));
   assert.ok(mostAtServer > 0 && mostAtServer <= 270, `${mostAtServer} requests`);
+});
+
+/** Sends clients in bursts, and waits until each has been refused or has reached the server. */
+async function crowd(
+  { connect, countHeld }: Awaited<ReturnType<typeof startSite>>,
+  kind: string,
+  bursts: readonly number[],
+) {
+  let open = await countHeld();
+  for (const count of bursts) {
+    open += count;
+    for (let index = 0; index < count; index++) clients[kind](connect).on('close', () => open--);
+    await until('all clients have arrived', async () => (await countHeld()) === open);
+  }
+  return open;
+}
+
+for (const kind of Object.keys(clients))
+  it(`leaves room beside the waiting clients of a hung server: ${kind}`, async (test) => {
+    const site = await startSite(test);
+    const weight = /terminated|beside/.test(kind) ? 2 : 1;
+    const taken = weight * (await crowd(site, kind, Array(11).fill(100 / weight)));
+    assert.ok(taken > 850 && taken < 940, `${taken} connections`);
+    assert.deepEqual(await site.askNeighbour(), [200, 200]);
+  });
+
+it('leaves room beside three hung backends of different kinds', async (test) => {
+  const site = await startSite(test);
+  await crowd(site, 'WebSockets', Array(10).fill(100));
+  await crowd(site, 'a passed TLSRoute', [100]);
+  await crowd(site, 'gRPC with one call each', [100]);
+  assert.deepEqual(await site.askNeighbour(), [200, 200]);
+});
+
+it('does not lock up when a burst takes the connections that its handovers need', async (test) => {
+  const site = await startSite(test);
+  await crowd(site, 'a terminated TLSRoute', [200, 200, 400]);
+  assert.deepEqual(await site.askNeighbour(), [200, 200]);
+});
+
+it('leaves room beside WebSockets whose clients have left', async (test) => {
+  const site = await startSite(test);
+  const visit = async () => {
+    const socket = clients.WebSockets(site.connect);
+    await once(socket, 'data');
+    socket.destroy();
+  };
+  for (let round = 0; round < 22; round++) await Promise.all(Array.from({ length: 50 }, visit));
+  assert.deepEqual(await site.askNeighbour(), [200, 200]);
 });

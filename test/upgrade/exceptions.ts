@@ -203,6 +203,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: 'The order of nginx gave an open path what 0.3.0 protected.',
   },
   {
+    setUp: 'many connections of one TLSRoute',
+    releases: [v020, v030, v040],
+    was: { isAnyRefused: false },
+    ground: 'security fix',
+    why: "One tenant's hung server could take all connections of a switch.",
+  },
+  {
     setUp: 'many open requests of one backend',
     releases: [v020, v030],
     was: { isAnyRefused: false },

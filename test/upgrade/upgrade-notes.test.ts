@@ -10,6 +10,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'node is cordoned': [],
   '`affinity: cookie`': [],
+  'take all client connections': ['many connections of one TLSRoute'],
   'keeps its share': [],
   'Target ports apply': ['a target port of grouped sticky ports'],
   'firewall bans': ['bans', 'a Service with source ranges'],

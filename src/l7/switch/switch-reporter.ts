@@ -3,6 +3,7 @@ import { isEqualJson, isLvsError, type Clock, type Logger } from '#base';
 import type { Responses } from '#overview';
 import { warnUnusable } from '#runtime';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
+import { findReachedLimit } from './haproxy/counters.ts';
 import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
 import type { Watchdog } from './haproxy/watchdog.ts';
 import { RecentResponses } from './recent-responses.ts';
@@ -119,13 +120,14 @@ export class SwitchReporter {
   async update(): Promise<void> {
     const { clock, stateDirectory, logger } = this.#options;
     if (clock.monotonicMs() - this.#writtenMs < writeMs) return;
+    const ofSwitch = await this.#describeFullSwitch();
     const report = await this.read();
     if (report === undefined) return;
     this.#writtenMs = clock.monotonicMs();
     const limits = new Map(
       this.#desired?.configuration.listeners.map(({ name, maxConnections }) => [name, maxConnections]),
     );
-    this.#full = findFullLimits(report, this.#last, limits);
+    this.#full = [...findFullLimits(report, this.#last, limits), ...ofSwitch];
     this.#last = report;
     this.#recent.add(report, this.#writtenMs);
     this.#log();
@@ -136,6 +138,17 @@ export class SwitchReporter {
       if (!this.#isFailing) logger.warn('the status was not saved', { error });
       this.#isFailing = true;
     }
+  }
+
+  /** A full L7 switch stays ready, because its clients would otherwise fill the others too. */
+  async #describeFullSwitch(): Promise<readonly string[]> {
+    if (!this.isServing) return [];
+    const limit = await unlessSilent(() => findReachedLimit(this.#options.reconciler.process.socket));
+    if (limit === undefined) return [];
+    return [
+      `The L7 switch is full: it has reached its limit of ${limit} connections, so new clients wait. ` +
+        'Look for a backend with many open requests, or raise --max-connections (the chart value switch.maxConnections).',
+    ];
   }
 
   #listProblems(): Pick<SwitchReport, 'problems' | 'causes'> {

@@ -91,6 +91,7 @@ const tooLongForCi = [
   'operator-weights',
   'standalone-weights-failover',
   'switch',
+  'switch-abandoned',
   'switch-backend-tls',
   'switch-changes',
   'switch-fuzz',
@@ -117,6 +118,7 @@ const tooLongForCi = [
 const onLoopback = [
   'address-cache',
   'foreign-commits',
+  'switch-abandoned',
   'switch-access-log',
   'switch-backend-tls',
   'switch-client-certificates',

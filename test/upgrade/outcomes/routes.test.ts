@@ -7,7 +7,7 @@ import { runInLab } from '../../lab/host.ts';
 import { request } from '../../lab/http-client.ts';
 import { findImageProgram } from '../../lab/image-programs.ts';
 import { compareOutcomes } from './compare-outcomes.ts';
-import { startSwitch } from './switch-site.ts';
+import { startPassingSwitch, startSwitch } from './switch-site.ts';
 
 // The timeouts of a route need the image's HAProxy.
 before(() => runInLab(['mount', '--bind', findImageProgram('haproxy'), '/usr/sbin/haproxy']));
@@ -76,3 +76,18 @@ for (const [name, namespace, isServed] of [
       return { processes, observe };
     },
   });
+
+compareOutcomes('many connections of one TLSRoute', {
+  right: { isAnyRefused: true },
+  setUp: async (program, context) => {
+    const { processes, greet } = await startPassingSwitch(program, context);
+    const observe = async () => {
+      const held = await Promise.all(Array(195).fill('app.org').map(greet));
+      await sleep(2000);
+      const isAnyRefused = held.some(({ destroyed }) => destroyed);
+      for (const socket of held) socket.destroy();
+      return { isAnyRefused };
+    };
+    return { processes, observe };
+  },
+});

@@ -3,8 +3,15 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import tls from 'node:tls';
 import { file, labPool } from '../../kernel/director-objects.ts';
-import { backend, gatewayText, switchedService } from '../../kernel/switch-objects.ts';
+import {
+  backend,
+  backendRef,
+  gatewayRoute,
+  gatewayText,
+  switchedService,
+} from '../../kernel/switch-objects.ts';
 import { askRaw, request } from '../../lab/http-client.ts';
 import { LabSwitch } from '../../lab/switch-process.ts';
 import { layOutHosts, startAll } from './hosts.ts';
@@ -22,6 +29,7 @@ export async function startSwitch(
   context: TestContext,
   objects: readonly string[],
   flags: readonly string[] = [],
+  ofListener: object = {},
 ) {
   const { network, sockets } = await layOutHosts(context);
   const [server] = network.realServers;
@@ -40,7 +48,10 @@ export async function startSwitch(
       },
     });
   const vips = [network.vip4(0)];
-  const gateway = [switchedService('site', vips, [ip4], switchPort), gatewayText('site', vips, [listener])];
+  const gateway = [
+    switchedService('site', vips, [ip4], switchPort),
+    gatewayText('site', vips, [{ ...listener, ...ofListener }]),
+  ];
   const folder = mkdtempSync(join(tmpdir(), 'manifests-'));
   const backends = [backend('app', [server.rip4], 8000), backend('login', [server.rip4], 8001)];
   writeFileSync(join(folder, 'all.yaml'), file(labPool, ...gateway, ...backends, ...objects));
@@ -54,4 +65,25 @@ export async function startSwitch(
       return socket;
     },
   };
+}
+
+/** An L7 switch for 200 connections, with two TLSRoutes. No server responds to TLS. */
+export async function startPassingSwitch(program: string, context: TestContext) {
+  const routes = ['app', 'login'].map((name) =>
+    gatewayRoute(name, 'site', [{ backendRefs: [backendRef(name)] }], [`${name}.org`]).replace(
+      'HTTPRoute',
+      'TLSRoute',
+    ),
+  );
+  const passing = { protocol: 'TLS', tls: { mode: 'Passthrough' } };
+  const { processes, connect } = await startSwitch(
+    program,
+    context,
+    routes,
+    ['--max-connections=200'],
+    passing,
+  );
+  const greet = async (servername: string) =>
+    tls.connect({ socket: await connect(), servername }).on('error', () => {});
+  return { processes, greet };
 }

@@ -1,4 +1,5 @@
 import type { LogLine } from '../configuration/log-format.ts';
+import { fullMark } from '../configuration/open-requests.ts';
 
 /** Why the L7 switch has responded itself, or a request has not ended well. docs/reference/access-log.md lists them. */
 export type Reason =
@@ -88,7 +89,7 @@ function describeTlsError(ofHaproxy: string, ofOpenSsl: string | undefined): str
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';
-  if (status === '503') return 'TooManyOpenRequests';
+  if (status === '503' || target?.endsWith(fullMark) === true) return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';
   return target?.startsWith('b') ? 'InvalidBackend' : 'NoRoute';

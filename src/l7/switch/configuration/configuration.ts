@@ -118,6 +118,8 @@ export function formatConfiguration(
       '.endif',
       'timeout http-keep-alive 60s',
       'timeout tunnel 1h',
+      // A client that has closed its half may have left, and a hung server would never close the other. Data restarts it.
+      'timeout server-fin 60s',
       // A client without timeouts may vanish, and would count against its route's quota for ever.
       'option clitcpka',
       // After a reload, idle client connections are closed only after their next response.
@@ -147,7 +149,7 @@ export function formatConfiguration(
     ...backends.flatMap(({ lines, slots, weights }, index) =>
       lines[0] === leftOut
         ? []
-        : section(`backend b${index + 1} from ${defaultsOf(lines)}`, [
+        : section(`backend b${index + 1} from ${defaultsOf(lines, slots.length > 0)}`, [
             ...(slots.length === 0 ? [] : [fromPortZero]),
             // Other protocols than HTTP may continue after a half-close.
             ...(lines.includes(forConnections)
@@ -163,8 +165,8 @@ export function formatConfiguration(
   ].join('\n');
 }
 
-function defaultsOf(lines: readonly string[]): BackendClass | 'common' {
-  if (lines.includes(forConnections)) return 'common';
+function defaultsOf(lines: readonly string[], hasSlots: boolean): BackendClass {
+  if (lines.includes(forConnections)) return hasSlots ? 'connections' : 'handovers';
   if (isAuthorizer(lines)) return 'logins';
   return lines.includes(forStreams) ? 'streams' : 'requests';
 }

@@ -21,33 +21,57 @@ export function formatSharing(backends: readonly { readonly pool?: string | unde
 const mostLogins = 2000;
 const tooMany = String.raw`status 503 content-type text/plain string "This backend has too many open requests.\n"`;
 
-export type BackendClass = 'requests' | 'streams' | 'logins';
+/** Ends `txn.to` of a connection that is refused here, because it has no status that would tell the log why. */
+export const fullMark = '@full';
+
+export type BackendClass = 'requests' | 'streams' | 'logins' | 'connections' | 'handovers';
+
+/** The pools of what holds a client's connection. One that was handed over takes two of HAProxy's. */
+const [single, double] = ['str(single)', 'str(double)'];
+const count = (pool: string): string => `${pool},table_conn_cur(none)`;
+const track = (pool: string): string => `track-sc2 ${pool} table none`;
+const isHandedOver = '{ so_name -m str inner }';
+/** The first counted request of an HTTP/2 client stands for its connection, and the later ones share that. */
+const isLater = '{ var(sess.counted) -m int eq 2 }';
+const isTracked = '{ sc2_conn_cur,set-var(txn.open) -m found }';
+const isFull = (size: number, multiple: number): string =>
+  `{ be_conn,div(${multiple}),add(txn.open) gt ${size} }`;
 
 /** Returns the rules that precede those of each backend of a class. */
 export function limitOpenRequests(maxConnections = 8000): Readonly<Record<BackendClass, readonly string[]>> {
-  const isOver = (count: number) => `{ be_conn gt ${count} } { var(${sharedVariable}) -m bool }`;
-  const track = (pool: string) =>
-    `http-request track-sc2 ${pool} table none if ${isOver(Math.max(16, Math.floor(maxConnections / 64)))}`;
-  const isTracked = '{ sc2_conn_cur,set-var(txn.open) -m found }';
-  const isFull = (size: number, multiple: number) => `be_conn,div(${multiple}),add(txn.open) gt ${size}`;
+  const isOver = (most: number): string => `{ be_conn gt ${most} } { var(${sharedVariable}) -m bool }`;
+  const isBusy = isOver(Math.max(16, Math.floor(maxConnections / 64)));
+  const noteSingle = `{ ${count(single)},set-var(txn.open) -m found }`;
+  // The last sixteenth is for the requests that are not counted.
+  const lacksConnections = `${noteSingle} { ${count(double)},mul(2),add(txn.open),set-var(txn.open) -m found } ${isFull(Math.floor((maxConnections * 15) / 16), 24)}`;
+  const limitConnections = [
+    `http-request ${track(double)} if ${isHandedOver} !${isLater}`,
+    `http-request ${track(single)} if ${isBusy} !${isLater}`,
+    `http-request deny ${tooMany} hdr connection close if ${isBusy} !${isLater} ${lacksConnections}`,
+    'http-request set-var(sess.counted) fc_http_major if { sc2_tracked }',
+  ];
   const ofLogins = Math.min(Math.ceil(maxConnections / 2), 2 * mostLogins);
   return {
-    // Each HTTP version has a pool. With HTTP/1, a request holds one of the connections, and "deny" frees it.
     requests: [
-      track('fc_http_major'),
-      // Written this way, an untracked request needs only one test.
-      'acl full_if_http1 fc_http_major eq 2',
-      `acl full_if_http1 ${isFull(maxConnections, 9)}`,
-      'acl full_if_http2 fc_http_major eq 1',
-      `acl full_if_http2 ${isFull(2 * maxConnections, 1)}`,
-      `http-request deny ${tooMany} if ${isTracked} full_if_http1 full_if_http2`,
+      `http-request ${track('str(later)')} if ${isBusy} ${isLater}`,
+      `http-request deny ${tooMany} if ${isTracked} ${isFull(2 * maxConnections, 1)}`,
+      ...limitConnections,
     ],
-    // gRPC calls share their connections to servers, so they take only memory.
-    streams: [`http-request deny ${tooMany} if ${isOver(4 * maxConnections)}`],
+    // gRPC calls share their connections to servers, so the later ones take only memory.
+    streams: [`http-request deny ${tooMany} if ${isOver(4 * maxConnections)}`, ...limitConnections],
     // Each of these takes a connection and three file descriptors.
     logins: [
-      track('str(login)'),
-      `http-request return ${tooMany} if ${isTracked} { ${isFull(ofLogins, 1)} }`,
+      `http-request ${track('str(login)')} if ${isBusy}`,
+      `http-request return ${tooMany} if ${isTracked} ${isFull(ofLogins, 1)}`,
+    ],
+    connections: [
+      `tcp-request content ${track(double)} if ${isHandedOver}`,
+      `tcp-request content ${track(single)}`,
+      `tcp-request content reject if ${isBusy} ${lacksConnections} { var(txn.to),concat(${fullMark}),set-var(txn.to) -m found }`,
+    ],
+    // A burst could otherwise take all connections, and each of them would wait for its second one.
+    handovers: [
+      `tcp-request content reject if ${noteSingle} { be_conn,mul(2),add(txn.open) gt ${maxConnections} }`,
     ],
   };
 }

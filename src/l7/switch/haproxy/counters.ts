@@ -99,6 +99,16 @@ export async function readCounters(socket: string): Promise<Counters> {
   return parseCounters(await sendCommand(socket, 'show stat -1 3 -1'));
 }
 
+/**
+ * Returns HAProxy's limit of connections if its newest worker has reached it. Clients come and go, so 99 % count too.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+export async function findReachedLimit(socket: string): Promise<number | undefined> {
+  const info = await sendCommand(socket, 'show info');
+  const limit = Number(/^Maxconn: (\d+)$/m.exec(info)?.[1]);
+  return Number(/^CurrConns: (\d+)$/m.exec(info)?.[1]) >= 0.99 * limit ? limit : undefined;
+}
+
 /** A query for one backend takes HAProxy as long as listing the servers of this many backends in bulk. */
 const backendsOfQuestion = 16;
 
