@@ -78,7 +78,7 @@ for (const generate of [generateOverlaps, generateHosts])
         const isRedirected = path === '/' && input.includes('app-root');
         if (isProtected(v040) || (isProtected(v030) && wasMeant && !isRedirected))
           assert.ok(!isOpen(today), `opens ${line}`);
-        if (today === v040 || oddPaths.includes(path)) continue;
+        if (today === v040 || (oddPaths.includes(path) && !isProtected(v040))) continue;
         const wasClosed = all[0].events.some(
           ({ object, reason }) => object.name === v030 && reason.endsWith('Closed'),
         );

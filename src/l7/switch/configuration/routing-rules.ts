@@ -29,11 +29,14 @@ interface RoutingInput {
   readonly mostUntimed: number;
 }
 
+type NumberedList = ConditionList & { readonly number: number };
+/** The variables with the decisions for a path and for its lax reading. */
+type Order = Readonly<Record<'to' | 'other', string>>;
+
 /** Names the variable for the `byLength` of the decision in another one. */
 const byLength = (variable: string): string => `${variable}_by_length`;
-/** The variables with the decisions for a path and for its lax reading. */
-const ofRank = { to: 'to', other: 'other' };
-const ofLength = { to: byLength('to'), other: byLength('other') };
+const ofRank: Order = { to: 'to', other: 'other' };
+const ofLength: Order = { to: byLength('to'), other: byLength('other') };
 
 const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
@@ -94,9 +97,15 @@ export function routingRules(input: RoutingInput): readonly string[] {
   const { listener, conditionLists, isShared, hasStreams } = input;
   const isDone = hasStreams ? `${hasBackend} !${besideStreams}` : hasBackend;
   const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${ofLength.to}) -m found }`;
-  const allowPlain = [`${restoreTarget} ${isPlain}`, `http-request allow if ${isPlain}`];
+  const isOpen = `!${hasGuardIn('to')}`;
+  const allowPlain = [
+    // A request that has its guard needs no second order.
+    `http-request unset-var(txn.${ofLength.to}) if ${hasGuardIn('to')} ${hasBackend}`,
+    `${restoreTarget} ${isPlain}`,
+    `http-request allow if ${isPlain}`,
+  ];
   const lists = conditionLists
-    .map((list, index) => ({ ...list, number: index + 1, ...(list.isByLength === true ? ofLength : ofRank) }))
+    .map((list, index) => ({ ...list, number: index + 1 }))
     .filter(({ listeners }) => listeners.has(listener));
   return [
     ...(isShared ? rejectMisdirected(input) : []),
@@ -110,18 +119,18 @@ export function routingRules(input: RoutingInput): readonly string[] {
     // Most requests have their backend by now, and can skip the conditions and shares of other routes.
     ...allowPlain,
     ...compareReadings(listener),
-    ...lists.flatMap((list) => list.conditions.flatMap((tests, nth) => conditionRules(tests, list, nth))),
-    takeOtherwise('to'),
-    ...allowPlain,
-    takeOtherwise(ofLength.to),
-    ...lists
-      .filter(({ hasGuard }) => hasGuard)
-      .map(({ number, other }) => takeOtherwise(other, `${number}|`)),
-    ...[ofRank, ofLength].map(
-      ({ to, other }) =>
-        `http-request deny deny_status 400 if ${losesGuard(other, to)} !{ var(txn.${other}) -m beg c }`,
+    ...runConditions(
+      lists.filter(({ isByLength }) => isByLength !== true),
+      ofRank,
     ),
-    `http-request set-var(txn.to) var(txn.${ofLength.to}) if ${hasGuardIn(ofLength.to)} !${hasGuardIn('to')}`,
+    ...allowPlain,
+    `http-request deny deny_status 400 if ${missesGuard(ofRank)}`,
+    ...runConditions(
+      lists.filter(({ isByLength }) => isByLength),
+      ofLength,
+    ),
+    `http-request deny deny_status 400 if ${isOpen} ${missesGuard(ofLength)} || ${isOpen} { var(txn.misread) -m found }`,
+    `http-request set-var(txn.to) var(txn.${ofLength.to}) if ${isOpen} ${hasGuardIn(ofLength.to)}`,
     ...chooseShare('http-request'),
     restoreTarget,
     ...liftClientTimeouts(input),
@@ -145,8 +154,23 @@ function noteDecision(listener: number, path: Reading, variable: string): readon
 const hasGuardIn = (variable: string) => `{ var(txn.${variable}) -m sub @${guardMark} }`;
 const losesGuard = (variable: string, to = 'to') =>
   `${hasGuardIn(variable)} !{ var(txn.${variable}),strcmp(txn.${to}) 0 }`;
-const takeOtherwise = (variable: string, list = ''): string =>
-  `http-request set-var(txn.${variable}) var(txn.${variable}),field(2,|) if { var(txn.${variable}) -m beg c${list} }`;
+const missesGuard = ({ to, other }: Order): string =>
+  `${losesGuard(other, to)} !{ var(txn.${other}) -m beg c }`;
+
+/** Replaces the decisions of one order with their outcomes. */
+function runConditions(lists: readonly NumberedList[], order: Order): readonly string[] {
+  const takeOtherwise = (variable: string, start: string): string =>
+    `http-request set-var(txn.${variable}) var(txn.${variable}),field(2,|) if { var(txn.${variable}) -m beg ${start} }`;
+  return [
+    ...lists.flatMap((list) =>
+      list.conditions.flatMap((tests, nth) => conditionRules(tests, { ...list, ...order }, nth)),
+    ),
+    takeOtherwise(order.to, 'c'),
+    ...lists
+      .filter(({ hasGuard }) => hasGuard)
+      .map(({ number }) => takeOtherwise(order.other, `c${number}|`)),
+  ];
+}
 
 /** Leaves the decision for the lax reading in `txn.other`. */
 function compareReadings(listener: number): readonly string[] {
@@ -161,7 +185,10 @@ function compareReadings(listener: number): readonly string[] {
     // The third reading is too rare to run the patterns of Ingresses for it.
     ...noteDecision(listener, 'merged', 'third'),
     `${reject} ${losesGuard('third')} || ${hasMergedPath} ${hasGuardIn('third')} { ${findInLowerCase(listener, 'host', 'merged')},field(-1,!) -m beg ic }`,
-    ...['literal', 'other', 'third'].map((one) => `${reject} ${losesGuard(byLength(one), ofLength.to)}`),
+    // In the order by length, this matters only if the request turns out to be open.
+    ...['literal', 'other', 'third'].map(
+      (one) => `http-request set-var(txn.misread) bool(true) if ${losesGuard(byLength(one), ofLength.to)}`,
+    ),
   ];
 }
 
@@ -171,7 +198,7 @@ function compareReadings(listener: number): readonly string[] {
  */
 function conditionRules(
   tests: readonly string[],
-  { number: list, hasGuard = false, to, other }: ConditionList & typeof ofRank & { readonly number: number },
+  { number: list, hasGuard = false, to, other }: NumberedList & Order,
   nth: number,
 ): readonly string[] {
   const dotted = withPath('dotted', tests);

@@ -75,26 +75,27 @@ function explainPath(table: Table | undefined, sent: RouteQuestion): RuleExplana
   const resolved = resolveDotSegments(sent.path);
   const request = { ...sent, path: resolved ?? sent.path };
   const [found, literal] = [request, sent].map(({ path }) => table && findDecision(table, path));
-  if (
-    resolved !== undefined &&
-    (found === undefined ||
-      !isDeepStrictEqual(found.decision, literal?.decision) ||
-      (literal?.byLength && !isDeepStrictEqual(found.byLength?.decision, literal.byLength.decision)))
-  )
+  const isGuarded = (one: Found | undefined): boolean =>
+    one !== undefined && isGuard(chooseOutcome(one.decision, request));
+  const isOpen = !isGuarded(found);
+  const isAmbiguous =
+    found === undefined ||
+    !isDeepStrictEqual(found.decision, literal?.decision) ||
+    (isOpen && literal?.byLength && !isDeepStrictEqual(found.byLength?.decision, literal.byLength.decision));
+  if (resolved !== undefined && isAmbiguous)
     return { skipped: [], refusal: '400: no rule has this path both with and without its "." segments' };
   if (table === undefined) return { skipped: [], refusal: '404: no route has this host' };
   const guarded =
     findGuardedReading(request, (path) => findDecision(table, path)) ??
-    findGuardedReading(request, (path) => findDecision(table, path)?.byLength);
+    (isOpen ? findGuardedReading(request, (path) => findDecision(table, path)?.byLength) : undefined);
   if (guarded !== undefined)
     return { skipped: [], refusal: `400: a server may read this path as ${guarded}, which is protected` };
   if (found === undefined) return { skipped: [], refusal: '404: no rule of this host has this path' };
-  const isGuarded = ({ decision }: Found): boolean => isGuard(chooseOutcome(decision, request));
   const byRank = explainDecision(found, request, sent);
-  if (found.byLength === undefined) return byRank;
+  if (!isOpen || found.byLength === undefined) return byRank;
   const byLength = explainDecision(found.byLength, request, sent);
   const rejected = [byRank, byLength].find(({ refusal }) => refusal?.startsWith('400'));
-  return rejected ?? (isGuarded(found.byLength) && !isGuarded(found) ? byLength : byRank);
+  return rejected ?? (isGuarded(found.byLength) ? byLength : byRank);
 }
 
 /** @param request the one that was sent, without its `.` segments */
